@@ -19,7 +19,7 @@ test('joins by link, adds files, keeps the pins across a reload and unpins', asy
   await expect(page.getByRole('heading', { name: 'Join ipfs-cluster' })).toBeVisible()
   // The secret is removed from the URL and the browser history immediately.
   expect(page.url()).not.toContain('join=')
-  await expect(page.getByText('Member: you may add and remove pins')).toBeVisible()
+  await expect(page.getByText('Member: can add and remove pins')).toBeVisible()
   await expect(page.getByText('trusted_peers')).toBeVisible()
   await expectAccessible(page)
   await page.getByRole('button', { name: 'Join' }).click()
@@ -27,7 +27,7 @@ test('joins by link, adds files, keeps the pins across a reload and unpins', asy
   await expect(page.getByRole('heading', { name: 'Nothing is pinned yet' })).toBeVisible()
 
   const cid = await addFile(page, textFile('from-tab.txt', 'kept by a tab'))
-  await expect(page.getByText('1 of 1 durable copy, and 1 tab')).toBeVisible()
+  await expect(page.getByText('1 of 1 durable copy, plus 1 browser tab')).toBeVisible()
   await expect(page.getByRole('region', { name: 'Text of from-tab.txt' })).toHaveText('kept by a tab')
   await expectAccessible(page)
   const { id } = await idOf(node)
@@ -61,7 +61,7 @@ test('prompts for the secret if the link omits it, and prompts again after a rel
   await page.getByRole('button', { name: 'Join' }).click()
   await expect(page.getByText('64 characters')).toBeVisible()
   await page.getByLabel('Cluster secret').fill(cluster.secret)
-  await page.getByLabel('Keep the secret on this device').uncheck()
+  await page.getByLabel('Remember the secret on this device').uncheck()
   await expectAccessible(page)
   await page.getByRole('button', { name: 'Join' }).click()
   await isLive(page)
@@ -108,7 +108,7 @@ test('lists the missing browser requirements on an insecure origin', async ({ cl
   try {
     const page = await (await browser.newContext()).newPage()
     await page.goto(`${node.base.replace('127.0.0.1', 'cluster.test')}/webui/#${await cluster.link([node])}`)
-    await expect(page.getByText('a secure address: https, or localhost')).toBeVisible()
+    await expect(page.getByText('a secure context (HTTPS or localhost)')).toBeVisible()
     await expect(page.getByRole('button', { name: 'Join' })).toBeHidden()
     await expectAccessible(page)
   } finally {
@@ -121,7 +121,7 @@ test('reports a damaged join link and offers the other ways to connect', async (
   await openLink(page, node, 'join=broken')
   await expect(page.getByText('the join link is damaged')).toBeVisible()
   await expectAccessible(page)
-  await page.getByLabel('Address of the REST API').fill(node.base)
+  await page.getByLabel('REST API URL').fill(node.base)
   await page.getByRole('button', { name: 'Connect' }).click()
   await isLive(page)
 })
@@ -134,7 +134,7 @@ test('reports unreachable peers, keeps showing the pinset and reconnects', async
   await addFile(page, textFile('stays.txt', 'stays'))
   await goTo(page, 'Pins')
   await node.stop()
-  await expect(page.getByText('No member is in reach.')).toBeVisible()
+  await expect(page.getByText('No cluster peer is reachable.')).toBeVisible()
   await expect(rowOf(page, 'stays.txt')).toBeVisible()
   await node.start()
   await isLive(page)
@@ -144,7 +144,7 @@ test('does not run scripts in a pinned image when a static server hosts the dash
   const site = await serveFolder(join(root, 'dist/webui'))
   try {
     await page.goto(site.url)
-    await expect(page.getByRole('heading', { name: 'Which peer?' })).toBeVisible()
+    await expect(page.getByRole('heading', { name: 'Choose a peer' })).toBeVisible()
     // Simulates "Open image in new tab" on a preview. The new document shares the origin that stores the secret.
     const popup = page.waitForEvent('popup')
     await page.evaluate(() => {

@@ -9,7 +9,7 @@ import { expect, idOf, test } from './support/fixtures.ts'
 const panel = (page: Page, title: string): Locator =>
   page.locator('section.panel').filter({ has: page.getByRole('heading', { level: 2, name: title, exact: true }) })
 const memberRow = (page: Page, text: string): Locator =>
-  page.getByRole('region', { name: 'Members of the cluster' }).getByRole('row').filter({ hasText: text })
+  page.getByRole('region', { name: 'Cluster peers' }).getByRole('row').filter({ hasText: text })
 /** Returns the value for `name` in a definition list. */
 const fact = (within: Locator, name: string): Locator =>
   within.locator('dl.facts > div').filter({ has: within.page().getByText(name, { exact: true }) }).locator('dd')
@@ -36,7 +36,7 @@ test('invites a tab by link, lists it as a peer, and lets it leave the cluster',
   await page.goto(`${node.base}/webui/`)
   await addFile(page, textFile('shared.txt', 'shared'))
   await goTo(page, 'Peers')
-  await expect(page.getByRole('heading', { name: 'Only this peer so far' })).toBeVisible()
+  await expect(page.getByRole('heading', { name: 'No other peers yet' })).toBeVisible()
 
   await page.getByRole('button', { name: 'Invite' }).click()
   const dialog = page.getByRole('dialog', { name: 'Invite to this cluster' })
@@ -44,8 +44,8 @@ test('invites a tab by link, lists it as a peer, and lets it leave the cluster',
   // Without the invite token, the peer cannot distinguish this page from any other local program or proxied client, so
   // the dialog does not offer the cluster secret.
   await expect(dialog.getByText('pinswarm invite')).toBeVisible()
-  await expect(dialog.getByText('pass it on as you would a password')).toBeHidden()
-  await expect(dialog.getByLabel('Put the secret into the link')).toBeHidden()
+  await expect(dialog.getByText('Treat it like a password')).toBeHidden()
+  await expect(dialog.getByLabel('Include the secret in the link')).toBeHidden()
   await expectAccessible(page)
   await page.keyboard.press('Escape')
 
@@ -56,15 +56,15 @@ test('invites a tab by link, lists it as a peer, and lets it leave the cluster',
   await page.reload()
   await goTo(page, 'Peers')
   await page.getByRole('button', { name: 'Invite' }).click()
-  await expect(dialog.getByText('pass it on as you would a password')).toBeVisible()
-  await expect(dialog.getByText('on this machine only')).toBeVisible()
+  await expect(dialog.getByText('Treat it like a password')).toBeVisible()
+  await expect(dialog.getByText('only on the peer’s own machine')).toBeVisible()
   await expectAccessible(page)
   const link = await shown.textContent() ?? ''
   expect(link).toContain(`${node.base}/webui/#join=`)
   expect(await readCode(dialog.getByRole('img', { name: 'The join link as a QR code' }))).toBe(link)
   expect(Buffer.from(link.split('join=')[1] ?? '', 'base64url').toString()).toContain(cluster.secret)
-  await dialog.getByLabel('Put the secret into the link').uncheck()
-  await expect(dialog.getByText('does not hold the secret')).toBeVisible()
+  await dialog.getByLabel('Include the secret in the link').uncheck()
+  await expect(dialog.getByText('does not contain the secret')).toBeVisible()
   expect(Buffer.from((await shown.textContent() ?? '').split('join=')[1] ?? '', 'base64url').toString()).not.toContain(
     cluster.secret
   )
@@ -94,12 +94,12 @@ test('invites a tab by link, lists it as a peer, and lets it leave the cluster',
   await goTo(tab, 'Activity')
   await expect(panel(tab, 'Pinset').getByText('in sync')).toBeVisible()
   await expect(fact(panel(tab, 'Pinset'), 'Pins')).toHaveText('1')
-  await expect(fact(panel(tab, 'Storage'), 'Content is in')).toHaveText('this browser')
+  await expect(fact(panel(tab, 'Storage'), 'Location')).toHaveText('this browser')
   await expectAccessible(tab)
 
   // An invitation from a tab contains the addresses that the tab joined through, but never the secret.
   await tab.getByRole('button', { name: 'Invite' }).click()
-  await expect(tab.getByText('whoever opens it is asked for it')).toBeVisible()
+  await expect(tab.getByText('Recipients must enter it to join')).toBeVisible()
   const passedOn = Buffer.from(
     (await tab.getByTestId('join-link').textContent() ?? '').split('join=')[1] ?? '',
     'base64url'
@@ -115,7 +115,7 @@ test('invites a tab by link, lists it as a peer, and lets it leave the cluster',
   await tab.getByRole('button', { name: 'Leave the cluster' }).click()
   await expectAccessible(tab)
   await tab.getByRole('dialog').getByRole('button', { name: 'Leave and delete' }).click()
-  await expect(tab.getByLabel('Address of the REST API')).toBeVisible()
+  await expect(tab.getByLabel('REST API URL')).toBeVisible()
   expect(await tab.evaluate(async () => (await indexedDB.databases()).map(({ name }) => name))).toEqual([])
   await context.close()
   expect(errors).toEqual([])
@@ -136,18 +136,18 @@ test('the Activity view updates its counts with the pinset and shows an alert wh
   await expect(fact(panel(page, 'Pinset'), 'Pins')).toHaveText('1')
   await expect(panel(page, 'Pinset').getByText('1 of 1 change')).toBeVisible()
   const events = page.getByRole('list', { name: 'Events, newest first' })
-  await expect(events.getByRole('link').filter({ hasText: 'is in the pinset' }).first()).toBeVisible()
+  await expect(events.getByRole('link').filter({ hasText: 'was added to the pinset' }).first()).toBeVisible()
   await goTo(page, 'Peers')
   await expect(page.getByRole('img', { name: '2 peers, 1 connection' })).toBeVisible()
 
   await other.stop()
   await goTo(page, 'Activity')
-  await expect(panel(page, 'Alerts').getByText('other does not answer any more')).toBeVisible()
+  await expect(panel(page, 'Alerts').getByText('other stopped responding')).toBeVisible()
   await expectAccessible(page)
   await panel(page, 'Alerts').getByRole('button', { name: 'Mark as seen' }).click()
-  await expect(panel(page, 'Alerts').getByText('None. An alert is raised')).toBeVisible()
+  await expect(panel(page, 'Alerts').getByText('No alerts. An alert is raised')).toBeVisible()
   await page.getByRole('button', { name: 'Clear' }).click()
-  await expect(page.getByRole('heading', { name: 'Quiet so far' })).toBeVisible()
+  await expect(page.getByRole('heading', { name: 'No events yet' })).toBeVisible()
 })
 
 test('persists the theme and returns to the connect screen after logout', async ({ page, cluster }) => {
@@ -167,9 +167,9 @@ test('persists the theme and returns to the connect screen after logout', async 
   await page.getByText('Light', { exact: true }).click()
   await expect.poll(color).toBe(light)
   await expect(panel(page, 'Peer')).toContainText((await idOf(node)).id.slice(-8))
-  await expect(fact(panel(page, 'Storage'), 'Content is in')).toHaveText('the embedded store of this peer')
+  await expect(fact(panel(page, 'Storage'), 'Location')).toHaveText('embedded store')
   await page.getByRole('button', { name: 'Log out' }).click()
   await page.getByRole('dialog').getByRole('button', { name: 'Log out' }).click()
-  await expect(page.getByLabel('Address of the REST API')).toBeVisible()
+  await expect(page.getByLabel('REST API URL')).toBeVisible()
   await expectAccessible(page)
 })

@@ -113,7 +113,7 @@ describe('a full disk', () => {
     const folder = await tempFolder()
     if (!mountSmall(folder, 32)) {
       await rm(folder, { recursive: true })
-      context.skip('this user may not mount a small file system')
+      context.skip('this user is not allowed to mount a small file system')
     }
     let peer: PeerProcess | undefined
     try {
@@ -144,7 +144,7 @@ describe('a full disk', () => {
     const folder = await tempFolder()
     if (!mountSmall(folder, 24)) {
       await rm(folder, { recursive: true })
-      context.skip('this user may not mount a small file system')
+      context.skip('this user is not allowed to mount a small file system')
     }
     let peer: PeerProcess | undefined
     try {

@@ -83,15 +83,15 @@ test('the dashboard in a second tab does not wait for a frozen tab or show a fal
 
   const second = await page.context().newPage()
   await second.addInitScript(() => {
-    const said = new Set<string>()
-    Object.assign(globalThis, { said })
+    const warnings = new Set<string>()
+    Object.assign(globalThis, { warnings })
     new MutationObserver(() => {
-      if (/no member is in reach/i.test(document.body?.textContent ?? '')) said.add('no member is in reach')
+      if (/no cluster peer is reachable/i.test(document.body?.textContent ?? '')) warnings.add('offline')
     }).observe(document, { subtree: true, childList: true, characterData: true })
   })
   await second.goto(`${node.base}/webui/`)
   await isLive(second)
-  expect(await second.evaluate(() => [...(globalThis as unknown as { said: Set<string> }).said])).toEqual([])
+  expect(await second.evaluate(() => [...(globalThis as unknown as { warnings: Set<string> }).warnings])).toEqual([])
   await thaw()
   await isLive(page)
 })

@@ -15,7 +15,7 @@ test('allocates new pins to peers with free space, and fails an add that require
   const small = await mkdtemp(join(tmpdir(), 'pinswarm-full-disk-'))
   if (!mountSmall(small, 32)) {
     await rm(small, { recursive: true })
-    context.skip('this user may not mount a small file system')
+    context.skip('this user is not allowed to mount a small file system')
   }
   const secret = randomBytes(32).toString('hex')
   const env = { CLUSTER_REPLICATIONFACTORMIN: '2', CLUSTER_REPLICATIONFACTORMAX: '2', CLUSTER_DISK_METRICTTL: '2s' }
@@ -27,7 +27,7 @@ test('allocates new pins to peers with free space, and fails an add that require
       )
     }
     const [alpha, beta, full] = peers
-    if (alpha === undefined || beta === undefined || full === undefined) throw new Error('three peers were made')
+    if (alpha === undefined || beta === undefined || full === undefined) throw new Error('expected three peers')
     await alpha.start()
     const { id, addresses } = JSON.parse((await alpha.ctl('--enc', 'json', 'id')).stdout.toString()) as {
       readonly id: string,

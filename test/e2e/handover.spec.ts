@@ -8,7 +8,7 @@ interface Work {
   readonly upload: Promise<string>
   readonly download: Promise<string>
   readonly begun: () => boolean
-  readonly goOn: () => void
+  readonly resume: () => void
 }
 
 test('an upload, a download and an event stream survive a reload of the leader tab', async ({ browser, cluster, tabs }) => {
@@ -29,7 +29,7 @@ test('an upload, a download and an event stream survive a reload of the leader t
     void (async () => {
       for await (const { type } of lab.peer.client.events({ types: ['pin:added'] })) events.push(type)
     })()
-    const { promise: go, resolve: goOn } = Promise.withResolvers<void>()
+    const { promise: go, resolve: resume } = Promise.withResolvers<void>()
     let isBegun = false
     const download = (async () => {
       const parts: Uint8Array<ArrayBuffer>[] = []
@@ -46,15 +46,15 @@ test('an upload, a download and an event stream survive a reload of the leader t
       crypto.getRandomValues(bytes.subarray(at, Math.min(at + 65_536, bytes.length)))
     }
     const upload = lab.addBytes('up.bin', bytes)
-    Object.assign(globalThis, { work: { events, upload, download, begun: () => isBegun, goOn } satisfies Work })
+    Object.assign(globalThis, { work: { events, upload, download, begun: () => isBegun, resume } satisfies Work })
   }, cid)
   const work = <T>(look: (work: Work) => T | Promise<T>): Promise<T> =>
     second.evaluate(`(${look.toString()})(globalThis.work)`)
   await expect.poll(async () => await work(({ begun }) => begun())).toBe(true)
 
   await first.reload()
-  await work(({ goOn }) => {
-    goOn()
+  await work(({ resume }) => {
+    resume()
   })
   expect(await work(({ download }) => download)).toBe(createHash('sha256').update(content).digest('hex'))
   const added = await work(({ upload }) => upload)

@@ -22,11 +22,11 @@ async function expectViews (page: Page, cid: string, { row, holders, other }: Ex
   for (const text of row) await expect(rowOf(page, name)).toContainText(text)
   expect(
     await rowOf(page, name).locator('.c-status').evaluate((cell) => cell.scrollWidth - cell.clientWidth),
-    'the status is cut'
+    'the status text is clipped'
   ).toBeLessThanOrEqual(0)
   await goTo(page, 'Peers')
   await expect(
-    page.getByRole('table', { name: 'Members of the cluster' }).getByRole('row').filter({ hasText: 'other' })
+    page.getByRole('table', { name: 'Cluster peers' }).getByRole('row').filter({ hasText: 'other' })
   ).toContainText(other)
   await page.evaluate((address) => {
     location.hash = address
@@ -49,7 +49,7 @@ test('replica counts ignore guest tabs, drop when a server fails and recover whe
   await page.goto(address)
   await isLive(page)
   const cid = await addFile(page, textFile(name, 'kept by two servers'))
-  const everywhere = async (expected: Expected): Promise<void> => {
+  const expectInBothPages = async (expected: Expected): Promise<void> => {
     const fresh = await page.context().newPage()
     await fresh.goto(address)
     await Promise.all([page, fresh].map(async (each) => {
@@ -57,37 +57,37 @@ test('replica counts ignore guest tabs, drop when a server fails and recover whe
     }))
     await fresh.close()
   }
-  const whole: Expected = { row: ['pinned', '2/2'], holders: '2 of 2 durable copies', other: 'up' }
-  await everywhere(whole)
+  const healthy: Expected = { row: ['pinned', '2/2'], holders: '2 of 2 durable copies', other: 'online' }
+  await expectInBothPages(healthy)
 
   const guest = await tabs.open(browser)
   await joinTab(guest, { join: await cluster.link([node]) })
   await guest.context().close()
-  await everywhere(whole)
+  await expectInBothPages(healthy)
 
-  const lost: Expected = {
-    row: ['1 not reachable', '1/2'],
-    holders: '1 of 2 durable copies, 1 not reachable',
-    other: /silent, last seen/
+  const degraded: Expected = {
+    row: ['1 unreachable', '1/2'],
+    holders: '1 of 2 durable copies, 1 unreachable',
+    other: /offline, last seen/
   }
   // Simulates a hung peer, whose connections stay open.
   process.kill(other.pid(), 'SIGSTOP')
-  await everywhere(lost)
+  await expectInBothPages(degraded)
   process.kill(other.pid(), 'SIGCONT')
-  await everywhere(whole)
+  await expectInBothPages(healthy)
 
   await other.stop('SIGKILL')
   await goTo(page, 'Activity')
   await expect(page.getByRole('list', { name: 'Events, newest first' })).toContainText(
-    'other does not answer: its copies are not reachable'
+    'other is not responding, so its copies are unreachable'
   )
 
   await node.stop()
   await node.start()
-  await everywhere(lost)
+  await expectInBothPages(degraded)
 
   await other.start(bootstrap)
-  await everywhere(whole)
+  await expectInBothPages(healthy)
 })
 
 test('a newly joined tab shows the same replica counts as a server', async ({ browser, cluster, tabs }) => {
@@ -105,22 +105,22 @@ test('a newly joined tab shows the same replica counts as a server', async ({ br
   await phone.goto(link)
   await phone.getByRole('button', { name: 'Join' }).click()
   await isLive(phone)
-  await expectViews(phone, cid, { row: ['pinned', '2/2'], holders: '2 of 2 durable copies', other: 'up' })
+  await expectViews(phone, cid, { row: ['pinned', '2/2'], holders: '2 of 2 durable copies', other: 'online' })
 
   const guest = await tabs.open(browser)
   await joinTab(guest, { join: await cluster.link([node]) })
   await guest.context().close()
-  await expectViews(phone, cid, { row: ['pinned', '2/2'], holders: '2 of 2 durable copies', other: 'up' })
+  await expectViews(phone, cid, { row: ['pinned', '2/2'], holders: '2 of 2 durable copies', other: 'online' })
 
   await other.stop('SIGKILL')
   await expectViews(phone, cid, {
-    row: ['1 not reachable', '1/2'],
-    holders: '1 of 2 durable copies, 1 not reachable',
-    other: /silent, last seen/
+    row: ['1 unreachable', '1/2'],
+    holders: '1 of 2 durable copies, 1 unreachable',
+    other: /offline, last seen/
   })
   await phone.reload()
-  // Expects "not heard yet" after the reload, because a peer that has just started waits three ping intervals before it
-  // reports another peer as silent.
-  await expectViews(phone, cid, { row: ['pinned', '1/2'], holders: '1 of 2 durable copies', other: 'not heard yet' })
+  // Expects "waiting for ping" after the reload, because a peer that has just started waits three ping intervals before
+  // it reports another peer as offline.
+  await expectViews(phone, cid, { row: ['pinned', '1/2'], holders: '1 of 2 durable copies', other: 'waiting for ping' })
   await context.close()
 })

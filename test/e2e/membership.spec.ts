@@ -52,7 +52,7 @@ for (const [name, only] of transports) {
           () => 'connected',
           (error: unknown) => `refused: ${String(error)}`
         )
-        const ask = async (protocol: string): Promise<string> =>
+        const tryProtocol = async (protocol: string): Promise<string> =>
           await node.dialProtocol(target, protocol, { signal: AbortSignal.timeout(5_000) }).then(
             () => 'opened',
             () => 'refused'
@@ -65,7 +65,7 @@ for (const [name, only] of transports) {
             '/pinswarm/sync/1.0.0',
             '/ipfs/id/1.0.0',
             '/ipfs/ping/1.0.0'
-          ].map(ask)
+          ].map(tryProtocol)
         )
         const known = (await node.peerStore.all()).flatMap(({ protocols: spoken }) => spoken)
         return {

@@ -20,7 +20,7 @@ test('the dashboard shows the Raft voters, and a tab cannot join a Raft cluster'
   await second.stop('SIGKILL')
   await page.setViewportSize({ width: 390, height: 800 })
   await expect(page.getByText('There is no leader, so nothing can be pinned or unpinned. 1 of 2 voters')).toBeVisible()
-  await expect(voters.getByRole('row', { name: /second no answer/ })).toBeVisible()
+  await expect(voters.getByRole('row', { name: /second unreachable/ })).toBeVisible()
   await expectInside(page)
 
   const invitation = (await run('ipfs-cluster-service', ['invite'], { env: first.env })).stdout.toString()

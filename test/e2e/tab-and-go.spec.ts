@@ -110,11 +110,11 @@ test.describe(`a tab among two Go peers${missing}`, () => {
     // Partition: both Go peers are stopped, and each side adds a pin before they reconnect.
     for (const peer of gos) await peer.stop()
     // The add fails because there are too few replicas, but the content is still pinned.
-    const answer = await page.evaluate(async () =>
+    const result = await page.evaluate(async () =>
       await lab.addBytes('alone.txt', new Uint8Array([8])).then((cid) => cid, String)
     )
-    const [alone = ''] = /Qm\w{44}/.exec(answer) ?? []
-    expect(alone, answer).not.toBe('')
+    const [alone = ''] = /Qm\w{44}/.exec(result) ?? []
+    expect(alone, result).not.toBe('')
     for (const peer of gos) await peer.start()
     const meanwhile = JSON.parse(await addToKubo(kubos[1], 'meanwhile')) as { Hash: string }
     go(1).ctl('pin', 'add', '--no-status', meanwhile.Hash)

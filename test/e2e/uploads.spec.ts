@@ -44,7 +44,7 @@ test('names each pin after its file when several files are added together', asyn
   const node = await cluster.peer('node')
   await page.goto(`${node.base}/webui/#/add`)
   await isLive(page)
-  const name = page.locator('form').filter({ has: page.getByRole('list', { name: 'Waiting to be added' }) }).getByLabel(
+  const name = page.locator('form').filter({ has: page.getByRole('list', { name: 'Files to upload' }) }).getByLabel(
     'Name',
     { exact: true }
   )
@@ -68,7 +68,7 @@ test('rejects two different files with the same name in one folder', async ({ pa
   await page.getByText('One folder').click()
   await page.getByRole('button', { name: 'Add 2 items' }).click()
   const refusal = page.getByRole('alert').filter({ hasText: 'Two different files are named x.txt' })
-  await expect(refusal).toContainText('one of 3 B')
+  await expect(refusal).toContainText('x.txt: 3 B')
   for (const [width, height] of [[390, 844], [1440, 900]] as const) {
     await page.setViewportSize({ width, height })
     await expectInside(page)
@@ -103,8 +103,8 @@ test('shows a running upload in every view and asks for confirmation before the 
   await expect(mark).toBeHidden()
   // The upload has finished, so the page must close without a prompt. This handler dismisses any prompt, which would
   // keep the page open and fail the test.
-  page.on('dialog', (question) => {
-    void question.dismiss()
+  page.on('dialog', (unexpected) => {
+    void unexpected.dismiss()
   })
   const closed = page.waitForEvent('close')
   await page.close({ runBeforeUnload: true })
@@ -124,8 +124,8 @@ test('pauses uploads while the peer restarts and then resumes them', async ({ pa
   await page.getByRole('button', { name: 'Add 2 items' }).click()
   await node.stop()
   await release()
-  await expect(uploadsOf(page).filter({ hasText: 'under-way.txt' })).toContainText('waits for the peer')
-  await expect(page.getByText('Uploads go on once it does.')).toBeVisible()
+  await expect(uploadsOf(page).filter({ hasText: 'under-way.txt' })).toContainText('waiting for the peer')
+  await expect(page.getByText('Uploads will resume automatically.')).toBeVisible()
   await expectInside(page)
   await node.start()
   await expect(uploadsOf(page).getByRole('link')).toHaveCount(3)

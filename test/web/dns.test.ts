@@ -9,7 +9,7 @@ const member = '12D3KooWPjceQrSwdWXPyLLeABRXmuqt69Rg3sBYbU1Nft9HyQ6X'
 /** Returns the hosts that a tab queries while looking for a peer known only by a /dnsaddr name. */
 async function lookups (options: WebPeerOptions): Promise<readonly string[]> {
   const hosts: string[] = []
-  const answer = JSON.stringify({
+  const body = JSON.stringify({
     Status: 0,
     Question: [{ name: '_dnsaddr.cluster.example', type: 16 }],
     Answer: [{
@@ -21,7 +21,7 @@ async function lookups (options: WebPeerOptions): Promise<readonly string[]> {
   })
   const fetching = vi.spyOn(globalThis, 'fetch').mockImplementation(async (input) => {
     hosts.push(new URL(input instanceof Request ? input.url : input).host)
-    return await Promise.resolve(new Response(answer, { headers: { 'content-type': 'application/dns-json' } }))
+    return await Promise.resolve(new Response(body, { headers: { 'content-type': 'application/dns-json' } }))
   })
   onTestFinished(() => {
     fetching.mockRestore()

@@ -136,7 +136,7 @@ it('rewrites a block whose first write did not read back correctly', async () =>
   ])
 })
 
-const granting = (room: Partial<QuotaEstimate>): () => Promise<QuotaEstimate> => async () => ({
+const mockQuota = (room: Partial<QuotaEstimate>): () => Promise<QuotaEstimate> => async () => ({
   usage: 0,
   quota: 1000,
   persisted: false,
@@ -144,11 +144,11 @@ const granting = (room: Partial<QuotaEstimate>): () => Promise<QuotaEstimate> =>
 })
 
 it('defaults to half of the browser quota, capped by the remaining free space', async () => {
-  expect((await open(newName(), { room: granting({}) })).storageMax).toBe(500n)
-  expect((await open(newName(), { room: granting({ usage: 600 }) })).storageMax).toBe(300n) // A tenth of the quota is left free.
-  expect((await open(newName(), { room: granting({ usage: 2000 }) })).storageMax).toBe(0n)
-  expect((await open(newName(), { room: granting({}), storageMax: 700n })).storageMax).toBe(700n)
-  expect((await open(newName(), { room: granting({ usage: 600 }), storageMax: 700n })).storageMax).toBe(300n)
+  expect((await open(newName(), { room: mockQuota({}) })).storageMax).toBe(500n)
+  expect((await open(newName(), { room: mockQuota({ usage: 600 }) })).storageMax).toBe(300n) // A tenth of the quota is left free.
+  expect((await open(newName(), { room: mockQuota({ usage: 2000 }) })).storageMax).toBe(0n)
+  expect((await open(newName(), { room: mockQuota({}), storageMax: 700n })).storageMax).toBe(700n)
+  expect((await open(newName(), { room: mockQuota({ usage: 600 }), storageMax: 700n })).storageMax).toBe(300n)
   expect((await open(newName(), { room: async () => undefined })).storageMax).toBe(1024n ** 3n)
 })
 
@@ -217,8 +217,8 @@ it('rejects all operations and calls onClosed once when its database is deleted'
     await expect(call()).rejects.toMatchObject({ name: 'StoreError', reason: 'unavailable' })
   }
   expect(lost).toHaveLength(1)
-  const anew = await open(name)
-  expect([await anew.get(block.cid), await anew.size()]).toEqual([undefined, 0n])
+  const recreated = await open(name)
+  expect([await recreated.get(block.cid), await recreated.size()]).toEqual([undefined, 0n])
 })
 
 it('completes pending writes on close and rejects later operations', async () => {

@@ -24,7 +24,7 @@ const released: ReadonlyArray<[version: string, databases: readonly StoredDataba
 ]
 const stateOf = (databases: readonly StoredDatabase[]): StoredDatabase => {
   const found = databases.find(({ name }) => name.endsWith('-state'))
-  if (found === undefined) throw new Error('there is no state')
+  if (found === undefined) throw new Error('the dump has no state database')
   return found
 }
 
@@ -72,15 +72,15 @@ it.each(released)('a peer starts with the data stored by version %s', async (_, 
 })
 
 it.each(released)('migrates the data of version %s in batches', async (_, databases) => {
-  const pieces = vi.fn(async () => {})
+  const batches = vi.fn(async () => {})
   const name = await copyOf(databases)
-  const store = await open(name, { steps: [nextVersion(pieces)] })
+  const store = await open(name, { steps: [nextVersion(batches)] })
   expect(await entriesOf(store)).toEqual(rewritten(databases))
-  expect(pieces.mock.calls.length).toBeGreaterThan(3)
+  expect(batches.mock.calls.length).toBeGreaterThan(3)
   // The migration does not run a second time.
-  pieces.mockClear()
-  expect(await entriesOf(await open(name, { steps: [nextVersion(pieces)] }))).toEqual(rewritten(databases))
-  expect(pieces).not.toHaveBeenCalled()
+  batches.mockClear()
+  expect(await entriesOf(await open(name, { steps: [nextVersion(batches)] }))).toEqual(rewritten(databases))
+  expect(batches).not.toHaveBeenCalled()
 })
 
 it('applies several migrations in order, to both existing and new stores', async () => {
@@ -119,7 +119,7 @@ it('waits for an older page to close the database and migrates its pending write
   await writing
   expect(await newer.get('/a')).toEqual(new Uint8Array([inFront, 1]))
   expect(onClosed.mock.calls).toEqual([[expect.objectContaining({ name: 'StoreError', reason: 'unavailable' })]])
-  await expect(older.get('/a')).rejects.toThrow('another tab deletes or upgrades it')
+  await expect(older.get('/a')).rejects.toThrow('another tab is deleting or upgrading it')
 })
 
 it('fails with reason "locked" and changes nothing if another page keeps the database open', async () => {
@@ -143,7 +143,7 @@ it('refuses a database from a newer version with a clear error and leaves it int
   await expect(openIdbStore(name)).rejects.toMatchObject({
     name: 'StoreError',
     reason: 'unavailable',
-    message: expect.stringContaining('was written by a newer version of this program: reload the page') as string
+    message: expect.stringContaining('was written by a newer version of this app: reload the page') as string
   })
   expect(onClosed).not.toHaveBeenCalled()
   expect(await entriesOf(newer)).toEqual(rewritten(latest))

@@ -44,25 +44,25 @@ async function forAll<A, T> (items: readonly A[], call: (item: A) => Promise<T>)
   return { done, failures }
 }
 
-function reportFailures (what: string, { failures }: Outcome<unknown>): void {
+function reportFailures (prefix: string, { failures }: Outcome<unknown>): void {
   if (failures.length > 0) {
     toast({
       tone: 'error',
       text: failures.length === 1
-        ? `${what}: ${problemText(failures[0])}`
-        : `${what} ${plural(failures.length, 'pin')}. The first: ${problemText(failures[0])}`
+        ? `${prefix}: ${problemText(failures[0])}`
+        : `${prefix} ${plural(failures.length, 'pin')}. First error: ${problemText(failures[0])}`
     })
   }
 }
 
 const repin = async (session: Session, pins: readonly Pin[]): Promise<void> => {
   const outcome = await forAll(pins, async (pin) => await session.client.pin(pin.cid, requestOf(pin)))
-  reportFailures('Could not pin again', outcome)
+  reportFailures('Could not restore', outcome)
   if (outcome.done.length > 0) {
     toast({
       text: pins[0] !== undefined && pins.length === 1
-        ? `Pinned ${titleOf(pins[0])} again`
-        : `Pinned ${plural(outcome.done.length, 'pin')} again`
+        ? `Restored the pin ${titleOf(pins[0])}`
+        : `Restored ${plural(outcome.done.length, 'pin')}`
     })
   }
 }
@@ -77,7 +77,7 @@ export async function unpin (session: Session, cids: readonly string[]): Promise
     many
     && !await confirm({
       title: `Unpin ${plural(cids.length, 'pin')}?`,
-      text: 'The peers let go of their content, and a garbage collection may delete it.',
+      text: 'The peers will stop keeping this content, and garbage collection may delete it.',
       action: 'Unpin',
       danger: true
     })
@@ -105,7 +105,7 @@ export async function recover (session: Session, cids: readonly string[]): Promi
     many
     && !await confirm({
       title: `Recover ${plural(cids.length, 'pin')}?`,
-      text: 'Every peer tries again where a pin failed or is missing.',
+      text: 'Every peer will retry the selected pins that have failed or are missing on it.',
       action: 'Recover'
     })
   ) return
@@ -114,6 +114,6 @@ export async function recover (session: Session, cids: readonly string[]): Promi
   for (const cid of cids) pinListOf(session).feed.invalidate(cid)
   reportFailures('Could not recover', outcome)
   if (outcome.done.length > 0) {
-    toast({ text: many ? `Recovering ${plural(outcome.done.length, 'pin')}` : 'Peers are trying again' })
+    toast({ text: many ? `Recovering ${plural(outcome.done.length, 'pin')}` : 'Recovery started' })
   }
 }

@@ -25,20 +25,20 @@ export function App ({ link }: { readonly link: TakenLink }): JSX.Element {
   const [state, setState] = useState<State>({ kind: 'deciding' })
   const route = useRoute()
 
-  const chooseAgain = useCallback(() => {
+  const showConnect = useCallback(() => {
     setState({ kind: 'connect' })
   }, [])
   const openRemote = useCallback((options: RemoteOptions) => {
-    const askAgain = (): void => {
+    const showLogin = (): void => {
       void session.close()
       forgetLogin(options.url)
       setState({ kind: 'login', url: options.url })
     }
-    const session = remoteSession(options, { onLeft: chooseAgain, onRefused: askAgain })
+    const session = remoteSession(options, { onLeft: showConnect, onRefused: showLogin })
     setState({ kind: 'session', session })
   }, [])
   const openTab = useCallback((peer: WebPeer, keepSecret: boolean) => {
-    setState({ kind: 'session', session: tabSession(peer, { keepSecret }, chooseAgain) })
+    setState({ kind: 'session', session: tabSession(peer, { keepSecret }, showConnect) })
     if (location.hash.startsWith('#/connect')) navigate('pins')
   }, [])
   const go = useCallback((next: Start) => {
@@ -84,13 +84,13 @@ export function App ({ link }: { readonly link: TakenLink }): JSX.Element {
 
   switch (state.kind) {
     case 'deciding':
-      return <Loading text="Looking for a peer…" />
+      return <Loading text="Connecting to a peer…" />
     case 'join':
-      return <JoinPage link={state.link} onJoined={openTab} onCancel={chooseAgain} />
+      return <JoinPage link={state.link} onJoined={openTab} onCancel={showConnect} />
     case 'resume':
-      return <ResumePage name={state.name} keepSecret={state.keepSecret} onJoined={openTab} onOther={chooseAgain} />
+      return <ResumePage name={state.name} keepSecret={state.keepSecret} onJoined={openTab} onOther={showConnect} />
     case 'login':
-      return <LoginPage url={state.url} onOpen={openRemote} onCancel={chooseAgain} />
+      return <LoginPage url={state.url} onOpen={openRemote} onCancel={showConnect} />
     case 'remote':
       return <Loading />
     case 'connect':

@@ -15,10 +15,10 @@ export interface Tally {
   readonly busy: number
   readonly failed: number
   /** Number of allocated servers that are unreachable. */
-  readonly away: number
+  readonly unreachable: number
 }
 
-export const emptyTally: Tally = { durable: 0, tabs: 0, busy: 0, failed: 0, away: 0 }
+export const emptyTally: Tally = { durable: 0, tabs: 0, busy: 0, failed: 0, unreachable: 0 }
 
 const kinds: Readonly<Partial<Record<TrackerStatus, keyof Tally>>> = {
   pinned: 'durable',
@@ -30,7 +30,7 @@ const kinds: Readonly<Partial<Record<TrackerStatus, keyof Tally>>> = {
   pin_error: 'failed',
   unpin_error: 'failed',
   unexpectedly_unpinned: 'failed',
-  cluster_error: 'away'
+  cluster_error: 'unreachable'
 }
 
 /** Returns the `Tally` field that a peer's status increments, or undefined if the status is not counted. */
@@ -40,7 +40,7 @@ export function kindOf (
 ): keyof Tally | undefined {
   const kind = kinds[status]
   if (member.isTab) return kind === 'durable' ? 'tabs' : undefined
-  return member.isSilent && kind !== undefined ? 'away' : kind
+  return member.isSilent && kind !== undefined ? 'unreachable' : kind
 }
 
 type Known = Pick<Members, 'isTab' | 'isSilent' | 'fullCount' | 'silentCount'>
@@ -66,13 +66,16 @@ export function tallyOf (
     if (kind !== undefined && kind !== 'tabs') reported++
     if (members.isSilent(peer)) silent--
   }
-  return { ...tally, away: tally.away + Math.max(0, Math.min(silent, wantedOf(wanted, members) - reported)) }
+  return {
+    ...tally,
+    unreachable: tally.unreachable + Math.max(0, Math.min(silent, wantedOf(wanted, members) - reported))
+  }
 }
 
 /** Returns the color and label that summarize a pin's status counts. */
-export function conditionOf ({ durable, tabs, busy, failed, away }: Tally): readonly [Tone, string] {
+export function summaryOf ({ durable, tabs, busy, failed, unreachable }: Tally): readonly [Tone, string] {
   if (failed > 0) return ['bad', failed === 1 ? 'error' : `${failed} errors`]
   if (busy > 0) return ['busy', 'in progress']
-  if (away > 0) return durable === 0 ? ['bad', 'not reachable'] : ['busy', `${away} not reachable`]
-  return durable + tabs > 0 ? ['good', 'pinned'] : ['idle', 'not held']
+  if (unreachable > 0) return durable === 0 ? ['bad', 'unreachable'] : ['busy', `${unreachable} unreachable`]
+  return durable + tabs > 0 ? ['good', 'pinned'] : ['idle', 'no copies']
 }

@@ -30,17 +30,17 @@ export function fullDisks (
   )
   // The free space threshold per peer. It is lowered if the connected peer has a small storage limit, so that an empty
   // store does not count as full.
-  const enough = new Map([...free].map(([id]) => [id, minFree]))
+  const thresholds = new Map([...free].map(([id]) => [id, minFree]))
   if (own !== undefined) {
     const { repoSize, storageMax } = own.storage
     free.set(own.id, Math.max(0, Number(storageMax - repoSize)))
-    enough.set(own.id, Math.min(minFree, Number(storageMax) / 20))
+    thresholds.set(own.id, Math.min(minFree, Number(storageMax) / 20))
   }
   return members.flatMap(({ id, name, isTab, state }) => {
-    const room = free.get(id)
-    return isTab || state === 'silent' || room === undefined || room >= (enough.get(id) ?? minFree)
+    const space = free.get(id)
+    return isTab || state === 'silent' || space === undefined || space >= (thresholds.get(id) ?? minFree)
       ? []
-      : [{ name: name === '' ? `peer …${id.slice(-8)}` : name, free: room }]
+      : [{ name: name === '' ? `peer …${id.slice(-8)}` : name, free: space }]
   })
 }
 
@@ -48,13 +48,13 @@ export function fullDisks (
 export function fullText (disks: readonly FullDisk[]): string {
   const [first, ...others] = disks
   if (first === undefined) return ''
-  const who = others.length === 0
+  const subject = others.length === 0
     ? `${first.name} has`
     : `${first.name} and ${others.length === 1 ? others[0]?.name : `${others.length} more`} have`
-  const room = disks.every(({ free }) => free === 0)
-    ? 'no room left'
+  const space = disks.every(({ free }) => free === 0)
+    ? 'no free space'
     : others.length === 0
-    ? `only ${formatBytes(first.free)} left`
-    : 'hardly any room left'
-  return `${who} ${room}. New content fails there: unpin what is not needed, or make more room.`
+    ? `only ${formatBytes(first.free)} of free space`
+    : 'almost no free space'
+  return `${subject} ${space}, so new pins will fail there. Unpin unneeded content or add storage.`
 }

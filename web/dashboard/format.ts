@@ -1,4 +1,5 @@
 /** Formats numbers, sizes and times for display. */
+import type { PinProgress } from '../../src/tracker/tracker.ts'
 
 const units = ['B', 'kB', 'MB', 'GB', 'TB', 'PB', 'EB'] as const
 const count = new Intl.NumberFormat('en', { maximumFractionDigits: 0 })
@@ -17,6 +18,12 @@ export function formatBytes (bytes: number | bigint): string {
   }
   const digits = unit === 0 || value >= 99.5 ? 0 : 1
   return `${value.toFixed(digits)} ${units[unit] ?? ''}`
+}
+
+/** Formats the amount of data fetched for a pin, such as `1.2 MB of 3.0 MB, 5 blocks`. */
+export function formatProgress ({ blocks, bytes, totalBytes }: PinProgress): string {
+  const total = totalBytes === undefined ? '' : ` of ${formatBytes(totalBytes)}`
+  return bytes === undefined ? plural(blocks, 'block') : `${formatBytes(bytes)}${total}, ${plural(blocks, 'block')}`
 }
 
 const steps = [[60, 's'], [60, 'min'], [24, 'h'], [30, 'd'], [12, 'mo'], [Infinity, 'y']] as const

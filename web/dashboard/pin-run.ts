@@ -5,7 +5,7 @@ import { listedRequest } from '../../src/input/list/request.ts'
 import type { ListedPin } from '../../src/input/pin-list.ts'
 import { problemText } from './problem.ts'
 import type { Session } from './session/session.ts'
-import { holdPage } from './uploads/before-unload.ts'
+import { confirmUnload } from './uploads/before-unload.ts'
 
 export interface FailedPin {
   readonly cid: string
@@ -108,7 +108,7 @@ export class PinRun {
 
   #set (state: RunState | undefined): void {
     this.state = state
-    holdPage(this, state?.kind === 'running')
+    confirmUnload(this, state?.kind === 'running')
     this.#notifiedAt = performance.now()
     for (const listener of this.#listeners) listener()
   }

@@ -15,43 +15,44 @@ export const httpStatus = (error: unknown): number =>
 export const isUnreachable = (error: unknown): boolean =>
   [0, 502, 503, 504].includes(httpStatus(error)) || errorText(error).includes('the API is stopping')
 
-const away = 'the peer does not answer. Look whether its machine is on, and this device online'
-const noRoom = 'there is no room left for it. Unpin what is not needed, or give the machine more room'
+const notResponding = 'the peer is not responding. Check that it is running and that this device is online'
+const peers = (count: string): string => plural(Number(count), 'peer')
+const noSpace = 'there is not enough free space. Unpin unneeded content or add storage to the peer'
 
 /**
  * Error patterns from pinswarm, the Go implementation and kubo, with their user-facing messages. The first match wins.
  */
-const meanings: ReadonlyArray<readonly [RegExp, string | ((...found: readonly string[]) => string)]> = [
+const explanations: ReadonlyArray<readonly [RegExp, string | ((...found: readonly string[]) => string)]> = [
   [
     /not enough peers to allocate.*least: (\d+)\..*candidates: (\d+)\./s,
-    (_, needed = '', there = '') =>
-      `it needs ${plural(Number(needed), 'peer')}, and ${there} can hold it. Ask for fewer copies, or start more peers`
+    (_, needed = '', available = '') =>
+      `the pin needs ${peers(needed)}, but only ${available} can store it. Request fewer copies or add peers`
   ],
   [
     /is pinned, but stored on (\d+) of at least (\d+) peers/,
     (_, copies = '', needed = '') =>
-      `it is pinned, and on ${copies} of ${plural(Number(needed), 'peer')} so far. The cluster goes on trying`
+      `the content is pinned, but so far stored on only ${copies} of ${peers(needed)}. The cluster keeps retrying`
   ],
-  [/store is full|disk .*is full|no space left|ENOSPC|quota.*exceeded|QuotaExceeded/i, noRoom],
-  [/follower mode/, 'this peer only follows the cluster. Ask a member who may change it'],
-  [/pin is not part of the pinset/, 'it is not pinned any more'],
-  [/unpinning is disallowed/, 'this machine is set to keep everything (unpin_disable)'],
-  [/should be pinned but it is not/, 'this machine has lost it. “Recover” fetches it again'],
-  [/\/api\/v0\/.*(?:refused|reset|no such host)/s, 'the IPFS of this machine does not answer. Start its kubo again'],
-  [/failed to dial|dial backoff|connection refused/, 'this machine could not be reached. Look whether it is on'],
-  [/deadline exceeded|timed out|due to timeout/i, 'the answer took too long. Try again in a moment'],
+  [/store is full|disk .*is full|no space left|ENOSPC|quota.*exceeded|QuotaExceeded/i, noSpace],
+  [/follower mode/, 'this peer is a follower and cannot change the pinset. Use a trusted peer instead'],
+  [/pin is not part of the pinset/, 'the CID is no longer pinned'],
+  [/unpinning is disallowed/, 'unpinning is disabled on this peer by the unpin_disable setting'],
+  [/should be pinned but it is not/, 'the content is missing from this peer. Click “Recover” to fetch it again'],
+  [/\/api\/v0\/.*(?:refused|reset|no such host)/s, 'the peer’s IPFS daemon is not responding. Restart kubo'],
+  [/failed to dial|dial backoff|connection refused/, 'the peer is unreachable. Check that it is running'],
+  [/deadline exceeded|timed out|due to timeout/i, 'the request timed out. Try again in a moment'],
   [
     /made no progress|context canceled|block \S+ (?:was )?not found|could not find \S+|not found locally/,
-    'no machine of this cluster could give this content. Start the one that has it, or add the file again'
+    'no cluster peer could provide this content. Start a peer that has it, or add the file again'
   ],
-  [/no link named|^\/\S+ was not found/, 'there is nothing under this name']
+  [/no link named|^\/\S+ was not found/, 'no file or folder exists at this path']
 ]
 
 /** Returns the user-facing message for a peer's error text, or the text itself if no pattern matches. */
-export function meaningOf (text: string): string {
-  for (const [pattern, meaning] of meanings) {
+export function explainError (text: string): string {
+  for (const [pattern, explanation] of explanations) {
     const found = pattern.exec(text)
-    if (found !== null) return typeof meaning === 'string' ? meaning : meaning(...found)
+    if (found !== null) return typeof explanation === 'string' ? explanation : explanation(...found)
   }
   return text
 }
@@ -60,13 +61,13 @@ export function meaningOf (text: string): string {
 export function problemText (error: unknown): string {
   const code = httpStatus(error)
   const text = errorText(error)
-  if (code === 413) return 'the server before this peer takes no uploads of this size. Who runs it can raise the limit'
-  if (isUnreachable(error) && code > 0) return away
+  if (code === 413) return 'the upload exceeds the reverse proxy’s size limit. Ask its operator to raise it'
+  if (isUnreachable(error) && code > 0) return notResponding
   // A body that starts with "<" is an HTML error page from a proxy.
-  if (code > 0 && text.startsWith('<')) return `the server before this peer refused it (${code})`
+  if (code > 0 && text.startsWith('<')) return `a reverse proxy rejected the request (HTTP ${code})`
   if (code > 0 || !(error instanceof Error) || error.name !== 'ApiError' || error.cause === undefined) {
-    return meaningOf(text)
+    return explainError(text)
   }
   // Browsers report network failures only as a TypeError.
-  return error.cause instanceof TypeError ? away : meaningOf(errorText(error.cause))
+  return error.cause instanceof TypeError ? notResponding : explainError(errorText(error.cause))
 }

@@ -3,7 +3,7 @@ import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import type { Route } from './route.ts'
 import { hrefOf, useRoute } from './route.ts'
-import { noMember } from './session/event-stream.ts'
+import { noPeerReachable } from './session/event-stream.ts'
 import { mayChange } from './session/permissions.ts'
 import type { LiveState, Session } from './session/session.ts'
 import type { IconName, Tone } from './ui/index.ts'
@@ -22,7 +22,7 @@ import { PinsView } from './views/pins.tsx'
 import { RewardsView, useHasRewards } from './views/rewards.tsx'
 import { SettingsView } from './views/settings.tsx'
 
-const places: ReadonlyArray<readonly [string, string, IconName]> = [
+const navItems: ReadonlyArray<readonly [string, string, IconName]> = [
   ['pins', 'Pins', 'pin'],
   ['add', 'Add', 'add'],
   ['peers', 'Peers', 'peers'],
@@ -30,47 +30,47 @@ const places: ReadonlyArray<readonly [string, string, IconName]> = [
   ['activity', 'Activity', 'activity'],
   ['settings', 'Settings', 'settings']
 ]
-const titles = new Map(places.map(([name, title]) => [name, title]))
+const titles = new Map(navItems.map(([name, title]) => [name, title]))
 
-const words: Readonly<Record<LiveState, readonly [Tone, string]>> = {
+const liveLabels: Readonly<Record<LiveState, readonly [Tone, string]>> = {
   connecting: ['busy', 'Connecting'],
   live: ['good', 'Live'],
   offline: ['bad', 'Offline']
 }
 
 function View ({ session, route }: { readonly session: Session, readonly route: Route }): JSX.Element {
-  const [place, cid] = route.parts
-  if (place === 'pins') {
+  const [view, cid] = route.parts
+  if (view === 'pins') {
     return cid === undefined ? <PinsView session={session} /> : <PinView key={cid} session={session} cid={cid} />
   }
-  if (place === 'add' && mayChange(session)) return <AddView session={session} />
-  if (place === 'add') {
+  if (view === 'add' && mayChange(session)) return <AddView session={session} />
+  if (view === 'add') {
     return (
       <Empty
         icon="add"
-        title="You follow this cluster"
-        action={<LinkButton href={hrefOf('pins')}>Go to the pins</LinkButton>}
+        title="You have read-only access"
+        action={<LinkButton href={hrefOf('pins')}>View pins</LinkButton>}
       >
-        Readers add nothing. Ask who invited you for a link as a member.
+        Readers cannot add content. Ask the person who invited you for a link with the Member role.
       </Empty>
     )
   }
-  if (place === 'peers') return <PeersView session={session} />
-  if (place === 'rewards') return <RewardsView session={session} route={route} />
-  if (place === 'activity') return <ActivityView session={session} />
-  if (place === 'settings') return <SettingsView session={session} />
+  if (view === 'peers') return <PeersView session={session} />
+  if (view === 'rewards') return <RewardsView session={session} route={route} />
+  if (view === 'activity') return <ActivityView session={session} />
+  if (view === 'settings') return <SettingsView session={session} />
   return (
     <Empty
       icon="search"
-      title="Nothing is here"
-      action={<LinkButton href={hrefOf('pins')}>Go to the pins</LinkButton>}
+      title="Page not found"
+      action={<LinkButton href={hrefOf('pins')}>View pins</LinkButton>}
     />
   )
 }
 
 function Head ({ session, state }: { readonly session: Session, readonly state: LiveState }): JSX.Element {
   const [inviting, setInviting] = useState(false)
-  const [tone, word] = words[state]
+  const [tone, label] = liveLabels[state]
   return (
     <header class="top">
       <div class="brand">
@@ -80,15 +80,15 @@ function Head ({ session, state }: { readonly session: Session, readonly state: 
       <a
         class="top-mode"
         href={hrefOf('connect')}
-        title="Show another peer"
-        aria-label={`${session.mode === 'tab' ? 'Peer in this browser' : 'Remote peer'}: show another peer`}
+        title="Switch peer"
+        aria-label={`${session.mode === 'tab' ? 'Peer in this browser' : 'Remote peer'}: switch peer`}
       >
         <Icon name={session.mode === 'tab' ? 'tab' : 'server'} />
         <span>{session.mode === 'tab' ? 'Peer in this browser' : 'Remote peer'}</span>
       </a>
       <div class="top-end">
         <span role="status" aria-live="polite">
-          <Badge tone={tone}>{word}</Badge>
+          <Badge tone={tone}>{label}</Badge>
         </span>
         <Button
           icon="invite"
@@ -112,10 +112,10 @@ function Head ({ session, state }: { readonly session: Session, readonly state: 
 }
 
 function offlineText ({ mode, live: { failure } }: Session): string {
-  if (mode === 'remote') return 'The peer does not answer. What you see may be old.'
-  return failure === noMember
-    ? 'No member is in reach. What you change is shared once one is.'
-    : `The peer of this browser has stopped${failure === undefined ? '' : `: ${failure}`}.`
+  if (mode === 'remote') return 'The peer is not responding. The data shown may be out of date.'
+  return failure === noPeerReachable
+    ? 'No cluster peer is reachable. Your changes will sync when the connection is restored.'
+    : `The peer in this browser has stopped${failure === undefined ? '' : `: ${failure}`}.`
 }
 
 function Banner ({ session }: { readonly session: Session }): JSX.Element {
@@ -123,8 +123,10 @@ function Banner ({ session }: { readonly session: Session }): JSX.Element {
   return (
     <div class="banner" role="status">
       <Icon name="offline" />
-      <p>{offlineText(session)}{session.mode === 'remote' && isBusy && ' Uploads go on once it does.'}</p>
-      {session.live.failure !== noMember && <Button icon="recover" onClick={session.live.retry}>Try now</Button>}
+      <p>{offlineText(session)}{session.mode === 'remote' && isBusy && ' Uploads will resume automatically.'}</p>
+      {session.live.failure !== noPeerReachable && (
+        <Button icon="recover" onClick={session.live.retry}>Retry now</Button>
+      )}
     </div>
   )
 }
@@ -133,17 +135,17 @@ function Banner ({ session }: { readonly session: Session }): JSX.Element {
 export function Shell ({ session }: { readonly session: Session }): JSX.Element {
   const route = useRoute()
   const main = useRef<HTMLElement>(null)
-  const place = route.parts[0] ?? 'pins'
+  const view = route.parts[0] ?? 'pins'
   const address = route.parts.join('/')
   const state = useLiveState(session.live)
-  const offered: Readonly<Record<string, boolean>> = { add: mayChange(session), rewards: useHasRewards(session) }
+  const isAvailable: Readonly<Record<string, boolean>> = { add: mayChange(session), rewards: useHasRewards(session) }
   const isFirst = useRef(true)
   // Starts recording events immediately, regardless of the current view.
   useEffect(() => {
     recorderOf(session)
   }, [session])
   useEffect(() => {
-    document.title = `${titles.get(place) ?? 'Pin'} · ${session.title} · pinswarm`
+    document.title = `${titles.get(view) ?? 'Pin'} · ${session.title} · pinswarm`
     // Moves the focus to the start of a new view, unless the view has focused an element itself. The initial view keeps
     // the browser's default focus.
     if (!isFirst.current && main.current?.contains(document.activeElement) !== true) main.current?.focus()
@@ -167,12 +169,12 @@ export function Shell ({ session }: { readonly session: Session }): JSX.Element 
       </div>
       <nav class="nav" aria-label="Main">
         <ul>
-          {places.filter(([name]) => offered[name] ?? true).map(([name, title, icon]) => (
+          {navItems.filter(([name]) => isAvailable[name] ?? true).map(([name, title, icon]) => (
             <li key={name}>
-              <a href={hrefOf(name)} aria-current={name === place ? 'page' : undefined}>
+              <a href={hrefOf(name)} aria-current={name === view ? 'page' : undefined}>
                 <Icon name={icon} size={18} />
                 {title}
-                {name === 'add' && <Uploading session={session} isShown={place === 'add'} />}
+                {name === 'add' && <Uploading session={session} isShown={view === 'add'} />}
               </a>
             </li>
           ))}

@@ -19,13 +19,13 @@ const maxWait = 1_000
  * blocks.
  */
 const rate = 2_500
-const longestRest = 1_000
+const maxPause = 1_000
 
 const idle = async (): Promise<void> => {
   // requestIdleCallback is missing in workers and in some browsers.
   if ('requestIdleCallback' in globalThis) {
     await new Promise((resolve) => {
-      requestIdleCallback(resolve, { timeout: longestRest })
+      requestIdleCallback(resolve, { timeout: maxPause })
     })
   }
 }
@@ -35,7 +35,7 @@ export class IdleReplication {
   readonly #max: bigint
   #requestedAt = -Infinity
   #before: bigint | undefined
-  #turn: Promise<void> = Promise.resolve()
+  #queue: Promise<void> = Promise.resolve()
 
   /** `stored` returns the total bytes stored, including locally added content. */
   constructor (stored: () => Promise<bigint>, max = defaultCopyMax) {
@@ -58,9 +58,9 @@ export class IdleReplication {
    * reached.
    */
   async pace ({ signal }: AbortOptions = {}): Promise<void> {
-    const before = this.#turn
+    const before = this.#queue
     const { promise, resolve } = Promise.withResolvers<void>()
-    this.#turn = promise
+    this.#queue = promise
     try {
       await before
       signal?.throwIfAborted()
@@ -71,7 +71,7 @@ export class IdleReplication {
       // Skips the delay if the page is hidden. A hidden page does not need to render smoothly, and its timers fire only
       // once a second or once a minute.
       const isVisible = typeof document === 'undefined' || document.visibilityState !== 'hidden'
-      if (isVisible) await systemClock.sleep(Math.min(Math.max(0, grown) / rate, longestRest), { signal })
+      if (isVisible) await systemClock.sleep(Math.min(Math.max(0, grown) / rate, maxPause), { signal })
       for (
         const since = performance.now();
         performance.now() - this.#requestedAt < idleAfter && performance.now() - since < maxWait;

@@ -13,9 +13,9 @@ const maxAddresses = 200
 
 /** Returns the saved addresses, skipping any that cannot be parsed. */
 export async function knownAddresses (store: Store): Promise<readonly Multiaddr[]> {
-  const kept = await store.get(key)
-  if (kept === undefined) return []
-  return new TextDecoder().decode(kept).split('\n').slice(0, maxAddresses).flatMap((text) => {
+  const saved = await store.get(key)
+  if (saved === undefined) return []
+  return new TextDecoder().decode(saved).split('\n').slice(0, maxAddresses).flatMap((text) => {
     try {
       return text === '' ? [] : [multiaddr(text)]
     } catch {
@@ -33,8 +33,8 @@ export function keepAddresses (
   let running = Promise.resolve()
   let written = ''
   const write = async (): Promise<void> => {
-    const near = await transport.addressesOf(transport.connectedPeers())
-    const text = near.slice(0, maxAddresses).map(String).toSorted().join('\n')
+    const addresses = await transport.addressesOf(transport.connectedPeers())
+    const text = addresses.slice(0, maxAddresses).map(String).toSorted().join('\n')
     if (text === '' || text === written) return
     await store.batch([{ type: 'put', key, value: new TextEncoder().encode(text) }])
     written = text
@@ -45,7 +45,7 @@ export function keepAddresses (
       running = every(systemClock, interval, write, { signal: abort.signal, onError: () => {} })
     },
     stop: async () => {
-      abort.abort(new Error('the peer stops'))
+      abort.abort(new Error('the peer is stopping'))
       await running
     }
   }

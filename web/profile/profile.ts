@@ -54,9 +54,9 @@ export async function inProfile<T> (store: string, work: (profile: Store) => Pro
     try {
       return await work(profile)
     } finally {
-      const isOver = await isEmpty(profile).catch(() => false)
+      const isUnused = await isEmpty(profile).catch(() => false)
       await profile.close()
-      if (isOver) await deleteDatabase(databaseOf(store))
+      if (isUnused) await deleteDatabase(databaseOf(store))
     }
   }) as T
 }
@@ -69,11 +69,11 @@ export async function loadProfile (store: string, options: ProfileOptions): Prom
     const privateKey = key === undefined ? await generateKeyPair('Ed25519') : privateKeyFromProtobuf(key)
     const databases = `${store}-${clusterKey(link)}`
     const name = options.name ?? (named === undefined ? undefined : decoder.decode(named))
-    await keep(
+    await saveChanges(
       profile,
       {
         [keys.identity]: privateKeyToProtobuf(privateKey),
-        [keys.joined]: linkToKeep(link, options),
+        [keys.joined]: encodeLink(link, options),
         [keys.known]: encoder.encode([...new Set([...await knownDatabases(profile), databases])].join('\n')),
         ...name === undefined ? {} : { [keys.name]: encoder.encode(name) }
       },
@@ -84,14 +84,14 @@ export async function loadProfile (store: string, options: ProfileOptions): Prom
 }
 
 /** Encodes a join link for storage, without the secret if `keepSecret` is false. */
-export const linkToKeep = (link: JoinLink, { keepSecret }: Pick<WebPeerOptions, 'keepSecret'>): Uint8Array =>
+export const encodeLink = (link: JoinLink, { keepSecret }: Pick<WebPeerOptions, 'keepSecret'>): Uint8Array =>
   encoder.encode(encodeJoinFragment(keepSecret === false ? { ...link, secret: undefined } : link))
 
 /**
  * Writes the entries that have changed. Quota errors are thrown only if `isNeeded` is set, so that a browser with full
  * storage can still open its existing data.
  */
-export async function keep (
+export async function saveChanges (
   profile: Store,
   entries: Readonly<Record<string, Uint8Array>>,
   { isNeeded }: { readonly isNeeded: boolean }
@@ -109,8 +109,8 @@ export async function keep (
 
 /** Returns the link stored under `key`, by default the most recently joined one. */
 export async function linkOf (profile: Store, key: string = keys.joined): Promise<JoinLink | undefined> {
-  const kept = await profile.get(key)
-  return kept === undefined ? undefined : decodeJoinLink(decoder.decode(kept))
+  const saved = await profile.get(key)
+  return saved === undefined ? undefined : decodeJoinLink(decoder.decode(saved))
 }
 
 /** Returns the database prefixes of all clusters joined with this profile. */
@@ -134,15 +134,17 @@ export async function deleteCluster ({ store, databases, link }: Profile): Promi
   await inProfile(store, async (profile) => {
     const known = (await knownDatabases(profile)).filter((prefix) => prefix !== databases)
     const joined = await linkOf(profile)
-    const gone = known.length === 0
+    const obsolete = known.length === 0
       ? Object.values(keys)
       : joined?.clusterName === link.clusterName
           // A link that was stored without its secret (`keepSecret: false`) is matched by cluster name only.
           && (joined.secret ?? link.secret).toLowerCase() === link.secret.toLowerCase()
       ? [keys.joined]
       : []
-    await profile.batch(gone.map((key) => ({ type: 'del', key })))
-    if (known.length > 0) await keep(profile, { [keys.known]: encoder.encode(known.join('\n')) }, { isNeeded: false })
+    await profile.batch(obsolete.map((key) => ({ type: 'del', key })))
+    if (known.length > 0) {
+      await saveChanges(profile, { [keys.known]: encoder.encode(known.join('\n')) }, { isNeeded: false })
+    }
   })
 }
 
@@ -151,7 +153,7 @@ export function givenLink (join: WebPeerOptions['join']): JoinLink | undefined {
   if (typeof join !== 'string') return join
   const link = decodeJoinLink(join)
   if (link === undefined && join !== '' && !join.startsWith('#')) {
-    throw new InvalidJoinLinkError('this is not a join link')
+    throw new InvalidJoinLinkError('the join option is not a valid join link')
   }
   return link
 }
@@ -166,8 +168,8 @@ export function withSecret ({ join, secret }: ProfileOptions, before: JoinLink |
   if (secret !== undefined && !/^[0-9a-f]{64}$/i.test(secret)) {
     throw new InvalidConfigError('secret', 'must be 64 hexadecimal characters')
   }
-  const kept = before?.clusterName === link.clusterName ? before.secret : undefined
-  const found = secret ?? link.secret ?? kept
+  const saved = before?.clusterName === link.clusterName ? before.secret : undefined
+  const found = secret ?? link.secret ?? saved
   if (found === undefined) throw new SecretNeededError(link.clusterName)
   return { ...link, secret: found }
 }

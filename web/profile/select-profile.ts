@@ -14,13 +14,13 @@ import type { Profile, ProfileOptions } from './profile.ts'
 import {
   clusterKey,
   deleteCluster,
+  encodeLink,
   givenLink,
   inProfile,
-  keep,
   knownDatabases,
   linkOf,
-  linkToKeep,
   loadProfile,
+  saveChanges,
   withSecret
 } from './profile.ts'
 
@@ -67,12 +67,12 @@ async function find (options: ProfileOptions): Promise<{ readonly store: string,
     const { before, clusters } = await readKnown(first)
     const join = options.join ?? before
     if (join === undefined) throw new NotJoinedError([...clusters.values()].map(({ clusterName }) => clusterName))
-    const namesakes = [...clusters.values()].filter(({ clusterName, secret }) =>
+    const sameName = [...clusters.values()].filter(({ clusterName, secret }) =>
       clusterName === join.clusterName && secret !== undefined
     )
     const link = withSecret(
       { ...options, join },
-      before?.clusterName === join.clusterName ? before : namesakes.length === 1 ? namesakes[0] : undefined
+      before?.clusterName === join.clusterName ? before : sameName.length === 1 ? sameName[0] : undefined
     )
     const key = clusterKey(link)
     const own = `${firstStore}-${key}`
@@ -90,10 +90,10 @@ export async function openProfile ({ store, join, ...options }: WebPeerOptions):
   const profile = await loadProfile(found.store, { ...options, join: found.join })
   await inProfile(firstStore, async (first) => {
     const { pathname } = location
-    await keep(
+    await saveChanges(
       first,
       {
-        [clusterPrefix + profile.databases]: linkToKeep(profile.link, options),
+        [clusterPrefix + profile.databases]: encodeLink(profile.link, options),
         [pathPrefix + pathname.slice(0, pathname.lastIndexOf('/') + 1)]: encoder.encode(profile.databases)
       },
       { isNeeded: false }

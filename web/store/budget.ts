@@ -49,9 +49,11 @@ export class StorageBudget {
   async refresh (): Promise<void> {
     this.#refreshedAt = this.#options.now()
     this.#written = 0
-    const room = await this.#options.room()
-    this.#quota = room?.quota ?? unknownQuota
-    this.#free = room === undefined ? unknownQuota : room.quota - room.usage - Math.min(maxReserve, room.quota / 10)
+    const estimate = await this.#options.room()
+    this.#quota = estimate?.quota ?? unknownQuota
+    this.#free = estimate === undefined
+      ? unknownQuota
+      : estimate.quota - estimate.usage - Math.min(maxReserve, estimate.quota / 10)
   }
 
   /**

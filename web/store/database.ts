@@ -19,7 +19,7 @@ export interface Migration {
    * change, each time in a new transaction. `from` is the key that the previous call returned, or '' on the first call.
    * Returns undefined when done.
    */
-  readonly piece?: (transaction: IDBTransaction, from: string) => Promise<string | undefined>
+  readonly batch?: (transaction: IDBTransaction, from: string) => Promise<string | undefined>
 }
 
 export interface DatabaseOptions {
@@ -39,9 +39,9 @@ export interface DatabaseOptions {
 }
 
 /** Thrown when another tab has taken over the database as leader. */
-export class TurnLostError extends StoreError {
+export class LeadershipLostError extends StoreError {
   constructor () {
-    super('locked', 'another tab runs the peer now')
+    super('locked', 'another tab has taken over running the peer')
   }
 }
 
@@ -49,22 +49,22 @@ export class TurnLostError extends StoreError {
  * The key of a fencing counter, stored in the last object store. A tab increments the counter when it takes over as
  * leader. Every write checks that the counter has not changed since the database was opened.
  */
-const turnKey = 'web/turn'
+const fenceKey = 'web/turn'
 /** The key that stores where an unfinished migration resumes. It is in the last object store. */
-const pieceKey = 'web/piece'
+const resumeKey = 'web/piece'
 
 export class Database {
   readonly name: string
   readonly #onClosed: DatabaseOptions['onClosed']
-  readonly #turnStore: string
+  readonly #metaStore: string
   readonly #makeRoom: DatabaseOptions['makeRoom']
   #database: IDBDatabase | undefined
-  #gone: StoreError | undefined
-  #turn: unknown
+  #failure: StoreError | undefined
+  #fence: unknown
 
-  private constructor (name: string, turnStore: string, { onClosed, makeRoom }: DatabaseOptions) {
+  private constructor (name: string, metaStore: string, { onClosed, makeRoom }: DatabaseOptions) {
     this.name = name
-    this.#turnStore = turnStore
+    this.#metaStore = metaStore
     this.#onClosed = onClosed
     this.#makeRoom = makeRoom
   }
@@ -91,7 +91,7 @@ export class Database {
     mode: 'readonly' | 'readwrite',
     durability: 'relaxed' | 'strict' = 'relaxed'
   ): IDBTransaction {
-    if (this.#gone !== undefined) throw this.#gone
+    if (this.#failure !== undefined) throw this.#failure
     if (this.#database === undefined) throw new StoreError('closed', 'the store is closed')
     try {
       return this.#database.transaction(stores, mode, { durability })
@@ -106,10 +106,10 @@ export class Database {
    * to get the outcome.
    */
   ifLeader (transaction: IDBTransaction, write: () => void): void {
-    const turn = transaction.objectStore(this.#turnStore).get(turnKey)
-    turn.onsuccess = () => {
-      if (turn.result !== this.#turn) {
-        this.#lose(new TurnLostError())
+    const fence = transaction.objectStore(this.#metaStore).get(fenceKey)
+    fence.onsuccess = () => {
+      if (fence.result !== this.#fence) {
+        this.#fail(new LeadershipLostError())
         transaction.abort()
         return
       }
@@ -133,22 +133,24 @@ export class Database {
 
   /** Throws if the database has been closed, deleted, or taken over by another tab. */
   check (): void {
-    if (this.#gone !== undefined) throw this.#gone
+    if (this.#failure !== undefined) throw this.#failure
     if (this.#database === undefined) throw new StoreError('closed', 'the store is closed')
   }
 
   /** Converts an IndexedDB error to a StoreError. */
   error (error: unknown): Error {
     if (error instanceof StoreError) return error
-    if (this.#gone !== undefined) return this.#gone
+    if (this.#failure !== undefined) return this.#failure
     const name = error instanceof Error ? error.name : ''
     if (name === 'QuotaExceededError') {
-      return new StoreError('full', `the browser grants no more room for ${this.name}`, { cause: error })
+      return new StoreError('full', `cannot write to the database ${this.name} because browser storage is full`, {
+        cause: error
+      })
     }
     if (name === 'InvalidStateError' && this.#database === undefined) {
       return new StoreError('closed', 'the store is closed', { cause: error })
     }
-    return new StoreError('unavailable', `the database ${this.name} does not work: ${errorText(error)}`, {
+    return new StoreError('unavailable', `an operation on the database ${this.name} failed: ${errorText(error)}`, {
       cause: error
     })
   }
@@ -164,24 +166,28 @@ export class Database {
     for (let version: number | undefined;;) {
       const opened = this.#database = await this.#connect(stores, steps, openTimeout, version)
       opened.onversionchange = () => {
-        this.#lose(goneError(this.name, 'another tab deletes or upgrades it'))
+        this.#fail(unavailableError(this.name, 'another tab is deleting or upgrading it'))
       }
       opened.onclose = () => {
-        this.#lose(goneError(this.name, 'the browser closed it: its data was cleared, or its files cannot be read'))
+        this.#fail(
+          unavailableError(this.name, 'the browser closed it because its data was cleared or its files are unreadable')
+        )
       }
       const lacking = steps.length + 1 - opened.version
       if (lacking < 0) {
         throw new StoreError(
           'unavailable',
-          `the database ${this.name} was written by a newer version of this program: reload the page to get that one`
+          `the database ${this.name} was written by a newer version of this app: reload the page to update`
         )
       }
-      const missing = (lacking > 0 ? [this.#turnStore] : stores).find((store) =>
+      const missing = (lacking > 0 ? [this.#metaStore] : stores).find((store) =>
         !opened.objectStoreNames.contains(store)
       )
-      if (missing !== undefined) throw new StoreError('damaged', `the database ${this.name} has no ${missing}`)
-      const piece = steps[opened.version - 2]?.piece
-      while (piece !== undefined && await this.retryIfFull(() => this.#rewrite(piece))) { /* migrate the next piece */ }
+      if (missing !== undefined) {
+        throw new StoreError('damaged', `the database ${this.name} lacks the object store ${missing}`)
+      }
+      const batch = steps[opened.version - 2]?.batch
+      while (batch !== undefined && await this.retryIfFull(() => this.#rewrite(batch))) { /* migrate the next batch */ }
       if (lacking === 0) return
       version = opened.version + 1
       this.close()
@@ -201,7 +207,8 @@ export class Database {
     const { promise: late, reject } = Promise.withResolvers<never>()
     const timer = setTimeout(() => {
       reject(new StoreError('locked', `the database ${this.name} is in use by another tab`))
-      // An open request cannot be canceled, so the connection is closed if it arrives late.
+      // An open request cannot be canceled, so the connection is closed if it arrives late. A late failure is ignored,
+      // because the timeout has already been reported.
       opening.then((opened) => {
         opened.close()
       }, () => {})
@@ -216,7 +223,7 @@ export class Database {
         if (step === undefined) return
         const transaction = unwrap(wrapped)
         step.change?.(transaction)
-        if (step.piece !== undefined) transaction.objectStore(this.#turnStore).put('', pieceKey)
+        if (step.batch !== undefined) transaction.objectStore(this.#metaStore).put('', resumeKey)
       }
     }).then((opened) => unwrap(opened))
     try {
@@ -230,15 +237,15 @@ export class Database {
    * Runs the next batch of an incremental migration. Returns false if no batch was left. Each batch runs only once,
    * even if several tabs migrate concurrently.
    */
-  async #rewrite (piece: NonNullable<Migration['piece']>): Promise<boolean> {
+  async #rewrite (batch: NonNullable<Migration['batch']>): Promise<boolean> {
     const transaction = this.transaction([...this.#database?.objectStoreNames ?? []], 'readwrite')
-    const notes = transaction.objectStore(this.#turnStore)
-    const [from] = await results(transaction, [notes.get(pieceKey) as IDBRequest<string | undefined>])
+    const metadata = transaction.objectStore(this.#metaStore)
+    const [from] = await results(transaction, [metadata.get(resumeKey) as IDBRequest<string | undefined>])
     if (from === undefined) return false
     try {
-      const next = await piece(transaction, from)
-      if (next === undefined) notes.delete(pieceKey)
-      else notes.put(next, pieceKey)
+      const next = await batch(transaction, from)
+      if (next === undefined) metadata.delete(resumeKey)
+      else metadata.put(next, resumeKey)
     } catch (error) {
       // Aborts the transaction so that a partly migrated batch is not committed.
       if (transaction.error === null) transaction.abort()
@@ -249,35 +256,35 @@ export class Database {
   }
 
   async #begin (takeOver: boolean): Promise<void> {
-    this.#turn = await this.retryIfFull(async () => {
-      const transaction = this.transaction(this.#turnStore, takeOver ? 'readwrite' : 'readonly')
-      const store = transaction.objectStore(this.#turnStore)
-      const [turn] = await results(transaction, [store.get(turnKey) as IDBRequest<number | undefined>])
-      if (!takeOver) return turn
-      const next = (turn ?? 0) + 1
-      store.put(next, turnKey)
+    this.#fence = await this.retryIfFull(async () => {
+      const transaction = this.transaction(this.#metaStore, takeOver ? 'readwrite' : 'readonly')
+      const store = transaction.objectStore(this.#metaStore)
+      const [fence] = await results(transaction, [store.get(fenceKey) as IDBRequest<number | undefined>])
+      if (!takeOver) return fence
+      const next = (fence ?? 0) + 1
+      store.put(next, fenceKey)
       await committed(transaction)
       return next
     })
   }
 
-  #lose (error: StoreError): void {
-    if (this.#gone !== undefined || this.#database === undefined) return
-    this.#gone = error
+  #fail (error: StoreError): void {
+    if (this.#failure !== undefined || this.#database === undefined) return
+    this.#failure = error
     this.close()
     this.#onClosed?.(error)
   }
 }
 
-const goneError = (name: string, what: string): StoreError =>
-  new StoreError('unavailable', `the database ${name} is gone: ${what}`)
+const unavailableError = (name: string, detail: string): StoreError =>
+  new StoreError('unavailable', `the database ${name} is no longer available: ${detail}`)
 
 function openError (name: string, error: unknown): StoreError {
   const kind = error instanceof Error ? error.name : ''
-  const [reason, what]: readonly [StoreErrorReason, string] = kind === 'QuotaExceededError'
-    ? ['full', 'has no room']
+  const [reason, detail]: readonly [StoreErrorReason, string] = kind === 'QuotaExceededError'
+    ? ['full', 'cannot be opened because browser storage is full']
     : ['unavailable', 'cannot be opened']
-  return new StoreError(reason, `the database ${name} ${what}: ${errorText(error)}`, { cause: error })
+  return new StoreError(reason, `the database ${name} ${detail}: ${errorText(error)}`, { cause: error })
 }
 
 /** Deletes a database once every tab has closed it. Does nothing if the database does not exist. */

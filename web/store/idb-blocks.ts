@@ -149,7 +149,7 @@ class IdbBlocks implements IdbBlockStorage {
     if (bytes !== unreadable && await matchesCid(cid, bytes)) return bytes
     await this.#onDamage(async () => {
       if (await this.#changes.add({ type: 'check', key, cid }, 0) === true) {
-        this.#log.warn('block %s was broken and has been removed', cid)
+        this.#log.warn('removed the corrupt block %s', cid)
       }
     })
     return undefined
@@ -255,12 +255,18 @@ class IdbBlocks implements IdbBlockStorage {
       // transactions that only delete.
       return await this.#write(changes, broken, true)
     })
-    const lost = await this.#lost(changes, outcomes)
-    if (lost.size === 0) return outcomes
-    this.#log.warn('%d blocks were not as they were written and are written again', lost.size)
-    const again = await this.#write(changes.filter(({ type, key }) => type === 'put' && lost.has(key)), lost)
-    if (again.some((outcome) => outcome !== true) || (await this.#lost(changes, outcomes)).size > 0) {
-      throw new StoreError('damaged', `the database ${this.#database.name} does not keep what is written`)
+    const unverified = await this.#unverified(changes, outcomes)
+    if (unverified.size === 0) return outcomes
+    this.#log.warn('rewriting %d blocks that failed verification after being written', unverified.size)
+    const again = await this.#write(
+      changes.filter(({ type, key }) => type === 'put' && unverified.has(key)),
+      unverified
+    )
+    if (again.some((outcome) => outcome !== true) || (await this.#unverified(changes, outcomes)).size > 0) {
+      throw new StoreError(
+        'damaged',
+        `the database ${this.#database.name} is damaged: written blocks do not read back correctly`
+      )
     }
     return outcomes
   }
@@ -320,7 +326,11 @@ class IdbBlocks implements IdbBlockStorage {
     } catch (error) {
       const mapped = this.#database.error(failure ?? error)
       const isFull = mapped instanceof StoreError && mapped.reason === 'full'
-      if (isFull) await this.#reserve.refused(this.#database).catch(() => {})
+      if (isFull) {
+        await this.#reserve.refused(this.#database).catch((cause: unknown) => {
+          this.#log.debug('could not release the quota used by a rejected write: %s', cause)
+        })
+      }
       const isTight = isFull && reserves && this.#used === 0
       if (isTight && this.#reserve.shrink()) return await this.#write(changes, broken, uncounted)
       throw this.#refused(mapped)
@@ -338,7 +348,7 @@ class IdbBlocks implements IdbBlockStorage {
   }
 
   /** Returns the keys of written blocks that do not read back correctly. */
-  async #lost (changes: readonly Change[], outcomes: readonly Outcome[]): Promise<ReadonlySet<string>> {
+  async #unverified (changes: readonly Change[], outcomes: readonly Outcome[]): Promise<ReadonlySet<string>> {
     const last = new Map<string, Uint8Array>()
     for (const [index, change] of changes.entries()) {
       if (change.type === 'put' && typeof outcomes[index] === 'boolean') last.set(change.key, change.bytes)

@@ -22,15 +22,15 @@ const interval = 1000
 
 /** Tracks recently freed space that the browser may not have noticed yet. */
 export class FreedSpace {
-  #madeAt = -Infinity
+  #freedAt = -Infinity
 
   record (): void {
-    this.#madeAt = Date.now()
+    this.#freedAt = Date.now()
   }
 
   /** If space was freed recently, waits briefly and returns true so that the caller retries its write. */
   async waitForRetry (): Promise<boolean> {
-    if (timeSince(Date, this.#madeAt) > seenWithin) return false
+    if (timeSince(Date, this.#freedAt) > seenWithin) return false
     await systemClock.sleep(interval)
     return true
   }

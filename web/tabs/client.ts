@@ -87,6 +87,7 @@ export function tabClient (channel: TabChannel, { cluster, locks }: TabClientOpt
       successor = next
       stopListening()
       for (const call of calls.values()) call.handOver(next)
+      // If the presence lock was never acquired, there is nothing to release.
       present.then((leave) => {
         leave()
       }, () => {})
@@ -121,7 +122,7 @@ class Call {
   readonly #chunks: Uint8Array[] = []
   /** The leader that the request was sent to, if known. */
   #leader: string | undefined
-  #answered = false
+  #hasResponse = false
   #ended = false
   #failure: Error | undefined
   #wake: () => void = () => {}
@@ -129,6 +130,7 @@ class Call {
 
   constructor (components: CallComponents) {
     this.#components = components
+    // Avoids unhandled rejections. Callers that await these promises still receive the error.
     this.#head.promise.catch(() => {})
     this.#trailers.promise.catch(() => {})
   }
@@ -138,6 +140,7 @@ class Call {
     const leave = onAbort(signal, (reason) => {
       this.#cancel(reason as Error)
     })
+    // Ignores the rejection, because the caller receives the same error from the response.
     void this.#trailers.promise.finally(leave).catch(() => {})
     // Asks which tab is the leader. The request itself is sent when the leader replies.
     channel.send({ kind: 'who' })
@@ -164,7 +167,7 @@ class Call {
   receive (reply: Reply): void {
     if (this.#ended) return
     if (reply.kind === 'head') {
-      this.#answered = true
+      this.#hasResponse = true
       this.#head.resolve({
         status: reply.status,
         body: this.#bodyOf(),
@@ -173,8 +176,9 @@ class Call {
       })
     } else if (reply.kind === 'data') {
       // Cancels the request if the leader exceeds the flow-control window, which a correct leader never does.
-      if (this.#chunks.length >= window) this.#cancel(new Error('another tab sent more than was asked for'))
-      else this.#chunks.push(reply.bytes)
+      if (this.#chunks.length >= window) {
+        this.#cancel(new Error('the leader tab sent more data than the flow-control window allows'))
+      } else this.#chunks.push(reply.bytes)
       this.#wake()
     } else if (reply.kind === 'end') {
       this.#finish()
@@ -194,7 +198,7 @@ class Call {
 
   /** True if the request can be sent to a new leader: it has not been sent yet, or it is a GET with no response yet. */
   get #canSend (): boolean {
-    return this.#leader === undefined || (this.#components.request.method === 'GET' && !this.#answered)
+    return this.#leader === undefined || (this.#components.request.method === 'GET' && !this.#hasResponse)
   }
 
   #send (): void {
@@ -202,7 +206,7 @@ class Call {
     const message = { kind: 'request', id, from: tab, to: this.#leader, method, url, headers, body } as const
     // Validates the message before sending it, because the leader would drop an invalid message and never respond.
     if (decodeTabMessage(message) === undefined) {
-      this.fail(new Error('this call is too long to be passed on to another tab'))
+      this.fail(new Error('the request is too long to forward to the tab that runs the peer'))
     } else channel.send(message)
   }
 
@@ -237,7 +241,7 @@ class Call {
         await promise
       }
     } finally {
-      this.#cancel(new Error('the answer was not read to its end'))
+      this.#cancel(new Error('the response body was not fully read'))
     }
   }
 }

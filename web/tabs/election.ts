@@ -6,7 +6,7 @@
  * Pages that run pinswarm 0.1.0 use a single legacy lock and write without checking that they are still the leader. The
  * leader therefore also holds the legacy lock in shared mode, which blocks 0.1.0 pages but not newer tabs.
  */
-import { TurnLostError } from '../store/database.ts'
+import { LeadershipLostError } from '../store/database.ts'
 import type { HeldLock, Locks } from './locks.ts'
 import { hold } from './locks.ts'
 
@@ -51,7 +51,7 @@ export class Election {
 
   /** Steals the leader lock, which resolves the pending `next` call. Resolves once this tab is the leader. */
   async takeOver (): Promise<void> {
-    this.#queue.abort(new Error('the tab that runs the peer sleeps'))
+    this.#queue.abort(new Error('the tab that runs the peer is not responding'))
     await this.#pending
   }
 
@@ -79,7 +79,7 @@ export class Election {
       }
     )
     const turn = await this.#enter(held, { signal })
-    if (turn === undefined) throw new Error('the browser gives no lock')
+    if (turn === undefined) throw new Error('the browser did not grant the lock that is needed to run the peer')
     return turn
   }
 
@@ -109,7 +109,7 @@ export class Election {
         // Waits for a query to the lock manager. The manager responds in order, so `isLost` is up to date once the
         // query resolves.
         await this.#locks.query()
-        if (isLost) throw new TurnLostError()
+        if (isLost) throw new LeadershipLostError()
       },
       release: async () => {
         await Promise.all([shared.release(), turn.release()])

@@ -18,7 +18,7 @@ interface Resumer {
    * Returns the request that fetches the remainder of the response. This method is optional: by default, the original
    * request is repeated.
    */
-  readonly ask?: (request: ClientRequest) => ClientRequest
+  readonly nextRequest?: (request: ClientRequest) => ClientRequest
   /** Called when a resumed response starts. Returns any bytes to emit before the body of that response. */
   readonly begin: (response: ClientResponse) => Uint8Array | undefined
   /** True if the stream ends only when the peer stops. */
@@ -39,7 +39,7 @@ function content (): Resumer {
       read += chunk.length - known
       return chunk.subarray(known)
     },
-    ask: (request) => {
+    nextRequest: (request) => {
       const range = /^bytes=(\d+)-$/.exec(request.headers['Range'] ?? 'bytes=0-')
       return range === null
         ? request
@@ -125,8 +125,8 @@ export interface ResumableOptions {
 
 export const resumable = ({ send, isHere, isOver }: ResumableOptions): Transport => async (given) => {
   const resumer = resumerFor(given)
-  const isOnce = typeof given.body === 'object' && !(given.body instanceof Blob)
-  if (resumer === undefined || (isOnce && isHere())) return await send(given)
+  const isStreamed = typeof given.body === 'object' && !(given.body instanceof Blob)
+  if (resumer === undefined || (isStreamed && isHere())) return await send(given)
   const request = { ...given, body: await plainBody(given.body) }
   const sendWithRetry = async (wanted: ClientRequest): Promise<ClientResponse> => {
     for (;;) {
@@ -140,6 +140,7 @@ export const resumable = ({ send, isHere, isOver }: ResumableOptions): Transport
   const first = await sendWithRetry(request)
   if (first.status >= 300) return first
   const trailers = Promise.withResolvers<HeaderList>()
+  // Avoids an unhandled rejection, because the body throws the same error.
   trailers.promise.catch(() => {})
   const body = async function* (): AsyncGenerator<Uint8Array> {
     try {
@@ -158,7 +159,7 @@ export const resumable = ({ send, isHere, isOver }: ResumableOptions): Transport
         } catch (error) {
           if (!(error instanceof LeaderGoneError)) throw error
         }
-        response = await sendWithRetry(resumer.ask?.(request) ?? request)
+        response = await sendWithRetry(resumer.nextRequest?.(request) ?? request)
         if (response.status >= 300) throw new LeaderGoneError()
         const before = resumer.begin(response)
         if (before !== undefined) yield before

@@ -45,10 +45,10 @@ export function serveTabs (channel: TabChannel, api: Api, { leader, cluster, con
    * True if another tab is the leader of a different cluster. In that case, requests without a `to` field are ignored.
    */
   let hasOtherLeader = false
-  const take = (request: TabRequest): void => {
+  const accept = (request: TabRequest): void => {
     if (running.has(request.id) || (request.to === undefined ? hasOtherLeader : request.to !== leader)) return
     if (running.size >= maxRequests) {
-      channel.send({ kind: 'fail', id: request.id, message: 'too many calls of other tabs at the same time' })
+      channel.send({ kind: 'fail', id: request.id, message: 'too many concurrent requests from other tabs' })
       return
     }
     const responder = new Responder(channel, api, leader, request.from)
@@ -65,7 +65,7 @@ export function serveTabs (channel: TabChannel, api: Api, { leader, cluster, con
     if (message.kind === 'who') announce()
     else if (message.kind === 'abort') running.get(message.id)?.abort()
     else if (message.kind === 'read') running.get(message.id)?.read(message.chunks)
-    else if (message.kind === 'request') take(message)
+    else if (message.kind === 'request') accept(message)
     else if (message.kind === 'leader' && message.cluster !== cluster) hasOtherLeader = true
   }
   let confirming: Promise<void> | undefined
@@ -77,6 +77,7 @@ export function serveTabs (channel: TabChannel, api: Api, { leader, cluster, con
     })
     if (confirming === undefined) handle(message)
     else {
+      // A rejection means that this tab is no longer the leader, so the message is dropped.
       confirming.then(() => {
         handle(message)
       }, () => {})
@@ -87,7 +88,7 @@ export function serveTabs (channel: TabChannel, api: Api, { leader, cluster, con
   channel.send({ kind: 'who' })
   return () => {
     stopListening()
-    stop.abort(new Error('this tab serves no longer'))
+    stop.abort(new Error('this tab stopped serving requests from other tabs'))
     for (const responder of running.values()) responder.abort()
   }
 }
@@ -110,7 +111,7 @@ class Responder {
   }
 
   abort (): void {
-    this.#abort.abort(new Error('the tab that asked is gone'))
+    this.#abort.abort(new Error('the requesting tab closed or canceled the request'))
     this.#wake()
   }
 

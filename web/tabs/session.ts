@@ -8,7 +8,7 @@ import { failingAs, localTransport } from '../../src/api/client/transport.ts'
 import type { AbortOptions, Logger } from '../../src/component.ts'
 import { errorText, systemClock, timeSince } from '../../src/component.ts'
 import { LeaderGoneError, SleepingTabError } from '../errors.ts'
-import { TurnLostError } from '../store/database.ts'
+import { LeadershipLostError } from '../store/database.ts'
 import type { WebPeerRole } from '../web-peer.ts'
 import type { TabChannel } from './channel.ts'
 import type { TabClient } from './client.ts'
@@ -109,7 +109,7 @@ export class TabSession<R extends Running> {
   }
 
   async stop (): Promise<void> {
-    this.#ended.abort(new Error('the peer of this tab is stopped'))
+    this.#ended.abort(new Error('the peer in this tab is stopped'))
     this.#client?.close()
     this.#client = undefined
     const ending = this.#lead === undefined ? undefined : this.#end(this.#lead)
@@ -120,6 +120,7 @@ export class TabSession<R extends Running> {
   }
 
   readonly transport: Transport = async (request) => {
+    // Ignores the rejection, because `#confirm` then steps down and the request is forwarded to the new leader.
     if (this.running !== undefined) await this.#confirm()?.catch(() => {})
     const { running } = this
     if (running !== undefined) {
@@ -132,7 +133,7 @@ export class TabSession<R extends Running> {
       return { ...response, body: failingAs(response.body, mapError) }
     }
     this.signal.throwIfAborted()
-    if (this.#client === undefined) throw new Error('the peer of this tab is not started: call start first')
+    if (this.#client === undefined) throw new Error('the peer in this tab is not started: call start() first')
     this.#startWatch()
     return await this.#client.transport(request)
   }
@@ -173,11 +174,11 @@ export class TabSession<R extends Running> {
     const lead: Lead<R> = { turn, abort: new AbortController() }
     this.#lead = lead
     const lose = (error: Error): void => {
-      if (error instanceof TurnLostError) void this.#track(this.#stepDown(lead))
+      if (error instanceof LeadershipLostError) void this.#track(this.#stepDown(lead))
       else this.#components.onFailed(error)
     }
     void turn.lost.then(() => {
-      lose(new TurnLostError())
+      lose(new LeadershipLostError())
     })
     try {
       const running = lead.running = await this.#components.run({
@@ -207,16 +208,16 @@ export class TabSession<R extends Running> {
   /** Steps down and becomes a follower after another tab has taken over. */
   async #stepDown (lead: Lead<R>): Promise<void> {
     if (this.#lead !== lead || this.signal.aborted) return
-    this.#components.log.info('another tab took over while this one slept')
+    this.#components.log.info('another tab took over the peer while this tab was frozen')
     this.#lead = undefined
     this.#follow()
     await this.#end(lead).catch((error: unknown) => {
-      this.#components.log.debug('its peer did not end cleanly: %s', errorText(error))
+      this.#components.log.debug('the peer did not stop cleanly after another tab took over: %s', errorText(error))
     })
   }
 
   async #end (lead: Lead<R>): Promise<void> {
-    lead.abort.abort(this.signal.reason ?? new TurnLostError())
+    lead.abort.abort(this.signal.reason ?? new LeadershipLostError())
     if (lead.stopServing === undefined) return
     lead.stopServing()
     lead.stopServing = undefined
@@ -249,7 +250,9 @@ export class TabSession<R extends Running> {
     this.#requested.resolve()
     if (this.#isWatching) return
     this.#isWatching = true
-    this.#watch().catch(() => {}).finally(() => {
+    this.#watch().catch((error: unknown) => {
+      if (!this.signal.aborted) this.#components.log.debug('stopped monitoring the leader tab: %s', errorText(error))
+    }).finally(() => {
       this.#isWatching = false
     })
   }
@@ -284,7 +287,7 @@ export class TabSession<R extends Running> {
 
   async #takeOver (client: TabClient): Promise<void> {
     const { election, takeOverLock, log } = this.#components
-    const alone = await hold(takeOverLock, { signal: this.signal })
+    const lock = await hold(takeOverLock, { signal: this.signal })
     try {
       // Checks again, because another tab may have taken over while this tab waited for the lock.
       if (this.#client !== client || await this.#probe(1)) return
@@ -292,11 +295,11 @@ export class TabSession<R extends Running> {
         this.#ready.resolve()
         return client.fail(new SleepingTabError())
       }
-      log.info('the tab that runs the peer does not answer: this one takes over')
+      log.info('taking over the peer because the tab that runs it is not responding')
       // Holds the lock until the takeover completes, after which this tab answers the probes of other tabs.
       await Promise.race([election.takeOver(), systemClock.sleep(probeTimeout)])
     } finally {
-      await alone?.release()
+      await lock?.release()
     }
   }
 }

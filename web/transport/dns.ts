@@ -9,7 +9,7 @@ import type { DNSResolver } from '@multiformats/dns/resolvers'
 import { dnsJsonOverHttps } from '@multiformats/dns/resolvers'
 
 const noResolver: DNSResolver = async () => {
-  throw new Error('a page has no DNS for names of addresses: set dnsResolver, or use the addresses themselves')
+  throw new Error('browsers cannot resolve /dnsaddr addresses: set the dnsResolver option, or use resolved addresses')
 }
 
 /** Returns a DNS client for the JSON DNS-over-HTTPS resolver at this URL. Without a URL, every lookup fails. */

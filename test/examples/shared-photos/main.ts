@@ -1,14 +1,17 @@
-/** A web app on a shared pinset: drop a photo, every open tab keeps it. Opened with a join link (`#join=…`), or asks for one. */
+/**
+ * A web app that replicates dropped photos to every open tab. It uses the join link in its URL (`#join=…`), or prompts
+ * for one.
+ */
 import type { WebPeer } from 'pinswarm/web'
 import { createWebPeer } from 'pinswarm/web'
 
 const element = <T extends HTMLElement>(id: string): T => document.getElementById(id) as T
-const state = (text: string): void => {
+const setStatus = (text: string): void => {
   element('state').textContent = text
 }
 const shown = new Set<string>()
 
-/** Photos are the pins of this cluster that say so. */
+/** Displays the pins whose metadata marks them as photos. */
 async function show (peer: WebPeer): Promise<void> {
   for await (const pin of peer.client.pins()) {
     const cid = pin.cid.toString()
@@ -23,19 +26,19 @@ async function show (peer: WebPeer): Promise<void> {
     for await (const part of peer.client.cat(cid)) parts.push(new Uint8Array(part))
     image.src = URL.createObjectURL(new Blob(parts))
   }
-  state(
+  setStatus(
     shown.size === 0
       ? 'No photos yet.'
-      : `${shown.size} ${shown.size === 1 ? 'photo' : 'photos'}, kept here and by every open tab.`
+      : `${shown.size} ${shown.size === 1 ? 'photo' : 'photos'}, stored in this tab and in every other open tab.`
   )
 }
 
-async function keep (peer: WebPeer, files: Iterable<File>): Promise<void> {
+async function upload (peer: WebPeer, files: Iterable<File>): Promise<void> {
   for (const file of files) {
-    state(`Adding ${file.name}…`)
+    setStatus(`Adding ${file.name}…`)
     const entries = [{ kind: 'file', path: file.name, content: file }] as const
     for await (const { cid } of peer.add(entries, { pin: { name: file.name, metadata: { kind: 'photo' } } })) {
-      state(`Added ${file.name}: ${cid?.toString() ?? ''}`)
+      setStatus(`Added ${file.name}: ${cid?.toString() ?? ''}`)
     }
   }
 }
@@ -48,8 +51,8 @@ async function run (join?: string): Promise<void> {
   const drop = element('drop')
   drop.hidden = false
   const add = (files: Iterable<File>): void => {
-    keep(peer, files).catch((error: unknown) => {
-      state(String(error))
+    upload(peer, files).catch((error: unknown) => {
+      setStatus(String(error))
     })
   }
   element<HTMLInputElement>('files').addEventListener('change', ({ target }) => {
@@ -68,21 +71,22 @@ async function run (join?: string): Promise<void> {
     add(event.dataTransfer?.files ?? [])
   })
   await show(peer)
-  // `events:dropped` comes by itself where something may have been missed, as when another tab begins to run the peer.
+  // `events:dropped` is emitted without a subscription if events may have been missed, for example when another tab
+  // takes over the peer.
   for await (const { type } of peer.client.events({ types: ['pin:added'] })) {
     if (type === 'pin:added' || type === 'events:dropped') await show(peer)
   }
 }
 
-function askForLink (reason: unknown): void {
-  state(reason instanceof Error ? reason.message : String(reason))
+function promptForLink (reason: unknown): void {
+  setStatus(reason instanceof Error ? reason.message : String(reason))
   const form = element<HTMLFormElement>('join')
   form.hidden = false
   form.onsubmit = (event) => {
     event.preventDefault()
     form.hidden = true
-    run(element<HTMLInputElement>('link').value).catch(askForLink)
+    run(element<HTMLInputElement>('link').value).catch(promptForLink)
   }
 }
 
-run(location.hash.startsWith('#join=') ? location.hash : undefined).catch(askForLink)
+run(location.hash.startsWith('#join=') ? location.hash : undefined).catch(promptForLink)

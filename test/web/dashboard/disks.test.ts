@@ -47,11 +47,11 @@ it('counts a small store as full only when almost all of it is used', () => {
 it('describes the full disks and the remedy in one message', () => {
   const disks = ['a', 'b', 'c'].map((name) => ({ name, free: 0 }))
   expect(fullText(disks.slice(0, 1))).toBe(
-    'a has no room left. New content fails there: unpin what is not needed, or make more room.'
+    'a has no free space, so new pins will fail there. Unpin unneeded content or add storage.'
   )
-  expect([disks.slice(0, 2), disks].map((some) => fullText(some).split('.')[0])).toEqual([
-    'a and b have no room left',
-    'a and 2 more have no room left'
+  expect([disks.slice(0, 2), disks].map((some) => fullText(some).split(',')[0])).toEqual([
+    'a and b have no free space',
+    'a and 2 more have no free space'
   ])
-  expect(fullText([{ name: 'a', free: 12_000_000 }])).toMatch(/^a has only 12\.0 MB left\./)
+  expect(fullText([{ name: 'a', free: 12_000_000 }])).toMatch(/^a has only 12\.0 MB of free space,/)
 })

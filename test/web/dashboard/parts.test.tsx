@@ -4,7 +4,7 @@ import { render } from 'preact'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { ClusterClient } from '../../../src/api/client.ts'
 import { InsufficientAllocationsError } from '../../../src/errors.ts'
-import { forgetTab, rememberPlace } from '../../../web/dashboard/session/saved-settings.ts'
+import { forgetTab, rememberPeer } from '../../../web/dashboard/session/saved-settings.ts'
 import type { Start } from '../../../web/dashboard/session/start.ts'
 import { Button, Dialog, Failure } from '../../../web/dashboard/ui/index.ts'
 import { AddDrop } from '../../../web/dashboard/views/add/drop.tsx'
@@ -25,7 +25,7 @@ function draw (node: ComponentChild): HTMLElement {
 
 function find<T extends Element> (root: ParentNode, selector: string): T {
   const found = root.querySelector<T>(selector)
-  if (found === null) throw new Error(`nothing is ${selector}`)
+  if (found === null) throw new Error(`no element matches ${selector}`)
   return found
 }
 
@@ -75,7 +75,7 @@ it('shows the peer counts and per-peer reasons of an allocation failure', () => 
     peers: [{ id: 'x', peername: 'alpha' }]
   }])
   expect(draw(<Failure what="Could not save" error={error} />).textContent).toBe(
-    'Could not save: it needs 3 peers, and 1 can hold it. Ask for fewer copies, or start more peerscan hold it: alpha'
+    'Could not save: the pin needs 3 peers, but only 1 can store it. Request fewer copies or add peerscan hold it: alpha'
   )
 })
 
@@ -88,7 +88,7 @@ it('reports an unreachable peer without the details of the failed request', asyn
   })
   const error: unknown = await client.id().catch((reason: unknown) => reason)
   expect(draw(<Failure what="Could not pin" error={error} />).textContent).toBe(
-    'Could not pin: the peer does not answer. Look whether its machine is on, and this device online'
+    'Could not pin: the peer is not responding. Check that it is running and that this device is online'
   )
 })
 
@@ -107,11 +107,11 @@ it('accepts an API address without a scheme', () => {
 
 it('offers to return to the in-browser peer after the user has connected to a remote peer', () => {
   onTestFinished(forgetTab)
-  rememberPlace({ mode: 'tab', name: 'zoo', keepSecret: true })
-  rememberPlace({ mode: 'remote', url: 'http://peer.invalid' })
+  rememberPeer({ mode: 'tab', name: 'zoo', keepSecret: true })
+  rememberPeer({ mode: 'remote', url: 'http://peer.invalid' })
   const onStart = vi.fn<(start: Start) => void>()
   const panels = [...draw(<ConnectPage onStart={onStart} />).querySelectorAll('.panel')]
-  panels.find(({ textContent }) => textContent.includes('Peer of zoo'))?.querySelector('button')?.click()
+  panels.find(({ textContent }) => textContent.includes('Return to zoo'))?.querySelector('button')?.click()
   expect(onStart).toHaveBeenCalledWith({ kind: 'resume', name: 'zoo', keepSecret: true })
 })
 

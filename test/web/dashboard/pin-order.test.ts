@@ -70,8 +70,8 @@ describe('pin list filters', () => {
 
   it('filter by status, type and allocation, and exclude removed pins', async () => {
     const table = tableOf(['a', 'b', 'c', 'd', 'e', 'f'])
-    table.setTally(1, { durable: 0, tabs: 0, busy: 0, failed: 1, away: 0 }, 'listed')
-    table.setTally(2, { durable: 0, tabs: 0, busy: 1, failed: 0, away: 0 }, 'listed')
+    table.setTally(1, { durable: 0, tabs: 0, busy: 0, failed: 1, unreachable: 0 }, 'listed')
+    table.setTally(2, { durable: 0, tabs: 0, busy: 1, failed: 0, unreachable: 0 }, 'listed')
     expect(await shown(table, { status: 'failed' })).toEqual(['cid1'])
     expect(await shown(table, { status: 'busy' })).toEqual(['cid2'])
     expect(await shown(table, { type: 'meta-pin', sort: 'cid', descending: false })).toEqual(['cid0', 'cid5'])

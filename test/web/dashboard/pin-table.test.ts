@@ -77,22 +77,22 @@ describe('PinTable', () => {
     )
     fc.assert(fc.property(commands, (run) => {
       const table = new PinTable()
-      const there = new Map<string, boolean>()
-      for (const [what, number] of run) {
+      const model = new Map<string, boolean>()
+      for (const [command, number] of run) {
         const cid = `cid${number}`
         const row = table.row(cid)
-        if (what === 'put') {
+        if (command === 'put') {
           table.put({ cid, name: '', created: 0, type: 1, wanted: 1, isMine: false })
-          there.set(cid, there.get(cid) ?? false)
-        } else if (what === 'remove') expect(table.remove(cid)).toBe(there.delete(cid))
+          model.set(cid, model.get(cid) ?? false)
+        } else if (command === 'remove') expect(table.remove(cid)).toBe(model.delete(cid))
         else if (row !== undefined) {
-          table.select(row, what === 'select')
-          there.set(cid, what === 'select')
+          table.select(row, command === 'select')
+          model.set(cid, command === 'select')
         }
       }
-      expect(table.size).toBe(there.size)
+      expect(table.size).toBe(model.size)
       expect([...table.selectedCids()].toSorted()).toEqual(
-        [...there].filter(([, selected]) => selected).map(([cid]) => cid).toSorted()
+        [...model].filter(([, selected]) => selected).map(([cid]) => cid).toSorted()
       )
       expect(table.selected).toBe(table.selectedCids().length)
     }))

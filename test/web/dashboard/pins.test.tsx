@@ -84,11 +84,11 @@ it('refetches the visible statuses after the pinset is reloaded', async () => {
   const list = await loaded(session)
   const knowledge = (): string => list.table.knowledge(list.table.row(cid) ?? -1)
   list.feed.setVisible([cid])
-  await expect.poll(knowledge).toBe('asked')
+  await expect.poll(knowledge).toBe('queried')
   const before = list.table
   session.emit({ type: 'events:dropped', data: 0 })
   await expect.poll(() => list.table === before).toBe(false)
-  await expect.poll(knowledge).toBe('asked')
+  await expect.poll(knowledge).toBe('queried')
 })
 
 it('repeats pending status and peer list requests after a stream interruption', async () => {
@@ -103,11 +103,11 @@ it('repeats pending status and peer list requests after a stream interruption', 
     await expect.poll(() => session.holding).toBeGreaterThan(before)
   }
   session.held = undefined
-  const heard = vi.fn<() => void>()
-  list.members.onChange(heard)
+  const onChange = vi.fn<() => void>()
+  list.members.onChange(onChange)
   session.emit({ type: 'events:dropped', data: 0 })
-  await expect.poll(() => heard.mock.calls.length).toBeGreaterThan(0)
-  await expect.poll(() => list.table.knowledge(list.table.row(cid) ?? -1)).toBe('asked')
+  await expect.poll(() => onChange.mock.calls.length).toBeGreaterThan(0)
+  await expect.poll(() => list.table.knowledge(list.table.row(cid) ?? -1)).toBe('queried')
 })
 
 it('finishes sorting while new pins keep arriving', async () => {
@@ -125,11 +125,11 @@ it('finishes sorting while new pins keep arriving', async () => {
       isMine: false
     })
   }
-  const coming = setInterval(() => {
+  const timer = setInterval(() => {
     session.emit({ type: 'pin:added', data: pin })
   }, 5)
   onTestFinished(() => {
-    clearInterval(coming)
+    clearInterval(timer)
   })
   await expect.poll(() => list.rows.length, { timeout: 20_000 }).toBe(200_001)
 })
@@ -186,10 +186,10 @@ it('updates the pin view for an unpin or repin missed during a stream interrupti
   await expect.poll(() => root.querySelector('h1')?.textContent).toBe('pin 0')
   await session.cluster.unpin(pin.cid)
   session.emit({ type: 'events:dropped', data: 0 })
-  await expect.poll(() => root.textContent).toContain('Not pinned any more')
+  await expect.poll(() => root.textContent).toContain('No longer pinned')
   await session.cluster.pin(pin.cid, { name: 'pin 0' })
   session.emit({ type: 'events:dropped', data: 0 })
-  await expect.poll(() => root.textContent).toContain('Held by')
+  await expect.poll(() => root.textContent).toContain('Status by peer')
 })
 
 it('refetches failed statuses after Recover is clicked', async () => {
@@ -213,7 +213,7 @@ it('the status filter finds changes made on other peers since the pinset was loa
   const { session, pins: [pin] } = await sessionWith(2)
   const list = await loaded(session)
   list.feed.setVisible([pin?.cid.toString() ?? ''])
-  await expect.poll(() => list.table.knowledge(0)).toBe('asked')
+  await expect.poll(() => list.table.knowledge(0)).toBe('queried')
   for (const [now, status] of [['pin_error', 'failed'], ['pinned', 'settled']] as const) {
     session.cluster.statusOfPins = now
     list.show({ ...allPins, status: 'busy' })
@@ -228,9 +228,9 @@ it('retries a failed pinset reload after a stream interruption', async () => {
   const list = await loaded(session)
   await session.cluster.pin(await cidOf('meanwhile'))
   session.cluster.breakAfter = 0
-  const asked = vi.spyOn(session.cluster, 'pins')
+  const listPins = vi.spyOn(session.cluster, 'pins')
   session.emit({ type: 'events:dropped', data: 0 })
-  await expect.poll(() => asked.mock.calls.length).toBeGreaterThan(0)
+  await expect.poll(() => listPins.mock.calls.length).toBeGreaterThan(0)
   session.cluster.breakAfter = Infinity
   await expect.poll(() => list.table.size, { timeout: 5_000 }).toBe(2)
 })

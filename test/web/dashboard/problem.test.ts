@@ -4,37 +4,37 @@ import { expect, it } from 'vitest'
 import { ApiError } from '../../../src/api/errors.ts'
 import { FewerCopiesError, FollowerModeError } from '../../../src/errors.ts'
 import { PinTimeoutError, StorageFullError } from '../../../src/ipfs/errors.ts'
-import { isUnreachable, meaningOf, problemText } from '../../../web/dashboard/problem.ts'
+import { explainError, isUnreachable, problemText } from '../../../web/dashboard/problem.ts'
 
 const cid = CID.parse('bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky')
 
 it('translates peer errors into user-facing messages with a remedy', () => {
-  const meanings: ReadonlyArray<readonly [string, RegExp]> = [
-    [new PinTimeoutError(cid, 120_000).message, /^no machine of this cluster could give this content\. Start/],
-    ['context canceled', /^no machine of this cluster/],
-    [new StorageFullError(5n, 5n).message, /^there is no room left for it\. Unpin/],
-    ['the disk of the IPFS store is full: ENOSPC: no space left on device, write', /^there is no room/],
-    [new FollowerModeError().message, /only follows the cluster\. Ask a member/],
+  const cases: ReadonlyArray<readonly [string, RegExp]> = [
+    [new PinTimeoutError(cid, 120_000).message, /^no cluster peer could provide this content\. Start/],
+    ['context canceled', /^no cluster peer/],
+    [new StorageFullError(5n, 5n).message, /^there is not enough free space\. Unpin/],
+    ['the disk of the IPFS store is full: ENOSPC: no space left on device, write', /^there is not enough free space/],
+    [new FollowerModeError().message, /is a follower and cannot change the pinset\. Use a trusted peer/],
     [
       new FewerCopiesError(cid.toString(), 1, 2, ['alpha: it is off']).message,
-      /^it is pinned, and on 1 of 2 peers so far/
+      /^the content is pinned, but so far stored on only 1 of 2 peers/
     ],
     [
       'Post "http://127.0.0.1:5001/api/v0/pin/add?arg=x": dial tcp 127.0.0.1:5001: connect: connection refused',
-      /^the IPFS of this machine does not answer\. Start its kubo/
+      /^the peer’s IPFS daemon is not responding\. Restart kubo/
     ],
-    ['context deadline exceeded', /^the answer took too long/]
+    ['context deadline exceeded', /^the request timed out/]
   ]
-  for (const [text, meaning] of meanings) expect(meaningOf(text)).toMatch(meaning)
-  expect(meaningOf('something new')).toBe('something new')
+  for (const [text, expected] of cases) expect(explainError(text)).toMatch(expected)
+  expect(explainError('something new')).toBe('something new')
 })
 
 it('distinguishes proxy errors from peer errors, and an unreachable peer from a rejection', () => {
   expect(problemText(new ApiError(413, '<html><h1>413 Request Entity Too Large</h1></html>'))).toMatch(
-    /no uploads of this size/
+    /exceeds the reverse proxy’s size limit/
   )
-  expect(problemText(new ApiError(403, '<html>no</html>'))).toBe('the server before this peer refused it (403)')
-  expect(problemText(new ApiError(502, '<html>Bad Gateway</html>'))).toMatch(/^the peer does not answer/)
+  expect(problemText(new ApiError(403, '<html>no</html>'))).toBe('a reverse proxy rejected the request (HTTP 403)')
+  expect(problemText(new ApiError(502, '<html>Bad Gateway</html>'))).toMatch(/^the peer is not responding/)
   expect(
     [
       new ApiError(502, 'x'),

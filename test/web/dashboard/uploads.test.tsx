@@ -16,9 +16,11 @@ const itemOf = (title: string, content: Blob): UploadItem => ({
   bytes: content.size,
   entries: [{ kind: 'file', path: title, content }]
 })
-const asksBeforeLeaving = (): boolean => !dispatchEvent(new Event('beforeunload', { cancelable: true }))
+const promptsOnClose = (): boolean => !dispatchEvent(new Event('beforeunload', { cancelable: true }))
 const broken = (): ApiError =>
-  new ApiError(0, 'POST "/add": the connection broke', { cause: new TypeError('the connection broke') })
+  new ApiError(0, 'POST "/add": the connection was interrupted', {
+    cause: new TypeError('the connection was interrupted')
+  })
 
 /** A session whose next `breaks` uploads fail with a connection error. */
 class BreakingSession extends TestSession {
@@ -80,7 +82,7 @@ it('resends an interrupted upload, and gives up if a responsive peer keeps dropp
   uploads.add(itemOf('never.txt', new Blob(['never'])), {})
   await expect.poll(() => uploads.all[1]?.state, { timeout: 10_000 }).toMatchObject({
     kind: 'failed',
-    error: expect.stringMatching(/^the peer does not answer/) as string
+    error: expect.stringMatching(/^the peer is not responding/) as string
   })
 })
 
@@ -95,7 +97,7 @@ it('reports an unreadable file by name and does not retry it', async () => {
   uploads.add(itemOf('gone.txt', gone), {})
   await expect.poll(() => uploads.all[0]?.state).toEqual({
     kind: 'failed',
-    error: 'gone.txt cannot be read any more: it was changed or removed. Choose it again'
+    error: 'could not read gone.txt because it was changed or removed. Select it again'
   })
   expect(session.tries).toBe(1)
 })
@@ -104,13 +106,13 @@ it('asks for confirmation before closing only while an upload is running', async
   const session = new TestSession()
   const { promise, resolve } = Promise.withResolvers<undefined>()
   session.held = { path: '/add', until: promise }
-  expect(asksBeforeLeaving()).toBe(false)
+  expect(promptsOnClose()).toBe(false)
   const uploads = uploadsOf(session)
   uploads.add(itemOf('a.txt', new Blob(['a'])), {})
-  expect(asksBeforeLeaving()).toBe(true)
+  expect(promptsOnClose()).toBe(true)
   resolve(undefined)
   await expect.poll(() => uploads.isBusy).toBe(false)
-  expect(asksBeforeLeaving()).toBe(false)
+  expect(promptsOnClose()).toBe(false)
 })
 
 it('asks for confirmation before closing during a bulk pin', async () => {
@@ -119,10 +121,10 @@ it('asks for confirmation before closing during a bulk pin', async () => {
   session.held = { path: '/allocations/', until: promise }
   const cid = 'bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky'
   const run = pinRunOf(session).start([{ number: 1, cid, name: '' }], {})
-  expect(asksBeforeLeaving()).toBe(true)
+  expect(promptsOnClose()).toBe(true)
   resolve(undefined)
   await run
-  expect(asksBeforeLeaving()).toBe(false)
+  expect(promptsOnClose()).toBe(false)
 })
 
 it('summarizes the progress and outcome of uploads', () => {
@@ -147,6 +149,6 @@ it('summarizes the progress and outcome of uploads', () => {
   expect([endText([done]), endText([done, done]), endText([done, failed])]).toEqual([
     { text: 'Added a', tone: 'note' },
     { text: 'Added 2 pins', tone: 'note' },
-    { text: '1 of 2 were not added: see Add', tone: 'error' }
+    { text: '1 of 2 uploads failed. See the Add page for details.', tone: 'error' }
   ])
 })

@@ -83,7 +83,7 @@ describe('event log', () => {
     expect(lineOf({ type: 'peer:disconnected', data: beta.toString() }, nameOf)?.text).toContain(
       beta.toString().slice(-8)
     )
-    expect(lineOf({ type: 'events:dropped', data: 10_000 }, nameOf)?.text).toBe('10,000 events were too many to show')
+    expect(lineOf({ type: 'events:dropped', data: 10_000 }, nameOf)?.text).toBe('10,000 events were missed')
     expect(lineOf({ type: 'pin:progressed', data: { cid: CID.parse(cid), blocks: 1 } }, nameOf)).toBeUndefined()
   })
 
@@ -107,8 +107,8 @@ describe('event log', () => {
       alert(ghost, 'pinqueue', '0', 4)
     ]
     expect(shownAlerts(alerts, () => '', () => false).map(({ text }) => text)).toEqual([
-      `Peer …${ghost.toString().slice(-8)} no longer says how many pins wait there`,
-      'one does not answer any more'
+      `Peer …${ghost.toString().slice(-8)} stopped reporting its pin queue length`,
+      'one stopped responding'
     ])
   })
 

@@ -6,10 +6,10 @@ import { IdleReplication } from '../../../web/ipfs/idle-replication.ts'
 it('serves callers in order and stops at the size limit', async () => {
   let stored = 0n
   // Each call adds one byte.
-  const copying = new IdleReplication(async () => stored++, 3n)
+  const replication = new IdleReplication(async () => stored++, 3n)
   const order: number[] = []
   const turns = [1, 2, 3, 4, 5].map(async (turn) => {
-    await copying.pace()
+    await replication.pace()
     order.push(turn)
   })
   const results = await Promise.allSettled(turns)
@@ -18,25 +18,25 @@ it('serves callers in order and stops at the size limit', async () => {
     .toEqual([true, true])
   // Deleting content frees space again.
   stored = 0n
-  await copying.pace()
+  await replication.pace()
 })
 
 it('waits while the app is making requests, but only for a limited time', async () => {
-  const copying = new IdleReplication(async () => 0n)
-  let asked = 0
-  const asking = setInterval(() => {
-    asked++
-    copying.noteRequest()
+  const replication = new IdleReplication(async () => 0n)
+  let requests = 0
+  const timer = setInterval(() => {
+    requests++
+    replication.noteRequest()
   }, 10)
-  copying.noteRequest()
-  await copying.pace()
-  clearInterval(asking)
-  expect(asked).toBeGreaterThan(5)
+  replication.noteRequest()
+  await replication.pace()
+  clearInterval(timer)
+  expect(requests).toBeGreaterThan(5)
 })
 
 it('rejects when its signal aborts, and does not block the next caller', async () => {
-  const copying = new IdleReplication(async () => 0n)
+  const replication = new IdleReplication(async () => 0n)
   const reason = new Error('enough')
-  await expect(copying.pace({ signal: AbortSignal.abort(reason) })).rejects.toBe(reason)
-  await copying.pace()
+  await expect(replication.pace({ signal: AbortSignal.abort(reason) })).rejects.toBe(reason)
+  await replication.pace()
 })

@@ -11,18 +11,18 @@ export const inFront = 2
 export const formatKey = 'format'
 
 /**
- * Returns the migration. `onPiece` is called for each batch with the number of earlier batches in this run. It can
+ * Returns the migration. `onBatch` is called for each batch with the number of earlier batches in this run. It can
  * delay the current batch.
  */
 export const nextVersion = (
-  onPiece: (before: number, store: IDBObjectStore) => Promise<void> = async () => {}
+  onBatch: (before: number, store: IDBObjectStore) => Promise<void> = async () => {}
 ): Migration => {
-  let pieces = 0
+  let batches = 0
   return {
     change: (transaction) => {
       transaction.objectStore(objectStore).put(new Uint8Array([]), formatKey)
     },
-    piece: async (transaction, from) => {
+    batch: async (transaction, from) => {
       const store = transaction.objectStore(objectStore)
       const range = IDBKeyRange.lowerBound(from, true)
       const [keys, values] = await results<IDBRequest>(transaction, [
@@ -34,7 +34,7 @@ export const nextVersion = (
         // Skips the database's metadata, which is in the same object store.
         if (value instanceof Uint8Array) store.put(new Uint8Array([inFront, ...value]), key)
       }
-      await onPiece(pieces++, store)
+      await onBatch(batches++, store)
       return keys.length < size ? undefined : keys.at(-1)
     }
   }

@@ -200,11 +200,11 @@ it('waits for a leader; when the leader changes, resends unanswered GETs and fai
             await never()
           })()
         })
-        : request.url.endsWith('/x') && request.method === 'GET' && asked++ === 0
+        : request.url.endsWith('/x') && request.method === 'GET' && requests++ === 0
         ? await echo(request)
         : await never()
   )
-  let asked = 0
+  let requests = 0
   expect((await early).status).toBe(202)
   const read = transport(call())
   const change = transport(call({ method: 'DELETE' }))

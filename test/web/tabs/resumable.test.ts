@@ -4,7 +4,7 @@ import type { ClientRequest, ClientResponse } from '../../../src/api/client/tran
 import { LeaderGoneError } from '../../../web/errors.ts'
 import { resumable } from '../../../web/tabs/resumable.ts'
 
-interface Answer {
+interface MockResponse {
   readonly status?: number
   readonly parts: readonly string[]
   readonly breaks?: boolean
@@ -25,31 +25,31 @@ const call = (method: ClientRequest['method'], path: string, more: Partial<Clien
  */
 async function read (
   request: ClientRequest,
-  answers: ReadonlyArray<Answer | undefined>
-): Promise<{ readonly text: string, readonly asked: readonly ClientRequest[], readonly trailers: unknown }> {
-  const asked: ClientRequest[] = []
+  responses: ReadonlyArray<MockResponse | undefined>
+): Promise<{ readonly text: string, readonly requests: readonly ClientRequest[], readonly trailers: unknown }> {
+  const requests: ClientRequest[] = []
   const send = async (given: ClientRequest): Promise<ClientResponse> => {
-    const answer = answers[asked.length]
-    asked.push(given)
-    if (answer === undefined) throw new LeaderGoneError()
-    const { status = 200, parts, breaks = false } = answer
+    const mock = responses[requests.length]
+    requests.push(given)
+    if (mock === undefined) throw new LeaderGoneError()
+    const { status = 200, parts, breaks = false } = mock
     return {
       status,
       header: () => null,
-      trailers: breaks ? new Promise(() => {}) : Promise.resolve([['x-end', String(asked.length)]]),
+      trailers: breaks ? new Promise(() => {}) : Promise.resolve([['x-end', String(requests.length)]]),
       body: (async function* () {
         for (const part of parts) yield encoder.encode(part)
         if (breaks) throw new LeaderGoneError()
       })()
     }
   }
-  const response = await resumable({ send, isHere: () => false, isOver: () => asked.length === answers.length })(
+  const response = await resumable({ send, isHere: () => false, isOver: () => requests.length === responses.length })(
     request
   )
   const decoder = new TextDecoder()
   let text = ''
   for await (const part of response.body) text += decoder.decode(part, { stream: true })
-  return { text, asked, trailers: await response.trailers }
+  return { text, requests, trailers: await response.trailers }
 }
 
 it('resumes a download where it stopped, whether or not the new leader honors the range', async () => {
@@ -61,16 +61,16 @@ it('resumes a download where it stopped, whether or not the new leader honors th
   ])
   expect(whole.text).toBe('abcdefgh')
   expect(whole.trailers).toEqual([['x-end', '4']])
-  expect(whole.asked.map(({ headers }) => headers['Range'])).toEqual([undefined, 'bytes=5-', 'bytes=5-', 'bytes=6-'])
+  expect(whole.requests.map(({ headers }) => headers['Range'])).toEqual([undefined, 'bytes=5-', 'bytes=5-', 'bytes=6-'])
   const rest = await read(call('GET', '/ipfs/x', { headers: { Range: 'bytes=100-' } }), [
     { status: 206, parts: ['a'], breaks: true },
     { status: 206, parts: ['b'] }
   ])
-  expect([rest.text, rest.asked[1]?.headers['Range']]).toEqual(['ab', 'bytes=101-'])
+  expect([rest.text, rest.requests[1]?.headers['Range']]).toEqual(['ab', 'bytes=101-'])
 })
 
 it('resends an upload and reports each file once', async () => {
-  const { text, asked } = await read(
+  const { text, requests } = await read(
     call('POST', '/add?name=x', {
       body: (async function* () {
         yield encoder.encode('file')
@@ -79,7 +79,7 @@ it('resends an upload and reports each file once', async () => {
     [undefined, { parts: ['{"a":1}\n{"b"'], breaks: true }, { parts: ['{"a":1}\n\n', '{"b":2}\n{"e":3}'] }]
   )
   expect(text).toBe('{"a":1}\n\n{"b":2}\n{"e":3}')
-  for (const { body } of asked) expect(await (body as Blob).text()).toBe('file')
+  for (const { body } of requests) expect(await (body as Blob).text()).toBe('file')
 })
 
 it('resumes an event stream and emits events:dropped', async () => {

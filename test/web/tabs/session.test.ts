@@ -18,13 +18,13 @@ interface Tab {
   readonly roles: string[]
   readonly failures: unknown[]
   /** Freezes or resumes the tab. Incoming messages are queued while it is frozen. */
-  readonly sleep: (sleeps: boolean) => void
+  readonly setFrozen: (frozen: boolean) => void
   readonly stopped: () => number
 }
 
 /** Opens a tab on this store whose mock peer responds with `name`. */
 function openTab (store: string, name: string): Tab {
-  let asleep = false
+  let isFrozen = false
   const missed: Array<() => void> = []
   const [roles, failures]: [string[], unknown[]] = [[], []]
   let stops = 0
@@ -43,7 +43,7 @@ function openTab (store: string, name: string): Tab {
       const deliver = (): void => {
         channel.onmessage?.call(real, event)
       }
-      if (asleep) missed.push(deliver)
+      if (isFrozen) missed.push(deliver)
       else deliver()
     }
     return channel
@@ -75,9 +75,9 @@ function openTab (store: string, name: string): Tab {
     roles,
     failures,
     stopped: () => stops,
-    sleep: (sleeps) => {
-      asleep = sleeps
-      if (!sleeps) { for (const deliver of missed.splice(0)) deliver() }
+    setFrozen: (frozen) => {
+      isFrozen = frozen
+      if (!frozen) { for (const deliver of missed.splice(0)) deliver() }
     }
   }
 }
@@ -89,7 +89,7 @@ const call = (): ClientRequest => ({
   headers: {},
   signal: new AbortController().signal
 })
-async function answerOf ({ session }: Tab): Promise<string> {
+async function responseOf ({ session }: Tab): Promise<string> {
   const parts: Uint8Array<ArrayBuffer>[] = []
   for await (const part of (await session.transport(call())).body) parts.push(new Uint8Array(part))
   return await new Blob(parts).text()
@@ -100,9 +100,9 @@ it('hands the peer over to another tab when the leader stops', async () => {
   const [one, two] = [openTab(store, 'one'), openTab(store, 'two')]
   await one.session.start()
   await two.session.start()
-  expect([await answerOf(one), await answerOf(two)]).toEqual(['one', 'one'])
+  expect([await responseOf(one), await responseOf(two)]).toEqual(['one', 'one'])
   await one.session.stop()
-  expect(await answerOf(two)).toBe('two')
+  expect(await responseOf(two)).toBe('two')
   expect([one.roles, two.roles, one.stopped(), two.stopped()]).toEqual([['leader'], ['follower', 'leader'], 1, 0])
 })
 
@@ -110,16 +110,16 @@ it('takes over from a frozen leader, which becomes a follower when it resumes', 
   const store = newStore()
   const [one, two, three] = [openTab(store, 'one'), openTab(store, 'two'), openTab(store, 'three')]
   await one.session.start()
-  one.sleep(true)
+  one.setFrozen(true)
   await Promise.all([two.session.start(), three.session.start()])
-  const answers = await Promise.all([answerOf(two), answerOf(three)])
+  const responses = await Promise.all([responseOf(two), responseOf(three)])
   // Exactly one of the two waiting tabs becomes the leader.
-  expect(new Set(answers).size).toBe(1)
-  expect(['two', 'three']).toContain(answers[0])
-  one.sleep(false)
+  expect(new Set(responses).size).toBe(1)
+  expect(['two', 'three']).toContain(responses[0])
+  one.setFrozen(false)
   await expect.poll(() => one.roles).toEqual(['leader', 'follower'])
-  expect(await answerOf(one)).toBe(answers[0])
-  expect(await Promise.all([answerOf(two), answerOf(three)])).toEqual(answers)
+  expect(await responseOf(one)).toBe(responses[0])
+  expect(await Promise.all([responseOf(two), responseOf(three)])).toEqual(responses)
   expect([one.stopped(), two.stopped(), three.stopped(), one.failures, two.failures, three.failures]).toEqual([
     1,
     0,
@@ -135,9 +135,9 @@ it('throws SleepingTabError if a frozen version 0.1.0 page holds the lock', asyn
   const older = await hold(`${store}-peer`)
   const tab = openTab(store, 'new')
   await tab.session.start()
-  await expect(answerOf(tab)).rejects.toThrow(SleepingTabError)
+  await expect(responseOf(tab)).rejects.toThrow(SleepingTabError)
   await older?.release()
-  expect(await answerOf(tab)).toBe('new')
+  expect(await responseOf(tab)).toBe('new')
 })
 
 it('blocks a version 0.1.0 page while this tab runs the peer', async () => {

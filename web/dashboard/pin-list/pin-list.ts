@@ -51,7 +51,7 @@ export class PinList {
    */
   #changesDuringLoad: Map<string, PinRow | undefined> | undefined
   #ordering = new AbortController()
-  #isAnnounced = false
+  #isNotifying = false
   #orderTimer: ReturnType<typeof setTimeout> | undefined
   #orderTook = 0
 
@@ -59,7 +59,7 @@ export class PinList {
     this.#session = session
     this.members = membersOf(session)
     this.feed = new StatusFeed(session, this.members, () => this.table, () => {
-      this.announce()
+      this.notify()
     })
     this.#unsubscribe.push(
       session.live.subscribe(['pin:added', 'pin:removed', 'status:changed', 'pin:progressed'], (event) => {
@@ -71,7 +71,7 @@ export class PinList {
       }),
       this.members.onChange(() => {
         this.feed.recount()
-        this.announce()
+        this.notify()
       })
     )
     this.reload()
@@ -85,11 +85,11 @@ export class PinList {
   }
 
   /** Notifies listeners, at most once per frame. */
-  announce (): void {
-    if (this.#isAnnounced) return
-    this.#isAnnounced = true
+  notify (): void {
+    if (this.#isNotifying) return
+    this.#isNotifying = true
     const notify = (): void => {
-      this.#isAnnounced = false
+      this.#isNotifying = false
       for (const listener of this.#listeners) listener()
     }
     if (document.hidden) setTimeout(notify, 200)
@@ -99,7 +99,7 @@ export class PinList {
   show (criteria: Criteria): void {
     const isNew = criteria.status !== this.criteria.status
     this.criteria = criteria
-    this.announce()
+    this.notify()
     this.#reorder(0)
     // Fetches the failed and in-progress pins when the status filter changes, because status changes on other peers
     // emit no local events.
@@ -107,6 +107,7 @@ export class PinList {
   }
 
   #listUnsettled (): void {
+    // Ignores errors, because the previous counts stay visible until the next reload or filter change.
     this.feed.listUnsettled().then(() => {
       this.#reorder(0)
     }, () => {})
@@ -122,7 +123,7 @@ export class PinList {
     // True only if an earlier load completed. A partial listing does not count.
     const isKnown = this.load.kind === 'loaded'
     if (!isKnown) this.load = { kind: 'loading' }
-    this.announce()
+    this.notify()
     this.#load(signal).then(
       () => {
         if (signal.aborted) return
@@ -153,7 +154,7 @@ export class PinList {
     this.load = load
     this.#changesDuringLoad = undefined
     this.#reorder(0)
-    this.announce()
+    this.notify()
     this.feed.setVisible()
     this.#listUnsettled()
   }
@@ -168,7 +169,7 @@ export class PinList {
       if (pin !== undefined) table.put(pin)
       if (!pacer.isDue()) continue
       if (isFirst) {
-        this.announce()
+        this.notify()
         this.#reorder(refreshEvery)
       }
       await pacer.pause()
@@ -207,7 +208,7 @@ export class PinList {
       case 'pin:progressed':
         this.feed.progress.set(event.data.cid.toString(), event.data)
         if (event.data.totalBytes !== undefined) this.sizes.set(event.data.cid.toString(), event.data.totalBytes)
-        return this.announce()
+        return this.notify()
       case 'status:changed': {
         const { cid, peer, status } = event.data
         const row = this.table.row(cid.toString())
@@ -225,7 +226,7 @@ export class PinList {
         this.feed.invalidate(cid.toString())
         if (busy === 0) this.feed.progress.delete(cid.toString())
         if (this.criteria.status !== 'any') this.#reorder(refreshEvery)
-        return this.announce()
+        return this.notify()
       }
     }
   }
@@ -270,7 +271,7 @@ export class PinList {
         if (signal.aborted || table !== this.table) return
         this.#orderTook = performance.now() - begin
         this.rows = rows
-        this.announce()
+        this.notify()
       }, () => {
         // A newer sort aborted this sort. Records the time spent so far to increase the delay, because the newer sort
         // may take just as long.

@@ -28,7 +28,7 @@ export const allPins: Criteria = {
   descending: true
 }
 
-export const isNarrowed = ({ search, status, type, mine }: Criteria): boolean =>
+export const isFiltered = ({ search, status, type, mine }: Criteria): boolean =>
   search.trim() !== '' || status !== 'any' || type !== 'any' || mine
 
 /** Returns a predicate that tests whether a row matches the criteria. */

@@ -19,11 +19,11 @@ export interface PinRow {
 /**
  * Describes how much is known about a pin's status counts (its `Tally`).
  * - `listed`: only the busy and failed counts are known.
- * - `asked`: all counts are known.
+ * - `queried`: all counts are known.
  * - `stale`: all counts are known but outdated.
  */
-export type Knowledge = 'none' | 'listed' | 'stale' | 'asked'
-const knowledges: readonly Knowledge[] = ['none', 'listed', 'stale', 'asked']
+export type Knowledge = 'none' | 'listed' | 'stale' | 'queried'
+const knowledges: readonly Knowledge[] = ['none', 'listed', 'stale', 'queried']
 
 const goZeroTime = '0001-'
 
@@ -63,7 +63,7 @@ export class PinTable {
   readonly #tabs: number[] = []
   readonly #busy: number[] = []
   readonly #failed: number[] = []
-  readonly #away: number[] = []
+  readonly #unreachable: number[] = []
   readonly #rows = new Map<string, number>()
   #selected = 0
   #size = 0
@@ -92,7 +92,7 @@ export class PinTable {
       this.#rows.set(pin.cid, row)
       this.cids.push(pin.cid)
       this.#flags.push(0)
-      for (const column of [this.#known, this.#durable, this.#tabs, this.#busy, this.#failed, this.#away]) {
+      for (const column of [this.#known, this.#durable, this.#tabs, this.#busy, this.#failed, this.#unreachable]) {
         column.push(0)
       }
       this.#size++
@@ -141,7 +141,7 @@ export class PinTable {
 
   /** Marks a row's status counts as stale. The old counts are shown until they are refetched. */
   expire (row: number): void {
-    if (this.knowledge(row) === 'asked') this.#known[row] = knowledges.indexOf('stale')
+    if (this.knowledge(row) === 'queried') this.#known[row] = knowledges.indexOf('stale')
   }
 
   tally (row: number): Tally {
@@ -150,7 +150,7 @@ export class PinTable {
       tabs: this.#tabs[row] ?? 0,
       busy: this.#busy[row] ?? 0,
       failed: this.#failed[row] ?? 0,
-      away: this.#away[row] ?? 0
+      unreachable: this.#unreachable[row] ?? 0
     }
   }
 
@@ -159,7 +159,7 @@ export class PinTable {
     this.#tabs[row] = tally.tabs
     this.#busy[row] = tally.busy
     this.#failed[row] = tally.failed
-    this.#away[row] = tally.away
+    this.#unreachable[row] = tally.unreachable
     this.#known[row] = knowledges.indexOf(knowledge)
   }
 

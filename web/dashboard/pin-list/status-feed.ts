@@ -140,7 +140,7 @@ export class StatusFeed {
   async #poll (): Promise<void> {
     const table = this.#table()
     const isOpen = (cid: string, row: number): boolean => {
-      return table.knowledge(row) !== 'asked' || this.progress.has(cid) || (this.#round > 0 && this.#isUnsettled(row))
+      return table.knowledge(row) !== 'queried' || this.progress.has(cid) || (this.#round > 0 && this.#isUnsettled(row))
     }
     const open = this.#visible.filter((cid) => {
       const row = table.row(cid)
@@ -150,7 +150,7 @@ export class StatusFeed {
     const wait = document.hidden ? slowPoll : pollDelays[this.#round++] ?? slowPoll
     const left = this.#visible.some((cid) => {
       const row = table.row(cid)
-      return row !== undefined && (table.knowledge(row) !== 'asked' || this.#isUnsettled(row))
+      return row !== undefined && (table.knowledge(row) !== 'queried' || this.#isUnsettled(row))
     })
     if (left) this.#schedule(wait)
   }
@@ -158,8 +158,8 @@ export class StatusFeed {
   /** Returns true if the pin is in progress, or if some allocated peers have not received it yet. */
   #isUnsettled (row: number): boolean {
     const table = this.#table()
-    const { durable, busy, failed, away } = table.tally(row)
-    return busy > 0 || (failed === 0 && durable + away < wantedOf(table.wanted[row] ?? 0, this.#members))
+    const { durable, busy, failed, unreachable } = table.tally(row)
+    return busy > 0 || (failed === 0 && durable + unreachable < wantedOf(table.wanted[row] ?? 0, this.#members))
   }
 
   async #query (cids: readonly string[]): Promise<void> {
@@ -168,15 +168,15 @@ export class StatusFeed {
     for await (const { cid, peerMap } of this.#session.client.statusAll({ cids, signal: this.#calls.signal })) {
       const row = this.#table().row(cid.toString())
       if (row === undefined) continue
-      this.#count(row, peerMap, 'asked')
+      this.#count(row, peerMap, 'queried')
       this.#changed()
     }
   }
 
-  #count (row: number, peerMap: ReadonlyMap<string, PinInfoShort>, knowledge: 'listed' | 'asked'): void {
+  #count (row: number, peerMap: ReadonlyMap<string, PinInfoShort>, knowledge: 'listed' | 'queried'): void {
     const table = this.#table()
     const tally = tallyOf(peerMap, table.wanted[row] ?? 0, this.#members)
-    if (knowledge === 'asked') table.setTally(row, tally, knowledge)
+    if (knowledge === 'queried') table.setTally(row, tally, knowledge)
     else {
       // Updates only the busy and failed counts.
       const known = table.knowledge(row)

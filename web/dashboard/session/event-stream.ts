@@ -26,8 +26,8 @@ export interface LiveOptions {
 }
 
 /** The failure reason when no cluster peer is reachable. */
-export const noMember = 'no member is in reach'
-const noAnswer = 'no answer'
+export const noPeerReachable = 'no cluster peer is reachable'
+const noResponse = 'the peer did not respond'
 
 const maxDelay = 15_000
 const probeTimeout = 5_000
@@ -59,7 +59,7 @@ export class LiveStream implements Live {
     let failures = 0
     while (!this.#abort.signal.aborted) {
       this.#wake = new AbortController()
-      await this.#once()
+      await this.#connect()
       if (this.state === 'live') failures = 0
       if (this.#abort.signal.aborted) return
       this.#wasInterrupted = true
@@ -106,16 +106,16 @@ export class LiveStream implements Live {
   }
 
   /** Opens the event stream and reads it until it breaks. */
-  async #once (): Promise<void> {
+  async #connect (): Promise<void> {
     const broken = new AbortController()
     const signal = AbortSignal.any([this.#abort.signal, this.#wake.signal, broken.signal])
     const reading = this.#read(signal)
     // Handles a slow probe. For a remote peer, aborts the attempt so that it is retried. For a peer in this browser,
     // shows the offline state but keeps waiting for a cluster peer.
     const { recheckAfter } = this.#source
-    const alone = setTimeout(() => {
-      if (recheckAfter === undefined) return broken.abort(new Error(noAnswer))
-      this.failure = noMember
+    const slowProbe = setTimeout(() => {
+      if (recheckAfter === undefined) return broken.abort(new Error(noResponse))
+      this.failure = noPeerReachable
       this.#set('offline')
     }, recheckAfter ?? maxDelay)
     try {
@@ -124,18 +124,19 @@ export class LiveStream implements Live {
       await Promise.race([
         this.#source.probe({ signal }),
         reading.then(() => {
-          throw new Error('the stream of events ended')
+          throw new Error('the event stream ended')
         })
       ])
-      clearTimeout(alone)
+      clearTimeout(slowProbe)
       this.#opened()
-      await Promise.race([reading, this.#lost(signal)])
-      this.failure = 'the stream of events ended'
+      await Promise.race([reading, this.#untilProbeFails(signal)])
+      this.failure = 'the event stream ended'
     } catch (error) {
       if (!this.#hasEnded) this.failure = errorText(error)
     } finally {
-      clearTimeout(alone)
+      clearTimeout(slowProbe)
       broken.abort()
+      // Ignores the error, which is either the abort above or already recorded in `failure`.
       await reading.catch(() => {})
     }
   }
@@ -145,12 +146,12 @@ export class LiveStream implements Live {
    * failure does not end the stream. For a peer in this browser, also probes after each disconnect, which may have
    * closed the last connection.
    */
-  async #lost (signal: AbortSignal): Promise<never> {
+  async #untilProbeFails (signal: AbortSignal): Promise<never> {
     const { recheckAfter, probe } = this.#source
     const { promise, reject } = Promise.withResolvers<never>()
     const check = (): void => {
       withTimeout(this.#clock, recheckAfter ?? probeTimeout, { signal }, probe).catch(() => {
-        reject(new Error(recheckAfter === undefined ? noAnswer : noMember))
+        reject(new Error(recheckAfter === undefined ? noResponse : noPeerReachable))
       })
     }
     for (const type of ['online', 'offline', 'visibilitychange']) {

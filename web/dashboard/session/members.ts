@@ -36,7 +36,7 @@ export class Members {
    * True if the dashboard is connected to a Go peer or an older pinswarm peer. These can list only the peers that
    * respond.
    */
-  #isOld = false
+  #isLegacy = false
 
   constructor (session: Session) {
     this.#session = session
@@ -44,7 +44,7 @@ export class Members {
       if (event.type === 'member:changed') this.#changed(event.data)
     })
     session.live.subscribe(['peer:connected', 'peer:disconnected', 'alert:raised'], () => {
-      if (this.#isOld) this.refresh()
+      if (this.#isLegacy) this.refresh()
     })
     // Refreshes the list when the event stream opens, because peers that joined earlier produced no event.
     session.live.onState(() => {
@@ -107,6 +107,7 @@ export class Members {
       return
     }
     this.#isStale = false
+    // Keeps the previous list on failure. The list is fetched again when the event stream reconnects.
     this.#fetching = this.#fetch().catch(() => {}).finally(() => {
       this.#fetching = undefined
       if (this.#isStale) this.refresh()
@@ -144,7 +145,7 @@ export class Members {
       )
     } catch (error) {
       if (httpStatus(error) !== 404) throw error
-      this.#isOld = true
+      this.#isLegacy = true
     }
     const found: Member[] = []
     for await (const { id, peerName, light, error } of client.peers({ signal })) {

@@ -4,7 +4,7 @@ import { ClusterClient, webTransport } from '../../../src/api/client.ts'
 import type { AbortOptions } from '../../../src/component.ts'
 import { httpStatus } from '../problem.ts'
 import { LiveStream } from './event-stream.ts'
-import { forgetLogin, forgetPlace, type Login, rememberedToken } from './saved-settings.ts'
+import { forgetLogin, forgetPeer, type Login, rememberedToken } from './saved-settings.ts'
 import type { Session } from './session.ts'
 import { uploadTransport } from './xhr.ts'
 
@@ -67,7 +67,7 @@ export function remoteSession (options: RemoteOptions, { onLeft, onRefused }: Re
     leave: async () => {
       await close()
       forgetLogin(options.url)
-      forgetPlace()
+      forgetPeer()
       onLeft()
     }
   }

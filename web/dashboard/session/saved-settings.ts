@@ -8,7 +8,7 @@ export interface Login {
   readonly password: string
 }
 
-export type Place =
+export type SavedPeer =
   | { readonly mode: 'tab', readonly name: string, readonly keepSecret: boolean }
   | { readonly mode: 'remote', readonly url: string }
 
@@ -16,9 +16,9 @@ export type Place =
  * The saved settings of the peer that runs in this browser. That peer remains a cluster member even while the dashboard
  * shows another peer.
  */
-export type TabPlace = Extract<Place, { readonly mode: 'tab' }>
+export type SavedTab = Extract<SavedPeer, { readonly mode: 'tab' }>
 
-const placeKey = 'pinswarm:place'
+const lastPeerKey = 'pinswarm:place'
 const tabKey = 'pinswarm:tab'
 const loginKey = (url: string): string => `pinswarm:login:${url}`
 const tokenKey = (url: string): string => `pinswarm:invite:${url}`
@@ -41,18 +41,18 @@ function write (storage: () => Storage, key: string, value: unknown): void {
   }
 }
 
-const device = (): Storage => localStorage
-const visit = (): Storage => sessionStorage
+const local = (): Storage => localStorage
+const session = (): Storage => sessionStorage
 
-const tabPlaceIn = (value: Readonly<Record<string, unknown>> | undefined): TabPlace | undefined =>
+const parseTab = (value: Readonly<Record<string, unknown>> | undefined): SavedTab | undefined =>
   value?.['mode'] === 'tab' && typeof value['name'] === 'string'
     ? { mode: 'tab', name: value['name'], keepSecret: value['keepSecret'] !== false }
     : undefined
 
 /** Returns the peer that was shown last. */
-export function rememberedPlace (): Place | undefined {
-  const value = read(device, placeKey)
-  const tab = tabPlaceIn(value)
+export function rememberedPeer (): SavedPeer | undefined {
+  const value = read(local, lastPeerKey)
+  const tab = parseTab(value)
   if (tab !== undefined) return tab
   if (value?.['mode'] === 'remote' && typeof value['url'] === 'string' && URL.canParse(value['url'])) {
     return { mode: 'remote', url: value['url'] }
@@ -61,34 +61,34 @@ export function rememberedPlace (): Place | undefined {
 }
 
 /** Returns this browser's own peer, even while another peer is shown. */
-export const rememberedTab = (): TabPlace | undefined =>
-  // Falls back to `placeKey`, the only key that older dashboard versions stored.
-  tabPlaceIn(read(device, tabKey)) ?? tabPlaceIn(read(device, placeKey))
+export const rememberedTab = (): SavedTab | undefined =>
+  // Falls back to `lastPeerKey`, the only key that older dashboard versions stored.
+  parseTab(read(local, tabKey)) ?? parseTab(read(local, lastPeerKey))
 
-export const rememberPlace = (place: Place): void => {
-  write(device, tabKey, place.mode === 'tab' ? place : rememberedTab())
-  write(device, placeKey, place)
+export const rememberPeer = (peer: SavedPeer): void => {
+  write(local, tabKey, peer.mode === 'tab' ? peer : rememberedTab())
+  write(local, lastPeerKey, peer)
 }
 /** Forgets the last peer shown, but not this browser's own peer. */
-export const forgetPlace = (): void => {
-  write(device, placeKey, undefined)
+export const forgetPeer = (): void => {
+  write(local, lastPeerKey, undefined)
 }
 /** Forgets this browser's own peer after it leaves the cluster. */
 export const forgetTab = (): void => {
-  write(device, tabKey, undefined)
-  forgetPlace()
+  write(local, tabKey, undefined)
+  forgetPeer()
 }
 
 /** Returns the saved credentials for the API at `url`. They are kept until the browser tab closes. */
 export function rememberedLogin (url: string): Login | undefined {
-  const value = read(visit, loginKey(url))
+  const value = read(session, loginKey(url))
   return typeof value?.['user'] === 'string' && typeof value['password'] === 'string'
     ? { user: value['user'], password: value['password'] }
     : undefined
 }
 
 export const rememberLogin = (url: string, login: Login): void => {
-  write(visit, loginKey(url), login)
+  write(session, loginKey(url), login)
 }
 
 /**
@@ -96,15 +96,15 @@ export const rememberLogin = (url: string, login: Login): void => {
  * links. The token is kept until the browser tab closes.
  */
 export function rememberedToken (url: string): string | undefined {
-  const value = read(visit, tokenKey(url))
+  const value = read(session, tokenKey(url))
   return typeof value?.['token'] === 'string' ? value['token'] : undefined
 }
 
 export const rememberToken = (url: string, token: string): void => {
-  write(visit, tokenKey(url), { token })
+  write(session, tokenKey(url), { token })
 }
 
 /** Forgets both the credentials and the token. */
 export const forgetLogin = (url: string): void => {
-  for (const key of [loginKey(url), tokenKey(url)]) write(visit, key, undefined)
+  for (const key of [loginKey(url), tokenKey(url)]) write(session, key, undefined)
 }

@@ -9,9 +9,9 @@ import { decodeJoinLink, noTabsInRaft } from '../../../src/join/join-link.ts'
 import { problemText } from '../problem.ts'
 import type { RemoteOptions } from './remote.ts'
 import { isUnauthorized, remoteClient } from './remote.ts'
-import type { Place } from './saved-settings.ts'
+import type { SavedPeer } from './saved-settings.ts'
 import type { Login } from './saved-settings.ts'
-import { rememberedLogin, rememberedPlace, rememberToken } from './saved-settings.ts'
+import { rememberedLogin, rememberedPeer, rememberToken } from './saved-settings.ts'
 
 export type Start =
   | { readonly kind: 'join', readonly link: JoinLink }
@@ -98,13 +98,14 @@ export async function decideStart ({ link, problem }: TakenLink, signal: AbortSi
   if (link?.isRaft === true) return { kind: 'connect', problem: noTabsInRaft }
   if (link !== undefined) return { kind: 'join', link }
   if (problem !== undefined) return { kind: 'connect', problem }
-  const place: Place | undefined = rememberedPlace()
-  if (place?.mode === 'tab') return { kind: 'resume', name: place.name, keepSecret: place.keepSecret }
+  const saved: SavedPeer | undefined = rememberedPeer()
+  if (saved?.mode === 'tab') return { kind: 'resume', name: saved.name, keepSecret: saved.keepSecret }
   const own = servedBy(location)
   // If the user chose a peer manually and it does not respond, shows an error instead of falling back to the API that
   // served the page.
-  if (place?.mode === 'remote' && place.url !== own) {
-    return await remoteStart(place.url, signal) ?? { kind: 'connect', problem: `${place.url} does not answer` }
+  if (saved?.mode === 'remote' && saved.url !== own) {
+    return await remoteStart(saved.url, signal)
+      ?? { kind: 'connect', problem: `The peer at ${saved.url} is not responding. Check that it is running.` }
   }
   return await remoteStart(own, signal) ?? { kind: 'connect' }
 }

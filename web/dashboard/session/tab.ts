@@ -5,7 +5,7 @@
 import { errorText } from '../../../src/component.ts'
 import type { WebPeer, WebPeerOptions } from '../../web-peer.ts'
 import { LiveStream } from './event-stream.ts'
-import { forgetTab, rememberPlace } from './saved-settings.ts'
+import { forgetTab, rememberPeer } from './saved-settings.ts'
 import type { Session } from './session.ts'
 
 /** Returns user-facing names of the features that this browser lacks to run a peer. */
@@ -15,11 +15,11 @@ export function missingFeatures (): readonly string[] {
     readonly crypto: { readonly subtle?: unknown }
   }
   const needs: ReadonlyArray<readonly [string, boolean]> = [
-    ['a secure address: https, or localhost', scope.isSecureContext === true],
-    ['cryptography (Web Crypto)', scope.crypto.subtle !== undefined],
-    ['one peer per browser (Web Locks)', scope.navigator.locks !== undefined],
-    ['storage (IndexedDB)', scope.indexedDB !== undefined],
-    ['talk between tabs (BroadcastChannel)', scope.BroadcastChannel !== undefined]
+    ['a secure context (HTTPS or localhost)', scope.isSecureContext === true],
+    ['the Web Crypto API, for cryptography', scope.crypto.subtle !== undefined],
+    ['the Web Locks API, to run only one peer per browser', scope.navigator.locks !== undefined],
+    ['IndexedDB, for storage', scope.indexedDB !== undefined],
+    ['BroadcastChannel, for communication between tabs', scope.BroadcastChannel !== undefined]
   ]
   return needs.filter(([, has]) => !has).map(([name]) => name)
 }
@@ -58,7 +58,7 @@ export function tabSession (
     live.end(errorText(detail))
   })
   const title = peer.joined.clusterName
-  rememberPlace({ mode: 'tab', name: title, keepSecret })
+  rememberPeer({ mode: 'tab', name: title, keepSecret })
   const end = async (): Promise<void> => {
     live.stop()
     await running

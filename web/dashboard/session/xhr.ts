@@ -20,11 +20,12 @@ async function send (
   request.open(method, url)
   for (const [name, value] of Object.entries(headers)) request.setRequestHeader(name, value)
   const response = new TransformStream<Uint8Array, Uint8Array>(undefined, undefined, { highWaterMark: Infinity })
+  // Errors from the writer are ignored, because they only mean that the caller has stopped reading the response.
   const writer = response.writable.getWriter()
   const encoder = new TextEncoder()
   const { promise: opened, resolve, reject } = Promise.withResolvers<undefined>()
   let read = 0
-  const take = (): void => {
+  const forward = (): void => {
     const text = request.responseText
     if (text.length > read) void writer.write(encoder.encode(text.slice(read))).catch(() => {})
     read = text.length
@@ -33,7 +34,7 @@ async function send (
     reject(reason)
     void writer.abort(reason).catch(() => {})
   }
-  const leave = onAbort(signal, () => {
+  const removeListener = onAbort(signal, () => {
     request.abort()
   })
   request.upload.addEventListener('progress', ({ loaded }) => {
@@ -42,18 +43,18 @@ async function send (
   request.addEventListener('readystatechange', () => {
     if (request.readyState === XMLHttpRequest.HEADERS_RECEIVED) resolve(undefined)
   })
-  request.addEventListener('progress', take)
+  request.addEventListener('progress', forward)
   request.addEventListener('load', () => {
-    take()
+    forward()
     void writer.close().catch(() => {})
   })
   request.addEventListener('error', () => {
-    fail(new TypeError('the connection broke'))
+    fail(new TypeError('the connection was interrupted'))
   })
   request.addEventListener('abort', () => {
     fail(signal.reason)
   })
-  request.addEventListener('loadend', leave)
+  request.addEventListener('loadend', removeListener)
   request.send(body as Blob)
   await opened
   return {

@@ -16,7 +16,7 @@ export function MiddleText ({ text, tail = 8 }: { readonly text: string, readonl
 }
 
 export function CopyButton (
-  { text, label, words }: { readonly text: string, readonly label: string, readonly words?: string | undefined }
+  { text, label, caption }: { readonly text: string, readonly label: string, readonly caption?: string | undefined }
 ): JSX.Element {
   const [copied, setCopied] = useState(false)
   useEffect(() => {
@@ -30,7 +30,7 @@ export function CopyButton (
   }, [copied])
   const copy = (): void => {
     const clipboard = (navigator as { readonly clipboard?: Clipboard }).clipboard
-    if (clipboard === undefined) toastError('Could not copy', 'the browser allows it only on https and localhost')
+    if (clipboard === undefined) toastError('Could not copy', 'clipboard access requires HTTPS or localhost')
     else {
       clipboard.writeText(text).then(() => {
         setCopied(true)
@@ -41,12 +41,12 @@ export function CopyButton (
   }
   return (
     <Button
-      tone={words === undefined ? 'quiet' : 'primary'}
+      tone={caption === undefined ? 'quiet' : 'primary'}
       icon={copied ? 'check' : 'copy'}
       label={copied ? 'Copied' : label}
       onClick={copy}
     >
-      {words}
+      {caption}
     </Button>
   )
 }

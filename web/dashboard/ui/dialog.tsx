@@ -20,7 +20,7 @@ export function Dialog ({ title, children, onClose, actions, wide = false }: Dia
    * The target of the last pointerdown event. It is used to ignore the backdrop click that fires when the user drags a
    * text selection out of the dialog.
    */
-  const began = useRef<EventTarget>(null)
+  const pressed = useRef<EventTarget>(null)
   useEffect(() => {
     const dialog = ref.current
     if (dialog !== null && !dialog.open) dialog.showModal()
@@ -38,10 +38,10 @@ export function Dialog ({ title, children, onClose, actions, wide = false }: Dia
         onClose()
       }}
       onPointerDown={(event) => {
-        began.current = event.target
+        pressed.current = event.target
       }}
       onClick={({ target }) => {
-        if (target === ref.current && began.current === target) onClose()
+        if (target === ref.current && pressed.current === target) onClose()
       }}
     >
       <div class="dialog-body">
@@ -56,7 +56,7 @@ export function Dialog ({ title, children, onClose, actions, wide = false }: Dia
   )
 }
 
-export interface Question {
+export interface Confirmation {
   readonly title: string
   readonly text: string
   /** Label of the confirm button. */
@@ -64,31 +64,33 @@ export interface Question {
   readonly danger?: boolean | undefined
 }
 
-let show: ((question: Question, answer: (yes: boolean) => void) => void) | undefined
+let show: ((options: Confirmation, resolve: (isConfirmed: boolean) => void) => void) | undefined
 
 /** Asks the user to confirm an irreversible action. */
-export const confirm = async (question: Question): Promise<boolean> =>
+export const confirm = async (options: Confirmation): Promise<boolean> =>
   await new Promise((resolve) => {
     if (show === undefined) resolve(false)
-    else show(question, resolve)
+    else show(options, resolve)
   })
 
 /** Renders the dialogs opened by `confirm`. The `Shell` component renders this once. */
 export function ConfirmHost (): JSX.Element | null {
-  const [asked, setAsked] = useState<{ readonly question: Question, readonly answer: (yes: boolean) => void }>()
+  const [pending, setPending] = useState<
+    { readonly options: Confirmation, readonly resolve: (isConfirmed: boolean) => void }
+  >()
   useEffect(() => {
-    show = (question, answer) => {
-      setAsked({ question, answer })
+    show = (options, resolve) => {
+      setPending({ options, resolve })
     }
     return () => {
       show = undefined
     }
   }, [])
-  if (asked === undefined) return null
-  const { title, text, action, danger } = asked.question
-  const end = (yes: boolean): void => {
-    setAsked(undefined)
-    asked.answer(yes)
+  if (pending === undefined) return null
+  const { title, text, action, danger } = pending.options
+  const end = (isConfirmed: boolean): void => {
+    setPending(undefined)
+    pending.resolve(isConfirmed)
   }
   return (
     <Dialog

@@ -16,15 +16,18 @@ export function useLiveState (live: Live): LiveState {
   return state
 }
 
+/** Returns `source` and re-renders when it changes. */
+export function useChanges<T extends { readonly onChange: (listener: () => void) => () => void }> (source: T): T {
+  const [, setRound] = useState(0)
+  useEffect(() => source.onChange(() => setRound((round) => round + 1)), [source])
+  return source
+}
+
 /** Returns the cluster's peer list and re-renders when it changes. */
 export function useMembers (session: Session): Members {
-  const members = membersOf(session)
-  const [, setRound] = useState(0)
+  const members = useChanges(membersOf(session))
   useEffect(() => {
     void members.known()
-    return members.onChange(() => {
-      setRound((round) => round + 1)
-    })
   }, [members])
   return members
 }

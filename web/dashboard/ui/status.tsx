@@ -4,24 +4,24 @@ import type { TrackerStatus } from '../../../src/pin/status.ts'
 
 export type Tone = 'good' | 'busy' | 'bad' | 'idle'
 
-const words: Readonly<Record<TrackerStatus, readonly [Tone, string]>> = {
+const labels: Readonly<Record<TrackerStatus, readonly [Tone, string]>> = {
   undefined: ['idle', 'unknown'],
-  cluster_error: ['bad', 'no answer'],
+  cluster_error: ['bad', 'unreachable'],
   pin_error: ['bad', 'pin error'],
   unpin_error: ['bad', 'unpin error'],
   pinned: ['good', 'pinned'],
   pinning: ['busy', 'pinning'],
   unpinning: ['busy', 'unpinning'],
   unpinned: ['idle', 'unpinned'],
-  remote: ['idle', 'elsewhere'],
+  remote: ['idle', 'on other peers'],
   pin_queued: ['busy', 'queued'],
   unpin_queued: ['busy', 'unpin queued'],
   sharded: ['good', 'sharded'],
-  unexpectedly_unpinned: ['bad', 'lost']
+  unexpectedly_unpinned: ['bad', 'missing']
 }
 
-export const toneOf = (status: TrackerStatus): Tone => words[status][0]
-export const wordOf = (status: TrackerStatus): string => words[status][1]
+export const toneOf = (status: TrackerStatus): Tone => labels[status][0]
+export const statusLabel = (status: TrackerStatus): string => labels[status][1]
 
 export function Badge (
   { tone, children, title }: {
@@ -41,7 +41,7 @@ export function Badge (
 export function StatusBadge (
   { status, title }: { readonly status: TrackerStatus, readonly title?: string | undefined }
 ): JSX.Element {
-  return <Badge tone={toneOf(status)} title={title}>{wordOf(status)}</Badge>
+  return <Badge tone={toneOf(status)} title={title}>{statusLabel(status)}</Badge>
 }
 
 /** A small neutral label, such as a type or role. */

@@ -6,7 +6,7 @@ const confirmClose = (event: Event): void => {
 const holders = new Set<object>()
 
 /** Sets whether `holder` currently requires confirmation before the page closes. */
-export function holdPage (holder: object, isBusy: boolean): void {
+export function confirmUnload (holder: object, isBusy: boolean): void {
   if (isBusy) holders.add(holder)
   else holders.delete(holder)
   // Listens only while needed, because a beforeunload listener excludes the page from the back/forward cache.

@@ -2,13 +2,13 @@
 import type { UploadEntry } from '../../../src/api/client.ts'
 import { formatBytes, formatTime } from '../format.ts'
 
-const pieceSize = 2 ** 20
+const chunkSize = 2 ** 20
 
 async function isSame (one: Blob, other: Blob): Promise<boolean> {
   if (one.size !== other.size) return false
-  for (let at = 0; at < one.size; at += pieceSize) {
+  for (let at = 0; at < one.size; at += chunkSize) {
     const [a, b] = await Promise.all(
-      [one, other].map(async (blob) => new Uint8Array(await blob.slice(at, at + pieceSize).arrayBuffer()))
+      [one, other].map(async (blob) => new Uint8Array(await blob.slice(at, at + chunkSize).arrayBuffer()))
     )
     if (a?.every((byte, index) => byte === b?.[index]) !== true) return false
   }
@@ -17,7 +17,7 @@ async function isSame (one: Blob, other: Blob): Promise<boolean> {
 
 /** Describes a file by size and date, because browsers do not expose its original path. */
 const describe = (file: Blob): string =>
-  `one of ${formatBytes(file.size)}${file instanceof File ? `, changed ${formatTime(file.lastModified)}` : ''}`
+  `${formatBytes(file.size)}${file instanceof File ? ` (modified ${formatTime(file.lastModified)})` : ''}`
 
 /** Returns a user-facing description of the first name clash, or undefined if there is none. */
 export async function clashIn (entries: readonly UploadEntry[]): Promise<string | undefined> {
@@ -27,9 +27,9 @@ export async function clashIn (entries: readonly UploadEntry[]): Promise<string 
     const other = files.get(entry.path)
     if (other === undefined) files.set(entry.path, entry.content)
     else if (!await isSame(other, entry.content)) {
-      return `Two different files are named ${entry.path}: ${describe(other)}, and ${
+      return `Two different files are named ${entry.path}: ${describe(other)} and ${
         describe(entry.content)
-      }. One folder can hold only one of them.`
+      }. Rename or remove one, because names in a folder must be unique.`
     }
   }
   return undefined

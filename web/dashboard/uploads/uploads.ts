@@ -5,13 +5,13 @@ import { systemClock } from '../../../src/component.ts'
 import { pinListOf } from '../pin-list/pin-list.ts'
 import { isUnreachable, problemText } from '../problem.ts'
 import type { Session } from '../session/session.ts'
-import { holdPage } from './before-unload.ts'
+import { confirmUnload } from './before-unload.ts'
 
 /**
- * The state of an upload. `held` means that the upload was interrupted and will be resent once the peer responds again.
+ * The state of an upload. `paused` means that the upload was interrupted and will be resent once the peer responds.
  */
 export type UploadState =
-  | { readonly kind: 'waiting' | 'sending' | 'held' | 'cancelled' }
+  | { readonly kind: 'waiting' | 'sending' | 'paused' | 'cancelled' }
   | { readonly kind: 'done', readonly cid: string }
   | { readonly kind: 'failed', readonly error: string }
 
@@ -36,8 +36,8 @@ export interface UploadItem {
 }
 
 /** Returns true if the upload is queued, in progress or waiting to be resent. */
-export const isUnderWay = ({ state: { kind } }: Upload): boolean =>
-  kind === 'waiting' || kind === 'sending' || kind === 'held'
+export const isActive = ({ state: { kind } }: Upload): boolean =>
+  kind === 'waiting' || kind === 'sending' || kind === 'paused'
 
 /** Maximum number of consecutive attempts for an upload whose connection drops even though the peer is responsive. */
 const maxTries = 4
@@ -79,7 +79,7 @@ export class Uploads {
   #tasks: readonly Task[] = []
   #next = 1
   #isRunning = false
-  #isAnnounced = false
+  #isNotifying = false
   /** ID of the first upload since the queue was last idle. */
   #first = 0
 
@@ -95,7 +95,7 @@ export class Uploads {
     return this.#tasks.filter(({ id, state }) => id >= this.#first && state.kind !== 'cancelled')
   }
   get isBusy (): boolean {
-    return this.#tasks.some(isUnderWay)
+    return this.#tasks.some(isActive)
   }
 
   readonly onChange = (listener: () => void): () => void => {
@@ -123,7 +123,7 @@ export class Uploads {
       request,
       abort: new AbortController()
     }]
-    this.#announce()
+    this.#notify()
     void this.#run()
   }
 
@@ -140,13 +140,13 @@ export class Uploads {
   }
 
   end (): void {
-    for (const { id } of this.#tasks.filter(isUnderWay)) this.cancel(id)
+    for (const { id } of this.#tasks.filter(isActive)) this.cancel(id)
   }
 
   /** Removes finished uploads from the list. */
   clear (): void {
-    this.#tasks = this.#tasks.filter(isUnderWay)
-    this.#announce()
+    this.#tasks = this.#tasks.filter(isActive)
+    this.#notify()
   }
 
   async #run (): Promise<void> {
@@ -167,15 +167,15 @@ export class Uploads {
       try {
         return this.#set(id, { state: { kind: 'done', cid: await this.#upload(task) } })
       } catch (error) {
-        const lost = await unreadableIn(item)
+        const unreadable = await unreadableIn(item)
         if (signal.aborted) return
-        if (lost !== undefined) {
-          return this.#fail(id, `${lost} cannot be read any more: it was changed or removed. Choose it again`)
+        if (unreadable !== undefined) {
+          return this.#fail(id, `could not read ${unreadable} because it was changed or removed. Select it again`)
         }
         if (!isUnreachable(error) || !isReplayable(item) || tries === maxTries) {
           return this.#fail(id, problemText(error))
         }
-        this.#set(id, { state: { kind: 'held' } })
+        this.#set(id, { state: { kind: 'paused' } })
         // Resets the attempt count if the peer was actually down.
         if (await this.#waitForPeer(signal)) tries = 0
       }
@@ -227,15 +227,15 @@ export class Uploads {
 
   #set (id: number, change: Partial<Upload>): void {
     this.#tasks = this.#tasks.map((task) => task.id === id ? { ...task, ...change } : task)
-    this.#announce()
+    this.#notify()
   }
 
-  #announce (): void {
-    holdPage(this, this.isBusy)
-    if (this.#isAnnounced) return
-    this.#isAnnounced = true
+  #notify (): void {
+    confirmUnload(this, this.isBusy)
+    if (this.#isNotifying) return
+    this.#isNotifying = true
     setTimeout(() => {
-      this.#isAnnounced = false
+      this.#isNotifying = false
       for (const listener of this.#listeners) listener()
     }, 60)
   }

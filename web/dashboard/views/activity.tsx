@@ -14,8 +14,8 @@ import {
   ErrorState,
   Facts,
   formatAge,
-  formatBytes,
   formatCount,
+  formatProgress,
   formatTime,
   Loading,
   MiddleText,
@@ -57,7 +57,7 @@ function SyncPanel ({ session }: { readonly session: Session }): JSX.Element {
   if (error !== undefined) {
     return (
       <Panel title="Pinset">
-        <ErrorState title="The state could not be read" error={error} onRetry={reload} />
+        <ErrorState title="Could not load the sync status" error={error} onRetry={reload} />
       </Panel>
     )
   }
@@ -69,20 +69,20 @@ function SyncPanel ({ session }: { readonly session: Session }): JSX.Element {
     )
   }
   const { synced, known, heads, height, pins, pinQueued, pinning, pinError } = state
-  const isWhole = synced >= known
+  const isSynced = synced >= known
   return (
     <Panel
       title="Pinset"
       aside={
         <span role="status">
-          {isWhole
+          {isSynced
             ? <Badge tone="good">in sync</Badge>
-            : <Badge tone="busy">{formatCount(known - synced)} to fetch</Badge>}
+            : <Badge tone="busy">{plural(known - synced, 'change')} behind</Badge>}
         </span>
       }
     >
       <Progress
-        label="Changes of the pinset that are here"
+        label="Pinset changes synced to this peer"
         value={known === 0 ? 1 : synced / known}
         text={`${formatCount(synced)} of ${plural(known, 'change')}`}
       />
@@ -92,7 +92,7 @@ function SyncPanel ({ session }: { readonly session: Session }): JSX.Element {
           ['Heads', <span key="heads" class="num">{formatCount(heads)}</span>],
           ['Height', <span key="height" class="num">{formatCount(height)}</span>],
           [
-            'Waiting',
+            'Pin queue',
             <span key="queue" class="num">{formatCount(pinQueued)} queued, {formatCount(pinning)} pinning</span>
           ],
           [
@@ -115,13 +115,10 @@ function SyncPanel ({ session }: { readonly session: Session }): JSX.Element {
   )
 }
 
-function TransferRow ({ transfer: { cid, blocks, bytes, totalBytes } }: { readonly transfer: Transfer }): JSX.Element {
+function TransferRow ({ transfer }: { readonly transfer: Transfer }): JSX.Element {
+  const { cid, bytes, totalBytes } = transfer
   const id = cid.toString()
-  const amount = bytes === undefined
-    ? plural(blocks, 'block')
-    : `${formatBytes(bytes)}${totalBytes === undefined ? '' : ` of ${formatBytes(totalBytes)}`}, ${
-      plural(blocks, 'block')
-    }`
+  const amount = formatProgress(transfer)
   const share = bytes === undefined || totalBytes === undefined || totalBytes === 0 ? undefined : bytes / totalBytes
   return (
     <li>
@@ -157,7 +154,7 @@ function AlertsPanel ({ session }: { readonly session: Session }): JSX.Element {
   if (loaded.kind === 'failed') {
     return (
       <Panel title="Alerts">
-        <ErrorState title="The alerts could not be read" error={loaded.error} onRetry={reload} />
+        <ErrorState title="Could not load alerts" error={loaded.error} onRetry={reload} />
       </Panel>
     )
   }
@@ -182,7 +179,7 @@ function AlertsPanel ({ session }: { readonly session: Session }): JSX.Element {
       )}
     >
       {alerts.length === 0
-        ? <p class="muted">None. An alert is raised when a peer stops to tell of itself.</p>
+        ? <p class="muted">No alerts. An alert is raised when a peer stops reporting its metrics.</p>
         : (
           <ul class="lines">
             {alerts.map(({ peer, name, triggeredAt, text }) => (
@@ -211,7 +208,7 @@ export function ActivityView ({ session }: { readonly session: Session }): JSX.E
         <div class="activity-column">
           <Panel title="Transfers">
             {transfers.length === 0
-              ? <p class="muted">Nothing is being fetched.</p>
+              ? <p class="muted">No transfers in progress.</p>
               : (
                 <ul class="transfers">
                   {transfers.map((transfer) => <TransferRow key={transfer.cid.toString()} transfer={transfer} />)}
@@ -230,7 +227,7 @@ export function ActivityView ({ session }: { readonly session: Session }): JSX.E
                     setPaused(!paused)
                   }}
                 >
-                  {paused ? 'Go on' : 'Pause'}
+                  {paused ? 'Resume' : 'Pause'}
                 </Button>
                 <Button tone="quiet" disabled={lines.length === 0} onClick={clear}>Clear</Button>
               </span>
@@ -238,8 +235,8 @@ export function ActivityView ({ session }: { readonly session: Session }): JSX.E
           >
             {lines.length === 0
               ? (
-                <Empty icon="activity" title="Quiet so far">
-                  What happens at this peer appears here while the page is open.
+                <Empty icon="activity" title="No events yet">
+                  Events from this peer appear here while the dashboard is open.
                 </Empty>
               )
               : (

@@ -18,7 +18,7 @@ import {
   useLoaded
 } from '../ui/index.ts'
 
-interface Offer {
+interface Invite {
   readonly url: string
   readonly hasSecret: boolean
   /** True if only a browser on the same machine can reach the link's addresses. */
@@ -29,12 +29,12 @@ const isLoopback = (address: string): boolean => /^\/(ip4\/127\.|ip6\/::1\/|dns[
 /** Returns the page URL without its fragment, so that invitees open the same dashboard. */
 const pageUrl = (): string => location.href.replace(/#.*$/, '')
 
-async function offer (session: Session, role: JoinRole, secret: boolean, signal: AbortSignal): Promise<Offer> {
+async function createInvite (session: Session, role: JoinRole, secret: boolean, signal: AbortSignal): Promise<Invite> {
   const of = (
     fragment: string,
     hasSecret: boolean,
     addresses: readonly { readonly toString: () => string }[]
-  ): Offer => ({
+  ): Invite => ({
     url: `${pageUrl()}#${fragment}`,
     hasSecret,
     isLocal: addresses.length > 0 && addresses.every((address) => isLoopback(address.toString()))
@@ -82,8 +82,8 @@ export function QrCode ({ text }: { readonly text: string }): JSX.Element {
   )
 }
 
-function OfferView (
-  { offered: { url, hasSecret, isLocal }, isExplained }: { readonly offered: Offer, readonly isExplained: boolean }
+function InviteView (
+  { invite: { url, hasSecret, isLocal }, isExplained }: { readonly invite: Invite, readonly isExplained: boolean }
 ): JSX.Element {
   const isPlain = url.startsWith('http://') && !/^http:\/\/(localhost|127\.|\[::1\])/.test(url)
   return (
@@ -94,28 +94,25 @@ function OfferView (
           {url}
         </p>
         <div class="view-actions">
-          <CopyButton text={url} label="Copy the link" words="Copy" />
+          <CopyButton text={url} label="Copy the link" caption="Copy" />
           <LinkButton href={url} icon="open" external>Open in a new tab</LinkButton>
         </div>
         <p class="muted">
-          Opened in a browser, it makes the page a member. On a machine with pinswarm, <code>pinswarm join</code>{' '}
-          takes it, too.
+          Open the link in a browser to join the cluster, or pass it to <code>pinswarm join</code> on a server.
         </p>
-        {hasSecret && (
-          <Notice tone="warning">The link holds the cluster secret: pass it on as you would a password.</Notice>
-        )}
+        {hasSecret && <Notice tone="warning">This link contains the cluster secret. Treat it like a password.</Notice>}
         {!hasSecret && !isExplained && (
-          <Notice>The link does not hold the secret: whoever opens it is asked for it.</Notice>
+          <Notice>This link does not contain the secret. Recipients must enter it to join.</Notice>
         )}
         {isLocal && (
           <Notice tone="warning">
-            The peer listens for browsers on this machine only: the link works here and nowhere else.
+            This link works only on the peer’s own machine, because the peer accepts only local browser connections.
           </Notice>
         )}
         {isPlain && (
           <Notice tone="warning">
-            Browsers let a page become a member only on https or on localhost. Elsewhere the link needs an https
-            address: see <code>pinswarm invite --help</code>.
+            Browsers can join only over HTTPS or on localhost. To create an HTTPS link, see{' '}
+            <code>pinswarm invite --help</code>.
           </Notice>
         )}
       </div>
@@ -135,36 +132,36 @@ export function InviteDialog (
    */
   const [isRefused, setRefused] = useState(false)
   const [loaded, reload] = useLoaded(session, `invite ${role} ${String(secret)}`, async (signal) => {
-    const made = await offer(session, role, secret, signal)
-    setRefused(secret && !isTab && !made.hasSecret)
-    return made
+    const invite = await createInvite(session, role, secret, signal)
+    setRefused(secret && !isTab && !invite.hasSecret)
+    return invite
   })
   return (
     <Dialog title="Invite to this cluster" wide onClose={onClose}>
       <Choice label="Role" value={role} options={[['member', 'Member'], ['reader', 'Reader']]} onChange={setRole} />
       <p class="muted">
         {role === 'reader'
-          ? 'A reader follows the pinset and changes nothing. '
-          : 'A member may change the pinset where others trust it. '}Only trusted_peers in the configuration of the
-        other peers enforces this.
+          ? 'Readers sync the pinset but cannot change it. '
+          : 'Members can change the pinset if the other peers trust them. '}Roles are enforced only by trusted_peers in
+        the other peers’ configuration.
       </p>
       {isRefused && (
         <Notice>
-          The link does not hold the secret: whoever opens it is asked for it. A link with the secret is printed where
-          the peer runs, by <code>pinswarm invite</code>.
+          This link does not contain the secret. Recipients must enter it to join. For a link with the secret, run{' '}
+          <code>pinswarm invite</code> on the peer’s machine.
         </Notice>
       )}
       {!isTab && !isRefused && (
         <Checkbox
-          label="Put the secret into the link"
+          label="Include the secret in the link"
           checked={secret}
           onChange={setSecret}
-          hint="Without it the newcomer is asked for the secret."
+          hint="Otherwise, recipients must enter the secret to join."
         />
       )}
-      {loaded.kind === 'loading' && <Loading text="Making the link…" />}
-      {loaded.kind === 'failed' && <ErrorState title="No link could be made" error={loaded.error} onRetry={reload} />}
-      {loaded.kind === 'loaded' && <OfferView offered={loaded.value} isExplained={isRefused} />}
+      {loaded.kind === 'loading' && <Loading text="Creating the link…" />}
+      {loaded.kind === 'failed' && <ErrorState title="Could not create a link" error={loaded.error} onRetry={reload} />}
+      {loaded.kind === 'loaded' && <InviteView invite={loaded.value} isExplained={isRefused} />}
     </Dialog>
   )
 }

@@ -4,7 +4,7 @@ import { useCallback, useEffect, useState } from 'preact/hooks'
 import type { PeerInfo } from '../../../src/rpc/methods.ts'
 import { RaftPanel, useRaft } from './network/raft.tsx'
 import '../styles/peers.css'
-import { meaningOf } from '../problem.ts'
+import { explainError } from '../problem.ts'
 import { mayChange } from '../session/permissions.ts'
 import type { Session } from '../session/session.ts'
 import type { Column } from '../ui/index.ts'
@@ -44,23 +44,23 @@ const metricsInterval = 15_000
 const nameOf = ({ id, name }: PeerRow): string => name === '' ? shorten(id, 0, 8) : name
 
 /**
- * Shows a peer's state. A server that has stopped sending pings is shown as silent without waiting for a request to it
+ * Shows a peer's state. A server that has stopped sending pings is shown as offline without waiting for a request to it
  * to fail.
  */
 function State ({ state, seen, error, version, ipfs }: PeerRow): JSX.Element {
   if (state === 'awaited') {
-    return <Badge tone="idle" title="The peer that is asked has just started">not heard yet</Badge>
+    return <Badge tone="idle" title="The dashboard’s peer has just started">waiting for ping</Badge>
   }
   if (state === 'silent') {
     return (
       <Badge tone="bad" title={error}>
-        {seen === undefined ? 'silent' : `silent, last seen ${formatAge(seen)} ago`}
+        {seen === undefined ? 'offline' : `offline, last seen ${formatAge(seen)} ago`}
       </Badge>
     )
   }
-  if (error !== '') return <Badge tone="bad" title={error}>no answer</Badge>
+  if (error !== '') return <Badge tone="bad" title={error}>unreachable</Badge>
   if (ipfs !== undefined && ipfs.error !== '') return <Badge tone="busy" title={ipfs.error}>IPFS down</Badge>
-  return <Badge tone={version === '' ? 'idle' : 'good'}>{version === '' ? 'up, asking…' : 'up'}</Badge>
+  return <Badge tone={version === '' ? 'idle' : 'good'}>{version === '' ? 'online, loading…' : 'online'}</Badge>
 }
 
 const columns = (open: (row: PeerRow) => void): ReadonlyArray<Column<PeerRow>> => [
@@ -84,11 +84,11 @@ const columns = (open: (row: PeerRow) => void): ReadonlyArray<Column<PeerRow>> =
     )
   },
   { key: 'state', title: 'State', cell: (row) => <State {...row} /> },
-  { key: 'links', title: 'Links', numeric: true, cell: ({ links }) => formatCount(links.length) },
-  { key: 'free', title: 'Free', numeric: true, cell: ({ free }) => free === undefined ? '–' : formatBytes(free) },
+  { key: 'links', title: 'Connections', numeric: true, wideOnly: true, cell: ({ links }) => formatCount(links.length) },
+  { key: 'free', title: 'Free space', numeric: true, cell: ({ free }) => free === undefined ? '–' : formatBytes(free) },
   {
     key: 'queue',
-    title: 'Queue',
+    title: 'Pin queue',
     numeric: true,
     wideOnly: true,
     cell: ({ queue }) => queue === undefined ? '–' : formatCount(queue)
@@ -105,21 +105,21 @@ const columns = (open: (row: PeerRow) => void): ReadonlyArray<Column<PeerRow>> =
 
 async function removePeer (session: Session, row: PeerRow, isVoter: boolean, done: () => void): Promise<void> {
   const afterwards = isVoter
-    ? 'It loses its vote and stops. To come back it has to join anew.'
-    : 'A peer that still runs comes back by itself with its next ping.'
-  const sure = await confirm({
+    ? 'The peer will lose its Raft vote and shut down. To return, it must join the cluster again.'
+    : 'If the peer is still running, it rejoins automatically with its next ping.'
+  const isConfirmed = await confirm({
     title: `Remove ${nameOf(row)}?`,
-    text: `What it holds is given to other peers, unless repinning is off. ${afterwards}`,
+    text: `If repinning is enabled, this peer’s pins will be allocated to other peers. ${afterwards}`,
     action: 'Remove',
     danger: true
   })
-  if (!sure) return
+  if (!isConfirmed) return
   try {
     await session.client.peerRemove(row.id)
-    toast({ text: `${nameOf(row)} was removed` })
+    toast({ text: `Removed ${nameOf(row)}` })
     done()
   } catch (error) {
-    toastError(`${nameOf(row)} could not be removed`, error)
+    toastError(`Could not remove ${nameOf(row)}`, error)
   }
 }
 
@@ -161,14 +161,14 @@ function PeerDialog (
         items={[
           ['Peer ID', <CopyText key="id" text={row.id} label="Copy the peer ID" />],
           [
-            'Kind',
+            'Type',
             row.isTab
-              ? 'A browser tab: it may vanish at any moment, its copies are not counted as durable.'
-              : 'A full peer'
+              ? 'Light peer (browser tab). It can close at any time, so its copies do not count as durable.'
+              : 'Full peer (server or desktop)'
           ],
           ...row.error === ''
             ? []
-            : [['Answer', <span key="answer" title={row.error}>{meaningOf(row.error)}</span>] as const],
+            : [['Error', <span key="error" title={row.error}>{explainError(row.error)}</span>] as const],
           ['Version', row.version === '' ? '–' : row.version],
           [
             'IPFS',
@@ -176,20 +176,20 @@ function PeerDialog (
               ? '–'
               : row.ipfs.error === ''
               ? <MiddleText key="ipfs" text={row.ipfs.id} />
-              : meaningOf(row.ipfs.error)
+              : explainError(row.ipfs.error)
           ],
-          ['Free space', row.free === undefined ? 'not published' : formatBytes(row.free)],
+          ['Free space', row.free === undefined ? 'not reported' : formatBytes(row.free)],
           [
             'Connected to',
             linked.length === 0
-              ? 'nobody that it told of'
+              ? 'no connections reported'
               : linked.map((other) => typeof other === 'string' ? shorten(other, 0, 8) : nameOf(other)).join(', ')
           ]
         ]}
       />
       <h3>Addresses</h3>
       {row.addresses.length === 0
-        ? <p class="muted">It announces none.</p>
+        ? <p class="muted">This peer announces no addresses.</p>
         : (
           <ul class="addresses">
             {row.addresses.map((address) => (
@@ -239,7 +239,7 @@ export function PeersView ({ session }: { readonly session: Session }): JSX.Elem
     return (
       <div class="view">
         <ViewHead title="Peers" />
-        <ErrorState title="The peers could not be listed" error={peers.error} onRetry={reload} />
+        <ErrorState title="Could not load peers" error={peers.error} onRetry={reload} />
       </div>
     )
   }
@@ -247,7 +247,7 @@ export function PeersView ({ session }: { readonly session: Session }): JSX.Elem
     return (
       <div class="view">
         <ViewHead title="Peers" />
-        <Loading text="Asking the peers…" />
+        <Loading text="Loading peers…" />
       </div>
     )
   }
@@ -269,20 +269,20 @@ export function PeersView ({ session }: { readonly session: Session }): JSX.Elem
       <ViewHead
         title="Peers"
         note={`${plural(rows.length - tabs, 'peer')}${tabs > 0 ? ` and ${plural(tabs, 'browser tab')}` : ''}${
-          silent > 0 ? `, ${silent} silent` : ''
+          silent > 0 ? `, ${silent} offline` : ''
         }`}
       />
       {raft !== undefined && <RaftPanel raft={raft} />}
       <Panel title="Network">
         {rows.length < 2
-          ? <Empty icon="peers" title="Only this peer so far">Invite another one: the button is at the top.</Empty>
+          ? <Empty icon="peers" title="No other peers yet">To add a peer, click Invite at the top of the page.</Empty>
           : links.kind === 'loading'
-          ? <Loading text="Asking who is connected…" />
+          ? <Loading text="Loading connections…" />
           : <NetworkGraph graph={graph} rows={rows} />}
       </Panel>
-      <Panel title="Members">
+      <Panel title="Cluster peers">
         <Table
-          caption="Members of the cluster"
+          caption="Cluster peers"
           columns={columns(({ id }) => {
             setOpen(id)
           })}

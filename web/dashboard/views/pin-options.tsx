@@ -56,10 +56,10 @@ function copiesOf ({ replication, min, max }: OptionsDraft): Part<readonly [numb
   if (replication === 'everywhere') return { value: [-1, -1] }
   const [low, high] = [Number(min), Number(max)]
   if (!Number.isInteger(low) || !Number.isInteger(high) || low < 1 || high < 1) {
-    return { error: { field: 'copies', text: 'Copies are whole numbers from 1.' } }
+    return { error: { field: 'copies', text: 'Enter a whole number of copies, 1 or more.' } }
   }
   return low > high
-    ? { error: { field: 'copies', text: 'The fewest copies cannot be more than the most.' } }
+    ? { error: { field: 'copies', text: 'The minimum cannot exceed the maximum.' } }
     : { value: [low, high] }
 }
 
@@ -69,7 +69,7 @@ function metadataOf (text: string): Part<Readonly<Record<string, string>>> {
     [line.slice(0, Math.max(0, line.indexOf('='))).trim(), line.slice(line.indexOf('=') + 1).trim()] as const
   )
   if (pairs.some(([key]) => key === '')) {
-    return { error: { field: 'metadata', text: 'Every line has a key, an equals sign and a value.' } }
+    return { error: { field: 'metadata', text: 'Each line must have the form key=value.' } }
   }
   return { value: Object.fromEntries(pairs) }
 }
@@ -95,7 +95,7 @@ export function requestFrom (
     : draft.expires === ''
     ? undefined
     : new Date(draft.expires).getTime()
-  if (expireAt !== undefined && !(expireAt > now)) return { error: { field: 'expires', text: 'This time is over.' } }
+  if (expireAt !== undefined && !(expireAt > now)) return { error: { field: 'expires', text: 'Enter a future time.' } }
   const [replicationFactorMin, replicationFactorMax] = copies.value
   return {
     request: { name: draft.name.trim(), replicationFactorMin, replicationFactorMax, expireAt, metadata: metadata.value }
@@ -104,8 +104,8 @@ export function requestFrom (
 
 const choices: ReadonlyArray<readonly [Replication, string]> = [
   ['default', 'Default'],
-  ['everywhere', 'Everywhere'],
-  ['copies', 'Some copies']
+  ['everywhere', 'All peers'],
+  ['copies', 'Custom']
 ]
 
 interface Props {
@@ -151,7 +151,7 @@ export function OptionsFields (
       {draft.replication === 'copies' && (
         <div class="form-row">
           <Field
-            label="Fewest copies"
+            label="Minimum copies"
             type="number"
             min={1}
             value={draft.min}
@@ -159,17 +159,17 @@ export function OptionsFields (
               set({ min })
             }}
             error={errorOf('copies')}
-            hint="Below this the cluster repairs."
+            hint="With repinning on, the cluster adds copies if fewer remain."
           />
           <Field
-            label="Most copies"
+            label="Maximum copies"
             type="number"
             min={1}
             value={draft.max}
             onInput={(max) => {
               set({ max })
             }}
-            hint="Never more than this."
+            hint="The pin is allocated to at most this many peers."
           />
         </div>
       )}
@@ -188,7 +188,7 @@ export function OptionsFields (
               set({ expires })
             }}
             error={errorOf('expires')}
-            hint="Empty: never."
+            hint="Leave empty to keep the pin indefinitely."
           />
           <div class={metadataError === undefined ? 'field' : 'field invalid'}>
             <label for={id}>Metadata</label>
@@ -205,7 +205,7 @@ export function OptionsFields (
                 set({ metadata: event.currentTarget.value })
               }}
             />
-            <p id={`${id}-note`} class="field-note">{metadataError ?? 'One key=value a line.'}</p>
+            <p id={`${id}-note`} class="field-note">{metadataError ?? 'Enter one key=value pair per line.'}</p>
           </div>
         </div>
       </details>

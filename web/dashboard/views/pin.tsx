@@ -11,16 +11,16 @@ import { mayChange } from '../session/permissions.ts'
 import type { Session } from '../session/session.ts'
 import { Button, CopyText, Empty, ErrorState, LinkButton, Loading, toast, toastError } from '../ui/index.ts'
 import { PinContent } from './pin/content.tsx'
+import type { PinDetails } from './pin/details.ts'
+import { usePinDetails } from './pin/details.ts'
 import { PinHolders } from './pin/holders.tsx'
-import type { PinLife } from './pin/life.ts'
-import { usePinLife } from './pin/life.ts'
 import { EditDialog, PinFacts } from './pin/options.tsx'
 import '../styles/pin.css'
 
-function Absent (
+function NotPinned (
   { session, cid, last }: { readonly session: Session, readonly cid: string, readonly last: Pin | undefined }
 ): JSX.Element {
-  const again = (): void => {
+  const pinAgain = (): void => {
     session.client.pin(cid, last === undefined ? {} : requestOf(last)).then((pin) => {
       toast({ text: `Pinned ${titleOf(pin)}` })
     }, (error: unknown) => {
@@ -30,17 +30,19 @@ function Absent (
   return (
     <Empty
       icon="pin"
-      title={last === undefined ? 'Not in the pinset' : 'Not pinned any more'}
+      title={last === undefined ? 'Not in the pinset' : 'No longer pinned'}
       action={
         <>
           {mayChange(session) && (
-            <Button tone="primary" icon="pin" onClick={again}>{last === undefined ? 'Pin it' : 'Pin it again'}</Button>
+            <Button tone="primary" icon="pin" onClick={pinAgain}>
+              {last === undefined ? 'Pin this CID' : 'Pin again'}
+            </Button>
           )}
           <LinkButton href={hrefOf('pins')}>All pins</LinkButton>
         </>
       }
     >
-      The cluster does not keep this content.
+      The cluster is not keeping this content.
     </Empty>
   )
 }
@@ -107,16 +109,16 @@ function Actions (
 }
 
 function Body (
-  { session, cid, life }: { readonly session: Session, readonly cid: string, readonly life: PinLife }
+  { session, cid, details }: { readonly session: Session, readonly cid: string, readonly details: PinDetails }
 ): JSX.Element {
-  const { pin, statuses, progress, reload } = life
-  if (pin.kind === 'loading') return <Loading text="Reading the pin…" />
+  const { pin, statuses, progress, reload } = details
+  if (pin.kind === 'loading') return <Loading text="Loading the pin…" />
   if (pin.kind === 'failed') {
     return httpStatus(pin.error) === 404
-      ? <Absent session={session} cid={cid} last={undefined} />
-      : <ErrorState title="The pin could not be read" error={pin.error} onRetry={reload} />
+      ? <NotPinned session={session} cid={cid} last={undefined} />
+      : <ErrorState title="Could not load the pin" error={pin.error} onRetry={reload} />
   }
-  if (life.isGone) return <Absent session={session} cid={cid} last={pin.value} />
+  if (details.isGone) return <NotPinned session={session} cid={cid} last={pin.value} />
   return (
     <div class="pin-columns">
       <div class="pin-column">
@@ -129,8 +131,8 @@ function Body (
 }
 
 function PinPage ({ session, cid }: { readonly session: Session, readonly cid: string }): JSX.Element {
-  const life = usePinLife(session, cid)
-  const pin = life.pin.kind === 'loaded' ? life.pin.value : undefined
+  const details = usePinDetails(session, cid)
+  const pin = details.pin.kind === 'loaded' ? details.pin.value : undefined
   useEffect(() => {
     const onKey = (event: KeyboardEvent): void => {
       if (
@@ -153,9 +155,9 @@ function PinPage ({ session, cid }: { readonly session: Session, readonly cid: s
           <h1 class="pin-title">{pin === undefined || pin.name === '' ? 'Pin' : pin.name}</h1>
           <CopyText text={cid} label="Copy the CID" />
         </div>
-        {pin !== undefined && !life.isGone && <Actions session={session} pin={pin} onRecovered={life.reload} />}
+        {pin !== undefined && !details.isGone && <Actions session={session} pin={pin} onRecovered={details.reload} />}
       </header>
-      <Body session={session} cid={cid} life={life} />
+      <Body session={session} cid={cid} details={details} />
     </div>
   )
 }
@@ -171,8 +173,8 @@ export function PinView ({ session, cid }: { readonly session: Session, readonly
   return (
     <div class="view">
       <h1>Pin</h1>
-      <Empty icon="warning" title="This is not a CID" action={<LinkButton href={hrefOf('pins')}>All pins</LinkButton>}>
-        The address names no content.
+      <Empty icon="warning" title="Invalid CID" action={<LinkButton href={hrefOf('pins')}>All pins</LinkButton>}>
+        The URL of this page does not contain a valid CID.
       </Empty>
     </div>
   )

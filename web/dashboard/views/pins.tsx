@@ -4,38 +4,29 @@ import { useEffect, useRef, useState } from 'preact/hooks'
 import { recover, unpin } from '../actions.ts'
 import type { PinList } from '../pin-list/pin-list.ts'
 import { pinListOf } from '../pin-list/pin-list.ts'
-import { allPins, isNarrowed } from '../pin-list/pin-order.ts'
+import { allPins, isFiltered } from '../pin-list/pin-order.ts'
 import { hrefOf } from '../route.ts'
 import { mayChange } from '../session/permissions.ts'
 import type { Session } from '../session/session.ts'
-import { Button, Empty, ErrorState, formatCount, LinkButton, Loading, plural } from '../ui/index.ts'
+import { Button, Empty, ErrorState, formatCount, LinkButton, Loading, plural, useChanges } from '../ui/index.ts'
 import { PinFilters } from './pins/filters.tsx'
 import { PinGrid } from './pins/grid.tsx'
 import '../styles/pins.css'
-
-/** Re-renders when the list changes. */
-function useList (list: PinList): void {
-  const [, setRound] = useState(0)
-  useEffect(() =>
-    list.onChange(() => {
-      setRound((round) => round + 1)
-    }), [list])
-}
 
 /** Returns a label with the total and the filtered pin count. */
 function countText (list: PinList): string {
   const total = plural(list.table.size, 'pin')
   if (list.load.kind === 'loading') {
-    return list.table.size === 0 ? 'Reading the pinset…' : `Reading the pinset… ${formatCount(list.table.size)}`
+    return list.table.size === 0 ? 'Loading pins…' : `Loading pins… ${formatCount(list.table.size)}`
   }
-  return isNarrowed(list.criteria) ? `${formatCount(list.rows.length)} of ${total}` : total
+  return isFiltered(list.criteria) ? `${formatCount(list.rows.length)} of ${total}` : total
 }
 
 function SelectionBar ({ session, list }: { readonly session: Session, readonly list: PinList }): JSX.Element {
   const [busy, setBusy] = useState(false)
   const clear = (): void => {
     for (let row = 0; row < list.table.length; row++) list.table.select(row, false)
-    list.announce()
+    list.notify()
   }
   const run = (action: (session: Session, cids: readonly string[]) => Promise<unknown>): void => {
     setBusy(true)
@@ -73,11 +64,11 @@ function SelectionBar ({ session, list }: { readonly session: Session, readonly 
 
 function Body ({ session, list }: { readonly session: Session, readonly list: PinList }): JSX.Element {
   if (list.load.kind === 'failed') {
-    return <ErrorState title="The pinset could not be read" error={list.load.error} onRetry={list.reload} />
+    return <ErrorState title="Could not load pins" error={list.load.error} onRetry={list.reload} />
   }
-  if (list.table.size === 0 && list.load.kind === 'loading') return <Loading text="Reading the pinset…" />
+  if (list.table.size === 0 && list.load.kind === 'loading') return <Loading text="Loading pins…" />
   if (list.table.size === 0 && !mayChange(session)) {
-    return <Empty icon="pin" title="Nothing is pinned yet">What members add appears here.</Empty>
+    return <Empty icon="pin" title="Nothing is pinned yet">Pins added by other peers will appear here.</Empty>
   }
   if (list.table.size === 0) {
     return (
@@ -86,18 +77,18 @@ function Body ({ session, list }: { readonly session: Session, readonly list: Pi
         title="Nothing is pinned yet"
         action={<LinkButton tone="primary" icon="add" href={hrefOf('add')}>Add content</LinkButton>}
       >
-        Drop files or folders anywhere on this page, or pin content by its CID. Every peer of the cluster sees it then.
+        Drop files or folders anywhere on this page, or pin content by its CID. Pins are visible to all cluster peers.
       </Empty>
     )
   }
   return (
     <>
       <PinGrid list={list} />
-      {list.rows.length === 0 && isNarrowed(list.criteria) && (
+      {list.rows.length === 0 && isFiltered(list.criteria) && (
         <div class="grid-empty">
           <Empty
             icon="search"
-            title="No pin matches"
+            title="No matching pins"
             action={
               <Button
                 onClick={() => {
@@ -115,9 +106,8 @@ function Body ({ session, list }: { readonly session: Session, readonly list: Pi
 }
 
 export function PinsView ({ session }: { readonly session: Session }): JSX.Element {
-  const list = pinListOf(session)
+  const list = useChanges(pinListOf(session))
   const search = useRef<HTMLInputElement>(null)
-  useList(list)
   useEffect(() => {
     const onKey = (event: KeyboardEvent): void => {
       const isTyping = event.target instanceof HTMLElement

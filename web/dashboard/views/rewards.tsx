@@ -4,7 +4,7 @@ import '../styles/rewards.css'
 import { rewardsCalls } from '../../../src/api/client/rewards-calls.ts'
 import { type OverviewJson, termsText, whatAnAuditShows } from '../../../src/rewards/views.ts'
 import type { Route } from '../route.ts'
-import { unlessAbsent } from '../session/optional-route.ts'
+import { unlessNotFound } from '../session/optional-route.ts'
 import type { Session } from '../session/session.ts'
 import { Empty, formatBytes, formatTime, Notice, Panel, useLoaded, ViewHead } from '../ui/index.ts'
 import { Community } from './rewards/community.tsx'
@@ -13,7 +13,7 @@ import { Owner } from './rewards/owner.tsx'
 import { nameIn, Pending, type RewardsProps, Sentences, usePolled } from './rewards/parts.tsx'
 
 const overviewOf = async ({ mode, client }: Session, signal: AbortSignal): Promise<OverviewJson | undefined> =>
-  mode === 'tab' ? undefined : await unlessAbsent(rewardsCalls(client.json, { signal }).overview())
+  mode === 'tab' ? undefined : await unlessNotFound(rewardsCalls(client.json, { signal }).overview())
 
 export function useHasRewards (session: Session): boolean {
   const [loaded] = useLoaded(session, 'rewards', async (signal) => await overviewOf(session, signal))
@@ -27,18 +27,18 @@ function Overview (props: RewardsProps): JSX.Element {
       <ViewHead
         title="Rewards"
         note={now === null
-          ? 'The policy of the payer is not here yet.'
+          ? 'The payer’s reward policy has not reached this peer yet.'
           : `Epoch ${now.epoch + 1} begins ${formatTime(now.ends)}`}
       />
       {problems.map((problem) => <Notice key={problem} tone="warning">{problem}</Notice>)}
       {now !== null && (
-        <Panel title="What storage earns">
+        <Panel title="Reward terms">
           <Sentences all={termsText(now.terms, offered, formatBytes)} />
           <p class="muted">{whatAnAuditShows}</p>
         </Panel>
       )}
       {now !== null && now.next !== null && (
-        <Panel title={`From epoch ${now.next.fromEpoch}`}>
+        <Panel title={`Terms from epoch ${now.next.fromEpoch}`}>
           <Sentences all={termsText(now.next, offered, formatBytes)} />
         </Panel>
       )}
@@ -55,7 +55,7 @@ function Page (
   if (kind !== 'peers') return <Overview {...props} />
   return (
     <>
-      <ViewHead title={`Rewards of ${nameIn(props.overview)(name)}`} />
+      <ViewHead title={`Rewards for ${nameIn(props.overview)(name)}`} />
       <Owner key={name} {...props} peer={name} />
     </>
   )
@@ -66,8 +66,8 @@ export function RewardsView ({ session, route }: { readonly session: Session, re
   if (loaded.kind !== 'loaded') return <Pending loaded={loaded} reload={reload} />
   if (loaded.value === undefined) {
     return (
-      <Empty icon="rewards" title="This peer has no rewards">
-        Open the dashboard of a server that takes part in them.
+      <Empty icon="rewards" title="Rewards are not enabled on this peer">
+        Open the dashboard of a server that participates in rewards.
       </Empty>
     )
   }

@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { WebPeer } from '../../web-peer.ts'
-import { meaningOf } from '../problem.ts'
+import { explainError } from '../problem.ts'
 import { hrefOf } from '../route.ts'
 import type { Session } from '../session/session.ts'
 import { useTheme } from '../theme.ts'
@@ -23,8 +23,8 @@ import {
 } from '../ui/index.ts'
 import { StoragePanel } from './storage.tsx'
 
-const rolesOfTab: Readonly<Record<WebPeer['role'], string>> = {
-  electing: 'finding out whether another tab runs the peer',
+const tabRoleTexts: Readonly<Record<WebPeer['role'], string>> = {
+  electing: 'checking whether another tab runs the peer',
   leader: 'the peer runs in this tab',
   follower: 'the peer runs in another tab of this browser',
   stopped: 'stopped'
@@ -55,20 +55,20 @@ function TabFacts ({ peer }: { readonly peer: WebPeer }): JSX.Element {
         [
           'Role',
           joined.role === 'reader'
-            ? 'reader: it follows and changes nothing'
-            : 'member: it may change the pinset where others trust it'
+            ? 'Reader: syncs the pinset but cannot change it'
+            : 'Member: can change the pinset if the other peers trust this browser'
         ],
         [
           'Trusted peers',
           joined.trustedPeers === '*'
-            ? 'everybody'
+            ? 'all peers'
             : joined.trustedPeers.length === 0
-            ? 'none but itself'
+            ? 'only this peer'
             : joined.trustedPeers.map((id) => (
               <CopyText key={id.toString()} text={id.toString()} label="Copy the peer ID" />
             ))
         ],
-        ['This tab', rolesOfTab[role]]
+        ['This tab', tabRoleTexts[role]]
       ]}
     />
   )
@@ -88,7 +88,7 @@ function ConnectionPanel ({ session }: { readonly session: Session }): JSX.Eleme
   if (loaded.kind === 'failed') {
     return (
       <Panel title="Peer">
-        <ErrorState title="The peer does not answer" error={loaded.error} onRetry={reload} />
+        <ErrorState title="Could not load the peer’s details" error={loaded.error} onRetry={reload} />
       </Panel>
     )
   }
@@ -103,7 +103,7 @@ function ConnectionPanel ({ session }: { readonly session: Session }): JSX.Eleme
           [
             'IPFS',
             ipfs === undefined || ipfs.error !== ''
-              ? meaningOf(ipfs?.error ?? '–')
+              ? explainError(ipfs?.error ?? '–')
               : <CopyText key="ipfs" text={ipfs.id?.toString() ?? ''} label="Copy the IPFS ID" />
           ],
           [
@@ -129,22 +129,22 @@ function ConnectionPanel ({ session }: { readonly session: Session }): JSX.Eleme
 
 async function leave (session: Session): Promise<void> {
   const isTab = session.mode === 'tab'
-  const sure = await confirm(
+  const isConfirmed = await confirm(
     isTab
       ? {
         title: `Leave ${session.title}?`,
         text:
-          'This browser forgets the cluster, its secret and its own identity, and deletes the content it kept. The pinset of the cluster stays as it is.',
+          'This deletes the cluster secret, this peer’s identity and all stored content from this browser. The cluster’s pinset is not affected.',
         action: 'Leave and delete',
         danger: true
       }
-      : { title: 'Log out?', text: 'This page forgets the peer and the login.', action: 'Log out' }
+      : { title: 'Log out?', text: 'This clears the saved peer address and credentials.', action: 'Log out' }
   )
-  if (!sure) return
+  if (!isConfirmed) return
   try {
     await session.leave()
   } catch (error) {
-    toastError(isTab ? 'The cluster could not be left' : 'Could not log out', error)
+    toastError(isTab ? 'Could not leave the cluster' : 'Could not log out', error)
   }
 }
 
@@ -158,7 +158,7 @@ export function SettingsView ({ session }: { readonly session: Session }): JSX.E
         <Choice
           label="Theme"
           value={theme}
-          options={[['system', 'As the system'], ['light', 'Light'], ['dark', 'Dark']]}
+          options={[['system', 'System'], ['light', 'Light'], ['dark', 'Dark']]}
           onChange={setTheme}
         />
       </Panel>
@@ -167,11 +167,11 @@ export function SettingsView ({ session }: { readonly session: Session }): JSX.E
       <Panel title={isTab ? 'Membership' : 'Session'}>
         <Notice>
           {isTab
-            ? 'Leaving deletes everything that this browser keeps for the cluster.'
-            : `This page shows the peer at ${session.title}.`}
+            ? 'Leaving the cluster deletes all of its data from this browser.'
+            : `The dashboard is connected to the peer at ${session.title}.`}
         </Notice>
         <div class="view-actions">
-          <LinkButton href={hrefOf('connect')} icon="server">Show another peer</LinkButton>
+          <LinkButton href={hrefOf('connect')} icon="server">Switch peer</LinkButton>
           <Button
             tone={isTab ? 'danger' : 'plain'}
             icon="leave"

@@ -7,8 +7,8 @@ import { Badge, Button, ErrorState, Facts, formatBytes, Loading, Meter, Panel, t
 
 const kinds: Readonly<Record<StorageState['kind'], string>> = {
   tab: 'this browser',
-  kubo: 'a kubo of this peer',
-  helia: 'the embedded store of this peer'
+  kubo: 'kubo (external IPFS daemon)',
+  helia: 'embedded store'
 }
 
 export function StoragePanel ({ session }: { readonly session: Session }): JSX.Element {
@@ -16,7 +16,7 @@ export function StoragePanel ({ session }: { readonly session: Session }): JSX.E
     'status:changed',
     'pin:removed'
   ])
-  const [asking, setAsking] = useState(false)
+  const [isRequesting, setRequesting] = useState(false)
   if (loaded.kind === 'loading') {
     return (
       <Panel title="Storage">
@@ -27,20 +27,20 @@ export function StoragePanel ({ session }: { readonly session: Session }): JSX.E
   if (loaded.kind === 'failed') {
     return (
       <Panel title="Storage">
-        <ErrorState title="The storage could not be read" error={loaded.error} onRetry={reload} />
+        <ErrorState title="Could not load storage usage" error={loaded.error} onRetry={reload} />
       </Panel>
     )
   }
   const { kind, repoSize, storageMax, persisted } = loaded.value
   const { peer } = session
   const requestPersist = async (): Promise<void> => {
-    setAsking(true)
+    setRequesting(true)
     const granted = await peer?.persist() === true
-    setAsking(false)
+    setRequesting(false)
     toast({
       text: granted
-        ? 'The browser keeps this data now'
-        : 'The browser does not promise it: it may ask again after you have used this page for a while'
+        ? 'The browser granted persistent storage'
+        : 'The browser denied persistent storage. Try again after you have used this page for a while.'
     })
     reload()
   }
@@ -49,7 +49,7 @@ export function StoragePanel ({ session }: { readonly session: Session }): JSX.E
       title="Storage"
       aside={persisted === undefined
         ? undefined
-        : <Badge tone={persisted ? 'good' : 'busy'}>{persisted ? 'kept by the browser' : 'may be evicted'}</Badge>}
+        : <Badge tone={persisted ? 'good' : 'busy'}>{persisted ? 'persistent' : 'may be evicted'}</Badge>}
     >
       <Meter
         label="Storage used"
@@ -58,25 +58,25 @@ export function StoragePanel ({ session }: { readonly session: Session }): JSX.E
       />
       <Facts
         items={[
-          ['Content is in', kinds[kind]],
-          ['Free', formatBytes(storageMax > repoSize ? storageMax - repoSize : 0n)]
+          ['Location', kinds[kind]],
+          ['Free space', formatBytes(storageMax > repoSize ? storageMax - repoSize : 0n)]
         ]}
       />
       {kind === 'tab' && (
         <p class="muted">
-          A browser may throw away what a page stored when it needs room. The cluster knows: copies of tabs are shown
-          apart from durable ones.
+          Browsers can delete site data when space runs low, so copies in tabs are listed separately from durable
+          copies.
         </p>
       )}
       {kind === 'tab' && persisted === false && peer !== undefined && (
         <div>
           <Button
-            busy={asking}
+            busy={isRequesting}
             onClick={() => {
               void requestPersist()
             }}
           >
-            Ask the browser to keep it
+            Request persistent storage
           </Button>
         </div>
       )}

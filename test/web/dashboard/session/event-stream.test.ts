@@ -159,7 +159,7 @@ describe('LiveStream', () => {
     const member = Promise.withResolvers<undefined>()
     const { live, until } = start({ probe: async () => await member.promise, recheckAfter: 20 })
     await until('offline')
-    expect(live.failure).toBe('no member is in reach')
+    expect(live.failure).toBe('no cluster peer is reachable')
     member.resolve(undefined)
     await until('live')
     expect(live.failure).toBeUndefined()
@@ -180,6 +180,6 @@ describe('LiveStream', () => {
     members = 0
     feed.push({ type: 'peer:disconnected', data: 'the last one' })
     await until('offline')
-    expect(live.failure).toBe('no member is in reach')
+    expect(live.failure).toBe('no cluster peer is reachable')
   })
 })

@@ -1,7 +1,7 @@
 import { multiaddr } from '@multiformats/multiaddr'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { encodeJoinFragment } from '../../../../src/join/join-link.ts'
-import { forgetPlace, rememberPlace } from '../../../../web/dashboard/session/saved-settings.ts'
+import { forgetPeer, rememberPeer } from '../../../../web/dashboard/session/saved-settings.ts'
 import type { Start } from '../../../../web/dashboard/session/start.ts'
 import { decideStart, takeJoinLink } from '../../../../web/dashboard/session/start.ts'
 import { testPeer } from '../../../contract/values.ts'
@@ -36,11 +36,11 @@ test('shows the connect screen if the previously used peer never responds', asyn
         reject(signal.reason as Error)
       })
     }))
-  rememberPlace({ mode: 'remote', url: 'http://peer.invalid' })
+  rememberPeer({ mode: 'remote', url: 'http://peer.invalid' })
   onTestFinished(() => {
     vi.useRealTimers()
     vi.unstubAllGlobals()
-    forgetPlace()
+    forgetPeer()
   })
   const decided = vi.fn<(start: Start) => void>()
   void decideStart({}, new AbortController().signal).then(decided)

@@ -14,7 +14,7 @@ it('reports different files with the same path regardless of size, and allows id
     .toBeUndefined()
   for (const other of ['two', 'three']) {
     expect(await clashIn([entry('d/x.txt', 'one'), entry('d/x.txt', other)])).toMatch(
-      new RegExp(`^Two different files are named d/x.txt: one of 3 B, changed .*2023.*, and one of ${other.length} B`)
+      new RegExp(`^Two different files are named d/x.txt: 3 B \\(modified .*2023.*\\) and ${other.length} B`)
     )
   }
 })

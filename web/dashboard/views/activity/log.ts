@@ -4,9 +4,9 @@ import type { Member } from '../../../../src/cluster/types.ts'
 import type { Alert } from '../../../../src/monitor/metric.ts'
 import { troubles } from '../../../../src/monitor/metric.ts'
 import { formatCount, shorten } from '../../format.ts'
-import { meaningOf } from '../../problem.ts'
+import { explainError } from '../../problem.ts'
 import type { Tone } from '../../ui/status.tsx'
-import { wordOf } from '../../ui/status.tsx'
+import { statusLabel } from '../../ui/status.tsx'
 
 export interface LogLine {
   readonly key: number
@@ -25,17 +25,17 @@ type LineContent = Pick<LogLine, 'tone' | 'text' | 'cid'>
 
 const pinText = (cid: string, name: string): string => name === '' ? shorten(cid) : `“${name}”`
 
-const sentences: Readonly<Record<string, string>> = {
-  ping: 'does not answer any more',
-  freespace: 'no longer says how much room it has',
-  pinqueue: 'no longer says how many pins wait there'
+const expiryTexts: Readonly<Record<string, string>> = {
+  ping: 'stopped responding',
+  freespace: 'stopped reporting its free space',
+  pinqueue: 'stopped reporting its pin queue length'
 }
 
 type Expired = Pick<Alert, 'name' | 'value'>
 
 /** Returns the display text of an alert about a peer. */
 export const alertText = ({ name, value }: Expired, peer: string): string =>
-  troubles.has(name) ? `${peer}: ${value}` : `${peer} ${sentences[name] ?? `no longer tells its ${name}`}`
+  troubles.has(name) ? `${peer}: ${value}` : `${peer} ${expiryTexts[name] ?? `stopped reporting its ${name} metric`}`
 
 /** Reads the peer's name, and whether the peer is a tab, from an expired ping metric. */
 function pingOf ({ name, value }: Expired): { readonly name: string, readonly isTab: boolean } {
@@ -75,17 +75,17 @@ export function shownAlerts (
 
 function memberText ({ kind, state }: Member, name: string): LineContent {
   if (kind === 'tab') {
-    return { tone: 'idle', text: state === 'gone' ? `${name} has left` : `${name} is here, in a browser` }
+    return { tone: 'idle', text: state === 'gone' ? `${name} (browser tab) left` : `${name} (browser tab) joined` }
   }
   switch (state) {
     case 'present':
-      return { tone: 'good', text: `${name} is there` }
+      return { tone: 'good', text: `${name} is online` }
     case 'silent':
-      return { tone: 'bad', text: `${name} does not answer: its copies are not reachable` }
+      return { tone: 'bad', text: `${name} is not responding, so its copies are unreachable` }
     case 'gone':
-      return { tone: 'idle', text: `${name} is no member any more` }
+      return { tone: 'idle', text: `${name} is no longer in the cluster` }
     case 'awaited':
-      return { tone: 'idle', text: `${name} has not been heard yet` }
+      return { tone: 'idle', text: `${name} has not sent a ping yet` }
   }
 }
 
@@ -95,16 +95,18 @@ export function lineOf (event: ApiEvent, nameOf: (peer: string) => string): Line
   switch (event.type) {
     case 'pin:added': {
       const cid = event.data.cid.toString()
-      return { tone: 'idle', text: `${pinText(cid, event.data.name)} is in the pinset`, cid }
+      return { tone: 'idle', text: `${pinText(cid, event.data.name)} was added to the pinset`, cid }
     }
     case 'pin:removed':
-      return { tone: 'idle', text: `${shorten(event.data)} left the pinset` }
+      return { tone: 'idle', text: `${shorten(event.data)} was removed from the pinset` }
     case 'status:changed': {
       const { cid, name, status, error } = event.data
       const isBad = error !== '' || status === 'pin_error' || status === 'unpin_error'
       return {
         tone: isBad ? 'bad' : status === 'pinned' ? 'good' : 'busy',
-        text: `${pinText(cid.toString(), name)}: ${wordOf(status)}${error === '' ? '' : `, ${meaningOf(error)}`}`,
+        text: `${pinText(cid.toString(), name)}: ${statusLabel(status)}${
+          error === '' ? '' : `, ${explainError(error)}`
+        }`,
         cid: cid.toString()
       }
     }
@@ -117,7 +119,7 @@ export function lineOf (event: ApiEvent, nameOf: (peer: string) => string): Line
     case 'alert:raised':
       return { tone: 'bad', text: alertText(event.data, peer(event.data.peer.toString())) }
     case 'events:dropped':
-      return { tone: 'busy', text: `${formatCount(event.data)} events were too many to show` }
+      return { tone: 'busy', text: `${event.data === 0 ? 'Some' : formatCount(event.data)} events were missed` }
     default:
       return undefined
   }

@@ -76,7 +76,7 @@ function StagedList (
   { items, onRemove }: { readonly items: readonly UploadItem[], readonly onRemove: (item: UploadItem) => void }
 ): JSX.Element {
   return (
-    <ul class="staged" aria-label="Waiting to be added">
+    <ul class="staged" aria-label="Files to upload">
       {items.slice(0, maxRows).map((item, index) => (
         <li key={`${item.title} ${index}`}>
           <Icon name={item.isFolder ? 'folder' : 'file'} />
@@ -88,7 +88,7 @@ function StagedList (
           <Button
             tone="quiet"
             icon="close"
-            label={`Leave out ${item.title}`}
+            label={`Remove ${item.title}`}
             onClick={() => {
               onRemove(item)
             }}
@@ -112,20 +112,21 @@ function FilesForm ({ session }: { readonly session: Session }): JSX.Element {
   const hasName = items.length === 1 || isFolder
   const add = async (event: Event): Promise<void> => {
     event.preventDefault()
-    const made = requestFrom(draft)
-    if ('error' in made) return setError(made.error)
+    const parsed = requestFrom(draft)
+    if ('error' in parsed) return setError(parsed.error)
+    // Ignores read errors here, because the upload itself reports an unreadable file.
     const found = isFolder ? await clashIn(items.flatMap(({ entries }) => entries)).catch(() => undefined) : undefined
     setClash(found)
     if (found !== undefined) return
     const uploads = uploadsOf(session)
-    const name = hasName ? made.request.name ?? '' : ''
+    const name = hasName ? parsed.request.name ?? '' : ''
     if (isFolder) {
       uploads.add(together(items, name === '' ? `${items.length} items` : name), {
-        ...made.request,
+        ...parsed.request,
         name,
         wrapWithDirectory: true
       })
-    } else for (const item of items) uploads.add(item, { ...made.request, name: name === '' ? item.title : name })
+    } else for (const item of items) uploads.add(item, { ...parsed.request, name: name === '' ? item.title : name })
     stage([])
     setDraft(emptyOptions)
     setError(undefined)
@@ -146,8 +147,8 @@ function FilesForm ({ session }: { readonly session: Session }): JSX.Element {
         >
           <StagedList
             items={items}
-            onRemove={(left) => {
-              setItems(items.filter((item) => item !== left))
+            onRemove={(removed) => {
+              setItems(items.filter((item) => item !== removed))
               setClash(undefined)
             }}
           />
@@ -171,7 +172,7 @@ function FilesForm ({ session }: { readonly session: Session }): JSX.Element {
             }}
             error={error}
             hasName={hasName}
-            namePlaceholder={isFolder ? 'Name of the folder’s pin' : 'Name of the file'}
+            namePlaceholder={isFolder ? 'Name for the folder' : 'Defaults to the file name'}
           />
           <div class="form-actions">
             <Button type="submit" tone="primary">
@@ -195,7 +196,7 @@ function FilesForm ({ session }: { readonly session: Session }): JSX.Element {
 export function AddView ({ session }: { readonly session: Session }): JSX.Element {
   return (
     <div class="view">
-      <ViewHead title="Add" note="What you add is pinned in the whole cluster." />
+      <ViewHead title="Add" note="Upload files or pin existing content to the cluster." />
       <div class="add-columns">
         <FilesForm session={session} />
         <PinForm session={session} />

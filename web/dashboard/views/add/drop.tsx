@@ -35,14 +35,14 @@ export function stage (items: readonly UploadItem[]): void {
 
 const hasFiles = (event: DragEvent): boolean => event.dataTransfer?.types.includes('Files') === true
 
-async function take (transfer: DataTransfer): Promise<void> {
+async function stageDropped (transfer: DataTransfer): Promise<void> {
   try {
     const items = await itemsOfDrop(transfer)
     if (items.length === 0) return
     stage([...staged, ...items])
     navigate('add')
   } catch (error) {
-    toastError('Could not read what was dropped', error)
+    toastError('Could not read the dropped files', error)
   }
 }
 
@@ -68,7 +68,7 @@ export function AddDrop (): JSX.Element | null {
     addEventListener('drop', (event) => {
       if (event.dataTransfer === null || !hasFiles(event)) return
       event.preventDefault()
-      void take(event.dataTransfer)
+      void stageDropped(event.dataTransfer)
     }, { signal })
     return () => {
       abort.abort()
@@ -79,7 +79,7 @@ export function AddDrop (): JSX.Element | null {
       <div class="drop-veil">
         <div>
           <Icon name="upload" size={32} />
-          <p>Drop to add</p>
+          <p>Drop files to add them</p>
         </div>
       </div>
     )

@@ -1,11 +1,10 @@
 /** Shows a pasted, dropped or selected list of CIDs and the progress of pinning it. */
 import type { JSX } from 'preact'
-import { useEffect, useState } from 'preact/hooks'
 import type { PinList } from '../../../../src/input/pin-list.ts'
 import type { PinRun, RunState } from '../../pin-run.ts'
 import { pinRunOf } from '../../pin-run.ts'
 import type { Session } from '../../session/session.ts'
-import { Button, Checkbox, formatCount, Notice, plural, Progress, shorten } from '../../ui/index.ts'
+import { Button, Checkbox, formatCount, Notice, plural, Progress, shorten, useChanges } from '../../ui/index.ts'
 
 export interface NamedList {
   readonly title: string
@@ -32,7 +31,7 @@ export async function readList (title: string, content: string | Blob): Promise<
   ])
   if ((typeof content === 'string' ? content.length : content.size) > maxListBytes) {
     throw new Error(
-      `${title} has more than ${maxListBytes / 2 ** 20} MiB. \`ipfs-cluster-ctl pin add --from\` takes longer lists`
+      `${title} is larger than ${maxListBytes / 2 ** 20} MiB. For longer lists, use \`ipfs-cluster-ctl pin add --from\``
     )
   }
   const text = typeof content === 'string' ? content : decodeText(new Uint8Array(await content.arrayBuffer()), title)
@@ -72,8 +71,8 @@ export function ListSummary (
   const facts = [
     ...columns.cid === undefined ? [] : [`CIDs from ${columns.cid}`],
     ...columns.name === undefined ? [] : [`names from ${columns.name}`],
-    ...repeated === 0 ? [] : [plural(repeated, 'repetition')],
-    ...paths === 0 ? [] : [`${plural(paths, 'path')} taken as the root CID`],
+    ...repeated === 0 ? [] : [plural(repeated, 'duplicate')],
+    ...paths === 0 ? [] : [`${plural(paths, 'path')} reduced to the root CID`],
     ...leading === 0 ? [] : [`${plural(leading, 'leading line')} without a CID`],
     ...ignored.map(([reason, count]) => `${formatCount(count)} ignored (${reason})`)
   ]
@@ -84,7 +83,7 @@ export function ListSummary (
         <Button
           tone="quiet"
           icon="close"
-          label="Leave out the list"
+          label="Remove the list"
           onClick={() => {
             onChange(undefined)
           }}
@@ -117,26 +116,18 @@ export function ListSummary (
         />
       ))}
       <Rows
-        title={`${plural(refusedCount, 'line')} refused`}
+        title={`${plural(refusedCount, 'line')} rejected`}
         rows={refused.map(({ number, reason, text }) => `line ${number}: ${reason}${text === '' ? '' : ` (${text})`}`)}
       />
       <Rows
-        title={`${plural(unexplained.length, 'CID')} not understood`}
+        title={`${plural(unexplained.length, 'CID')} skipped`}
         rows={unexplained.map(({ number, reason, text }) => `line ${number}, ${reason}: ${text}`)}
       />
     </section>
   )
 }
 
-export function usePinRun (session: Session): PinRun {
-  const run = pinRunOf(session)
-  const [, setRound] = useState(0)
-  useEffect(() =>
-    run.onChange(() => {
-      setRound((round) => round + 1)
-    }), [run])
-  return run
-}
+export const usePinRun = (session: Session): PinRun => useChanges(pinRunOf(session))
 
 const timeLeft = ({ total, recent, elapsed }: RunState): string => {
   const seconds = (total - recent) / Math.max(recent, 1) * elapsed / 1000
@@ -187,13 +178,13 @@ export function RunProgress ({ session }: { readonly session: Session }): JSX.El
       {kind === 'stopped' && (
         <Notice tone={reason === undefined ? 'note' : 'warning'}>
           {reason === undefined ? '' : `${reason}. `}
-          {formatCount(total - recent)} are left.{' '}
+          {plural(total - recent, 'CID')} remaining.{' '}
           <Button
             onClick={() => {
               void run.resume()
             }}
           >
-            Go on
+            Resume
           </Button>
         </Notice>
       )}

@@ -31,32 +31,32 @@ export function PinForm ({ session }: { readonly session: Session }): JSX.Elemen
   const [named, setNamed] = useState<NamedList>()
   const file = useRef<HTMLInputElement>(null)
   const run = usePinRun(session)
-  const take = async (title: string, content: string | Blob): Promise<void> => {
+  const loadList = async (title: string, content: string | Blob): Promise<void> => {
     setTargetError(undefined)
     try {
       const read = await readList(title, content)
       const { pins, refused, unexplained, ignored } = read.list
       if (pins.length + refused.length + unexplained.length + ignored.length > 0) setNamed(read)
-      else setTargetError(`There is no CID in ${title}`)
+      else setTargetError(`No CIDs found in ${title}`)
     } catch (error) {
       setTargetError(errorText(error))
     }
   }
   const pin = async (): Promise<void> => {
     const path = targetOf(target)
-    const made = requestFrom(draft)
+    const parsed = requestFrom(draft)
     if (named === undefined && path === undefined) {
-      return setTargetError('This is no CID, and no path or address with one')
+      return setTargetError('Enter a CID, an IPFS path or a gateway URL.')
     }
-    if ('error' in made) return setOptionsError(made.error)
+    if ('error' in parsed) return setOptionsError(parsed.error)
     if (named !== undefined) {
       setNamed(undefined)
-      return await run.start(named.list.pins, made.request)
+      return await run.start(named.list.pins, parsed.request)
     }
     setBusy(true)
     setFailure(undefined)
     try {
-      const done = await session.client.pin(path ?? '', made.request)
+      const done = await session.client.pin(path ?? '', parsed.request)
       toast({ text: `Pinned ${titleOf(done)}` })
       navigate('pins', done.cid.toString())
     } catch (error) {
@@ -65,7 +65,7 @@ export function PinForm ({ session }: { readonly session: Session }): JSX.Elemen
     }
   }
   const onFile = (chosen: File | undefined): void => {
-    if (chosen !== undefined) void take(chosen.name, chosen)
+    if (chosen !== undefined) void loadList(chosen.name, chosen)
   }
   const onPaste = (event: ClipboardEvent): void => {
     const text = event.clipboardData?.getData('text') ?? ''
@@ -74,7 +74,7 @@ export function PinForm ({ session }: { readonly session: Session }): JSX.Elemen
       return
     }
     event.preventDefault()
-    void take('Pasted', text)
+    void loadList('Pasted text', text)
   }
   const onDrop = (event: DragEvent): void => {
     const dropped = event.dataTransfer?.files[0]
@@ -118,7 +118,7 @@ export function PinForm ({ session }: { readonly session: Session }): JSX.Elemen
                 error={targetError}
                 mono
                 placeholder="bafy… or /ipfs/…"
-                hint="An address of a gateway will do. A list of CIDs can be pasted, or dropped here."
+                hint="Gateway URLs also work. To pin many CIDs, paste a list or drop a file here."
                 required
               />
             )}
@@ -148,7 +148,7 @@ export function PinForm ({ session }: { readonly session: Session }): JSX.Elemen
                   file.current?.click()
                 }}
               >
-                Choose a list
+                Import a CID list
               </Button>
             )}
           </div>

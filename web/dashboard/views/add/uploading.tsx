@@ -2,27 +2,19 @@
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { Session } from '../../session/session.ts'
-import { plural, toast } from '../../ui/index.ts'
+import { plural, toast, useChanges } from '../../ui/index.ts'
 import type { Upload, Uploads } from '../../uploads/uploads.ts'
-import { isUnderWay, uploadsOf } from '../../uploads/uploads.ts'
+import { isActive, uploadsOf } from '../../uploads/uploads.ts'
 
 /** Returns the session's uploads and re-renders when they change. */
-export function useUploads (session: Session): Uploads {
-  const uploads = uploadsOf(session)
-  const [, setRound] = useState(0)
-  useEffect(() =>
-    uploads.onChange(() => {
-      setRound((round) => round + 1)
-    }), [uploads])
-  return uploads
-}
+export const useUploads = (session: Session): Uploads => useChanges(uploadsOf(session))
 
 /** Returns the overall upload progress in percent, capped at 99. */
 export function percentOf (latest: readonly Upload[]): number {
   // An empty file counts as one byte, so that it still advances the progress.
-  const [total, sent] = latest.reduce(([all, gone], { totalBytes, sentBytes, state }) => {
+  const [total, sent] = latest.reduce(([all, sum], { totalBytes, sentBytes, state }) => {
     const bytes = Math.max(1, totalBytes)
-    return [all + bytes, gone + (state.kind === 'done' || state.kind === 'failed' ? bytes : Math.min(sentBytes, bytes))]
+    return [all + bytes, sum + (state.kind === 'done' || state.kind === 'failed' ? bytes : Math.min(sentBytes, bytes))]
   }, [0, 0])
   return total === 0 ? 0 : Math.min(99, Math.floor(100 * sent / total))
 }
@@ -37,8 +29,8 @@ export function endText (
   if (failed.length > 0) {
     return {
       text: latest.length === 1
-        ? `${only.title} was not added: see Add`
-        : `${failed.length} of ${latest.length} were not added: see Add`,
+        ? `Could not add ${only.title}. See the Add page for details.`
+        : `${failed.length} of ${latest.length} uploads failed. See the Add page for details.`,
       tone: 'error'
     }
   }
@@ -60,9 +52,9 @@ export function Uploading (
     if (end !== undefined) toast(end)
   }, [isBusy])
   if (!isBusy) return null
-  const isHeld = latest.filter(isUnderWay).some(({ state }) => state.kind === 'held')
+  const isPaused = latest.filter(isActive).some(({ state }) => state.kind === 'paused')
   return (
-    <span class={isHeld ? 'nav-mark held num' : 'nav-mark num'}>
+    <span class={isPaused ? 'nav-mark paused num' : 'nav-mark num'}>
       <span class="sr-only">, uploading: </span>
       {percentOf(latest)} %
     </span>

@@ -4,7 +4,7 @@ import { hrefOf } from '../../route.ts'
 import type { Session } from '../../session/session.ts'
 import { Badge, Button, formatBytes, formatCount, Icon, MiddleText, Progress } from '../../ui/index.ts'
 import type { Upload, Uploads } from '../../uploads/uploads.ts'
-import { isUnderWay, uploadsOf } from '../../uploads/uploads.ts'
+import { isActive, uploadsOf } from '../../uploads/uploads.ts'
 import { useUploads } from './uploading.tsx'
 
 function Outcome ({ upload, uploads }: { readonly upload: Upload, readonly uploads: Uploads }): JSX.Element {
@@ -12,9 +12,9 @@ function Outcome ({ upload, uploads }: { readonly upload: Upload, readonly uploa
   const sent = Math.min(sentBytes, totalBytes)
   switch (state.kind) {
     case 'waiting':
-      return <Badge tone="idle">waiting</Badge>
-    case 'held':
-      return <Badge tone="busy" title="It goes on once the peer answers">waits for the peer</Badge>
+      return <Badge tone="idle">queued</Badge>
+    case 'paused':
+      return <Badge tone="busy" title="The upload resumes when the peer responds">waiting for the peer</Badge>
     case 'cancelled':
       return <Badge tone="idle">cancelled</Badge>
     case 'failed':
@@ -61,16 +61,16 @@ export const maxRows = 100
 function listed (all: readonly Upload[]): readonly Upload[] {
   const newest = all.toReversed()
   if (all.length <= maxRows) return newest
-  const matters = ({ state }: Upload): boolean =>
-    state.kind === 'sending' || state.kind === 'held' || state.kind === 'failed'
-  return [...newest.filter(matters), ...newest.filter((upload) => !matters(upload))].slice(0, maxRows)
+  const hasPriority = ({ state }: Upload): boolean =>
+    state.kind === 'sending' || state.kind === 'paused' || state.kind === 'failed'
+  return [...newest.filter(hasPriority), ...newest.filter((upload) => !hasPriority(upload))].slice(0, maxRows)
 }
 
 export function UploadList ({ session }: { readonly session: Session }): JSX.Element | null {
   const uploads = uploadsOf(session)
   const { all } = useUploads(session)
   if (all.length === 0) return null
-  const ended = all.filter((upload) => !isUnderWay(upload)).length
+  const ended = all.filter((upload) => !isActive(upload)).length
   const done = all.filter(({ state }) => state.kind === 'done').length
   return (
     <section class="uploads" aria-label="Uploads">
@@ -96,7 +96,7 @@ export function UploadList ({ session }: { readonly session: Session }): JSX.Ele
             <div class="upload-outcome">
               <Outcome upload={upload} uploads={uploads} />
             </div>
-            {isUnderWay(upload) && (
+            {isActive(upload) && (
               <Button
                 tone="quiet"
                 icon="close"

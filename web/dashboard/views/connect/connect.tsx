@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks'
 import { errorText } from '../../../../src/component.ts'
 import { decodeJoinLink, noTabsInRaft } from '../../../../src/join/join-link.ts'
 import { hrefOf } from '../../route.ts'
-import { rememberedLogin, rememberedPlace, rememberedTab, rememberPlace } from '../../session/saved-settings.ts'
+import { rememberedLogin, rememberedPeer, rememberedTab, rememberPeer } from '../../session/saved-settings.ts'
 import type { Session } from '../../session/session.ts'
 import type { Start } from '../../session/start.ts'
 import { probeApi, servedBy } from '../../session/start.ts'
@@ -37,7 +37,7 @@ function JoinForm ({ onStart }: Pick<Props, 'onStart'>): JSX.Element {
     event.preventDefault()
     try {
       const link = decodeJoinLink(text.trim())
-      if (link === undefined) setError('This is not a join link: it has no “#join=” in it.')
+      if (link === undefined) setError('Invalid join link: it must contain “#join=”.')
       else if (link.isRaft === true) setError(noTabsInRaft)
       else onStart({ kind: 'join', link })
     } catch (failure) {
@@ -47,7 +47,7 @@ function JoinForm ({ onStart }: Pick<Props, 'onStart'>): JSX.Element {
   return (
     <Panel title="Join a cluster">
       <p class="muted">
-        This browser becomes a peer: it shares the pinset and keeps content, as long as a tab is open.
+        Run a peer in this browser. It syncs the pinset and stores content while a tab is open.
       </p>
       {missing.length > 0
         ? <MissingFeatures missing={missing} />
@@ -75,28 +75,28 @@ function JoinForm ({ onStart }: Pick<Props, 'onStart'>): JSX.Element {
 }
 
 function RemoteForm ({ onStart }: Pick<Props, 'onStart'>): JSX.Element {
-  const place = rememberedPlace()
-  const [text, setText] = useState(place?.mode === 'remote' ? place.url : servedBy(location))
+  const saved = rememberedPeer()
+  const [text, setText] = useState(saved?.mode === 'remote' ? saved.url : servedBy(location))
   const [error, setError] = useState<string>()
   const [busy, setBusy] = useState(false)
   const open = async (): Promise<void> => {
     const url = apiAddress(text)
-    if (url === undefined) return setError('This is not an address.')
+    if (url === undefined) return setError('Enter a valid URL, such as http://127.0.0.1:9094.')
     setBusy(true)
     const login = rememberedLogin(url)
     const result = await probeApi(url, login, AbortSignal.timeout(15_000))
     setBusy(false)
     if (typeof result === 'object') {
       return setError(
-        `It could not be opened: ${result.problem}. A peer that did not serve this page must also allow it to ask (cors_allowed_origins).`
+        `Could not connect: ${result.problem}. If the peer did not serve this page, its cors_allowed_origins setting must also include this page’s origin.`
       )
     }
-    rememberPlace({ mode: 'remote', url })
+    rememberPeer({ mode: 'remote', url })
     onStart(result === 'login' ? { kind: 'login', url } : { kind: 'remote', options: { url, login } })
   }
   return (
-    <Panel title="Show a remote peer">
-      <p class="muted">The dashboard of a peer that runs elsewhere, through its REST API.</p>
+    <Panel title="Connect to a remote peer">
+      <p class="muted">Manage a peer that runs outside this browser through its REST API.</p>
       <form
         class="form"
         onSubmit={(event) => {
@@ -105,7 +105,7 @@ function RemoteForm ({ onStart }: Pick<Props, 'onStart'>): JSX.Element {
         }}
       >
         <Field
-          label="Address of the REST API"
+          label="REST API URL"
           value={text}
           onInput={(value) => {
             setText(value)
@@ -127,7 +127,7 @@ function RemoteForm ({ onStart }: Pick<Props, 'onStart'>): JSX.Element {
 export function ConnectPage ({ onStart, problem, current }: Props): JSX.Element {
   const tab = rememberedTab()
   return (
-    <ConnectFrame title="Which peer?" lead="A dashboard shows one peer and, through it, the whole cluster.">
+    <ConnectFrame title="Choose a peer" lead="The dashboard manages the cluster through one of its peers.">
       {problem !== undefined && <Notice tone="error">{problem}</Notice>}
       {current !== undefined && (
         <div class="form-actions">
@@ -135,8 +135,8 @@ export function ConnectPage ({ onStart, problem, current }: Props): JSX.Element 
         </div>
       )}
       {current?.mode !== 'tab' && tab !== undefined && (
-        <Panel title={`Peer of ${tab.name}`}>
-          <p class="muted">This browser is a member of the cluster already.</p>
+        <Panel title={`Return to ${tab.name}`}>
+          <p class="muted">This browser has already joined this cluster.</p>
           <div class="form-actions">
             <Button
               tone="primary"

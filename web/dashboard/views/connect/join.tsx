@@ -15,14 +15,14 @@ export const isSecret = (text: string): boolean => /^[0-9a-f]{64}$/i.test(text.t
 export function MissingFeatures ({ missing }: { readonly missing: readonly string[] }): JSX.Element {
   return (
     <Notice tone="warning">
-      <p>This page cannot be a peer here. Missing:</p>
+      <p>This page cannot run a peer. It requires:</p>
       <ul class="bullets">{missing.map((name) => <li key={name}>{name}</li>)}</ul>
       {!isSecureContext && (
         <p>
-          Open it by https: give the API of the peer that serves it credentials (<code>basic_auth_credentials</code>),
-          and then a certificate (<code>ssl_cert_file</code>,{' '}
-          <code>ssl_key_file</code>) or a reverse proxy. On the machine of the peer itself,{' '}
-          <code>http://127.0.0.1</code> works.
+          To serve this page over HTTPS, set <code>basic_auth_credentials</code>{' '}
+          on the peer, then add a certificate (<code>ssl_cert_file</code>,{' '}
+          <code>ssl_key_file</code>) or a reverse proxy. On the peer’s own machine, you can use{' '}
+          <code>http://127.0.0.1</code>.
         </p>
       )}
     </Notice>
@@ -30,12 +30,12 @@ export function MissingFeatures ({ missing }: { readonly missing: readonly strin
 }
 
 const roles = {
-  member: 'Member: you may add and remove pins where the others trust you.',
-  reader: 'Reader: you follow the pinset and keep content, and change nothing.'
+  member: 'Member: can add and remove pins, if the other peers trust this browser.',
+  reader: 'Reader: syncs the pinset and stores content, but cannot change pins.'
 } as const
 
 function Trusted ({ link }: { readonly link: JoinLink }): JSX.Element {
-  if (link.trustedPeers === '*') return <>Every member may change the pinset</>
+  if (link.trustedPeers === '*') return <>All peers can change the pinset</>
   return (
     <ul class="ids" aria-label="Trusted peers">
       {link.trustedPeers.map((peer) => (
@@ -49,19 +49,18 @@ function Trusted ({ link }: { readonly link: JoinLink }): JSX.Element {
 
 function LinkFacts ({ link }: { readonly link: JoinLink }): JSX.Element {
   return (
-    <Panel title="The link says">
+    <Panel title="Invitation details">
       <Facts
         items={[
           ['Cluster', link.clusterName],
           ['Your role', roles[link.role]],
           ['Trusted peers', <Trusted key="trusted" link={link} />],
-          ['Way in', plural(link.addresses.length, 'address', 'addresses')],
-          ['Copies here', link.allowLightPeers ? 'Count toward replication' : 'Come on top of the durable ones']
+          ['Connects through', plural(link.addresses.length, 'address', 'addresses')],
+          ['Browser copies', `${link.allowLightPeers ? 'Count' : 'Do not count'} toward the replication factor`]
         ]}
       />
       <p class="field-note">
-        A link only tells you your role. What holds you to it is <code>trusted_peers</code>{' '}
-        in the configuration of the other peers.
+        The link does not enforce your role. Only <code>trusted_peers</code> in the other peers’ configuration does.
       </p>
     </Panel>
   )
@@ -82,7 +81,7 @@ export function JoinPage ({ link, onJoined, onCancel }: Props): JSX.Element {
   const tab = rememberedTab()
   const other = tab !== undefined && tab.name !== link.clusterName ? tab.name : undefined
   const join = async (): Promise<void> => {
-    if (link.secret === undefined && !isSecret(secret)) return setError('The secret has 64 characters, 0–9 and a–f.')
+    if (link.secret === undefined && !isSecret(secret)) return setError('The secret must be 64 characters (0–9, a–f).')
     setBusy(true)
     setError(undefined)
     try {
@@ -100,7 +99,7 @@ export function JoinPage ({ link, onJoined, onCancel }: Props): JSX.Element {
   return (
     <ConnectFrame
       title={`Join ${link.clusterName}`}
-      lead="This browser becomes a peer of the cluster. It shares the pinset, and keeps content as long as a tab is open."
+      lead="This browser will run a cluster peer that syncs the pinset and stores content while a tab is open."
     >
       <LinkFacts link={link} />
       {missing.length > 0
@@ -108,7 +107,7 @@ export function JoinPage ({ link, onJoined, onCancel }: Props): JSX.Element {
           <>
             <MissingFeatures missing={missing} />
             <div class="form-actions">
-              <Button onClick={onCancel}>Do something else</Button>
+              <Button onClick={onCancel}>Back</Button>
             </div>
           </>
         )
@@ -122,10 +121,9 @@ export function JoinPage ({ link, onJoined, onCancel }: Props): JSX.Element {
           >
             {other !== undefined && (
               <Notice tone="warning">
-                This browser is a peer of{' '}
-                {other}, and can be one of one cluster at a time. Close its other tabs first; what it stored of {other}
-                {' '}
-                stays until you leave.
+                This browser has already joined {other}{' '}
+                and can run in only one cluster at a time. Close its other tabs first. The data stored for {other}{' '}
+                is kept until you leave that cluster.
               </Notice>
             )}
             {link.secret === undefined && (
@@ -137,17 +135,17 @@ export function JoinPage ({ link, onJoined, onCancel }: Props): JSX.Element {
                   setSecret(value)
                   setError(undefined)
                 }}
-                hint="The link carries none: ask who sent it."
+                hint="The link does not include the secret. Ask the person who sent it."
                 mono
                 autofocus
                 required
               />
             )}
             <Checkbox
-              label="Keep the secret on this device"
+              label="Remember the secret on this device"
               checked={keepSecret}
               onChange={setKeepSecret}
-              hint="Otherwise it is asked for after every reload."
+              hint="Otherwise, you must enter it after every reload."
             />
             {error !== undefined && <Notice tone="error">{error}</Notice>}
             <div class="form-actions">

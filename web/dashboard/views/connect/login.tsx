@@ -25,7 +25,7 @@ export function LoginPage ({ url, onOpen, onCancel }: Props): JSX.Element {
     setError(undefined)
     const result = await probeApi(url, { user, password }, AbortSignal.timeout(15_000))
     setBusy(false)
-    if (result === 'login') return setError('This name and password are not accepted.')
+    if (result === 'login') return setError('Incorrect username or password.')
     if (result !== 'open') return setError(`Could not log in: ${result.problem}`)
     if (keep) rememberLogin(url, { user, password })
     onOpen({ url, login: { user, password } })
@@ -35,7 +35,7 @@ export function LoginPage ({ url, onOpen, onCancel }: Props): JSX.Element {
       title="Log in"
       lead={
         <>
-          The peer at <span class="mono">{new URL(url).host}</span> asks who is there.
+          The peer at <span class="mono">{new URL(url).host}</span> requires authentication.
         </>
       }
     >
@@ -46,8 +46,10 @@ export function LoginPage ({ url, onOpen, onCancel }: Props): JSX.Element {
           void login()
         }}
       >
-        {isHttp && <Notice tone="warning">This address is not encrypted: the password can be read on the way.</Notice>}
-        <Field label="User" value={user} onInput={setUser} autocomplete="username" autofocus required />
+        {isHttp && (
+          <Notice tone="warning">This connection is not encrypted, so your password could be intercepted.</Notice>
+        )}
+        <Field label="Username" value={user} onInput={setUser} autocomplete="username" autofocus required />
         <Field
           label="Password"
           type="password"
@@ -60,7 +62,7 @@ export function LoginPage ({ url, onOpen, onCancel }: Props): JSX.Element {
         {error !== undefined && <Notice tone="error">{error}</Notice>}
         <div class="form-actions">
           <Button type="submit" tone="primary" busy={busy}>Log in</Button>
-          <Button onClick={onCancel}>Another peer</Button>
+          <Button onClick={onCancel}>Switch peer</Button>
         </div>
       </form>
     </ConnectFrame>

@@ -20,7 +20,7 @@ function SecretForm ({ onSecret }: { readonly onSecret: (secret: string) => void
   const submit = (event: Event): void => {
     event.preventDefault()
     if (isSecret(text)) onSecret(text.trim().toLowerCase())
-    else setError('The secret has 64 characters, 0–9 and a–f.')
+    else setError('The secret must be 64 characters (0–9, a–f).')
   }
   return (
     <form class="form boxed" onSubmit={submit}>
@@ -36,7 +36,7 @@ function SecretForm ({ onSecret }: { readonly onSecret: (secret: string) => void
           setError(undefined)
         }}
         error={error}
-        hint="It was not kept on this device."
+        hint="The secret is not saved on this device. Enter it to start the peer."
       />
       <div class="form-actions">
         <Button type="submit" tone="primary">Start</Button>
@@ -48,14 +48,14 @@ function SecretForm ({ onSecret }: { readonly onSecret: (secret: string) => void
 export function ResumePage ({ name, keepSecret, onJoined, onOther }: Props): JSX.Element {
   const [secret, setSecret] = useState<string>()
   const [error, setError] = useState<unknown>()
-  const [isAsked, setIsAsked] = useState(!keepSecret)
+  const [needsSecret, setNeedsSecret] = useState(!keepSecret)
   const [round, setRound] = useState(0)
   const missing = missingFeatures()
-  const isReady = missing.length === 0 && (!isAsked || secret !== undefined)
+  const isReady = missing.length === 0 && (!needsSecret || secret !== undefined)
   const setProblem = (failure: unknown): void => {
     if (!(failure instanceof Error) || failure.name !== 'SecretNeededError') return setError(failure)
     setSecret(undefined)
-    setIsAsked(true)
+    setNeedsSecret(true)
   }
   useEffect(() => {
     if (!isReady) return undefined
@@ -73,19 +73,19 @@ export function ResumePage ({ name, keepSecret, onJoined, onOther }: Props): JSX
       isWanted = false
     }
   }, [isReady, round])
-  const again = (): void => {
+  const retry = (): void => {
     setError(undefined)
     setSecret(undefined)
     setRound(round + 1)
   }
   return (
-    <ConnectFrame title={name} lead="This browser is a peer of the cluster.">
+    <ConnectFrame title={name} lead="This browser has joined this cluster as a peer.">
       {missing.length > 0 && <MissingFeatures missing={missing} />}
       {missing.length === 0 && !isReady && error === undefined && <SecretForm onSecret={setSecret} />}
       {isReady && error === undefined && <Loading text="Starting the peer…" />}
-      {error !== undefined && <ErrorState title="The peer did not start" error={error} onRetry={again} />}
+      {error !== undefined && <ErrorState title="Could not start the peer" error={error} onRetry={retry} />}
       <div class="form-actions centred">
-        <Button tone="quiet" onClick={onOther}>Show another peer</Button>
+        <Button tone="quiet" onClick={onOther}>Switch peer</Button>
       </div>
     </ConnectFrame>
   )

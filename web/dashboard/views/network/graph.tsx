@@ -15,18 +15,18 @@ const labelOf = ({ id, name }: NetworkNode): string =>
   name === '' ? shorten(id, 0, 8) : name.length > 16 ? `${name.slice(0, 15)}…` : name
 
 /** Describes a node's connections as text. */
-function wordsOf (node: NetworkNode, { nodes, links }: Network, rows: Rows): string {
+function describeNode (node: NetworkNode, { nodes, links }: Network, rows: Rows): string {
   const names = links.flatMap(({ from, to }) => from === node.id ? [to] : to === node.id ? [from] : [])
     .map((id) => {
       const found = nodes.find((other) => other.id === id)
       return found === undefined ? id : labelOf(found)
     })
-  const what = [
-    rows.get(node.id)?.isTab === true ? 'a tab' : undefined,
+  const tags = [
+    rows.get(node.id)?.isTab === true ? 'browser tab' : undefined,
     rows.get(node.id)?.isSelf === true ? 'this peer' : undefined
   ].filter((part) => part !== undefined)
-  return `${labelOf(node)}${what.length === 0 ? '' : ` (${what.join(', ')})`}: ${
-    names.length === 0 ? 'no connection known' : `connected to ${names.join(', ')}`
+  return `${labelOf(node)}${tags.length === 0 ? '' : ` (${tags.join(', ')})`}: ${
+    names.length === 0 ? 'no known connections' : `connected to ${names.join(', ')}`
   }`
 }
 
@@ -76,7 +76,7 @@ export function NetworkGraph (
               }`}
               transform={`translate(${node.x} ${node.y})`}
             >
-              <title>{wordsOf(node, network, byId)}</title>
+              <title>{describeNode(node, network, byId)}</title>
               {isTab ? <rect x={-8} y={-7} width={16} height={14} rx={3} /> : <circle r={9} />}
               <text y={24} text-anchor="middle">{labelOf(node)}</text>
             </g>
@@ -94,10 +94,10 @@ export function NetworkGraph (
           <i class="key self" aria-hidden="true" />this peer
         </span>
         <span>
-          <i class="key line" aria-hidden="true" />only one side says so
+          <i class="key line" aria-hidden="true" />connection reported by one side only
         </span>
       </figcaption>
-      <ul class="sr-only">{network.nodes.map((node) => <li key={node.id}>{wordsOf(node, network, byId)}</li>)}</ul>
+      <ul class="sr-only">{network.nodes.map((node) => <li key={node.id}>{describeNode(node, network, byId)}</li>)}</ul>
     </figure>
   )
 }

@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import { useEffect } from 'preact/hooks'
 import { type RaftJson, raftSummary, type RaftVoterJson } from '../../../../src/api/json/raft.ts'
-import { unlessAbsent } from '../../session/optional-route.ts'
+import { unlessNotFound } from '../../session/optional-route.ts'
 import type { Session } from '../../session/session.ts'
 import type { Column } from '../../ui/index.ts'
 import { Badge, formatCount, Notice, Panel, shorten, Table, useLiveState, useLoaded } from '../../ui/index.ts'
@@ -15,7 +15,7 @@ export function useRaft (session: Session): RaftJson | undefined {
   const [loaded, reload] = useLoaded(
     session,
     'raft',
-    async (signal) => await unlessAbsent(session.client.json.raft({ signal }))
+    async (signal) => await unlessNotFound(session.client.json.raft({ signal }))
   )
   const raft = loaded.kind === 'loaded' ? loaded.value : undefined
   const isWatched = raft !== undefined || loaded.kind === 'failed'
@@ -34,7 +34,7 @@ const columns = (leader: string): ReadonlyArray<Column<RaftVoterJson>> => [
     key: 'role',
     title: 'Role',
     cell: ({ id, term }) => {
-      if (term === null) return <Badge tone="bad">no answer</Badge>
+      if (term === null) return <Badge tone="bad">unreachable</Badge>
       return id === leader ? <Badge tone="good">leader</Badge> : <Badge tone="idle">follower</Badge>
     }
   },
@@ -46,12 +46,12 @@ const columns = (leader: string): ReadonlyArray<Column<RaftVoterJson>> => [
     wideOnly: true,
     cell: ({ last_term: term }) => figure(term ?? null)
   },
-  { key: 'log', title: 'Log', numeric: true, cell: ({ last_index: last }) => figure(last) },
+  { key: 'log', title: 'Log index', numeric: true, cell: ({ last_index: last }) => figure(last) },
   { key: 'lag', title: 'Lag', numeric: true, cell: ({ lag }) => figure(lag) }
 ]
 
 export function RaftPanel ({ raft }: { readonly raft: RaftJson }): JSX.Element {
-  const aside = <span class="muted">term {formatCount(raft.term)}, {formatCount(raft.commit_index)} committed</span>
+  const aside = <span class="muted">term {formatCount(raft.term)}, commit index {formatCount(raft.commit_index)}</span>
   return (
     <Panel title="Raft" aside={aside}>
       {raft.leader === ''

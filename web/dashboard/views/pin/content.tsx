@@ -8,24 +8,24 @@ import type { Session } from '../../session/session.ts'
 import type { Loaded } from '../../ui/hooks.ts'
 import { useLoaded, useMembers } from '../../ui/hooks.ts'
 import { Button, Empty, ErrorState, formatBytes, Icon, Loading, Panel, plural } from '../../ui/index.ts'
+import type { Statuses } from './details.ts'
 import { FileContent } from './file.tsx'
 import { tallyOfPin } from './holders.tsx'
-import type { Statuses } from './life.ts'
 
 const maxEntries = 2_000
 
 export type Shown =
-  | { readonly kind: 'directory', readonly entries: readonly DirectoryEntry[], readonly isCut: boolean }
+  | { readonly kind: 'directory', readonly entries: readonly DirectoryEntry[], readonly isTruncated: boolean }
   | { readonly kind: 'file', readonly size: number | undefined, readonly head: Uint8Array }
   | { readonly kind: 'symlink', readonly target: string }
 
 async function entriesOf (entries: AsyncIterable<DirectoryEntry>): Promise<Shown> {
   const found: DirectoryEntry[] = []
   for await (const entry of entries) {
-    if (found.length === maxEntries) return { kind: 'directory', entries: found, isCut: true }
+    if (found.length === maxEntries) return { kind: 'directory', entries: found, isTruncated: true }
     found.push(entry)
   }
-  return { kind: 'directory', entries: found, isCut: false }
+  return { kind: 'directory', entries: found, isTruncated: false }
 }
 
 /** Reads only the first bytes of a file. */
@@ -50,9 +50,9 @@ async function inspect (node: RemoteNode): Promise<Shown> {
 }
 
 function Folder (
-  { entries, isCut, onOpen }: {
+  { entries, isTruncated, onOpen }: {
     readonly entries: readonly DirectoryEntry[],
-    readonly isCut: boolean,
+    readonly isTruncated: boolean,
     readonly onOpen: (name: string) => void
   }
 ): JSX.Element {
@@ -78,7 +78,7 @@ function Folder (
           </li>
         ))}
       </ul>
-      {isCut && <p class="muted">Only the first {plural(maxEntries, 'entry', 'entries')} are shown.</p>}
+      {isTruncated && <p class="muted">Only the first {plural(maxEntries, 'entry', 'entries')} are shown.</p>}
     </>
   )
 }
@@ -117,11 +117,11 @@ function Crumbs (
 const hintDelay = 5_000
 
 /** Explains why the content is not arriving and what the user can do. */
-export function missingText ({ durable, tabs, away }: Tally): readonly [title: string, text: string] {
-  if (durable + tabs > 0) return ['The content is slow to come', 'Who has it is busy, or hard to reach from here.']
-  return away > 0
-    ? ['Who has this content does not answer', 'Start that machine again, or add the file again.']
-    : ['No machine of this cluster has this content', 'Add the file again from a device that has it.']
+export function missingText ({ durable, tabs, unreachable }: Tally): readonly [title: string, text: string] {
+  if (durable + tabs > 0) return ['The content is loading slowly', 'The peers that have it are busy or hard to reach.']
+  return unreachable > 0
+    ? ['The peers that store this content are unreachable', 'Restart one of them, or add the file again.']
+    : ['No cluster peer has this content', 'Add the file again from a device that has it.']
 }
 
 /**
@@ -140,7 +140,7 @@ function Searching ({ tally }: { readonly tally: Tally | undefined }): JSX.Eleme
   }, [])
   if (!isLate || tally === undefined) return <Loading text="Looking for the content…" />
   const [title, text] = missingText(tally)
-  return <Empty icon="search" title={title}>{text} It appears here as soon as somebody gives it.</Empty>
+  return <Empty icon="search" title={title}>{text} The content will appear once a peer provides it.</Empty>
 }
 
 interface PinContentProps {
@@ -185,12 +185,12 @@ export function PinContent ({ session, pin, statuses }: PinContentProps): JSX.El
         />
       )}
       {isOpen && shown.kind === 'failed' && (
-        <ErrorState title="The content is out of reach" error={shown.error} onRetry={reload} />
+        <ErrorState title="Could not load the content" error={shown.error} onRetry={reload} />
       )}
       {isOpen && shown.kind === 'loaded' && shown.value?.kind === 'directory' && (
         <Folder
           entries={shown.value.entries}
-          isCut={shown.value.isCut}
+          isTruncated={shown.value.isTruncated}
           onOpen={(entry) => {
             setPath([...path, entry])
           }}
@@ -208,7 +208,7 @@ export function PinContent ({ session, pin, statuses }: PinContentProps): JSX.El
       )}
       {isOpen && shown.kind === 'loaded' && shown.value?.kind === 'symlink' && (
         <p>
-          A link to <span class="mono">{shown.value.target}</span>
+          Symbolic link to <span class="mono">{shown.value.target}</span>
         </p>
       )}
     </Panel>

@@ -118,7 +118,7 @@ function PreviewBody (
     case 'reading':
       return (
         <Progress
-          label="Reading the preview"
+          label="Loading the preview"
           value={size === undefined || size === 0
             ? undefined
             : preview.bytes / Math.min(size, previewLimit(media.kind))}
@@ -126,13 +126,13 @@ function PreviewBody (
         />
       )
     case 'failed':
-      return <Notice tone="error">No preview: {preview.error}</Notice>
+      return <Notice tone="error">Could not load the preview: {preview.error}</Notice>
     case 'text':
       return (
         <>
           <pre class="preview-text" tabIndex={0} role="region" aria-label={`Text of ${title}`}>{preview.text}</pre>
           {size !== undefined && size > previewLimit('text') && (
-            <p class="muted">The first {formatBytes(previewLimit('text'))} of {formatBytes(size)}.</p>
+            <p class="muted">Showing the first {formatBytes(previewLimit('text'))} of {formatBytes(size)}.</p>
           )}
         </>
       )
@@ -230,7 +230,7 @@ export function FileContent (props: FileProps): JSX.Element {
         </div>
       )}
       {media !== undefined && <PreviewBody preview={preview} media={media} title={title} size={size} />}
-      {isTooLarge && <p class="muted">Too large for a preview.</p>}
+      {isTooLarge && <p class="muted">This file is too large to preview.</p>}
     </div>
   )
 }

@@ -6,7 +6,7 @@ import { isEverywhere } from '../../../../src/pin/pin.ts'
 import type { PinProgress } from '../../../../src/tracker/tracker.ts'
 import type { Tally } from '../../copies.ts'
 import { kindOf, tallyOf, wantedOf } from '../../copies.ts'
-import { meaningOf } from '../../problem.ts'
+import { explainError } from '../../problem.ts'
 import type { Members } from '../../session/members.ts'
 import type { Session } from '../../session/session.ts'
 import type { Column, Loaded } from '../../ui/index.ts'
@@ -14,8 +14,8 @@ import {
   Badge,
   ErrorState,
   formatAge,
-  formatBytes,
   formatCount,
+  formatProgress,
   formatTime,
   Loading,
   MiddleText,
@@ -27,7 +27,7 @@ import {
   Tag,
   useMembers
 } from '../../ui/index.ts'
-import type { Statuses } from './life.ts'
+import type { Statuses } from './details.ts'
 
 /** One peer's row. `info` is undefined for a server that was not queried because it has stopped sending pings. */
 interface Row {
@@ -36,23 +36,23 @@ interface Row {
   readonly info: PinInfoShort | undefined
   readonly isTab: boolean
   readonly isSelf: boolean
-  readonly isAway: boolean
+  readonly isUnreachable: boolean
   readonly lastSeen: number | undefined
 }
 
-function Status ({ info, isAway, lastSeen }: Row): JSX.Element {
-  if (isAway || info === undefined) {
+function Status ({ info, isUnreachable, lastSeen }: Row): JSX.Element {
+  if (isUnreachable || info === undefined) {
     return (
       <div>
-        <Badge tone="busy" title={info?.error}>not reachable</Badge>
-        <p class="muted">{lastSeen === undefined ? 'never heard here' : `last seen ${formatAge(lastSeen)} ago`}</p>
+        <Badge tone="busy" title={info?.error}>unreachable</Badge>
+        <p class="muted">{lastSeen === undefined ? 'no ping received' : `last seen ${formatAge(lastSeen)} ago`}</p>
       </div>
     )
   }
   return (
     <div>
       <StatusBadge status={info.status} />
-      {info.error !== '' && <p class="holder-error" title={info.error}>{meaningOf(info.error)}</p>}
+      {info.error !== '' && <p class="holder-error" title={info.error}>{explainError(info.error)}</p>}
     </div>
   )
 }
@@ -81,14 +81,16 @@ const columns: ReadonlyArray<Column<Row>> = [
     key: 'since',
     title: 'Since',
     numeric: true,
-    cell: ({ info, isAway }) =>
-      isAway || info === undefined ? '' : <time title={formatTime(info.timestamp)}>{formatAge(info.timestamp)}</time>
+    cell: ({ info, isUnreachable }) =>
+      isUnreachable || info === undefined
+        ? ''
+        : <time title={formatTime(info.timestamp)}>{formatAge(info.timestamp)}</time>
   }
 ]
 
-const order: ReadonlyArray<keyof Tally> = ['failed', 'away', 'busy', 'durable', 'tabs']
-function placeOf ({ info, isTab, isAway }: Row): number {
-  const kind = info === undefined ? 'away' : kindOf(info.status, { isTab, isSilent: isAway })
+const order: ReadonlyArray<keyof Tally> = ['failed', 'unreachable', 'busy', 'durable', 'tabs']
+function rankOf ({ info, isTab, isUnreachable }: Row): number {
+  const kind = info === undefined ? 'unreachable' : kindOf(info.status, { isTab, isSilent: isUnreachable })
   return kind === undefined ? order.length : order.indexOf(kind)
 }
 
@@ -99,7 +101,7 @@ function placeOf ({ info, isTab, isAway }: Row): number {
 function rowsOf (pin: Pin, statuses: Statuses, members: Members): readonly Row[] {
   const rowOf = (peer: string, info: PinInfoShort | undefined): Row => {
     const member = members.get(peer)
-    const isAway = info === undefined || info.status === 'cluster_error'
+    const isUnreachable = info === undefined || info.status === 'cluster_error'
       || (member?.state === 'silent' && info.status !== 'remote')
     return {
       peer,
@@ -107,29 +109,24 @@ function rowsOf (pin: Pin, statuses: Statuses, members: Members): readonly Row[]
       info,
       isTab: member?.isTab === true,
       isSelf: peer === members.self,
-      isAway,
+      isUnreachable,
       lastSeen: member?.lastSeen
     }
   }
   const wanted = (id: string): boolean => isEverywhere(pin) || pin.allocations.some((peer) => peer.toString() === id)
   const silent = members.all.filter(({ id, state }) => state === 'silent' && !statuses.has(id) && wanted(id))
   return [...[...statuses].map(([peer, info]) => rowOf(peer, info)), ...silent.map(({ id }) => rowOf(id, undefined))]
-    .filter(({ isTab, isAway }) => !isTab || !isAway)
-    .toSorted((a, b) => placeOf(a) - placeOf(b) || a.name.localeCompare(b.name))
+    .filter(({ isTab, isUnreachable }) => !isTab || !isUnreachable)
+    .toSorted((a, b) => rankOf(a) - rankOf(b) || a.name.localeCompare(b.name))
 }
 
 function ProgressLine ({ progress }: { readonly progress: PinProgress }): JSX.Element {
-  const { blocks, bytes, totalBytes } = progress
-  const amount = bytes === undefined
-    ? plural(blocks, 'block')
-    : `${formatBytes(bytes)}${totalBytes === undefined ? '' : ` of ${formatBytes(totalBytes)}`}, ${
-      plural(blocks, 'block')
-    }`
+  const { bytes, totalBytes } = progress
   return (
     <Progress
       label="Progress on this peer"
       value={bytes === undefined || totalBytes === undefined || totalBytes === 0 ? undefined : bytes / totalBytes}
-      text={amount}
+      text={formatProgress(progress)}
     />
   )
 }
@@ -152,34 +149,34 @@ export function PinHolders ({ session, pin, statuses, progress, onRetry }: PinHo
   const members = useMembers(session)
   if (statuses.kind === 'loading') {
     return (
-      <Panel title="Held by">
-        <Loading text="Asking the peers…" />
+      <Panel title="Status by peer">
+        <Loading text="Loading the status…" />
       </Panel>
     )
   }
   if (statuses.kind === 'failed') {
     return (
-      <Panel title="Held by">
-        <ErrorState title="The peers could not be asked" error={statuses.error} onRetry={onRetry} />
+      <Panel title="Status by peer">
+        <ErrorState title="Could not load the status" error={statuses.error} onRetry={onRetry} />
       </Panel>
     )
   }
   const rows = rowsOf(pin, statuses.value, members)
-  const { durable, tabs, away } = tallyOfPin(pin, statuses.value, members)
+  const { durable, tabs, unreachable } = tallyOfPin(pin, statuses.value, members)
   const all = wantedOf(copiesWanted(pin), members)
   return (
     <Panel
-      title="Held by"
+      title="Status by peer"
       aside={
         <p class="num" role="status">
           <strong>{durable} of {all}</strong> durable {all === 1 ? 'copy' : 'copies'}
-          {away > 0 && <span>, {away} not reachable</span>}
-          {tabs > 0 && <span class="muted">, and {plural(tabs, 'tab')}</span>}
+          {unreachable > 0 && <span>, {unreachable} unreachable</span>}
+          {tabs > 0 && <span class="muted">, plus {plural(tabs, 'browser tab')}</span>}
         </p>
       }
     >
       {progress !== undefined && <ProgressLine progress={progress} />}
-      <Table caption="What every peer says of this pin" columns={columns} rows={rows} keyOf={({ peer }) => peer} />
+      <Table caption="Pin status on each peer" columns={columns} rows={rows} keyOf={({ peer }) => peer} />
     </Panel>
   )
 }

@@ -21,7 +21,7 @@ import type { OptionsError } from '../pin-options.tsx'
 import { draftOf, OptionsFields, requestFrom } from '../pin-options.tsx'
 
 function replicationText (pin: Pin): string {
-  if (isEverywhere(pin)) return 'Everywhere'
+  if (isEverywhere(pin)) return 'All peers'
   const { replicationFactorMin: min, replicationFactorMax: max } = pin
   return min === max ? `${min} ${min === 1 ? 'copy' : 'copies'}` : `${min} to ${max} copies`
 }
@@ -93,23 +93,23 @@ export function EditDialog (
   const [failure, setFailure] = useState<unknown>()
   const [busy, setBusy] = useState(false)
   const save = async (): Promise<void> => {
-    const made = requestFrom(draft, pin)
-    if ('error' in made) return setError(made.error)
+    const parsed = requestFrom(draft, pin)
+    if ('error' in parsed) return setError(parsed.error)
     setBusy(true)
     setFailure(undefined)
     try {
-      const { request } = made
+      const { request } = parsed
       // Keeps the current allocations unless the replication factors change.
-      const keeps = request.replicationFactorMin === pin.replicationFactorMin
+      const isSameReplication = request.replicationFactorMin === pin.replicationFactorMin
         && request.replicationFactorMax === pin.replicationFactorMax
       await session.client.pin(pin.cid, {
         ...request,
         mode: pin.mode,
         origins: pin.origins,
-        ...keeps ? { userAllocations: pin.allocations } : {}
+        ...isSameReplication ? { userAllocations: pin.allocations } : {}
       })
       toast({
-        text: `Changed ${titleOf(pin)}`,
+        text: `Updated ${titleOf(pin)}`,
         undo: async () => {
           await session.client.pin(pin.cid, requestOf(pin))
         }

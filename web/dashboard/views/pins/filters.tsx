@@ -11,7 +11,7 @@ const statuses: ReadonlyArray<readonly [StatusChoice, string]> = [
   ['any', 'Any status'],
   ['failed', 'With errors'],
   ['busy', 'In progress'],
-  ['settled', 'Settled']
+  ['settled', 'Completed']
 ]
 const types: ReadonlyArray<readonly [TypeChoice, string]> = [
   ['any', 'Any type'],

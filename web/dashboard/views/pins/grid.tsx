@@ -42,7 +42,7 @@ function selectRange (list: PinList, from: number, to: number, selected: boolean
   for (let index = Math.min(from, to); index <= Math.max(from, to); index++) {
     list.table.select(list.rows[index] ?? 0, selected)
   }
-  list.announce()
+  list.notify()
 }
 
 function open (list: PinList, index: number): void {
@@ -94,7 +94,7 @@ class Keys {
     else if (event.key === 'a' && (event.ctrlKey || event.metaKey)) selectRange(this.#list, 0, rows.length - 1, true)
     else if (event.key === 'Escape' && table.selected > 0) {
       for (let row = 0; row < table.length; row++) table.select(row, false)
-      this.#list.announce()
+      this.#list.notify()
     } else return
     event.preventDefault()
   }
@@ -137,18 +137,18 @@ export function PinGrid ({ list }: { readonly list: PinList }): JSX.Element {
   useLayoutEffect(() => {
     const [scroller, rows] = [grid.current, body.current]
     if (scroller === null || rows === null) return undefined
-    const made = new RowPool({
+    const rowPool = new RowPool({
       scroller,
       body: rows,
       list,
       prefix,
-      onSight: (cids) => {
+      onVisible: (cids) => {
         list.feed.setVisible(cids)
       }
     })
-    const keys = new Keys(list, made, scroller)
-    pool.current = made
-    made.paint()
+    const keys = new Keys(list, rowPool, scroller)
+    pool.current = rowPool
+    rowPool.paint()
     scroller.scrollTop = list.scrollTop
     if (list.hadFocus) scroller.focus({ preventScroll: true })
     list.hadFocus = false
@@ -156,7 +156,7 @@ export function PinGrid ({ list }: { readonly list: PinList }): JSX.Element {
     scroller.addEventListener('click', keys.onClick)
     scroller.addEventListener('focus', keys.announceActive)
     return () => {
-      made.stop()
+      rowPool.stop()
     }
   }, [list])
   useEffect(() => {
@@ -192,7 +192,7 @@ export function PinGrid ({ list }: { readonly list: PinList }): JSX.Element {
             <button
               type="button"
               class="tick-all"
-              aria-label={areAllSelected ? 'Select none' : 'Select all that are shown'}
+              aria-label={areAllSelected ? 'Deselect all pins' : 'Select all listed pins'}
               onClick={() => {
                 selectRange(list, 0, rows.length - 1, !areAllSelected)
               }}

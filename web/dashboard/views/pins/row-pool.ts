@@ -10,7 +10,7 @@ const overscan = 2
 /** Maximum height of the list in pixels. Browsers clip elements taller than about 33 million pixels. */
 const maxHeight = 30_000_000
 /** Scrolling counts as finished after this many ms without movement. */
-const stillAfter = 100
+const settleDelay = 100
 
 export interface RowPoolOptions {
   readonly scroller: HTMLElement
@@ -19,7 +19,7 @@ export interface RowPoolOptions {
   /** Prefix of the row element IDs, for `aria-activedescendant`. */
   readonly prefix: string
   /** Called with the visible CIDs once scrolling has stopped. */
-  readonly onSight: (cids: readonly string[]) => void
+  readonly onVisible: (cids: readonly string[]) => void
 }
 
 export class RowPool {
@@ -35,7 +35,7 @@ export class RowPool {
   #paintedTop = 0
   #isFast = false
   #frame: number | undefined
-  #still: ReturnType<typeof setTimeout> | undefined
+  #settleTimer: ReturnType<typeof setTimeout> | undefined
   #visibleKey = ''
 
   constructor (options: RowPoolOptions) {
@@ -66,7 +66,7 @@ export class RowPool {
     this.#resize.disconnect()
     this.#options.scroller.removeEventListener('scroll', this.#onScroll)
     if (this.#frame !== undefined) cancelAnimationFrame(this.#frame)
-    clearTimeout(this.#still)
+    clearTimeout(this.#settleTimer)
     this.#options.body.replaceChildren()
   }
 
@@ -94,8 +94,8 @@ export class RowPool {
       slot.fill(rowText(list, list.rows[index] ?? 0, this.#cidLength, now), index === this.active, this.#isFast)
     }
     this.#paintedTop = this.#scrollTop
-    clearTimeout(this.#still)
-    this.#still = setTimeout(this.settle, stillAfter)
+    clearTimeout(this.#settleTimer)
+    this.#settleTimer = setTimeout(this.settle, settleDelay)
   }
 
   /**
@@ -111,9 +111,11 @@ export class RowPool {
     this.active = Math.max(0, Math.min(this.count - 1, index))
     const { scroller } = this.#options
     const top = this.active * this.#rowHeight
-    const room = this.#viewport - this.#headHeight
+    const available = this.#viewport - this.#headHeight
     if (top < scroller.scrollTop) scroller.scrollTop = top
-    else if (top + this.#rowHeight > scroller.scrollTop + room) scroller.scrollTop = top + this.#rowHeight - room
+    else if (top + this.#rowHeight > scroller.scrollTop + available) {
+      scroller.scrollTop = top + this.#rowHeight - available
+    }
     this.#scrollTop = scroller.scrollTop
     this.paint()
     this.settle()
@@ -133,7 +135,7 @@ export class RowPool {
     this.#viewport = scroller.clientHeight
     this.#headHeight = body.offsetTop
     this.#scrollTop = scroller.scrollTop
-    this.#cidLength = lettersIn(body)
+    this.#cidLength = cidCharactersIn(body)
     for (const slot of this.#slots) slot.index = -1
     this.#frame ??= requestAnimationFrame(this.paint)
   }
@@ -154,19 +156,19 @@ export class RowPool {
   readonly settle = (): void => {
     if (this.#isFast) this.paint()
     for (const slot of this.#slots) slot.settle(this.#options.prefix)
-    const { list, onSight } = this.#options
+    const { list, onVisible } = this.#options
     const from = Math.floor(this.#scrollTop / this.#rowHeight)
     const cids = [...list.rows.subarray(from, Math.min(this.count, from + Math.ceil(this.#viewport / this.#rowHeight)))]
       .map((row) => list.table.cids[row] ?? '')
     const key = cids.join()
     if (key === this.#visibleKey) return
     this.#visibleKey = key
-    onSight(cids)
+    onVisible(cids)
   }
 }
 
 /** Returns how many characters of a CID fit in its column, which uses a monospace font. */
-function lettersIn (body: HTMLElement): number {
+function cidCharactersIn (body: HTMLElement): number {
   const probe = new RowSlot()
   probe.element.style.visibility = 'hidden'
   body.append(probe.element)
@@ -175,7 +177,7 @@ function lettersIn (body: HTMLElement): number {
   ruler.textContent = '0'.repeat(50)
   cid?.append(ruler)
   const letter = ruler.getBoundingClientRect().width / 50
-  const room = cid === null ? 0 : cid.clientWidth - Number.parseFloat(getComputedStyle(cid).paddingRight)
+  const available = cid === null ? 0 : cid.clientWidth - Number.parseFloat(getComputedStyle(cid).paddingRight)
   probe.element.remove()
-  return letter > 0 ? Math.max(8, Math.floor(room / letter)) : 20
+  return letter > 0 ? Math.max(8, Math.floor(available / letter)) : 20
 }

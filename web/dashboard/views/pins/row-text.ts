@@ -1,6 +1,6 @@
 /** Computes the display text of a pin row. */
 import type { Tally } from '../../copies.ts'
-import { conditionOf, wantedOf } from '../../copies.ts'
+import { summaryOf, wantedOf } from '../../copies.ts'
 import { formatAge, formatBytes, shorten } from '../../format.ts'
 import type { PinList } from '../../pin-list/pin-list.ts'
 import type { Tone } from '../../ui/status.tsx'
@@ -20,10 +20,10 @@ export interface RowText {
   readonly isSelected: boolean
 }
 
-function statusOf (tally: Tally, isAsked: boolean, percent: string): readonly [Tone, string] {
-  const [tone, word] = conditionOf(tally)
-  if (tone === 'busy' && tally.busy > 0) return [tone, percent === '' ? word : percent]
-  return isAsked || tally.failed > 0 ? [tone, word] : ['idle', '…']
+function statusOf (tally: Tally, isQueried: boolean, percent: string): readonly [Tone, string] {
+  const [tone, label] = summaryOf(tally)
+  if (tone === 'busy' && tally.busy > 0) return [tone, percent === '' ? label : percent]
+  return isQueried || tally.failed > 0 ? [tone, label] : ['idle', '…']
 }
 
 /** Returns the display text for a table row, with the CID shortened to `letters` characters. */
@@ -32,23 +32,23 @@ export function rowText (list: PinList, row: number, letters: number, now: numbe
   const cid = table.cids[row] ?? ''
   const name = table.names[row] ?? ''
   const tally = table.tally(row)
-  const isAsked = ['asked', 'stale'].includes(table.knowledge(row))
+  const isQueried = ['queried', 'stale'].includes(table.knowledge(row))
   const progress = feed.progress.get(cid)
   const percent = progress?.bytes !== undefined && progress.totalBytes !== undefined && progress.totalBytes > 0
     ? `${Math.min(99, Math.floor(100 * progress.bytes / progress.totalBytes))} %`
     : ''
-  const [tone, status] = statusOf(tally, isAsked, percent)
+  const [tone, status] = statusOf(tally, isQueried, percent)
   const all = wantedOf(table.wanted[row] ?? 0, members)
   const size = list.sizes.get(cid)
   return {
     cid,
     shortCid: shorten(cid, letters - 7, 6),
-    name: name === '' ? 'no name' : name,
+    name: name === '' ? 'unnamed' : name,
     isNamed: name !== '',
     tone,
     status,
-    copies: isAsked ? `${tally.durable}/${all}` : `–/${all}`,
-    tabs: isAsked && tally.tabs > 0 ? `+${tally.tabs}` : '',
+    copies: isQueried ? `${tally.durable}/${all}` : `–/${all}`,
+    tabs: isQueried && tally.tabs > 0 ? `+${tally.tabs}` : '',
     size: size === undefined ? '' : formatBytes(size),
     age: formatAge(table.created[row], now),
     isSelected: table.isSelected(row)

@@ -11,9 +11,9 @@ import { Action, epochColumn, HeldChart, nameIn, type RewardsProps, StateBadge }
 
 const epochColumns: ReadonlyArray<Column<OverviewJson['epochs'][number]>> = [
   epochColumn,
-  { key: 'begin', title: 'From', wideOnly: true, cell: ({ begin }) => formatTime(begin) },
+  { key: 'begin', title: 'Start', wideOnly: true, cell: ({ begin }) => formatTime(begin) },
   { key: 'state', title: 'State', cell: (head) => <StateBadge {...head} /> },
-  { key: 'bytes', title: 'Held', numeric: true, cell: ({ bytes }) => formatBytes(bytes) },
+  { key: 'bytes', title: 'Stored', numeric: true, cell: ({ bytes }) => formatBytes(bytes) },
   { key: 'amount', title: 'Earned', numeric: true, cell: ({ amountMicro, unit }) => money(amountMicro, unit) }
 ]
 
@@ -22,7 +22,7 @@ export function Community ({ session, overview, reload }: RewardsProps): JSX.Ele
   const nameOf = nameIn(overview)
   const admit = async ({ peer, claimed }: OwnerJson): Promise<void> => {
     const text =
-      `It is paid at ${claimed} from the next epoch on. Anybody can choose any name, so check its ID: ${peer}`
+      `From the next epoch, this peer’s rewards are paid to ${claimed}. Peer names are not verified, so check the peer ID: ${peer}`
     if (await confirm({ title: `Admit ${nameOf(peer)}?`, text, action: 'Admit' })) {
       await rewardsCalls(session.client.json).admit(peer)
     }
@@ -33,7 +33,7 @@ export function Community ({ session, overview, reload }: RewardsProps): JSX.Ele
     { key: 'address', title: 'Payout address', wideOnly: true, cell: ({ operator, claimed }) => claimed || operator },
     {
       key: 'standing',
-      title: 'Standing',
+      title: 'Status',
       cell: (owner) =>
         self === payer && owner.claimed !== ''
           ? <Action title="Admit" run={async () => await admit(owner)} />
@@ -44,19 +44,19 @@ export function Community ({ session, overview, reload }: RewardsProps): JSX.Ele
   return (
     <>
       <Panel title="Community">
-        {epochs.length === 0 ? <p class="muted">No epoch is closed yet.</p> : <HeldChart epochs={epochs} />}
+        {epochs.length === 0 ? <p class="muted">No epochs have closed yet.</p> : <HeldChart epochs={epochs} />}
         {epochs.length > 0 && (
           <Table caption="Epochs" columns={epochColumns} rows={epochs} keyOf={({ epoch }) => String(epoch)} />
         )}
       </Panel>
-      <Panel title="Owners">
+      <Panel title="Peer owners">
         {owners.length === 0
           ? (
             <p class="muted">
-              Nobody has asked to be paid yet. An owner joins with <code>--pay-to</code>.
+              No owners have requested payment yet. To request it, join with <code>--pay-to</code>.
             </p>
           )
-          : <Table caption="Node owners" columns={ownerColumns} rows={waitingFirst} keyOf={({ peer }) => peer} />}
+          : <Table caption="Peer owners" columns={ownerColumns} rows={waitingFirst} keyOf={({ peer }) => peer} />}
       </Panel>
     </>
   )

@@ -34,10 +34,10 @@ export function EpochPage ({ session, overview, epoch }: RewardsProps & { readon
     try {
       await recomputeShown(shown, { ...records, payer: overview.payer })
       setVerdict(
-        <Notice>This tab has checked {records.records.length} signed records, and gets the same report.</Notice>
+        <Notice>Verified: the report matches {records.records.length} signed records.</Notice>
       )
     } catch (error) {
-      setVerdict(<Notice tone="error">This tab does not get the same: {errorText(error)}</Notice>)
+      setVerdict(<Notice tone="error">Verification failed: {errorText(error)}</Notice>)
     }
   }
   const peerColumn: Column<LineJson> = {
@@ -47,10 +47,13 @@ export function EpochPage ({ session, overview, epoch }: RewardsProps & { readon
   }
   return (
     <>
-      <ViewHead title={`Epoch ${shown.epoch}`} note={`from ${formatTime(shown.begin)}`}>
-        <Action title="Recompute in this tab" run={recompute} />
+      <ViewHead title={`Epoch ${shown.epoch}`} note={`Started ${formatTime(shown.begin)}`}>
+        <Action title="Verify in this browser" run={recompute} />
         {shown.state === 'agreed' && (
-          <Action title="Payout file" run={async () => save(await rewardsCalls(json).file(shown.epoch), shown.epoch)} />
+          <Action
+            title="Export payouts"
+            run={async () => save(await rewardsCalls(json).file(shown.epoch), shown.epoch)}
+          />
         )}
       </ViewHead>
       <Panel title="Report" aside={<StateBadge {...shown} />}>
@@ -59,7 +62,7 @@ export function EpochPage ({ session, overview, epoch }: RewardsProps & { readon
           items={[['SHA-256', shown.reportSha256], ['Payer', overview.payer], ['Signatures', shown.signers.length]]}
         />
         <Table
-          caption="What each peer earned"
+          caption="Earnings by peer"
           columns={[peerColumn, ...lineColumns]}
           rows={shown.lines.map((line) => ({ ...line, unit: shown.unit }))}
           keyOf={({ peer }) => peer}

@@ -23,8 +23,8 @@ const earnedColumns: ReadonlyArray<Column<PeerRewardsJson['epochs'][number]>> = 
   ...lineColumns
 ]
 const auditColumns: ReadonlyArray<Column<AuditJson>> = [
-  { key: 'at', title: 'When', cell: ({ at }) => formatTime(at) },
-  { key: 'what', title: 'What went wrong', cell: (audit) => <span class="long-text">{auditText(audit)}</span> }
+  { key: 'at', title: 'Time', cell: ({ at }) => formatTime(at) },
+  { key: 'reason', title: 'Reason', cell: (audit) => <span class="long-text">{auditText(audit)}</span> }
 ]
 
 function History ({ epochs, audits }: PeerRewardsJson): JSX.Element {
@@ -32,19 +32,19 @@ function History ({ epochs, audits }: PeerRewardsJson): JSX.Element {
   return (
     <>
       {epochs.length === 0
-        ? <p class="muted">No epoch with this peer is closed yet.</p>
+        ? <p class="muted">This peer has no closed epochs yet.</p>
         : <HeldChart epochs={epochs} />}
       {epochs.length > 0 && (
-        <Table caption="Earned" columns={earnedColumns} rows={epochs} keyOf={({ epoch }) => String(epoch)} />
+        <Table caption="Earnings by epoch" columns={earnedColumns} rows={epochs} keyOf={({ epoch }) => String(epoch)} />
       )}
       {audits.length > 0 && (
         <p>
-          It has passed {audits.length - failed.length} of {plural(audits.length, 'audit')} in this epoch and the last.
+          Passed {audits.length - failed.length} of {plural(audits.length, 'audit')} in the current and previous epochs.
         </p>
       )}
       {failed.length > 0 && (
         <Table
-          caption="Audits not passed"
+          caption="Unsuccessful audits"
           columns={auditColumns}
           rows={failed.slice(0, shownAudits)}
           keyOf={({ auditor, at }) => auditor + at}
@@ -60,7 +60,7 @@ export function Owner (
   const { json } = session.client
   const [loaded, reload] = usePolled(session, peer, async (signal) => await rewardsCalls(json, { signal }).peer(peer))
   const [audit, setAudit] = useState<AuditJson>()
-  const { standing = 'it has sent no claim', operator = '', claimed = '–' } =
+  const { standing = 'no payment requested', operator = '', claimed = '–' } =
     owners.find((owner) => owner.peer === peer) ?? {}
   const mayAudit = [payer, ...now?.terms.auditors ?? []].includes(self) || (peer === self && operator !== '')
   const aside = mayAudit && (
@@ -71,11 +71,11 @@ export function Owner (
       <div role="status">
         {audit !== undefined && (
           <Notice tone={audit.verdict === 'pass' ? 'note' : 'warning'}>
-            {auditText(audit)}. This audit has no effect on pay.
+            {auditText(audit)}. This audit does not affect payouts.
           </Notice>
         )}
       </div>
-      <Facts items={[['Standing', standing], ['Payout address', operator || claimed], ['Peer ID', peer]]} />
+      <Facts items={[['Status', standing], ['Payout address', operator || claimed], ['Peer ID', peer]]} />
       {loaded.kind === 'loaded' ? <History {...loaded.value} /> : <Pending loaded={loaded} reload={reload} />}
     </Panel>
   )

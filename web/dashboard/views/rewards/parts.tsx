@@ -32,7 +32,7 @@ export const Pending = (
   { loaded, reload }: { readonly loaded: Loaded<unknown>, readonly reload: () => void }
 ): JSX.Element =>
   loaded.kind === 'failed'
-    ? <ErrorState title="The ledger could not be read" error={loaded.error} onRetry={reload} />
+    ? <ErrorState title="Could not load the rewards ledger" error={loaded.error} onRetry={reload} />
     : <Loading />
 
 export function nameIn ({ owners }: OverviewJson): (peer: string) => string {
@@ -48,7 +48,7 @@ export function Action ({ title, run }: { readonly title: string, readonly run: 
   const [isBusy, setBusy] = useState(false)
   const onClick = (): void => {
     setBusy(true)
-    void run().catch((error: unknown) => toastError(`“${title}” has failed`, error)).finally(() => setBusy(false))
+    void run().catch((error: unknown) => toastError(`“${title}” failed`, error)).finally(() => setBusy(false))
   }
   return <Button busy={isBusy} onClick={onClick}>{title}</Button>
 }
@@ -63,13 +63,13 @@ export const epochColumn: Column<EpochHeadJson> = {
 }
 
 export const lineColumns: ReadonlyArray<Column<LineJson & { readonly unit: string }>> = [
-  { key: 'bytes', title: 'Held', numeric: true, wideOnly: true, cell: ({ bytes }) => formatBytes(bytes) },
+  { key: 'bytes', title: 'Stored', numeric: true, wideOnly: true, cell: ({ bytes }) => formatBytes(bytes) },
   { key: 'passed', title: 'Passed', numeric: true, wideOnly: true, cell: ({ passed }) => passed },
   { key: 'missed', title: 'Missed', numeric: true, wideOnly: true, cell: ({ missed }) => missed },
   { key: 'late', title: 'Late', numeric: true, wideOnly: true, cell: ({ late }) => late },
   { key: 'absent', title: 'Absent', numeric: true, wideOnly: true, cell: ({ absent }) => absent },
   { key: 'amount', title: 'Earned', numeric: true, cell: ({ amountMicro, unit }) => money(amountMicro, unit) },
-  { key: 'why', title: 'Why', cell: ({ why }) => why }
+  { key: 'why', title: 'Reason', cell: ({ why }) => why }
 ]
 
 /**
@@ -90,7 +90,7 @@ export function HeldChart (
         ))}
       </svg>
       <figcaption>
-        Paid bytes held in each epoch since epoch {first}. The highest bar is {formatBytes(most)}.
+        Paid storage per epoch, starting at epoch {first}. Peak: {formatBytes(most)}.
       </figcaption>
     </figure>
   )

@@ -12,7 +12,7 @@ import { toneOf } from '../../ui/status.tsx'
 
 export type Statuses = ReadonlyMap<string, PinInfoShort>
 
-export interface PinLife {
+export interface PinDetails {
   readonly pin: Loaded<Pin>
   readonly isGone: boolean
   readonly statuses: Loaded<Statuses>
@@ -33,7 +33,7 @@ const pollDelays = [700, 1_500, 3_000, 6_000, 12_000] as const
 const isUnsettled = (statuses: Statuses): boolean =>
   [...statuses.values()].some(({ status }) => toneOf(status) === 'busy' || status === 'unpinned')
 
-export function usePinLife (session: Session, cid: string): PinLife {
+export function usePinDetails (session: Session, cid: string): PinDetails {
   const { client, live } = session
   const [isGone, setIsGone] = useState(false)
   const [pin, reloadPin] = useLoaded(session, cid, async (signal) => {

@@ -71,7 +71,7 @@ test('shows a notice for content that no peer has', async ({ page, cluster }) =>
   const absent = 'bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy'
   await ctl(node, 'pin', 'add', absent)
   await page.goto(`${node.base}/webui/#/pins/${absent}`)
-  await expect(page.getByRole('heading', { name: 'No machine of this cluster has this content' })).toBeVisible()
+  await expect(page.getByRole('heading', { name: 'No cluster peer has this content' })).toBeVisible()
   await expectAccessible(page)
   await expectInside(page)
 })
@@ -91,7 +91,7 @@ test('shows a full-disk warning in every view, also for the disk of another peer
     }
     for (const view of ['Pins', 'Add', 'Peers', 'Activity', 'Settings']) {
       await goTo(page, view)
-      await expect(page.getByText(/^small has .*make more room\.$/)).toBeVisible()
+      await expect(page.getByText(/^small has .*or add storage\.$/)).toBeVisible()
     }
     await expectAccessible(page)
     await expectInside(page)
@@ -111,7 +111,7 @@ test('hides the actions that a reader is not allowed to use', async ({ page, clu
   await page.evaluate(() => {
     location.hash = '#/add'
   })
-  await expect(page.getByRole('heading', { name: 'You follow this cluster' })).toBeVisible()
+  await expect(page.getByRole('heading', { name: 'You have read-only access' })).toBeVisible()
   await expectAccessible(page)
 })
 
