@@ -14,10 +14,8 @@ test('adds a file, previews it, finds it in the list, unpins it and undoes the u
   await expectAccessible(page)
 
   const cid = await addFile(page, textFile('notes.txt', 'The quick brown fox'))
-  await expect(
-    page.getByRole('region', { name: 'Pin status on each peer' }).getByRole('row').filter({ hasText: 'node' })
-  )
-    .toContainText('pinned')
+  const statuses = page.getByRole('region', { name: 'Pin status on each peer' })
+  await expect(statuses.getByRole('row').filter({ hasText: 'node' })).toContainText('pinned')
   await expect(page.getByText('1 of 1 durable copy')).toBeVisible()
   await expect(page.getByRole('region', { name: 'Text of notes.txt' })).toHaveText('The quick brown fox')
   await expectAccessible(page)

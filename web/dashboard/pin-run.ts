@@ -3,6 +3,7 @@ import type { PinRequest } from '../../src/api/client.ts'
 import { absent, outcomes } from '../../src/api/client/many.ts'
 import { listedRequest } from '../../src/input/list/request.ts'
 import type { ListedPin } from '../../src/input/pin-list.ts'
+import { subscribeTo } from './listeners.ts'
 import { problemText } from './problem.ts'
 import type { Session } from './session/session.ts'
 import { confirmUnload } from './uploads/before-unload.ts'
@@ -42,12 +43,7 @@ export class PinRun {
     this.#session = session
   }
 
-  readonly onChange = (listener: () => void): () => void => {
-    this.#listeners.add(listener)
-    return () => {
-      this.#listeners.delete(listener)
-    }
-  }
+  readonly onChange = subscribeTo(this.#listeners)
 
   /** Starts a run. A name in the list takes precedence over the name in `request`. */
   async start (pins: readonly ListedPin[], request: PinRequest): Promise<void> {

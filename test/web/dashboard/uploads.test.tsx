@@ -18,9 +18,7 @@ const itemOf = (title: string, content: Blob): UploadItem => ({
 })
 const promptsOnClose = (): boolean => !dispatchEvent(new Event('beforeunload', { cancelable: true }))
 const broken = (): ApiError =>
-  new ApiError(0, 'POST "/add": the connection was interrupted', {
-    cause: new TypeError('the connection was interrupted')
-  })
+  new ApiError(0, 'POST "/add": connection lost', { cause: new TypeError('connection lost') })
 
 /** A session whose next `breaks` uploads fail with a connection error. */
 class BreakingSession extends TestSession {

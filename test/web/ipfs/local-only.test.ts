@@ -9,9 +9,7 @@ import { alpha, beta, MemoryCluster } from '../../api/memory-cluster.ts'
 const entries = [{ kind: 'file', path: 'note.txt', content: new Blob(['mine']) }] as const
 
 /** Creates a cluster in which alpha is this tab and beta is another peer, by default a server. */
-function setup (
-  { prompts = true, kind = 'server' }: { readonly prompts?: boolean, readonly kind?: Member['kind'] } = {}
-) {
+function setup ({ prompts = true, kind = 'server' }: { prompts?: boolean, kind?: Member['kind'] } = {}) {
   const cluster = new MemoryCluster()
   const member = (id: typeof alpha, kind: Member['kind']): Member => ({
     id,

@@ -4,6 +4,7 @@ import { backoffTime } from '../../../src/async/backoff.ts'
 import type { Pin } from '../../../src/pin/pin.ts'
 import { isEverywhere, pinTypes } from '../../../src/pin/pin.ts'
 import { kindOf } from '../copies.ts'
+import { subscribeTo } from '../listeners.ts'
 import type { Members } from '../session/members.ts'
 import { membersOf } from '../session/members.ts'
 import type { Session } from '../session/session.ts'
@@ -77,12 +78,7 @@ export class PinList {
     this.reload()
   }
 
-  readonly onChange = (listener: () => void): () => void => {
-    this.#listeners.add(listener)
-    return () => {
-      this.#listeners.delete(listener)
-    }
-  }
+  readonly onChange = subscribeTo(this.#listeners)
 
   /** Notifies listeners, at most once per frame. */
   notify (): void {

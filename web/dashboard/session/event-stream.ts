@@ -4,6 +4,7 @@ import { backoffTime } from '../../../src/async/backoff.ts'
 import { onAbort, pauseFor, withTimeout } from '../../../src/async/signals.ts'
 import type { AbortOptions, Clock } from '../../../src/component.ts'
 import { errorText, systemClock } from '../../../src/component.ts'
+import { subscribeTo } from '../listeners.ts'
 import type { EventType, Live, LiveState } from './session.ts'
 
 export interface LiveSource {
@@ -90,12 +91,7 @@ export class LiveStream implements Live {
     this.#set('offline')
   }
 
-  readonly onState = (listener: () => void): () => void => {
-    this.#states.add(listener)
-    return () => {
-      this.#states.delete(listener)
-    }
-  }
+  readonly onState = subscribeTo(this.#states)
 
   readonly subscribe = (types: readonly EventType[], listener: (event: ApiEvent) => void): () => void => {
     const entry = { types, listener }

@@ -3,6 +3,7 @@
  * The list is loaded once and shared by all views.
  */
 import type { Member as ClusterMember } from '../../../src/cluster/types.ts'
+import { subscribeTo } from '../listeners.ts'
 import { httpStatus } from '../problem.ts'
 import type { Session } from './session.ts'
 
@@ -81,12 +82,7 @@ export class Members {
     return this.#byId.get(id)?.name ?? ''
   }
 
-  readonly onChange = (listener: () => void): () => void => {
-    this.#listeners.add(listener)
-    return () => {
-      this.#listeners.delete(listener)
-    }
-  }
+  readonly onChange = subscribeTo(this.#listeners)
 
   /** Resolves once the ID of the connected peer is known. */
   async selfKnown (): Promise<void> {

@@ -2,6 +2,7 @@
 import type { PinRequest, UploadEntry } from '../../../src/api/client.ts'
 import { pauseFor, withTimeout } from '../../../src/async/signals.ts'
 import { systemClock } from '../../../src/component.ts'
+import { subscribeTo } from '../listeners.ts'
 import { pinListOf } from '../pin-list/pin-list.ts'
 import { isUnreachable, problemText } from '../problem.ts'
 import type { Session } from '../session/session.ts'
@@ -98,12 +99,7 @@ export class Uploads {
     return this.#tasks.some(isActive)
   }
 
-  readonly onChange = (listener: () => void): () => void => {
-    this.#listeners.add(listener)
-    return () => {
-      this.#listeners.delete(listener)
-    }
-  }
+  readonly onChange = subscribeTo(this.#listeners)
 
   /** Queues an upload. Uploads run sequentially. */
   add (item: UploadItem, request: Task['request']): void {

@@ -1,6 +1,7 @@
 /** Records events for as long as the page is open, regardless of the current view. */
 import { useEffect, useState } from 'preact/hooks'
 import type { PinProgress } from '../../../../src/tracker/tracker.ts'
+import { subscribeTo } from '../../listeners.ts'
 import { membersOf } from '../../session/members.ts'
 import type { Session } from '../../session/session.ts'
 import type { LogLine } from './log.ts'
@@ -43,12 +44,7 @@ class Recorder {
     })
   }
 
-  readonly onChange = (listener: () => void): () => void => {
-    this.#listeners.add(listener)
-    return () => {
-      this.#listeners.delete(listener)
-    }
-  }
+  readonly onChange = subscribeTo(this.#listeners)
 
   #progressed (progress: PinProgress): void {
     const cid = progress.cid.toString()
