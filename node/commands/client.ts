@@ -3,25 +3,27 @@
  */
 import type { Environment } from '../../src/config/config.ts'
 import type { LocalApi } from '../apis/local-api.ts'
-import type { Flag } from './ctl/command.ts'
-import { text, UsageError } from './ctl/command.ts'
-import { commandNames } from './ctl/commands.ts'
-import { globalFlags } from './ctl/globals.ts'
-import { parseFlags } from './ctl/parse.ts'
+import { helpFlag, text, UsageError } from './cli/flags.ts'
+import type { Parsed } from './cli/parse.ts'
+import { parseFlags } from './cli/parse.ts'
+import { ctlProgram } from './ctl/commands.ts'
 import type { ProgramStreams } from './ctl/program.ts'
 
 const config = text('folder', 'configuration and data folder', 'c')
-/** The --host flag with its default value removed, so that an omitted flag can be detected. */
-const host: Flag<string | undefined> = { ...globalFlags.host, initial: undefined }
-const parse = (args: readonly string[]): ReturnType<typeof parseFlags> =>
-  parseFlags(args, { ...globalFlags, config, host }, { leading: true })
+const parse = (args: readonly string[]): Parsed =>
+  parseFlags(args, { ...ctlProgram.flags, config, help: helpFlag }, { leading: true })
+
+/** The commands of `ipfs-cluster-ctl` that `pinswarm` provides. */
+export const clientCommands = new Map(
+  Object.entries(ctlProgram.commands ?? {}).filter(([name]) => name !== 'completion')
+)
 
 /** Returns true if the arguments of `pinswarm` name a client command, such as `add` or `status`. */
 export function isClientCommand (args: readonly string[]): boolean {
   try {
-    const { args: [first = '', second = ''], help, values } = parse(args)
-    const name = first === 'help' ? second : first
-    return !help && values['version'] !== true && name !== 'completion' && commandNames.includes(name)
+    const { args: [first = '', second = ''], values } = parse(args)
+    return values['help'] !== true && values['version'] !== true
+      && clientCommands.has(first === 'help' ? second : first)
   } catch {
     // Not a client command. The arguments go to the parser that starts a peer, which reports any invalid flags.
     return false
@@ -54,13 +56,11 @@ async function findApi (path: string, environment: Environment): Promise<LocalAp
 
 /** Runs the command, and returns the exit code. */
 export async function runClient (args: readonly string[], streams: ProgramStreams): Promise<number> {
-  const { values } = parse(args)
+  const { values, given } = parse(args)
   const { runCtl } = await import('./ctl/program.ts')
   return await runCtl(args, streams, {
     name: 'pinswarm',
     flags: { config },
-    findApi: values['host'] === undefined
-      ? async () => await findApi(String(values['config']), streams.environment)
-      : undefined
+    findApi: given.has('host') ? undefined : async () => await findApi(String(values['config']), streams.environment)
   })
 }

@@ -1,10 +1,7 @@
-/**
- * Describes a program's commands and flags for shell completion. The description is derived from the argument parser's
- * tables.
- */
+/** A flat list of a program's commands and flags, from which the completion scripts are generated. */
 
 export interface CompletionFlag {
-  /** Flag names including dashes, longest first. */
+  /** Flag names including dashes. */
   readonly names: readonly string[]
   /** Placeholder for the flag's value, or undefined for boolean flags. */
   readonly value: string | undefined

@@ -1,21 +1,19 @@
 /** Global options, which precede the command. */
-import { integer, text, toggle } from './command.ts'
-
-const defaultHost = '/ip4/127.0.0.1/tcp/9094'
+import { integer, text, toggle, versionFlag, withDefault } from './command.ts'
 
 export const globalFlags = {
   // An empty value, for example from an unset shell variable, is rejected instead of selecting the local peer.
-  host: {
-    ...text('multiaddr', `where the API is; a comma list is tried in order (default: ${defaultHost})`, 'l'),
-    initial: defaultHost
-  },
-  encoding: text('text|json', 'what to print: text for people, or JSON (default: text)', 'enc'),
-  https: toggle('speak HTTPS to the API', 's'),
-  noCheckCertificate: toggle('accept any certificate of the server; only with --https'),
-  timeout: integer('seconds that a request may take; 0 = as long as it takes', 't'),
-  basicAuth: text('user[:password]', 'credentials, if the API asks for them; turns on --https ($CLUSTER_CREDENTIALS)'),
-  forceHttp: toggle('send credentials over plain HTTP; only on a network you trust', 'f'),
-  secret: text('hex', 'cluster secret, where the API over libp2p (--host …/p2p/<ID>) is part of a private network'),
-  debug: toggle('say on stderr what is asked and answered', 'd'),
-  version: toggle('print the version of this program', 'v')
+  host: withDefault(
+    '/ip4/127.0.0.1/tcp/9094',
+    text('multiaddr', 'API address; a comma-separated list is tried in order', 'l')
+  ),
+  encoding: text('text|json', 'output format (default: text)', 'enc'),
+  https: toggle('connect to the API over HTTPS', 's'),
+  noCheckCertificate: toggle('do not verify the server certificate; only with --https'),
+  timeout: integer('request timeout in seconds; 0 means no timeout', 't'),
+  basicAuth: text('user[:password]', 'API credentials; implies --https [$CLUSTER_CREDENTIALS]'),
+  forceHttp: toggle('send credentials over plain HTTP; use only on a trusted network', 'f'),
+  secret: text('hex', 'cluster secret, for a libp2p API address (--host …/p2p/<ID>) in a private network'),
+  debug: toggle('log requests and responses to stderr', 'd'),
+  version: versionFlag
 } as const

@@ -4,16 +4,17 @@ import type { ApiError } from '../../../src/api/errors.ts'
 import { errorText } from '../../../src/component.ts'
 import { printable } from '../../../src/encoding/printable.ts'
 import type { Candidates } from '../../../src/errors.ts'
-import { version } from '../../../src/version.ts'
 import type { LocalApi } from '../../apis/local-api.ts'
-import type { Flags, Values } from './command.ts'
-import { maxArguments, UsageError } from './command.ts'
-import { commandNames, findCommand } from './commands.ts'
-import { globalFlags } from './globals.ts'
-import { commandHelp, groupHelp, programHelp } from './help.ts'
+import { allCommands } from '../cli/command.ts'
+import { helpText } from '../cli/help.ts'
+import type { Invocation } from '../cli/run.ts'
+import { runProgram } from '../cli/run.ts'
+import type { CtlContext, Flags, Values } from './command.ts'
+import { UsageError } from './command.ts'
+import { ctlProgram } from './commands.ts'
+import type { globalFlags } from './globals.ts'
 import type { Encoding } from './output.ts'
 import { Output, prettyJson } from './output.ts'
-import { parseFlags } from './parse.ts'
 
 /** The process facilities that the program uses: environment, output streams and signals. */
 export interface ProgramStreams {
@@ -138,40 +139,12 @@ async function reportError (error: unknown, encoding: Encoding, streams: Program
 }
 
 async function runCommand (
-  flags: Globals,
-  words: readonly string[],
+  { globals, run }: Invocation<CtlContext>,
   streams: ProgramStreams,
   caller: Caller
 ): Promise<number> {
-  const encoding = encodingOf(flags)
-  const found = findCommand(words.join() === 'rewards' ? ['rewards', 'status'] : words)
-  if (found === undefined) {
-    streams.tell(
-      `No help topic for '${
-        words.find((word, index) => !commandNames.some((name) => name.startsWith(words.slice(0, index + 1).join(' '))))
-          ?? words[0] ?? ''
-      }'\n`
-    )
-    return exitCodes.unknownCommand
-  }
-  if (found.kind === 'group') {
-    streams.out(groupHelp(caller.name, found.name))
-    return exitCodes.ok
-  }
-  const command = await found.load()
-  let parsed
-  try {
-    parsed = parseFlags(found.rest, command.flags)
-    const unexpected = parsed.help ? undefined : parsed.args[maxArguments(command)]
-    if (unexpected !== undefined) throw new UsageError(`unexpected argument ${JSON.stringify(unexpected)}`)
-  } catch (error) {
-    streams.tell(`Incorrect Usage: ${errorText(error)}\nSee: ${caller.name} ${found.name} --help\n`)
-    return exitCodes.local
-  }
-  if (parsed.help) {
-    streams.out(commandHelp(caller.name, found.name, command))
-    return exitCodes.ok
-  }
+  const flags = globals as Globals
+  let encoding: Encoding = 'text'
   const controller = new AbortController()
   const stopListening = streams.onSignal(() => {
     if (controller.signal.aborted) streams.exitNow(exitCodes.cancelled)
@@ -179,18 +152,16 @@ async function runCommand (
   })
   const closing: Array<() => Promise<void>> = []
   try {
-    await command.run({
+    encoding = encodingOf(flags)
+    return await run({
       client: await clientOf(flags, streams, await caller.findApi?.(), (close) => {
         closing.push(close)
       }),
-      args: parsed.args,
-      flags: parsed.values,
       out: new Output(encoding, streams.write),
       signal: controller.signal,
       tell: streams.tell,
       program: caller.name
     })
-    return exitCodes.ok
   } catch (error) {
     if (!controller.signal.aborted) return await reportError(error, encoding, streams)
     streams.tell('cancelled\n')
@@ -207,37 +178,18 @@ export async function runCtl (
   streams: ProgramStreams,
   caller: Caller = { name: 'ipfs-cluster-ctl' }
 ): Promise<number> {
-  let parsed
-  try {
-    parsed = parseFlags(args, { ...globalFlags, ...caller.flags }, { leading: true })
-  } catch (error) {
-    streams.tell(`Incorrect Usage: ${errorText(error)}\nSee: ${caller.name} --help\n`)
-    return exitCodes.local
-  }
-  const flags = parsed.values as Globals
-  if (flags.version) {
-    streams.out(`ipfs-cluster-ctl version ${version}\n`)
-    return exitCodes.ok
-  }
-  const [first, ...others] = parsed.args
-  if (parsed.help || first === undefined) {
-    streams.out(programHelp())
-    return exitCodes.ok
-  }
-  if (first === 'help' || first === 'h') {
-    if (others.length === 0) {
-      streams.out(programHelp())
-      return exitCodes.ok
+  const program = { ...ctlProgram, name: caller.name, flags: { ...ctlProgram.flags, ...caller.flags } }
+  return await runProgram(program, args, streams, async (invocation) => {
+    const { words, command, args: [unknown] } = invocation
+    if (command.run !== undefined) return await runCommand(invocation, streams, caller)
+    if (unknown === undefined) streams.out(helpText(program.name, words, command))
+    else if (unknown === 'commands' && words.length === 0) {
+      const names = [...allCommands(program).slice(1).map(([each]) => each.join(' ')), 'commands', 'help']
+      streams.out(names.map((name) => `${program.name} ${name}\n`).join(''))
+    } else {
+      streams.tell(`No help topic for '${unknown}'\n`)
+      return exitCodes.unknownCommand
     }
-    return await runCommand(flags, [...others, '--help'], streams, caller)
-  }
-  if (first === 'commands') {
-    streams.out([...commandNames, 'commands', 'help'].map((name) => `ipfs-cluster-ctl ${name}\n`).join(''))
     return exitCodes.ok
-  }
-  try {
-    return await runCommand(flags, parsed.args, streams, caller)
-  } catch (error) {
-    return await reportError(error, 'text', streams)
-  }
+  })
 }

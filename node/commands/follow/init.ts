@@ -7,7 +7,7 @@ import type { SettingFlags } from './settings.ts'
 import { askForUnit, besideSource, settingsOf } from './settings.ts'
 
 export interface InitFlags extends SettingFlags {
-  readonly gateway?: string
+  readonly gateway?: string | undefined
 }
 
 const defaultGateway = '127.0.0.1:8080'

@@ -19,7 +19,7 @@ import { defaultKubo, loadFollower, usesHelia } from './load.ts'
 import { askForUnit } from './settings.ts'
 
 export interface RunFlags extends InitFlags {
-  readonly init?: string
+  readonly init?: string | undefined
   readonly resync?: boolean
 }
 

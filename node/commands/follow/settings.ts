@@ -30,8 +30,8 @@ const followSchema = schema({
 export type FollowSettings = SchemaValues<typeof followSchema>
 
 export interface SettingFlags {
-  readonly ipfs?: string
-  readonly maxStorage?: string
+  readonly ipfs?: string | undefined
+  readonly maxStorage?: string | undefined
 }
 
 /**

@@ -13,7 +13,7 @@ import { CommandError, doing } from './context.ts'
 
 export interface ConfigExportFlags {
   readonly for: string
-  readonly file?: string
+  readonly file?: string | undefined
 }
 
 /** Prints the errors and warnings that startup would report, because users may expect an export to be validated. */

@@ -3,6 +3,7 @@ import { errorText } from '../../../src/component.ts'
 import type { Environment } from '../../../src/config/config.ts'
 import type { Folder } from '../../folder/folder.ts'
 import type { NodeLogger } from '../../observations/logger.ts'
+import { commandFactory } from '../cli/command.ts'
 import type { Streams } from '../prompt.ts'
 
 export interface ServiceContext extends Streams {
@@ -29,6 +30,8 @@ export interface ServiceContext extends Streams {
   readonly exitNow: (code: number) => void
 }
 
+export const command = commandFactory<ServiceContext>()
+
 /** An error that ends the program. It is printed to stderr as `error <doing>: <reason>`. */
 export class CommandError extends Error {
   override name = 'CommandError'
@@ -37,6 +40,12 @@ export class CommandError extends Error {
     super(`error ${doing}: ${errorText(reason)}`, { cause: reason })
     this.exitCode = exitCode
   }
+}
+
+/** Prints an error that ends the program, and returns the exit code. */
+export function reportError (error: unknown, { tell }: Pick<Streams, 'tell'>): number {
+  tell(error instanceof CommandError ? `${error.message}\n` : `error : ${errorText(error)}\n`)
+  return error instanceof CommandError ? error.exitCode : 1
 }
 
 /** Runs a step and wraps any failure in a CommandError. */

@@ -7,8 +7,8 @@ import { takeFreePorts } from './free-ports.ts'
 import { runPeer } from './run-peer.ts'
 
 export interface DaemonFlags {
-  readonly bootstrap?: string
-  readonly trust?: boolean
+  readonly bootstrap?: string | undefined
+  readonly noTrust?: boolean
   readonly randomports?: boolean
   readonly stats?: boolean
   readonly tracing?: boolean
@@ -27,7 +27,7 @@ export async function daemon (context: ServiceContext, flags: DaemonFlags): Prom
   await runPeer(context, {
     command: `${invocation.service} daemon`,
     bootstrap,
-    trust: flags.trust !== false,
+    trust: flags.noTrust !== true,
     leave: flags.leave,
     stats: flags.stats,
     tracing: flags.tracing,

@@ -12,7 +12,7 @@ export interface InitFlags {
   readonly datastore: string
   readonly ipfs: string
   readonly customSecret?: boolean
-  readonly peers?: string
+  readonly peers?: string | undefined
   readonly force?: boolean
   readonly randomports?: boolean
 }

@@ -1,5 +1,4 @@
 /** `pinswarm`, or `npm start` in a clone: runs a peer with the embedded store, and sets it up at its first start. */
-import { Command, CommanderError } from 'commander'
 import { existsSync } from 'node:fs'
 import { join as joinPath } from 'node:path'
 import { errorText, systemClock } from '../../../src/component.ts'
@@ -12,27 +11,25 @@ import { inviteToken } from '../../folder/invite-token.ts'
 import { exists, parsePeers, setUpFolder } from '../../folder/setup.ts'
 import { loggerFromEnvironment, valueOf } from '../../observations/logger.ts'
 import type { NodePeer } from '../../peer.ts'
-import { commands, groups } from '../ctl/commands.ts'
+import type { Command, Program } from '../cli/command.ts'
+import type { Values } from '../cli/flags.ts'
+import { UsageError, versionFlag } from '../cli/flags.ts'
+import { summaryOf } from '../cli/help.ts'
+import { runProgram } from '../cli/run.ts'
+import { clientCommands } from '../client.ts'
 import { invocation, quoted } from '../invocation.ts'
 import type { ServiceContext } from './context.ts'
-import { CommandError, doing } from './context.ts'
+import { command, CommandError, doing, reportError } from './context.ts'
+import { commonFlags, peerFlags } from './flags.ts'
 import { takeFreePorts } from './free-ports.ts'
-import { inviteOptions } from './join/invite-options.ts'
-import type { InviteFlags } from './join/invite.ts'
-import { joinOptions } from './join/join-options.ts'
+import { inviteCommand, joinDefinition } from './join/commands.ts'
 import { reportJoin, unreachedText } from './join/join-report.ts'
 import type { JoinFlags } from './join/join.ts'
 import type { ProcessContext } from './program.ts'
 import { dashboardUrl, urlOf } from './urls.ts'
 
-interface StartFlags {
-  readonly config?: string
-  readonly loglevel?: string
-  readonly debug?: boolean
-  readonly bootstrap?: string
-  readonly randomports?: boolean
-  readonly trust?: boolean
-}
+const startFlags = { ...commonFlags, ...peerFlags, version: versionFlag } as const
+type StartFlags = Values<typeof startFlags>
 
 const dashboardRow = (rest: readonly string[], isTls: boolean, token: string | undefined): string =>
   existsSync(joinPath(webUiFolder(), 'index.html'))
@@ -109,7 +106,7 @@ async function start (context: ServiceContext, flags: StartFlags, onReady?: (pee
     context.tell(`configuration written to ${folder.config}.\n`)
   }
   // A new peer automatically picks free ports if another peer already uses the default ports.
-  if (isNew || flags.randomports === true) await takeFreePorts(context)
+  if (isNew || flags.randomports) await takeFreePorts(context)
   // The printed commands omit `-c` only if this folder is the default both in this shell and in a shell without
   // IPFS_CLUSTER_PATH.
   const isDefaultFolder = [environment, { HOME: environment['HOME'] }].every((each) =>
@@ -119,7 +116,7 @@ async function start (context: ServiceContext, flags: StartFlags, onReady?: (pee
   await runPeer(context, {
     command: invocation.start,
     bootstrap,
-    trust: flags.trust !== false,
+    trust: !flags.noTrust,
     onReady: async (peer) => {
       context.out(readyBlock(peer, folder.path, isDefaultFolder, await shownToken(context, peer.config)))
       onReady?.(peer)
@@ -168,84 +165,62 @@ async function joinAndStart (
   }
 }
 
-/** The commands of `ipfs-cluster-ctl` that the help lists. */
-const daily = ['add', 'cat', 'get', 'pin', 'status', 'peers', 'id']
-
 /**
- * Registers the client commands (see ../client.ts) so that the help lists them. The actions registered here only print
- * an error. They are reached if a client command follows an option that applies only to starting a peer.
+ * Lists a client command (see ../client.ts) in the help. It is loaded only if it follows an option that applies only to
+ * starting a peer.
  */
-function listClientCommands (program: Command): void {
-  for (const name of daily) {
-    const inner = commands.flatMap((each) => each.name.startsWith(`${name} `) ? each.name.slice(name.length + 1) : [])
-    const summary = commands.find((each) => each.name === name)?.summary ?? `${groups[name]}: ${inner.join(', ')}`
-    program.command(name).description(summary.replace(/^./, (first) => first.toLowerCase()))
-      .allowUnknownOption().allowExcessArguments()
-      .action(() => program.error(`error: an option before '${name}' applies only to starting a peer`))
-  }
+const listed = (name: string, client: Command): Command<ServiceContext> => ({
+  summary: summaryOf(client),
+  load: () => Promise.reject(new UsageError(`an option before '${name}' applies only to starting a peer`))
+})
+
+export const startProgram: Program<ServiceContext> = {
+  name: 'pinswarm',
+  version: `pinswarm version ${version}`,
+  summary: 'Run an IPFS Cluster peer, and manage its cluster',
+  description: 'Without a command, runs an IPFS Cluster peer. The first start creates its configuration.',
+  usage: '[command] [command options] [arguments]',
+  flags: startFlags,
+  hasExtendedSyntax: true,
+  hasFlagsAnywhere: true,
+  examples: [
+    ['', 'start a peer; use a second terminal for the commands'],
+    ['add -r photos', 'add a folder'],
+    ['invite', 'print the command with which another machine joins']
+  ],
+  notes:
+    `Commands use the peer that runs in the configuration folder. Before the command, --host <multiaddr> selects another
+peer, and --enc json prints JSON.
+
+The IPFS Cluster programs are available as \`pinswarm service\`, \`pinswarm ctl\` and \`pinswarm follow\`.`,
+  commands: {
+    invite: inviteCommand,
+    join: command({
+      ...joinDefinition,
+      summary: 'Join a cluster permanently, and start the peer',
+      // With `hasFlagsAnywhere`, the flags of a command include the global flags.
+      run: async (context) => await joinAndStart(context, context.args[0], context.flags as StartFlags & JoinFlags)
+    }),
+    ...Object.fromEntries([...clientCommands].map(([name, client]) => [name, listed(name, client)]))
+  },
+  run: async (context) => await start(context, context.flags as StartFlags)
 }
-
-const help = `
-Commands use the peer that runs in the folder. Before the command, --host
-<multiaddr> selects another peer, and --enc json prints JSON.
-More commands: recover, health, ipfs, rewards. The IPFS Cluster programs are
-available as pinswarm service, pinswarm ctl and pinswarm follow.
-
-Examples:
-  pinswarm                  start a peer; use a second terminal for the commands
-  pinswarm add -r photos    add a folder
-  pinswarm invite           print the command with which another machine joins
-  pinswarm add --help       explain a command
-`
 
 /** Runs the program and returns its exit code. */
 export async function runStart (args: readonly string[], streams: ProcessContext): Promise<number> {
-  const program = new Command('pinswarm')
-  const context = async (): Promise<ServiceContext> => {
-    const flags = program.opts<StartFlags>()
+  return await runProgram(startProgram, args, streams, async ({ words, args: [unknown], globals, run }) => {
+    if (words.length === 0 && unknown !== undefined) {
+      streams.tell(`error: unknown command '${unknown}'\nSee: pinswarm --help\n`)
+      return 1
+    }
+    const { config, loglevel, debug } = globals as StartFlags
     const { environment } = streams
+    const level = loglevel ?? valueOf(environment, 'IPFS_CLUSTER_LOG_LEVEL')
+      ?? (valueOf(environment, 'GOLOG_LOG_LEVEL') === undefined ? 'warn' : undefined)
     const logger = await doing(
       'setting the log level',
-      () =>
-        loggerFromEnvironment({
-          loglevel: flags.loglevel ?? valueOf(environment, 'IPFS_CLUSTER_LOG_LEVEL')
-            ?? (valueOf(environment, 'GOLOG_LOG_LEVEL') === undefined ? 'warn' : undefined),
-          debug: flags.debug
-        }, environment)
+      () => loggerFromEnvironment({ loglevel: level, debug }, environment)
     )
-    return { ...streams, logger, folder: folderAt(flags.config ?? defaultFolder(environment)) }
-  }
-  program
-    .description('Without a command, runs an IPFS Cluster peer, and sets it up at its first start.')
-    .option('-c, --config <folder>', 'configuration and data folder [$IPFS_CLUSTER_PATH] (default: ~/.ipfs-cluster)')
-    .option('-j, --bootstrap <multiaddresses>', 'members to join through, separated by commas, for this run')
-    .option('--no-trust', 'do not trust the members given by --bootstrap')
-    .option('--randomports', 'listen on free ports in place of those that another program has, and keep them')
-    .option('-l, --loglevel <levels>', 'level, or facility:level, separated by commas [$IPFS_CLUSTER_LOG_LEVEL]')
-    .option('-d, --debug', 'log everything')
-    .version(`pinswarm version ${version}`, '-v, --version', 'print the version')
-    .helpCommand(true).addHelpText('after', help).showHelpAfterError('See: pinswarm --help')
-    .exitOverride().configureOutput({ writeOut: streams.out, writeErr: streams.tell })
-    .action(async () => {
-      const [word] = program.args
-      if (word !== undefined) program.error(`error: unknown command '${word}'`)
-      await start(await context(), program.opts<StartFlags>())
-    })
-  listClientCommands(program)
-  inviteOptions(program.command('invite')).action(async (flags: InviteFlags) => {
-    await (await import('./join/invite.ts')).invite(await context(), flags)
-  })
-  joinOptions(program.command('join')).action(async (invitation: string | undefined, flags: JoinFlags) => {
-    await joinAndStart(await context(), invitation, { ...program.opts<StartFlags>(), ...flags })
-  })
-  // Set this option after defining the subcommands, so that they do not inherit it.
-  program.allowExcessArguments()
-  try {
-    await program.parseAsync(args, { from: 'user' })
-    return 0
-  } catch (error) {
-    if (error instanceof CommanderError) return error.exitCode
-    streams.tell(`${error instanceof CommandError ? error.message : `error : ${String(error)}`}\n`)
-    return 1
-  }
+    return await run({ ...streams, logger, folder: folderAt(config ?? defaultFolder(environment)) })
+  }).catch((error: unknown) => reportError(error, streams))
 }

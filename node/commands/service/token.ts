@@ -15,9 +15,9 @@ import { CommandError, doing } from './context.ts'
 
 export interface CreateFlags {
   readonly scope: string
-  readonly expires?: string
-  readonly namePrefix?: string
-  readonly maxPins?: string
+  readonly expires?: string | undefined
+  readonly namePrefix?: string | undefined
+  readonly maxPins?: string | undefined
 }
 
 const creating = 'creating a token'

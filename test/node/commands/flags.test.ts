@@ -2,20 +2,19 @@
  * Tests every flag of the three programs. For an invalid value, the program must name the flag on stderr and exit with
  * code 1, without sending a request or changing anything.
  */
-import type { Command } from 'commander'
 import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import type { Flags } from '../../../node/commands/ctl/command.ts'
-import { dashed } from '../../../node/commands/ctl/command.ts'
-import { commandNames, findCommand } from '../../../node/commands/ctl/commands.ts'
-import { globalFlags } from '../../../node/commands/ctl/globals.ts'
+import type { Program } from '../../../node/commands/cli/command.ts'
+import { allCommands, loaded } from '../../../node/commands/cli/command.ts'
+import { dashed } from '../../../node/commands/cli/flags.ts'
+import { ctlProgram } from '../../../node/commands/ctl/commands.ts'
 import { runCtl } from '../../../node/commands/ctl/program.ts'
-import type { FollowContext } from '../../../node/commands/follow/context.ts'
-import { clusterProgram, runFollow } from '../../../node/commands/follow/program.ts'
-import type { ProcessContext } from '../../../node/commands/service/program.ts'
-import { runService, serviceProgram } from '../../../node/commands/service/program.ts'
+import { followProgram } from '../../../node/commands/follow/commands.ts'
+import { runFollow } from '../../../node/commands/follow/program.ts'
+import { serviceProgram } from '../../../node/commands/service/commands.ts'
+import { runService } from '../../../node/commands/service/program.ts'
 import { runInside } from './run-inside.ts'
 
 const cid = 'bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky'
@@ -36,29 +35,30 @@ async function refused (
   expect([args.join(' '), code, stdout, stderr]).toEqual([args.join(' '), 1, '', expect.stringContaining(text)])
 }
 
+/** Defines a test for each command of a program, which passes an invalid value to each flag. */
+function testFlags (program: Program, refuse: (args: readonly string[], text: string) => Promise<void>): void {
+  test.each(allCommands(program).map(([words, command]) => [words.join(' '), words, command] as const))(
+    'rejects invalid flags of "%s"',
+    async (_, words, command) => {
+      for (const [key, flag] of Object.entries((await loaded(command)).flags ?? {})) {
+        const name = dashed(key)
+        if (flag.value === undefined) {
+          await refuse([...words, `--${name}=maybe`], `invalid boolean value "maybe" for -${name}`)
+        } else await refuse([...words, `--${name}`], `flag needs an argument: -${name}`)
+      }
+      if (words.length > 0 && command.commands !== undefined && program.showsGroupHelpOnFlag === true) return
+      await refuse([...words, '--nope'], 'flag provided but not defined: -nope')
+    }
+  )
+}
+
 describe('ipfs-cluster-ctl', () => {
   // Nothing listens on this port, so a request would print an error to stdout.
   const ctl = async (args: readonly string[], text: string): Promise<void> => {
     await refused(runCtl, ['--host', '/ip4/127.0.0.1/tcp/1', ...args], text)
   }
 
-  const check = async (words: readonly string[], flags: Flags, rest: readonly string[]): Promise<void> => {
-    for (const [key, flag] of Object.entries(flags)) {
-      const name = dashed(key)
-      if (flag.value === undefined) {
-        await ctl([...words, `--${name}=maybe`, ...rest], `invalid boolean value "maybe" for -${name}`)
-      } else await ctl([...words, `--${name}`], `flag needs an argument: -${name}`)
-    }
-    await ctl([...words, '--nope', ...rest], 'flag provided but not defined: -nope')
-  }
-
-  test('rejects invalid global flags', async () => {
-    await check([], globalFlags, ['id'])
-  })
-  test.each(commandNames.map((name) => [name]))('rejects invalid flags of %s', async (name) => {
-    const found = findCommand(name.split(' '))
-    if (found?.kind === 'command') await check(name.split(' '), (await found.load()).flags, [cid])
-  })
+  testFlags(ctlProgram, ctl)
 
   test.each([
     ['--timeout x id', '-timeout'],
@@ -88,42 +88,15 @@ describe('ipfs-cluster-ctl', () => {
     ['pin update x x', 'Cid'],
     ['peers rm x', 'peer ID'],
     ['status x', 'cid'],
-    ['completion x', 'bash, zsh, fish']
+    ['completion x', 'bash, zsh, fish'],
+    ['add -rQ x', 'flag provided but not defined: -rQ']
   ])('rejects %s', async (line = '', text = '') => {
     await ctl(line.split(' '), text)
   })
 })
 
-/** Lists a commander command and all its subcommands. */
-const commandsOf = (
-  command: Command,
-  words: readonly string[] = []
-): ReadonlyArray<readonly [words: readonly string[], command: Command]> => [
-  [words, command],
-  ...command.commands.flatMap((inner) => commandsOf(inner, [...words, inner.name()]))
-]
-// Placeholder: the commands are only inspected, never run.
-const streams = {} as ProcessContext & FollowContext
-
-async function checkAll (
-  run: Parameters<typeof runInside>[0],
-  command: Command,
-  words: readonly string[]
-): Promise<void> {
-  for (const { long, required, optional } of command.options) {
-    if (long === undefined || long === null) continue
-    if (required || optional) await refused(run, [...words, long], `${long} <`)
-    else await refused(run, [...words, `${long}=maybe`], `${long}: "maybe" is neither true nor false`)
-  }
-}
-
 describe('ipfs-cluster-service', () => {
-  test.each(commandsOf(serviceProgram(streams)).map(([words, command]) => [words.join(' '), command] as const))(
-    'rejects invalid flags of "%s"',
-    async (line, command) => {
-      await checkAll(runService, command, line === '' ? [] : line.split(' '))
-    }
-  )
+  testFlags(serviceProgram, async (args, text) => await refused(runService, args, text))
 
   test.each([
     ['init --consensus paxos', 'consensus'],
@@ -134,7 +107,11 @@ describe('ipfs-cluster-service', () => {
     ['state import -f --rmin x', '--rmin'],
     ['state import -f --rmax 2147483648', '--rmax'],
     ['state import -f --allocs x', '--allocs'],
-    ['config export --for rust', '--for']
+    ['config export --for rust', '--for'],
+    ['state export -force', 'flag provided but not defined: -force'],
+    ['init -fx', 'flag provided but not defined: -fx'],
+    ['token create ana', 'Required flag "scope" not set'],
+    ['token revoke', 'missing argument <id>']
   ])('rejects %s', async (line, text) => {
     await refused(runService, line.split(' '), text)
     expect(await readdir(folder)).toEqual([])
@@ -173,10 +150,17 @@ test('short flags accept a value after =, as in the Go implementation', async ()
   expect((await runInside(runFollow, [`-c=${folder}`])).stdout).toContain('ipfs-cluster-follow "short"')
 })
 
+test('short flags can be combined, and take an attached value', async () => {
+  const peer = join(folder, 'a=b')
+  for (const args of [[`-c${peer}`, 'init'], ['-fc', peer, 'init', '-f'], [`-fc${peer}`, 'init', '-f']]) {
+    expect((await runInside(runService, args)).stderr).toContain(`configuration written to ${peer}/service.json`)
+  }
+})
+
+test('ipfs-cluster-service ignores --flag=false for a boolean flag of another command', async () => {
+  expect(await runInside(runService, ['version', '--debug=false'])).toEqual(await runInside(runService, ['version']))
+})
+
 describe('ipfs-cluster-follow', () => {
-  test.each(
-    commandsOf(clusterProgram(streams, () => {})).map(([words, command]) => [words.join(' '), command] as const)
-  )('rejects invalid flags of "%s"', async (line, command) => {
-    await checkAll(runFollow, command, ['cats', ...line === '' ? [] : line.split(' ')])
-  })
+  testFlags(followProgram, async (args, text) => await refused(runFollow, args, text))
 })

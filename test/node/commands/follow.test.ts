@@ -132,7 +132,7 @@ describe('ipfs-cluster-follow', () => {
     [['odd', 'init', 'ftp://x.example/'], /neither an http\(s\) URL nor/],
     [['odd', 'init', 'x.example', '--max-storage', 'plenty'], /--max-storage.*size such as "10GB"/],
     [['odd', 'init', 'x.example', '--ipfs', 'floppy'], /--ipfs/],
-    [['odd', 'run', '--nope'], /unknown option '--nope'/]
+    [['odd', 'run', '--nope'], /flag provided but not defined: -nope/]
   ])('rejects %j without creating any files', async (args, text) => {
     const { code, stderr } = await follow(args)
     expect([code, stderr]).toEqual([1, expect.stringMatching(text)])

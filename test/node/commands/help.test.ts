@@ -1,41 +1,22 @@
 /** Tests that `--help` output fits in 120 columns, like that of the Go programs. */
-import type { Command } from 'commander'
 import { expect, test } from 'vitest'
+import { allCommands } from '../../../node/commands/cli/command.ts'
+import { followProgram } from '../../../node/commands/follow/commands.ts'
 import { runFollow } from '../../../node/commands/follow/program.ts'
-import { runService, serviceProgram } from '../../../node/commands/service/program.ts'
+import { serviceProgram } from '../../../node/commands/service/commands.ts'
+import { runService } from '../../../node/commands/service/program.ts'
 import { runInside } from './run-inside.ts'
 
 const wide = (text: string): readonly string[] => text.split('\n').filter((line) => line.length > 120)
 
-/** Lists every subcommand as a sequence of words. */
-const commandsOf = (command: Command, before: readonly string[] = []): ReadonlyArray<readonly string[]> =>
-  command.commands.flatMap((inner) => [[...before, inner.name()], ...commandsOf(inner, [...before, inner.name()])])
-
-test('ipfs-cluster-service help fits in 120 columns', async () => {
-  const unused = (): never => {
-    throw new Error('nothing runs')
+test.each([[serviceProgram.name, serviceProgram, runService, 20], [followProgram.name, followProgram, runFollow, 5]])(
+  '%s help fits in 120 columns',
+  async (_, program, run, count) => {
+    const commands = allCommands<never>(program)
+    expect(commands.length).toBeGreaterThan(count)
+    for (const [words] of commands) {
+      const { code, stdout } = await runInside(run, [...words, '--help'])
+      expect([code, wide(stdout)], words.join(' ')).toEqual([0, []])
+    }
   }
-  const commands = commandsOf(serviceProgram({
-    get stdin () {
-      return unused()
-    },
-    environment: {},
-    out: unused,
-    write: unused,
-    tell: unused,
-    onSignal: unused,
-    exitNow: unused
-  }))
-  expect(commands.length).toBeGreaterThan(20)
-  for (const words of [[], ...commands]) {
-    const { code, stdout } = await runInside(runService, [...words, '--help'])
-    expect([code, wide(stdout)], words.join(' ')).toEqual([0, []])
-  }
-})
-
-test('ipfs-cluster-follow help fits in 120 columns', async () => {
-  for (const words of [[], ['cats'], ...['info', 'init', 'run', 'list'].map((command) => ['cats', command])]) {
-    const { code, stdout } = await runInside(runFollow, [...words, '--help'])
-    expect([code, wide(stdout)], words.join(' ')).toEqual([0, []])
-  }
-})
+)

@@ -64,7 +64,7 @@ async function init (env: Variables, ...args: readonly string[]): Promise<void> 
 describe('commands', () => {
   test('--help lists the daily commands, and --version prints the version', async () => {
     const { stdout } = await pinswarm(['--help'])
-    for (const name of ['add', 'cat', 'get', 'pin', 'status', 'peers', 'id', 'invite', 'join', '-v, --version']) {
+    for (const name of ['add', 'cat', 'get', 'pin', 'status', 'peers', 'id', 'invite', 'join', '--version, -v']) {
       expect(stdout).toMatch(new RegExp(`^  ${name} `, 'm'))
     }
     expect(await pinswarm(['--version'])).toEqual({ code: 0, stdout: `pinswarm version ${version}\n`, stderr: '' })

@@ -5,7 +5,6 @@ import { formatGraph } from '../format/graph.ts'
 import { printableJson } from '../output.ts'
 
 export const healthGraph = command({
-  usage: '',
   description:
     'Draws which members see each other and which IPFS each of them drives, in the language of Graphviz. A double border is the peer that answers, red an IPFS that is away.',
   examples: [

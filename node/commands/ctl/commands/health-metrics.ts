@@ -11,7 +11,6 @@ export const healthMetrics = command({
     ['health metrics freespace', 'room on each peer'],
     ['health metrics ping', 'who is alive']
   ],
-  flags: {},
   run: async ({ client, args, out, signal }) => {
     const [name] = args
     if (name === undefined) {

@@ -20,10 +20,8 @@ function formatRaft (raft: RaftJson): string {
 }
 
 export const healthRaft = command({
-  usage: '',
   description: 'Shows who leads a Raft cluster, where the log of each voter ends, and how many entries it is behind.',
   examples: [['health raft', 'may another peer be stopped'], ['--enc json health raft', 'the same for programs']],
-  flags: {},
   run: async ({ client, out, signal }) => {
     await out.value(await client.raft({ signal }), formatRaft)
   }

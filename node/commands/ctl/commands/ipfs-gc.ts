@@ -6,7 +6,6 @@ import { formatRepoGc } from '../format/health.ts'
 import { jsonIndent } from '../output.ts'
 
 export const ipfsGc = command({
-  usage: '',
   description:
     `Deletes unpinned blocks from the IPFS of every peer, one peer at a time, and lists them. Large repositories take a long time.
 A peer with kubo first waits up to 60 s for adds in progress. If they do not finish, it refuses and names them. New adds wait for the collection.

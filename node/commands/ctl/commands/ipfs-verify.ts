@@ -43,7 +43,6 @@ const progressText = (progress: JsonObject): string =>
   } damaged, ${count(progress, 'mended')} mended, ${humanBytes(asBigInt(progress['bytes'], 'bytes'))} read`
 
 export const ipfsVerify = command({
-  usage: '',
   description:
     `Checks that the IPFS of the contacted peer holds every pin allocated to it, and lists lost and damaged pins.
 --full also reads and hashes every block of pinned content. With kubo, a damaged pin gets the status PIN_ERROR. Nothing is fetched without --repair.

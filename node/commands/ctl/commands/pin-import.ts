@@ -16,7 +16,6 @@ import { isInteractive, statusLine } from '../progress.ts'
 const tokenVariable = 'PINNING_SERVICE_TOKEN'
 
 export const pinImport = command({
-  usage: '',
   description:
     `Imports all pins of a remote Pinning Service, with their names and metadata, and waits until the peers have fetched
 the content. The exit code is 1 if the service lists fewer pins than it counts, an entry is invalid, or content cannot

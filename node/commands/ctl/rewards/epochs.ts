@@ -10,7 +10,6 @@ export const report = command({
   usage: '[epoch]',
   description: 'Shows what each peer earned in an epoch, and why.',
   examples: [['rewards report', 'the last one that is closed'], ['rewards report 12', 'epoch 12']],
-  flags: {},
   run: async ({ client, args: [epoch = 'last'], out, signal }) => {
     await out.value(await rewardsCalls(client, { signal }).epoch(epoch), epochText)
   }
@@ -33,7 +32,6 @@ export const verify = command({
   usage: '[epoch|file]',
   description: 'Checks every signature of an epoch and computes it again, in this program. A file needs no peer.',
   examples: [['rewards verify', 'the last epoch'], ['rewards verify payout.merkle.json', 'every proof in it']],
-  flags: {},
   run: async ({ client, args: [what = 'last'], out, signal }) => {
     const { verifyPayout } = await import('../../../../src/rewards/settle/verify-payout.ts')
     const given = /^(?:\d+|last)$/.test(what)

@@ -52,7 +52,6 @@ export const vouch = command({
   usage: '<peer ID>',
   description: 'Says that another peer is yours, too. Without it nobody else is admitted under your payout address.',
   examples: [['rewards vouch 12D3KooW…', 'at your first peer, for your second']],
-  flags: {},
   run: async ({ client, args, out, signal }) => {
     await out.value(
       await rewardsCalls(client, { signal }).vouch(peerOf(args[0])),
@@ -65,7 +64,6 @@ export const audit = command({
   usage: '[peer ID]',
   description: 'Asks a peer one question now. It has no effect on pay. The exit code is 1 unless the peer passes.',
   examples: [['rewards audit', 'have this peer audited'], ['rewards audit 12D3KooW…', 'at the payer or an auditor']],
-  flags: {},
   run: async ({ client, args, out, signal }) => {
     const calls = rewardsCalls(client, { signal })
     const done = await calls.audit(peerOf(args[0] ?? (await calls.overview()).self))

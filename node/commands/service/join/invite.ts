@@ -18,8 +18,8 @@ import { configuredAddresses, expand, joinLinks, runningAddresses } from './join
 
 export interface InviteFlags {
   readonly role: string
-  readonly secret: boolean
-  readonly url?: string
+  readonly noSecret: boolean
+  readonly url?: string | undefined
 }
 
 /**
@@ -267,7 +267,7 @@ export async function invite (context: ServiceContext, flags: InviteFlags): Prom
   }
   const isRaft = config.consensus.raft !== undefined
   if (isRaft && role === 'reader') throw new CommandError('making the invitation', noRaftFollowers)
-  const options: LinkOptions = { role, withSecret: flags.secret, url: flags.url }
+  const options: LinkOptions = { role, withSecret: !flags.noSecret, url: flags.url }
   const interfaces = networkInterfaces()
   const isBrief = context.outIsTerminal === true
   const peers = (isBrief ? commandSummary : forPeers)(

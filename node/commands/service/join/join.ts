@@ -34,8 +34,8 @@ export interface JoinFlags extends OfferFlags {
   readonly yes?: boolean
   readonly keepPins?: boolean
   readonly dropPins?: boolean
-  readonly clusterName?: string
-  readonly ipfs?: string
+  readonly clusterName?: string | undefined
+  readonly ipfs?: string | undefined
 }
 
 const joining = 'joining'

@@ -4,8 +4,8 @@ import { readSize } from '../../../../src/input/size.ts'
 import { readAddress } from '../../../../src/rewards/address.ts'
 
 export interface OfferFlags {
-  readonly payTo?: string
-  readonly maxStorage?: string
+  readonly payTo?: string | undefined
+  readonly maxStorage?: string | undefined
 }
 
 /** Smallest accepted `--max-storage` value, in bytes. A smaller value suggests that the user forgot the unit. */

@@ -27,9 +27,9 @@ import { withState } from './open-state.ts'
 
 export interface ImportFlags {
   readonly force?: boolean
-  readonly replicationMin?: string
-  readonly replicationMax?: string
-  readonly allocations?: string
+  readonly replicationMin?: string | undefined
+  readonly replicationMax?: string | undefined
+  readonly allocations?: string | undefined
 }
 
 /** Maximum size of an encoded pin, in bytes. A pin must fit in one CRDT delta. */

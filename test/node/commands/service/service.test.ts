@@ -366,7 +366,7 @@ describe('state', () => {
   test('import rejects more than one file', async () => {
     expect(await service(['state', 'import', '-f', 'one.json', 'two.json'])).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining('too many arguments') as string
+      stderr: expect.stringContaining('unexpected argument "two.json"') as string
     })
   })
 

@@ -1,0 +1,72 @@
+/**
+ * Describes a program as a tree of commands. Parsing, help, shell completion and docs/reference/cli.md are all derived
+ * from this tree.
+ */
+import type { Flags, Values } from './flags.ts'
+
+/** The parsed arguments and flags of a command. */
+export interface Input<F extends Flags> {
+  readonly args: readonly string[]
+  readonly flags: Values<F>
+}
+
+/** The part of a command that can be loaded on demand. `C` is the context that the program passes to `run`. */
+export interface Definition<C, F extends Flags = Flags> {
+  /** The arguments as shown in help, such as `<CID|path>`. Also determines their maximum number; `…` means no limit. */
+  readonly usage?: string
+  /** Minimum number of arguments. @default 0 */
+  readonly minArguments?: number
+  /** The text at the top of the help. Defaults to the summary. */
+  readonly description?: string
+  /** Example command lines without the program name, each with its purpose. */
+  readonly examples?: ReadonlyArray<readonly [line: string, purpose: string]>
+  /** The text at the end of the help. */
+  readonly notes?: string
+  readonly flags?: F
+  /** Runs the command. A number is the exit code. */
+  run?(context: C & Input<F>): Promise<number> | Promise<void>
+}
+
+/** A command, or a group of commands. */
+export interface Command<C = never, F extends Flags = Flags> extends Definition<C, F> {
+  /** One line for command lists, without a final period. */
+  readonly summary: string
+  /** Subcommands by name. A name in angle brackets, such as `<clusterName>`, matches any word. */
+  readonly commands?: Readonly<Record<string, Command<C>>>
+  /** The subcommand that runs if none is given. */
+  readonly defaultCommand?: string
+  readonly load?: () => Promise<Definition<C>>
+}
+
+/** The root command, with the syntax rules that differ between the programs. */
+export interface Program<C = never> extends Command<C> {
+  readonly name: string
+  /** The output of `--version`, without a line break. */
+  readonly version: string
+  /**
+   * Extends Go's syntax: `-ab` means `-a -b`, `-cvalue` means `-c value`, and `--flag=false` is ignored if any command
+   * has that boolean flag.
+   */
+  readonly hasExtendedSyntax?: boolean
+  /** Accepts the global flags after the command, too. */
+  readonly hasFlagsAnywhere?: boolean
+  /** Ignores arguments to a command that takes none, as the Go implementation does. */
+  readonly ignoresArguments?: boolean
+  /** Shows the help of a group if any flag follows its name. */
+  readonly showsGroupHelpOnFlag?: boolean
+}
+
+/** Returns a function that defines a command with context `C`, inferring the flag types for `run`. */
+export const commandFactory = <C>() => <const F extends Flags>(parts: Command<C, F>): Command<C> => parts as Command<C>
+
+/** Returns the command with its definition loaded. */
+export const loaded = async <C>(command: Command<C>): Promise<Command<C>> => ({ ...command, ...await command.load?.() })
+
+/** Lists a command and all its subcommands, without loading them. Each group precedes its commands. */
+export const allCommands = <C>(
+  command: Command<C>,
+  words: readonly string[] = []
+): ReadonlyArray<readonly [words: readonly string[], command: Command<C>]> => [
+  [words, command],
+  ...Object.entries(command.commands ?? {}).flatMap(([name, inner]) => allCommands(inner, [...words, name]))
+]

@@ -1,0 +1,100 @@
+/** The command tree of `ipfs-cluster-follow`. Implementations are imported on demand, because they are slow to load. */
+import { version } from '../../../src/version.ts'
+import type { Program } from '../cli/command.ts'
+import { commandFactory } from '../cli/command.ts'
+import { optional, toggle, versionFlag } from '../cli/flags.ts'
+import type { FollowContext } from './context.ts'
+import { programName } from './context.ts'
+
+const command = commandFactory<FollowContext>()
+
+const settingFlags = {
+  ipfs: optional('kubo|helia', 'IPFS node: an external kubo, or the embedded helia (default: from the configuration)'),
+  maxStorage: optional('size', 'storage limit, such as 75GB or 500MiB (default: no limit)'),
+  gateway: optional('url', 'gateway for DNSLink names and IPFS paths [$IPFS_GATEWAY]')
+} as const
+
+const settingNotes =
+  `\`init\` saves --ipfs and --max-storage next to "source" in service.json, and they apply to every run. With \`run\`, they
+apply to that run only. CLUSTER_STATELESS_MAXSTORAGE also sets the storage limit.`
+
+const cluster = command({
+  summary: 'Manage the follower peer of a cluster',
+  usage: '[command] [command options] [arguments]',
+  notes: 'The default command is `info`.',
+  defaultCommand: 'info',
+  commands: {
+    info: command({
+      summary: 'Show information about the follower peer',
+      run: async (context) => await (await import('./info.ts')).info(context)
+    }),
+    init: command({
+      summary: 'Initialize the follower peer',
+      usage: '[template_URL]',
+      flags: settingFlags,
+      notes: `[template_URL] is the HTTP(S) URL, DNSLink name or IPFS path of the configuration.\n\n${settingNotes}`,
+      run: async (context) => await (await import('./init.ts')).init(context, context.args[0], context.flags)
+    }),
+    run: command({
+      summary: 'Run the follower peer',
+      flags: {
+        ...settingFlags,
+        init: optional('URL', 'initialize the peer from this URL first'),
+        resync: toggle("ignore a Go peer's state in the folder, and fetch the pinset from the cluster")
+      },
+      notes:
+        `Initialize the peer with \`init\` first, or pass --init. The peer waits for a running IPFS daemon (kubo). With --ipfs
+helia, it stores the content itself, and fetches it from the cluster peers and their IPFS nodes. With
+CLUSTER_HELIA_NETWORK=public, it also fetches from the public IPFS network.
+
+--max-storage is a hard limit. The size of each pin is checked before it is fetched. A pin that does not fit is left to
+other peers, and gets the status "remote". Pins are ranked by a hash of the peer ID and the CID, so different followers
+store different subsets. The subset persists across restarts, shrinks and grows with the limit, and takes in new pins
+that rank higher.
+
+${settingNotes}
+
+To query the running peer, use \`ipfs-cluster-ctl --host /unix/<folder>/api-socket status --local\`.`,
+      run: async (context) => await (await import('./run.ts')).run(context, context.flags)
+    }),
+    list: command({
+      summary: 'List the pinset, with the status of each pin if the peer is running',
+      run: async (context) => await (await import('./list.ts')).list(context)
+    })
+  }
+})
+
+export const followProgram: Program<FollowContext> = {
+  name: programName,
+  version: `${programName} version ${version}`,
+  summary: 'Run follower peers',
+  description:
+    `Runs follower peers. A follower stores the content that the trusted peers of a cluster pin. It cannot change the
+pinset, read information from other peers, or trigger actions on them.
+
+You can follow several clusters at once. Each has its own identity, configuration and datastore in
+\`~/.ipfs-cluster-follow/<clusterName>\`.`,
+  usage: '<clusterName> [command] [command options] [arguments]',
+  flags: {
+    config: optional(
+      'folder',
+      'base folder of the followers [$IPFS_CLUSTER_PATH] (default: ~/.ipfs-cluster-follow)',
+      'c'
+    ),
+    version: versionFlag
+  },
+  hasExtendedSyntax: true,
+  ignoresArguments: true,
+  examples: [
+    ['', 'list the configured followers'],
+    ['mycluster init collab.example.org', 'initialize from a DNSLink name, HTTP(S) URL or /ipfs/<CID>'],
+    ['mycluster run', 'run the peer until it is stopped'],
+    ['mycluster list', 'list the pinset and the status of each pin'],
+    ['mycluster info', 'show information about the peer'],
+    [
+      'mycluster run --init https://example.org/service.json --ipfs helia --max-storage 75GB',
+      'initialize and run without kubo, storing at most 75 GB'
+    ]
+  ],
+  commands: { '<clusterName>': cluster }
+}

@@ -1,0 +1,223 @@
+/** The command tree of `ipfs-cluster-service`. Implementations are imported on demand, because they are slow to load. */
+import { version } from '../../../src/version.ts'
+import type { Program } from '../cli/command.ts'
+import { optional, required, text, toggle, versionFlag, withDefault } from '../cli/flags.ts'
+import { completionHelp, completionScript } from '../completion/script.ts'
+import type { ServiceContext } from './context.ts'
+import { command, doing } from './context.ts'
+import { commonFlags, outputFile, peerFlags } from './flags.ts'
+import { inviteCommand, joinDefinition } from './join/commands.ts'
+import { stateCommand } from './state/commands.ts'
+
+const name = 'ipfs-cluster-service'
+
+const init = command({
+  summary: 'Create a configuration, and an identity if there is none',
+  usage: '[source]',
+  flags: {
+    consensus: withDefault(
+      'crdt',
+      text('crdt|raft', 'crdt for peers that come and go; raft for a few servers and strictly ordered changes')
+    ),
+    datastore: withDefault(
+      'leveldb',
+      text('leveldb|pebble|badger3|badger', 'only leveldb is used; the others are saved for a Go peer')
+    ),
+    ipfs: withDefault('kubo', text('kubo|helia', 'IPFS node: kubo (over HTTP) or helia (embedded)')),
+    customSecret: toggle('prompt for the cluster secret', 's'),
+    peers: optional('multiaddresses', 'comma-separated peers to connect to and trust'),
+    force: toggle('overwrite an existing configuration without confirmation', 'f'),
+    randomports: toggle('listen on free ports instead of the default ports')
+  },
+  notes: '[source] is the URL of a remote configuration to use instead of a local file.',
+  run: async (context) => await (await import('./init.ts')).init(context, context.args[0], context.flags)
+})
+
+const daemon = command({
+  summary: 'Run the peer',
+  flags: {
+    ...peerFlags,
+    resync: toggle("ignore a Go peer's state in the folder, and fetch the pinset from the other peers"),
+    stats: toggle('serve Prometheus metrics, like `observations.metrics.enable_stats`'),
+    tracing: toggle('send traces to `observations.tracing.otlp_endpoint`, like `enable_tracing`'),
+    upgrade: toggle('no effect; accepted for compatibility', 'u'),
+    leave: toggle('with Raft: leave the cluster on shutdown', 'x')
+  },
+  run: async (context) => await (await import('./daemon.ts')).daemon(context, context.flags)
+})
+
+const secret = command({
+  summary: 'Change the cluster secret without downtime',
+  commands: {
+    rotate: command({
+      summary: 'Set a new secret, and keep the old one for peers that do not have the new one yet',
+      flags: {
+        customSecret: toggle('prompt for a new secret from another peer (default: generate and print one)', 's')
+      },
+      notes:
+        `A peer with both secrets can connect to and from peers with either one, so no peer is disconnected. The rotation has
+three steps. Within each step, handle one peer at a time:
+
+1. On the first peer, run \`secret rotate\`, which prints the new secret. Restart the peer.
+2. On every other peer, run \`secret rotate -s\`, which prompts for the secret or reads it from a pipe. Restart the peer.
+3. Once no peer logs "uses a previous cluster secret", run \`secret finish\` on every peer. Restart the peer.
+
+Go peers support only one secret: in step 2, put the new one in their service.json and restart them. A Go peer with the
+old secret cannot connect to a Go peer with the new one, but both can connect to pinswarm peers.
+
+Browser tabs need a new link from \`invite\`. Restart followers, and programs that use \`ipfs-cluster-ctl --secret\`, with
+the new secret.`,
+      run: async (context) => await (await import('./secret.ts')).rotate(context, context.flags)
+    }),
+    finish: command({
+      summary: 'Remove the old secret, once every peer has the new one',
+      notes:
+        `From its next start, this peer connects only to and from peers that have the new secret. A peer that missed the rotation
+is disconnected until it gets the new secret.`,
+      run: async (context) => await (await import('./secret.ts')).finish(context)
+    })
+  }
+})
+
+const identity = command({
+  summary: 'Manage the identity of this peer',
+  commands: {
+    new: command({
+      summary: 'Generate a new identity for a copied folder',
+      notes: 'The daemon must be stopped. The previous identity is saved to a file.',
+      run: async (context) => await (await import('./identity.ts')).newIdentity(context)
+    })
+  }
+})
+
+const token = command({
+  summary: 'Manage API tokens with restricted permissions',
+  notes: `Clients send a token as \`Authorization: Bearer <token>\`. With ipfs-cluster-ctl, pass it in --basic-auth or
+CLUSTER_CREDENTIALS. The API must have \`basic_auth_credentials\`, which keep full access. A request that the token does
+not allow gets status 403.
+
+Tokens are valid only on this peer, and are stored as hashes in its tokens.json. A running peer applies changes
+immediately. Quotas count the owner's pins in the whole cluster.`,
+  commands: {
+    create: command({
+      summary: 'Create a token and print it',
+      usage: '<name>',
+      minArguments: 1,
+      flags: {
+        scope: required(
+          'scopes',
+          'comma-separated permissions: read, pin, unpin, invite (join links with the secret), admin (everything)'
+        ),
+        expires: optional('duration', 'lifetime of the token, such as 720h (default: unlimited)'),
+        namePrefix: optional('text', 'allow pinning and unpinning only for names with this prefix'),
+        maxPins: optional('n', 'maximum number of pins of the owner')
+      },
+      examples: [[
+        'token create ana --scope read,pin,unpin --name-prefix ana/ --max-pins 1000 --expires 720h',
+        'let ana manage up to 1,000 pins for 30 days'
+      ]],
+      notes: '<name> is the owner of the token. Pins that are created with the token record this name.',
+      run: async (context) =>
+        await (await import('./token.ts')).createToken(context, context.args[0] ?? '', context.flags)
+    }),
+    ls: command({
+      summary: 'List the tokens, without their secrets',
+      run: async (context) => await (await import('./token.ts')).listTokens(context)
+    }),
+    revoke: command({
+      summary: 'Revoke the token with an ID from `token ls`',
+      usage: '<id>',
+      minArguments: 1,
+      run: async (context) => await (await import('./token.ts')).revokeToken(context, context.args[0] ?? '')
+    })
+  }
+})
+
+const rewards = command({
+  summary: 'Pay peer owners for verified storage',
+  commands: {
+    init: command({
+      summary: 'Make this peer the payer and auditor, and write rewards.json',
+      flags: {
+        rate: required('amount', 'payment per TiB and day, such as 0.08'),
+        pool: required('amount', 'maximum total payment per day, such as 10'),
+        unit: required('name', 'currency of both amounts, such as EUR'),
+        onlyThisPeerPins: toggle('set `consensus.crdt.trusted_peers` to this peer only')
+      },
+      run: async (context) => await (await import('./rewards-init.ts')).rewardsInit(context, context.flags)
+    })
+  }
+})
+
+const config = command({
+  summary: 'Check or export the configuration',
+  commands: {
+    check: command({
+      summary: 'Report the errors and warnings that `daemon` would report, without starting the peer',
+      flags: { resync: toggle('check for `daemon --resync`') },
+      examples: [['config check --resync', 'before replacing a Go peer, check that `daemon --resync` would start']],
+      notes:
+        `Each line has the key, the problem, the value (unless it may be a secret), and the file or CLUSTER_* environment
+variable that sets it. The exit code is 1 if the peer would refuse to start, and 0 otherwise. The check also works while
+a pinswarm or Go peer is running in the folder.`,
+      run: async (context) => await (await import('./config-check.ts')).configCheck(context, context.flags)
+    }),
+    export: command({
+      summary: 'Print a service.json for migrating back to a Go peer',
+      flags: { for: withDefault('go', text('go', 'target implementation')), file: outputFile },
+      examples: [
+        ['state export -f pins.json', 'export the pinset, for `state import` on the Go peer'],
+        [
+          'config export --for go -f go-folder/service.json',
+          'export the configuration; also copy identity.json and peerstore'
+        ]
+      ],
+      notes:
+        `The output contains the cluster secret. Environment variables are not applied. LevelDB is replaced with Pebble, because
+a Go peer must not open pinswarm's store. Keys and listeners that Go does not support are omitted. A configuration with
+the embedded IPFS node (\`ipfs_connector.helia\`) is rejected, because a Go peer would silently use the IPFS node at port
+5001.`,
+      run: async (context) => await (await import('./config-export.ts')).configExport(context, context.flags)
+    })
+  }
+})
+
+export const serviceProgram: Program<ServiceContext> = {
+  name,
+  version: `${name} version ${version}`,
+  summary: 'Run an IPFS Cluster peer, which shares a pinset with other peers and stores its allocated pins in IPFS',
+  flags: {
+    ...commonFlags,
+    force: toggle('no effect; accepted for compatibility. Commands have their own --force', 'f'),
+    version: versionFlag
+  },
+  hasExtendedSyntax: true,
+  ignoresArguments: true,
+  notes: 'Global options must precede the command.',
+  commands: {
+    init,
+    daemon,
+    invite: inviteCommand,
+    join: command({
+      ...joinDefinition,
+      summary: 'Join a cluster permanently',
+      run: async (context) => {
+        await (await import('./join/join.ts')).join(context, context.args[0], context.flags)
+      }
+    }),
+    state: stateCommand,
+    secret,
+    identity,
+    token,
+    rewards,
+    config,
+    completion: command({
+      ...completionHelp(name),
+      summary: 'Print a shell completion script',
+      minArguments: 1,
+      run: async ({ args: [shell = ''], out }) =>
+        out(await doing('printing the completion', async () => await completionScript(shell, serviceProgram)))
+    }),
+    version: command({ summary: 'Print the version', run: ({ out }) => Promise.resolve(out(`${version}\n`)) })
+  }
+}
