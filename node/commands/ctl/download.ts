@@ -7,6 +7,7 @@ import { pipeline } from 'node:stream/promises'
 import type { ContentOptions, RemoteNode } from '../../../src/api/client/content.ts'
 import { nodeOf } from '../../../src/api/client/content.ts'
 import type { JsonClient } from '../../../src/api/client/json-client.ts'
+import { forEachConcurrently } from '../../../src/async/concurrently.ts'
 import { abortWith } from '../../../src/async/signals.ts'
 import { nameOfBytes } from '../../../src/encoding/file-names.ts'
 import type { FileMetadata } from '../../../src/ipfs/dag/unixfs-node.ts'
@@ -15,44 +16,6 @@ import { UsageError } from './command.ts'
 import { onDisk } from './upload-files.ts'
 
 const concurrentFiles = 8
-
-/** Runs tasks with limited concurrency. The first failure aborts the others. */
-class Tasks {
-  readonly #limit: number
-  readonly #running = new Set<Promise<void>>()
-  readonly #failed = new AbortController()
-  /** Signal for the tasks. Aborted by the caller's signal or by the first failure. */
-  readonly signal = this.#failed.signal
-
-  constructor (limit: number, signal: AbortSignal) {
-    this.#limit = limit
-    abortWith(this.#failed, signal)
-  }
-
-  /** Waits for a free slot and starts the task, without waiting for it to finish. */
-  async run (task: () => Promise<void>): Promise<void> {
-    while (this.#running.size >= this.#limit) await Promise.race(this.#running)
-    this.signal.throwIfAborted()
-    const running: Promise<void> = task().catch((error: unknown) => {
-      this.#failed.abort(error)
-    }).finally(() => {
-      this.#running.delete(running)
-    })
-    this.#running.add(running)
-  }
-
-  /**
-   * Waits for `work` and all tasks that it started, even after a failure, so that partial files can be removed. Throws
-   * the first failure.
-   */
-  async all (work: () => Promise<void>): Promise<void> {
-    await work().catch((error: unknown) => {
-      this.#failed.abort(error)
-    })
-    await Promise.all(this.#running)
-    this.signal.throwIfAborted()
-  }
-}
 
 /** Where a file, directory or link is written. */
 export interface Destination {
@@ -128,8 +91,10 @@ export async function download (
   path: string,
   options: ContentOptions & { readonly signal: AbortSignal }
 ): Promise<readonly Destination[]> {
-  const tasks = new Tasks(concurrentFiles, options.signal)
-  const { signal } = tasks
+  // The first failure aborts the other downloads.
+  const failed = new AbortController()
+  const { signal } = failed
+  abortWith(failed, options.signal)
   const links: Array<readonly [Destination, Extract<RemoteNode, { kind: 'symlink' }>]> = []
   const folders: Array<readonly [string, FileMetadata]> = []
   const skipped: Destination[] = []
@@ -137,11 +102,8 @@ export async function download (
   const nodeAt = async (remote: string, timeout: number | undefined): Promise<RemoteNode> =>
     await nodeOf(await client.content(remote, { signal, timeout }))
 
-  const write = async (
-    node: RemoteNode,
-    to: Destination,
-    run: (task: () => Promise<void>) => Promise<void>
-  ): Promise<void> => {
+  /** Writes a node. For a directory, creates its subdirectories and yields the entries that remain to be downloaded. */
+  async function* write (node: RemoteNode, to: Destination): AsyncGenerator<Destination> {
     if (node.kind === 'symlink') {
       links.push([to, node])
       return
@@ -162,6 +124,7 @@ export async function download (
     }
     const names = new Set<string>()
     for await (const { name, cid, type } of node.entries) {
+      signal.throwIfAborted()
       if (sep === '\\' && /[\\:]/.test(name)) {
         throw new Error(`Windows cannot store the name ${JSON.stringify(name)} of ${cid}`)
       }
@@ -171,28 +134,32 @@ export async function download (
         continue
       }
       names.add(name)
-      if (type === 'directory') await write(await nodeAt(cid, 0), child, run)
-      // A peer lists a directory as a file if it could not read the directory in time. Such a directory's files are
-      // downloaded within this task, because separate tasks could deadlock while waiting for this task's slot.
-      else {
-        await run(async () => {
-          await write(await nodeAt(cid, 0), child, async (task) => {
-            await task()
-          })
-        })
-      }
+      if (type === 'directory') yield* write(await nodeAt(cid, 0), child)
+      else yield child
     }
     folders.push([to.path, { mode: node.mode, mtime: node.mtime }])
+  }
+  // A peer lists a directory as a file if it could not read the directory in time. The same worker then downloads the
+  // files of that directory.
+  const fetchEntry = async (to: Destination): Promise<void> => {
+    for await (const child of write(await nodeAt(to.source, 0), to)) await fetchEntry(child)
   }
   const root = await nodeAt(target, options.timeout)
   if (await lstat(path).then((found) => found.isDirectory(), () => false) && root.kind !== 'directory') {
     throw new UsageError(`error : ${path} is a directory`)
   }
-  await tasks.all(async () => {
-    await write(root, { path, source: target, existed: true }, async (task) => {
-      await tasks.run(task)
-    })
+  // Errors abort the signal instead of rejecting, so that every worker has removed its partial file before the throw.
+  async function* entries (): AsyncGenerator<Destination> {
+    try {
+      yield* write(root, { path, source: target, existed: true })
+    } catch (error) {
+      failed.abort(error)
+    }
+  }
+  await forEachConcurrently(entries(), concurrentFiles, async (to) => {
+    await fetchEntry(to).catch((error: unknown) => failed.abort(error))
   })
+  signal.throwIfAborted()
   for (const [to, link] of links) {
     const isPlaced = await place(to, link, async (partial) => {
       await symlink(onDisk(link.target), partial)
