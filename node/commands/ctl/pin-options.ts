@@ -28,12 +28,12 @@ export const duration = (help: string, ...names: readonly string[]): Flag<number
 })
 
 export const pinFlags = {
-  replicationMin: integer('fewest peers that must hold it; -1 = everywhere, 0 = as the cluster is configured', 'rmin'),
-  replicationMax: integer('most peers that may hold it; -1 = everywhere, 0 = as the cluster is configured', 'rmax'),
-  allocations: text('peers', 'comma list of peer IDs that should hold it if they can', 'allocs'),
-  name: text('name', 'a name for the pin', 'n'),
-  expireIn: text('duration', 'unpin it after this time: 90m, 24h'),
-  metadata: repeated('key=value', 'keep this with the pin; may be given several times')
+  replicationMin: integer('minimum number of replicas; -1 means all peers, 0 means the cluster default', 'rmin'),
+  replicationMax: integer('maximum number of replicas; -1 means all peers, 0 means the cluster default', 'rmax'),
+  allocations: text('peers', 'comma-separated IDs of the preferred peers for the pin', 'allocs'),
+  name: text('name', 'name of the pin', 'n'),
+  expireIn: text('duration', 'unpin after this duration, such as 90m or 24h'),
+  metadata: repeated('key=value', 'metadata to store with the pin; can be repeated')
 } as const
 
 /** Parses `key=value` pairs. Throws UsageError if one is malformed. */

@@ -9,11 +9,11 @@ import { metadataOf } from './pin-options.ts'
 
 export const selectionFlags = {
   name: text('name', 'only pins with this name', 'n'),
-  namePrefix: text('text', 'only pins whose name begins so'),
-  metadata: repeated('key=value', 'only pins that have this in their metadata; may be given several times'),
-  owner: text('owner', 'only pins that were made with a token of this owner'),
-  limit: integer('a page of so many at most; the next one is told on stderr'),
-  after: text('CID', 'only what comes behind this pin, be it there still or not: the next page')
+  namePrefix: text('text', 'only pins whose name has this prefix'),
+  metadata: repeated('key=value', 'only pins with this metadata; can be repeated'),
+  owner: text('owner', "only pins created with one of this owner's tokens"),
+  limit: integer('maximum number of pins; the cursor for the next page is printed to stderr'),
+  after: text('CID', 'start after this CID, even if it is no longer pinned')
 } as const
 
 /** Throws UsageError if a filter or pagination flag is set. Used when a command is given explicit CIDs. */

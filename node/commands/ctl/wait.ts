@@ -13,13 +13,13 @@ import { duration } from './pin-options.ts'
 import { isInteractive, waitBar } from './progress.ts'
 
 export const waitFlags = {
-  noStatus: toggle('print the pin, do not ask for its status', 'ns'),
-  wait: toggle('return when enough peers have got there', 'w'),
+  noStatus: toggle('print the pin instead of querying its status', 'ns'),
+  wait: toggle('wait until enough peers have completed the operation', 'w'),
   waitLimit: integer(
-    'how many peers are enough for --wait (default: the replication min of the pin; 0 = all that are to hold it)',
+    'number of peers to --wait for (default: when pinning, the minimum replication factor if there is one; otherwise all allocated peers)',
     'wl'
   ),
-  waitTimeout: duration('how long to --wait: 30s, 5m (default: as long as it takes)', 'wt')
+  waitTimeout: duration('timeout for --wait, such as 30s or 5m (default: none)', 'wt')
 } as const
 
 /** Thrown when `--wait-timeout` expires. */

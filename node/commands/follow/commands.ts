@@ -43,8 +43,8 @@ const cluster = command({
         resync: toggle("ignore a Go peer's state in the folder, and fetch the pinset from the cluster")
       },
       notes:
-        `Initialize the peer with \`init\` first, or pass --init. The peer waits for a running IPFS daemon (kubo). With --ipfs
-helia, it stores the content itself, and fetches it from the cluster peers and their IPFS nodes. With
+        `Initialize the peer with \`init\` first, or pass --init. The peer waits for a running IPFS daemon (kubo). With
+\`--ipfs helia\`, it stores the content itself, and fetches it from the cluster peers and their IPFS nodes. With
 CLUSTER_HELIA_NETWORK=public, it also fetches from the public IPFS network.
 
 --max-storage is a hard limit. The size of each pin is checked before it is fetched. A pin that does not fit is left to

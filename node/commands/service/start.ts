@@ -189,8 +189,8 @@ export const startProgram: Program<ServiceContext> = {
     ['invite', 'print the command with which another machine joins']
   ],
   notes:
-    `Commands use the peer that runs in the configuration folder. Before the command, --host <multiaddr> selects another
-peer, and --enc json prints JSON.
+    `Commands use the peer that runs in the configuration folder. Before the command, \`--host <multiaddr>\` selects another
+peer, and \`--enc json\` prints JSON.
 
 The IPFS Cluster programs are available as \`pinswarm service\`, \`pinswarm ctl\` and \`pinswarm follow\`.`,
   commands: {

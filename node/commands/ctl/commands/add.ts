@@ -13,34 +13,31 @@ import { waitUntil } from '../wait.ts'
 
 const { replicationMin, replicationMax, allocations, name, expireIn, metadata } = pinFlags
 const flags = {
-  recursive: toggle('add directories with what is in them', 'r'),
-  quiet: toggle('print CIDs only', 'q'),
-  quieter: toggle('print the last CID only: that of the whole', 'Q'),
-  noStream: toggle('print when all is done; with --enc json, one array'),
-  local: toggle('store on the peer that answers, and let the others fetch: done sooner, not yet replicated'),
+  recursive: toggle('add directories recursively', 'r'),
+  quiet: toggle('print only CIDs', 'q'),
+  quieter: toggle('print only the root CID', 'Q'),
+  noStream: toggle('print the results at the end; with `--enc json`, as one array'),
+  local: toggle('store blocks only on the contacted peer; returns sooner, and the other peers fetch them later'),
   name,
   replicationMin,
   replicationMax,
   expireIn,
   metadata,
   allocations,
-  noPin: toggle('store the blocks, pin nothing'),
-  wait: toggle('return when it is pinned on enough peers'),
-  waitTimeout: duration('how long to --wait: 30s, 5m (default: as long as it takes)', 'wt'),
-  wrapWithDirectory: toggle(
-    'put it into a directory of its own, so that names are kept; always so with several paths',
-    'w'
-  ),
-  format: text('unixfs|car', 'make a UnixFS of it, or import a CAR file as it is (default: unixfs)'),
-  layout: text('balanced|trickle', 'shape of the DAG of a file (default: balanced)'),
-  hidden: toggle('also names that begin with a dot, inside directories', 'H'),
+  noPin: toggle('store the blocks without pinning them'),
+  wait: toggle('wait until enough peers have pinned the content'),
+  waitTimeout: duration('timeout for --wait, such as 30s or 5m (default: none)', 'wt'),
+  wrapWithDirectory: toggle('wrap the content in a directory to preserve its name; implied with several paths', 'w'),
+  format: text('unixfs|car', 'build a UnixFS DAG, or import a CAR file unchanged (default: unixfs)'),
+  layout: text('balanced|trickle', 'DAG layout of files (default: balanced)'),
+  hidden: toggle('include directory entries whose names start with a dot', 'H'),
   chunker: text('chunker', 'size-<bytes>, rabin-<min>-<avg>-<max> or buzhash (default: size-262144)', 's'),
-  rawLeaves: toggle('raw blocks as leaves'),
-  cidVersion: integer('version of CIDs; 1 turns on --raw-leaves'),
+  rawLeaves: toggle('use raw blocks for leaf nodes'),
+  cidVersion: integer('CID version; 1 implies --raw-leaves'),
   nocopy: toggle(
-    'URLs only: the IPFS keeps the address in place of a copy, if its filestore is on; turns on --raw-leaves'
+    'URLs only: store the URL instead of the content, if the IPFS filestore is enabled; implies --raw-leaves'
   ),
-  hash: text('name', 'hash function; any but sha2-256 turns on --cid-version 1 (default: sha2-256)')
+  hash: text('name', 'hash function; any other than sha2-256 implies `--cid-version 1` (default: sha2-256)')
 } as const
 type AddFlags = Values<typeof flags>
 
@@ -86,14 +83,16 @@ async function printOne (added: JsonObject, given: AddFlags, out: CommandContext
 export const add = command({
   usage: '<path>…',
   description:
-    `Adds files and directories, and pins them. Blocks go to every peer that is to hold them while they are read, so that when this returns the content is replicated.
-A path may be a file, a directory (with -r), an http(s) URL, or - for stdin.`,
+    `Adds files and directories, and pins them. Blocks are sent to all allocated peers as they are read, so the content is
+replicated when the command returns.
+
+A path can be a file, a directory (with -r), an HTTP(S) URL, or \`-\` for stdin.`,
   examples: [
-    ['add report.pdf', 'one file'],
-    ['add -r --name photos ~/photos', 'a directory, under a name'],
-    ['add -r -Q site', 'only the CID of the whole, for scripts'],
-    ['add --replication-min 2 --replication-max 3 data.bin', 'two to three copies'],
-    ['add - < backup.tar', 'from another program']
+    ['add report.pdf', 'add a file'],
+    ['add -r --name photos ~/photos', 'add a directory, and name the pin'],
+    ['add -r -Q site', 'print only the root CID, for scripts'],
+    ['add --replication-min 2 --replication-max 3 data.bin', 'store two to three replicas'],
+    ['add - < backup.tar', 'read from stdin']
   ],
   flags,
   run: async (context) => {

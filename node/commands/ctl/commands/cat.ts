@@ -4,17 +4,17 @@ import { command, UsageError } from '../command.ts'
 import { parseTargets } from '../ids.ts'
 import { duration } from '../pin-options.ts'
 
-export const searchTimeout = duration('how long the peer searches for the content: 90s, 5m (default: 20s)')
+export const searchTimeout = duration('how long the peer searches for the content, such as 90s or 5m (default: 20s)')
 export const timeoutOf = (flags: { readonly searchTimeout: number }): number | undefined =>
   flags.searchTimeout === 0 ? undefined : flags.searchTimeout
 
 export const cat = command({
   usage: '<CID|path>…',
-  description: 'Prints files of the cluster, one after the other.',
+  description: 'Prints the contents of files in the cluster, in the given order.',
   examples: [
-    ['cat QmT78z…', 'a file'],
-    ['cat QmZ5Ya…/docs/readme.md', 'a file inside a directory'],
-    ['cat bafy… | tar x', 'into another program']
+    ['cat QmT78z…', 'print a file'],
+    ['cat QmZ5Ya…/docs/readme.md', 'print a file inside a directory'],
+    ['cat bafy… | tar x', 'pipe a file to another program']
   ],
   flags: { searchTimeout },
   run: async ({ client, args, flags, out, signal }) => {

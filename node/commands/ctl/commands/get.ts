@@ -19,12 +19,17 @@ const isFolder = async (path: string): Promise<boolean> =>
 export const get = command({
   usage: '<CID|path>',
   description:
-    'Writes a file or a whole directory of the cluster to disk, under its CID or its name. Files appear when they are complete. Names and link targets keep their bytes, and a stored mode and modification time are restored. An entry never replaces another one: if two names are the same on this file system, one entry is skipped and reported, and the exit code is 1.',
+    `Downloads a file or directory from the cluster, named after its CID or the last segment of its path. A file appears only
+once it is complete. Names and link targets are preserved byte for byte, and stored modes and modification times are
+restored. If the file system treats two names as equal, one entry is skipped and reported, and the exit code is 1.`,
   examples: [
-    ['get QmZ5Ya… -o photos', 'a directory as ./photos'],
-    ['get QmZ5Ya…/2024/cat.jpg', 'one file of it as ./cat.jpg']
+    ['get QmZ5Ya… -o photos', 'save a directory as ./photos'],
+    ['get QmZ5Ya…/2024/cat.jpg', 'save one of its files as ./cat.jpg']
   ],
-  flags: { output: text('path', 'where to write it; inside, if that is a folder', 'o'), searchTimeout },
+  flags: {
+    output: text('path', 'output path; if it is an existing directory, the content is saved inside it', 'o'),
+    searchTimeout
+  },
   run: async ({ client, args, flags, signal, tell }) => {
     const target = parseTarget(args[0] ?? '')
     const wanted = flags.output === '' ? '.' : flags.output

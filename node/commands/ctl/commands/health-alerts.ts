@@ -3,8 +3,9 @@ import { command } from '../command.ts'
 import { formatAlert } from '../format/health.ts'
 
 export const healthAlerts = command({
-  description: 'Lists the metrics that ran out without a new value, newest first: a peer whose ping is here is gone.',
-  examples: [['health alerts', 'is somebody missing']],
+  description:
+    'Lists the metrics that expired without being renewed, newest first. An expired ping means that the peer is down.',
+  examples: [['health alerts', 'check for peers that are down']],
   run: async ({ client, out, signal }) => {
     const alerts = await client.alerts({ signal })
     await out.value(alerts, (list) => list.map(formatAlert(Date.now())).join(''))

@@ -4,8 +4,9 @@ import { formatBandwidth } from '../format/health.ts'
 
 export const healthBandwidth = command({
   description:
-    'Shows the traffic of the peer that answers with other members, by protocol: since its start, and now. The line without a name is what no protocol accounts for.',
-  examples: [['health bandwidth', 'what the cluster costs']],
+    `Shows the traffic between the contacted peer and other peers by protocol: the totals since its start, and the current
+rates. The row without a name is the traffic that belongs to no protocol.`,
+  examples: [['health bandwidth', 'show the traffic']],
   run: async ({ client, out, signal }) => {
     await out.value(await client.bandwidth({ signal }), formatBandwidth)
   }

@@ -6,12 +6,16 @@ import { printableJson } from '../output.ts'
 
 export const healthGraph = command({
   description:
-    'Draws which members see each other and which IPFS each of them drives, in the language of Graphviz. A double border is the peer that answers, red an IPFS that is away.',
+    `Prints a Graphviz graph of the connections between cluster peers, and of their IPFS nodes. The contacted peer has a
+double border. An unreachable IPFS node is red.`,
   examples: [
-    ['health graph | dot -Tsvg > cluster.svg', 'a picture of the cluster'],
-    ['health graph --file cluster.dot', 'into a file']
+    ['health graph | dot -Tsvg > cluster.svg', 'render the graph'],
+    ['health graph --file cluster.dot', 'write it to a file']
   ],
-  flags: { file: text('path', 'write it here', 'f'), allIpfsPeers: toggle('also IPFS peers outside of the cluster') },
+  flags: {
+    file: text('path', 'output file (default: stdout)', 'f'),
+    allIpfsPeers: toggle('include IPFS peers outside the cluster')
+  },
   run: async ({ client, flags, out, signal }) => {
     const graph = formatGraph(printableJson(await client.graph({ signal })), flags.allIpfsPeers)
     if (flags.file === '') await out.text(graph)

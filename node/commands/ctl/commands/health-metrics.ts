@@ -5,11 +5,12 @@ import { formatMetric } from '../format/health.ts'
 export const healthMetrics = command({
   usage: '[name]',
   description:
-    'Lists the names of the metrics that peers publish, or the latest value of one for each peer. Where a pin goes is decided by these.',
+    `Lists the names of the metrics that peers publish, or the latest value of one metric for each peer. The allocator uses
+these metrics to choose the peers for a pin.`,
   examples: [
-    ['health metrics', 'names'],
-    ['health metrics freespace', 'room on each peer'],
-    ['health metrics ping', 'who is alive']
+    ['health metrics', 'list the metric names'],
+    ['health metrics freespace', 'show the free space of each peer'],
+    ['health metrics ping', 'show which peers are online']
   ],
   run: async ({ client, args, out, signal }) => {
     const [name] = args

@@ -20,8 +20,12 @@ function formatRaft (raft: RaftJson): string {
 }
 
 export const healthRaft = command({
-  description: 'Shows who leads a Raft cluster, where the log of each voter ends, and how many entries it is behind.',
-  examples: [['health raft', 'may another peer be stopped'], ['--enc json health raft', 'the same for programs']],
+  description:
+    "Shows the leader of a Raft cluster, each voter's last log entry, and how many entries the voter lags behind.",
+  examples: [
+    ['health raft', 'check whether another peer can be stopped safely'],
+    ['--enc json health raft', 'print JSON']
+  ],
   run: async ({ client, out, signal }) => {
     await out.value(await client.raft({ signal }), formatRaft)
   }

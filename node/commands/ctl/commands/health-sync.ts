@@ -4,8 +4,9 @@ import { formatSync } from '../format/health.ts'
 
 export const healthSync = command({
   description:
-    'Shows how far the pinset of the peer that answers has come: changes (blocks of the DAG) merged of those known, what is fetched now, what is missing below merged ones, and what its IPFS still has to pin.',
-  examples: [['health sync', 'is the peer up to date'], ['--enc json health sync', 'the same for programs']],
+    `Shows the pinset synchronization progress of the contacted peer: how many of the known changes (DAG blocks) are merged,
+how many are being fetched, how many ancestors of merged changes are missing, and how many pins are pending in IPFS.`,
+  examples: [['health sync', 'check whether the peer is up to date'], ['--enc json health sync', 'print JSON']],
   run: async ({ client, out, signal }) => {
     await out.value(await client.sync({ signal }), formatSync)
   }

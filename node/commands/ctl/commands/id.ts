@@ -4,8 +4,8 @@ import { formatPeer } from '../format/peer.ts'
 
 export const id = command({
   description:
-    'Shows the peer that answers: its ID and name, how many other members it sees, its addresses, and the IPFS behind it.',
-  examples: [['id', 'who am I talking to'], ['--enc json id', 'the same for programs']],
+    'Shows the ID, name, addresses and IPFS node of the contacted peer, and how many other cluster peers it sees.',
+  examples: [['id', 'identify the peer'], ['--enc json id', 'print JSON']],
   run: async ({ client, out, signal }) => {
     await out.value(await client.id({ signal }), formatPeer)
   }

@@ -7,12 +7,14 @@ import { jsonIndent } from '../output.ts'
 
 export const ipfsGc = command({
   description:
-    `Deletes unpinned blocks from the IPFS of every peer, one peer at a time, and lists them. Large repositories take a long time.
-A peer with kubo first waits up to 60 s for adds in progress. If they do not finish, it refuses and names them. New adds wait for the collection.
-Kubo's own collection (ipfs repo gc, --enable-gc) does not wait for adds. Exit code 1: a peer refused or failed.`,
-  examples: [['ipfs gc', 'everywhere'], ['ipfs gc --local', 'only behind the peer that answers']],
+    `Deletes unpinned blocks from the IPFS node of every peer, one peer at a time, and lists them. Large repositories take a
+long time. The exit code is 1 if a peer refuses or fails.
+
+A peer with kubo first waits up to 60 s for adds in progress. If they do not finish, it refuses and lists them. New adds
+wait for the collection. Kubo's own garbage collection (\`ipfs repo gc\`, --enable-gc) does not wait for adds.`,
+  examples: [['ipfs gc', 'run on all peers'], ['ipfs gc --local', 'run only on the contacted peer']],
   flags: {
-    local: toggle('only the IPFS of the peer that answers'),
+    local: toggle('run only on the contacted peer'),
     force: toggle('do not wait for adds in progress; their content may be lost')
   },
   run: async ({ client, flags, out, signal }) => {

@@ -44,16 +44,20 @@ const progressText = (progress: JsonObject): string =>
 
 export const ipfsVerify = command({
   description:
-    `Checks that the IPFS of the contacted peer holds every pin allocated to it, and lists lost and damaged pins.
---full also reads and hashes every block of pinned content. With kubo, a damaged pin gets the status PIN_ERROR. Nothing is fetched without --repair.
---repair restores lost pins, fetches missing blocks and replaces corrupt ones with a copy from another peer. It never removes a pin. Content that no peer
-has is listed as NOT MENDED. To replace a block, kubo (0.39 or later) scans its whole repository and deletes all corrupt blocks in it.
-Exit code 4: damage remains.`,
+    `Checks that the IPFS node of the contacted peer holds every pin allocated to it, and lists lost and damaged pins. The
+exit code is 4 if damage remains.
+
+--full also reads and hashes every block of pinned content. With kubo, a damaged pin gets the status PIN_ERROR. Nothing
+is fetched without --repair.
+
+--repair restores lost pins, fetches missing blocks and replaces corrupt ones with a copy from another peer. It never
+removes a pin. Content that no peer has is listed as NOT MENDED. To replace a block, kubo (0.39 or later) scans its
+whole repository and deletes all corrupt blocks in it.`,
   examples: [
-    ['ipfs verify', 'pins that the IPFS lost'],
-    ['ipfs verify --repair', 'and get them back'],
-    ['ipfs verify --full', 'also missing and corrupt blocks of pinned content'],
-    ['--host /ip4/10.0.0.5/tcp/9094 ipfs verify', 'of another peer']
+    ['ipfs verify', 'list lost pins'],
+    ['ipfs verify --repair', 'restore them'],
+    ['ipfs verify --full', 'also find missing and corrupt blocks'],
+    ['--host /ip4/10.0.0.5/tcp/9094 ipfs verify', 'check another peer']
   ],
   flags: { full: toggle('read and hash the content of every pin'), repair: toggle('restore lost pins and bad blocks') },
   run: async ({ client, flags, out, signal, tell }) => {

@@ -4,8 +4,11 @@ import { formatPeer } from '../format/peer.ts'
 
 export const peersLs = command({
   description:
-    'Lists the members of the cluster. Each is asked; one that does not answer within 15 seconds is shown with its error.',
-  examples: [['peers ls', 'everybody, with addresses'], ['--enc json peers ls', 'one JSON object for each']],
+    'Queries and lists all cluster peers. A peer that does not respond within 15 seconds is listed with an error.',
+  examples: [
+    ['peers ls', 'list the peers and their addresses'],
+    ['--enc json peers ls', 'print one JSON object per peer']
+  ],
   run: async ({ client, out, signal }) => {
     await out.values(client.peers({ signal }), formatPeer)
   }

@@ -10,24 +10,24 @@ import { printChanges, waitFlags } from '../wait.ts'
 export const pinAdd = command({
   usage: '<CID|path>…',
   description:
-    `Makes the cluster keep a CID, or what a path or the address of a gateway leads to. Returns when the pin is part
-of the pinset; the peers then fetch the content. Prints where that stands; of several a line each.
+    `Pins a CID, or the CID that a path or gateway URL resolves to. Returns once the pin is in the pinset; the peers then
+fetch the content. Prints the status of a single pin, or one line for each of several pins.
 
 --from reads a list, and detects the fields with the CIDs and the names. Each CID in the file is pinned, ignored for a
 stated reason, or reported with its line; then the exit code is 1. The JSON of \`pin ls\` keeps its pin options unless
 flags override them. Existing pins are not changed, so you can interrupt the command and run it again.`,
   examples: [
-    ['pin add QmT78z…', 'keep it, as the cluster is configured'],
-    ['pin add -r 2 --name photos QmT78z…', 'on two peers, with a name'],
-    ['pin add --wait --wait-timeout 10m bafy…', 'return when it is held'],
-    ['pin add --from photos.csv --dry-run', 'show which CIDs and names would be taken'],
-    ['pin add --from nfts.csv --field image --field 3', 'take the CIDs of two columns'],
-    ['pin add /ipns/docs.example.org', 'what a name leads to now']
+    ['pin add QmT78z…', 'pin with the default replication factors'],
+    ['pin add -r 2 --name photos QmT78z…', 'pin on two peers, with a name'],
+    ['pin add --wait --wait-timeout 10m bafy…', 'wait until the content is pinned'],
+    ['pin add --from photos.csv --dry-run', 'show which CIDs and names would be pinned'],
+    ['pin add --from nfts.csv --field image --field 3', 'pin the CIDs of two columns'],
+    ['pin add /ipns/docs.example.org', 'pin the current target of an IPNS name']
   ],
   flags: {
-    replication: integer('peers that must hold it: sets --replication-min and --replication-max', 'r'),
+    replication: integer('number of replicas; sets --replication-min and --replication-max', 'r'),
     ...pinFlags,
-    mode: text('recursive|direct', 'everything below the CID, or its own block alone (default: recursive)'),
+    mode: text('recursive|direct', 'pin the whole DAG, or only the root block (default: recursive)'),
     ...listFlags,
     ...waitFlags
   },

@@ -21,16 +21,16 @@ export const pinImport = command({
 the content. The exit code is 1 if the service lists fewer pins than it counts, an entry is invalid, or content cannot
 be fetched. Existing pins are not changed, so you can interrupt the command and run it again.`,
   examples: [
-    ['pin import --service https://api.pinata.cloud/psa --token eyJ… --dry-run', 'count what is there'],
-    [`pin import --service https://pins.example.org`, `take it over; the token stands in $${tokenVariable}`],
-    ['pin import --service https://pins.example.org --no-wait', 'return when all is in the pinset']
+    ['pin import --service https://api.pinata.cloud/psa --token eyJ… --dry-run', "count the service's pins"],
+    [`pin import --service https://pins.example.org`, `import them, with the token from $${tokenVariable}`],
+    ['pin import --service https://pins.example.org --no-wait', 'return once all pins are in the pinset']
   ],
   flags: {
-    service: text('URL', 'where the service is: the endpoint that its documentation names'),
-    token: text('token', `the access token that it gave you ($${tokenVariable})`),
-    dryRun: toggle('only count what the service has'),
-    noWait: toggle('do not wait until the content is here'),
-    replication: integer('peers that must hold each: sets --replication-min and --replication-max', 'r'),
+    service: text('URL', 'Pinning Service API endpoint of the service'),
+    token: text('token', `access token for the service [$${tokenVariable}]`),
+    dryRun: toggle("only count the service's pins"),
+    noWait: toggle('do not wait until the peers have fetched the content'),
+    replication: integer('number of replicas; sets --replication-min and --replication-max', 'r'),
     replicationMin: pinFlags.replicationMin,
     replicationMax: pinFlags.replicationMax,
     expireIn: pinFlags.expireIn

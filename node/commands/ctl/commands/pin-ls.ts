@@ -8,18 +8,18 @@ import { printSelected, refuseSelection, selectionFlags } from '../selection.ts'
 export const pinLs = command({
   usage: '[CID]…',
   description:
-    'Lists the pinset: what the cluster keeps, with how many copies and where. Says nothing about how far the peers are: see status.',
+    'Lists the pinset, with the replication factors and allocations of each pin. For the progress of the peers, see `status`.',
   examples: [
-    ['pin ls', 'everything'],
-    ['pin ls QmT78z…', 'one pin'],
-    ['pin ls --filter pin', 'without the parts of sharded adds'],
-    ['pin ls --name-prefix photos/ --metadata year=2026', 'pins for which both are so'],
-    ['pin ls --limit 100', 'the first hundred'],
-    ['pin ls --limit 100 --after bafy…', 'the next hundred, behind the last CID of those'],
-    ['--enc json pin ls', 'one JSON object for each']
+    ['pin ls', 'list all pins'],
+    ['pin ls QmT78z…', 'show one pin'],
+    ['pin ls --filter pin', 'omit the parts of sharded adds'],
+    ['pin ls --name-prefix photos/ --metadata year=2026', 'list pins that match both filters'],
+    ['pin ls --limit 100', 'list the first 100 pins'],
+    ['pin ls --limit 100 --after bafy…', 'list the next 100, after the last CID of that page'],
+    ['--enc json pin ls', 'print one JSON object per pin']
   ],
   flags: {
-    filter: text('types', 'comma list of pin, meta-pin, clusterdag-pin, shard-pin, all (default: all)'),
+    filter: text('types', 'comma-separated pin types: pin, meta-pin, clusterdag-pin, shard-pin, all (default: all)'),
     ...selectionFlags
   },
   run: async (context) => {

@@ -17,16 +17,16 @@ import { printChanges, waitFlags } from '../wait.ts'
 export const pinRm = command({
   usage: '<CID|path>…',
   description:
-    `Takes CIDs out of the pinset. Every peer unpins them; its IPFS frees the space at its next garbage collection.
+    `Removes CIDs from the pinset. Every peer unpins them, and its IPFS node frees the space at the next garbage collection.
 
 --from reads a list as \`pin add\` does, but takes the CIDs of one field only. If the list has other CIDs that are not
-understood, nothing is unpinned: choose the field with --field.`,
+recognized, nothing is unpinned: choose the field with --field.`,
   examples: [
-    ['pin rm QmT78z…', 'the cluster need not keep it any more'],
-    ['pin rm --wait QmT78z…', 'return when no peer has it pinned'],
-    ['pin rm --from old.txt', 'all that stand in a list, after one question']
+    ['pin rm QmT78z…', 'unpin a CID'],
+    ['pin rm --wait QmT78z…', 'wait until every peer has unpinned it'],
+    ['pin rm --from old.txt', 'unpin all CIDs in a list, after one confirmation']
   ],
-  flags: { ...listFlags, yes: toggle('with --from: do not ask', 'y'), ...waitFlags },
+  flags: { ...listFlags, yes: toggle('with --from: do not ask for confirmation', 'y'), ...waitFlags },
   run: async (context) => {
     const { client, args, flags, signal } = context
     checkListFlags(context)

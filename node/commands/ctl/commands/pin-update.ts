@@ -7,10 +7,11 @@ import { printOutcome, waitFlags } from '../wait.ts'
 export const pinUpdate = command({
   usage: '<existing CID> <new CID|path>',
   description:
-    'Pins new content with the options and on the peers of a pin that exists. Blocks that both have need not be fetched again. The old pin stays: remove it when the new one is pinned.',
+    `Pins new content with the options and allocations of an existing pin, so that shared blocks are not fetched again. The
+old pin remains: remove it once the new content is pinned.`,
   examples: [
-    ['pin update QmOld… QmNew…', 'the next version, where the last one is'],
-    ['pin update --name v2 --wait QmOld… QmNew…', 'with a new name, and wait for it']
+    ['pin update QmOld… QmNew…', 'pin the next version on the same peers'],
+    ['pin update --name v2 --wait QmOld… QmNew…', 'set a new name, and wait until it is pinned']
   ],
   flags: { name: pinFlags.name, expireIn: pinFlags.expireIn, ...waitFlags },
   run: async (context) => {

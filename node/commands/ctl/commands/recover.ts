@@ -7,13 +7,14 @@ import { printEach } from '../many.ts'
 export const recover = command({
   usage: '[CID]…',
   description:
-    'Tries again what is in error or should be pinned and is not: some pins, or all of them. Without a CID only what is tried again is shown.',
+    `Retries pins that are in an error state or unexpectedly unpinned. Without a CID, retries all such pins and lists only
+those.`,
   examples: [
-    ['recover', 'everything that needs it'],
-    ['recover QmT78z…', 'one pin'],
-    ['recover --local', 'only on the peer that answers']
+    ['recover', 'retry all failed pins'],
+    ['recover QmT78z…', 'retry one pin'],
+    ['recover --local', 'retry only on the contacted peer']
   ],
-  flags: { local: toggle('only on the peer that answers') },
+  flags: { local: toggle('retry only on the contacted peer') },
   run: async ({ client, args, flags, out, signal, tell }) => {
     const cids = args.map((each) => parseCid(each))
     if (cids.length > 0) {

@@ -7,20 +7,21 @@ import { printSelected, refuseSelection, selectionFlags } from '../selection.ts'
 
 export const status = command({
   usage: '[CID]…',
-  description:
-    `Shows how far each peer is with each pin, or with these. A filter shows pins that have one of these statuses somewhere:
-cluster_error, error, pin_error, pin_queued, pinned, pinning, queued, remote, sharded, unexpectedly_unpinned, unpin_error, unpin_queued, unpinned, unpinning.`,
+  description: `Shows the status of all pins, or of the given pins, on each peer.
+
+--filter selects pins that have one of these statuses on any peer: cluster_error, error, pin_error, pin_queued, pinned,
+pinning, queued, remote, sharded, unexpectedly_unpinned, unpin_error, unpin_queued, unpinned, unpinning.`,
   examples: [
-    ['status', 'every pin'],
-    ['status QmT78z…', 'one'],
-    ['status --filter error,queued', 'what is not done'],
-    ['status --local --filter pinning', 'what the peer that answers is fetching'],
-    ['status --owner ana --filter error', 'what went wrong of what ana pinned'],
-    ['status --limit 100 --after bafy…', 'a hundred pins, behind the last CID of the hundred before']
+    ['status', 'show all pins'],
+    ['status QmT78z…', 'show one pin'],
+    ['status --filter error,queued', 'show failed and queued pins'],
+    ['status --local --filter pinning', 'show the pins that the contacted peer is fetching'],
+    ['status --owner ana --filter error', 'show the failed pins of the token owner ana'],
+    ['status --limit 100 --after bafy…', 'show the next 100 pins, after the last CID of a page']
   ],
   flags: {
-    local: toggle('only what the peer that answers has to say'),
-    filter: text('statuses', 'comma list of statuses'),
+    local: toggle('show only the status on the contacted peer'),
+    filter: text('statuses', 'comma-separated statuses'),
     ...selectionFlags
   },
   run: async (context) => {

@@ -3,8 +3,9 @@ import { asText } from '../../../../src/encoding/go/json.ts'
 import { command } from '../command.ts'
 
 export const version = command({
-  description: 'Shows the version of the peer that answers; --version before the command shows that of this program.',
-  examples: [['version', 'what runs there'], ['--version', 'what runs here']],
+  description:
+    'Shows the version of the contacted peer. For the version of this program, use --version without a command.',
+  examples: [['version', 'show the version of the peer'], ['--version', 'show the version of this program']],
   run: async ({ client, out, signal }) => {
     await out.value(await client.version({ signal }), (value) => `${asText(value['version'], 'version')}\n`)
   }

@@ -19,9 +19,11 @@ import { PartlyFailedError } from '../many.ts'
 import { countBar, isInteractive } from '../progress.ts'
 
 export const listFlags = {
-  from: text('file', 'read the CIDs from this file (- = standard input): text, a table, or the export of a service'),
+  from: text('file', "read the CIDs from a text file, a table or a pinning service's export; - means stdin"),
   field: repeated('name', 'with --from: take the CIDs from this column (title or number) or JSON field'),
-  dryRun: toggle('with --from: show what was found and change nothing; the exit code is that of the real run')
+  dryRun: toggle(
+    'with --from: show the result without changing anything; the exit code is the same as without this flag'
+  )
 } as const
 
 /** Maximum size of a list in bytes, enough for about two million CIDs. */

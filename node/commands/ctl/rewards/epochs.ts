@@ -8,8 +8,8 @@ import { epochText } from './format.ts'
 
 export const report = command({
   usage: '[epoch]',
-  description: 'Shows what each peer earned in an epoch, and why.',
-  examples: [['rewards report', 'the last one that is closed'], ['rewards report 12', 'epoch 12']],
+  description: 'Shows the earnings of each peer in an epoch, and how they were determined.',
+  examples: [['rewards report', 'show the last closed epoch'], ['rewards report 12', 'show epoch 12']],
   run: async ({ client, args: [epoch = 'last'], out, signal }) => {
     await out.value(await rewardsCalls(client, { signal }).epoch(epoch), epochText)
   }
@@ -17,12 +17,13 @@ export const report = command({
 
 export const payout = command({
   usage: '[epoch]',
-  description: 'Prints the file to pay an epoch from, once enough have signed it. Nothing is sent anywhere.',
+  description:
+    'Prints the payout file of an epoch, once the epoch has enough signatures. The command makes no payments.',
   examples: [
-    ['rewards payout 12', 'in the format that the policy names'],
-    ['rewards payout --format merkle 12', 'for a distributor on a chain']
+    ['rewards payout 12', 'use the format set in the policy'],
+    ['rewards payout --format merkle 12', 'for an on-chain distributor']
   ],
-  flags: { format: text('name', 'csv, json-signed or merkle; or peers (CSV) or report (JSON)') },
+  flags: { format: text('name', 'csv, json-signed or merkle for payouts; peers (CSV) or report (JSON) for details') },
   run: async ({ client, args: [epoch = 'last'], flags, out, signal }) => {
     await out.bytes(Buffer.from((await rewardsCalls(client, { signal }).file(epoch, flags.format)).text))
   }
@@ -30,8 +31,12 @@ export const payout = command({
 
 export const verify = command({
   usage: '[epoch|file]',
-  description: 'Checks every signature of an epoch and computes it again, in this program. A file needs no peer.',
-  examples: [['rewards verify', 'the last epoch'], ['rewards verify payout.merkle.json', 'every proof in it']],
+  description:
+    'Verifies every signature of an epoch, and recomputes the epoch locally. Verifying a file does not require a peer.',
+  examples: [
+    ['rewards verify', 'verify the last epoch'],
+    ['rewards verify payout.merkle.json', 'verify every proof in the file']
+  ],
   run: async ({ client, args: [what = 'last'], out, signal }) => {
     const { verifyPayout } = await import('../../../../src/rewards/settle/verify-payout.ts')
     const given = /^(?:\d+|last)$/.test(what)

@@ -9,11 +9,10 @@ const peerOf = (given = ''): string => parsePeer(given, 'parsing peer ID')
 
 export const status = command({
   usage: '[peer ID]',
-  description:
-    'Shows what storage earns, what lowers it, and what a peer has earned. At the payer it lists the owners.',
+  description: "Shows the reward rates, the deductions and a peer's earnings. On the payer, also lists the owners.",
   examples: [
-    ['rewards status', 'this peer; `rewards` alone does the same'],
-    ['rewards status --epoch last', 'every audit of last night']
+    ['rewards status', 'show the contacted peer; same as `rewards`'],
+    ['rewards status --epoch last', 'list every audit of the last epoch']
   ],
   flags: { epoch: text('number|last', 'list every audit of this epoch') },
   run: async ({ client, args: [given], flags, out, signal }) => {
@@ -33,12 +32,13 @@ export const status = command({
 
 export const admit = command({
   usage: '<peer ID>',
-  description: 'At the payer: pays a peer from the next epoch on. `rewards` lists those who wait.',
+  description:
+    'Admits a peer to rewards, starting with the next epoch. Run it on the payer. `rewards` lists the waiting peers.',
   examples: [
-    ['rewards admit 12D3KooW…', 'at the address that it has claimed'],
-    ['rewards admit --pay-to eth:0x… 12D3KooW…', 'a Go peer']
+    ['rewards admit 12D3KooW…', 'pay to the address that the peer has claimed'],
+    ['rewards admit --pay-to eth:0x… 12D3KooW…', 'admit a Go peer']
   ],
-  flags: { payTo: text('scheme:address', 'where to pay a peer that has sent no claim') },
+  flags: { payTo: text('scheme:address', 'payout address for a peer that has not sent a claim') },
   run: async ({ client, args, flags, out, signal }) => {
     const admitted = await rewardsCalls(client, { signal }).admit(peerOf(args[0]), flags.payTo)
     await out.value(
@@ -50,8 +50,9 @@ export const admit = command({
 
 export const vouch = command({
   usage: '<peer ID>',
-  description: 'Says that another peer is yours, too. Without it nobody else is admitted under your payout address.',
-  examples: [['rewards vouch 12D3KooW…', 'at your first peer, for your second']],
+  description:
+    'Declares that you also own another peer. Without this, no other peer is admitted with your payout address.',
+  examples: [['rewards vouch 12D3KooW…', 'run on your first peer, with the ID of your second']],
   run: async ({ client, args, out, signal }) => {
     await out.value(
       await rewardsCalls(client, { signal }).vouch(peerOf(args[0])),
@@ -62,8 +63,12 @@ export const vouch = command({
 
 export const audit = command({
   usage: '[peer ID]',
-  description: 'Asks a peer one question now. It has no effect on pay. The exit code is 1 unless the peer passes.',
-  examples: [['rewards audit', 'have this peer audited'], ['rewards audit 12D3KooW…', 'at the payer or an auditor']],
+  description:
+    'Sends one storage challenge to a peer now. The result does not affect payment. The exit code is 1 unless it passes.',
+  examples: [
+    ['rewards audit', 'request an audit of the contacted peer'],
+    ['rewards audit 12D3KooW…', 'audit another peer, from the payer or an auditor']
+  ],
   run: async ({ client, args, out, signal }) => {
     const calls = rewardsCalls(client, { signal })
     const done = await calls.audit(peerOf(args[0] ?? (await calls.overview()).self))
