@@ -71,14 +71,14 @@ test('reports all findings with value and origin, errors first, and daemon fails
     stderr: 'error checking the configuration: 5 errors, for which `daemon` would not start, 3 warnings\n'
   })
   expect(linesOf(found)).toEqual([
-    'error: cluster.follower_mode: is set, but empty: give it a value (true or false), or do not set it [from CLUSTER_FOLLOWERMODE]',
+    'error: cluster.follower_mode: is set, but empty: set a value (true or false) or unset it [from CLUSTER_FOLLOWERMODE]',
     'error: api.restapi.basic_auth_credentials: expected key:value pairs, separated by commas [from CLUSTER_RESTAPI_BASICAUTHCREDENTIALS]',
     expect.stringMatching(
       /^error: cluster\.secret: must be exactly 64 hexadecimal characters .* \[from service\.json\]$/
     ),
     'error: cluster.pubsub.d_factor: must be greater than zero [value 0, from CLUSTER_PUBSUB_DFACTOR]',
     'error: cluster.dial_peer_timeout: "soon" is not a duration such as "1m30s" [value "soon", from service.json]',
-    'warning: consensus.crdt.trusted_peers is [], not ["*"], since the variable is set, but empty: this peer trusts nobody but itself [from CLUSTER_CRDT_TRUSTEDPEERS]',
+    'warning: consensus.crdt.trusted_peers is [], not ["*"], because the variable is set, but empty: this peer trusts only itself [from CLUSTER_CRDT_TRUSTEDPEERS]',
     'warning: cluster.colour is not a known key: ignored, and kept in the file [from service.json]',
     'warning: cluster.leave_on_shutdown has no effect: only Raft members leave the peerset; a CRDT member just stops [value true, from service.json]'
   ])
@@ -148,7 +148,7 @@ test('warns if CLUSTER_SECRET differs from the secret in the file', async () => 
   expect(found).toMatchObject({ code: 0, stderr: `No errors in ${folder}, 1 warning.\n` })
   expect(linesOf(found)).toEqual([
     expect.stringMatching(
-      /^warning: CLUSTER_SECRET is another secret than cluster\.secret .*`ipfs-cluster-service join`$/
+      /^warning: CLUSTER_SECRET differs from cluster\.secret .*`ipfs-cluster-service join`$/
     )
   ])
   await edit(({ cluster }) => {

@@ -90,13 +90,13 @@ test('a failed rotate or finish changes nothing and prints no secret', async () 
   expect(await readFile(path(), 'utf8')).toBe(text)
 
   for (let round = 0; round < 4; round++) expect((await service(['secret', 'rotate'])).code).toBe(0)
-  expect((await service(['secret', 'rotate'])).stderr).toContain('cluster.previous_secrets: holds 4 already')
+  expect((await service(['secret', 'rotate'])).stderr).toContain('cluster.previous_secrets: already contains 4 secrets')
   await writeFile(path(), JSON.stringify({ source: 'http://127.0.0.1:1/service.json' }))
   expect((await service(['secret', 'rotate'])).stderr).toContain(
     'change cluster.secret and cluster.previous_secrets there'
   )
   await writeFile(path(), text.replace(old, ''))
-  expect((await service(['secret', 'rotate'])).stderr).toContain('there is none to change')
+  expect((await service(['secret', 'rotate'])).stderr).toContain('there is no secret to rotate')
   expect(await readFile(path(), 'utf8')).toBe(text.replace(old, ''))
 })
 
