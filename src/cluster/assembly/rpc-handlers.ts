@@ -1,5 +1,5 @@
 /** Handlers for incoming RPC calls. Authorization happens before they run. */
-import { mapInBatches } from '../../async/map-in-batches.ts'
+import { mapInOrder } from '../../async/concurrently.ts'
 import { InvalidValueError } from '../../errors.ts'
 import type { BlockPutOptions } from '../../ipfs/ipfs.ts'
 import type { NodeWithMeta } from '../../rpc/methods.ts'
@@ -47,7 +47,7 @@ export function rpcHandlers (components: ServedComponents): RpcHandlers {
     'PinTracker.StatusAll': async function* (filters, call) {
       yield* tracker.statusAll(await firstOf(filters) ?? 0, call)
     },
-    'PinTracker.StatusMany': (cids, call) => mapInBatches(cids, async (cid) => await tracker.status(cid, call)),
+    'PinTracker.StatusMany': (cids, call) => mapInOrder(cids, async (cid) => await tracker.status(cid, call)),
     'PinTracker.Holds': async (cid, call) => (await tracker.status(cid, call)).status === 'pinned',
     'PinTracker.Recover': async (cid, call) => await tracker.recover(cid, call),
     'PeerMonitor.IsDoubled': async (instance, { caller }) => {

@@ -1,1 +1,0 @@
-export { mapInOrder as mapInBatches } from './concurrently.ts'
