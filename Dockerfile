@@ -1,4 +1,4 @@
-# A peer of the cluster for servers. `docker build -t pinswarm .`, then docs/server.md.
+# The server image. Build it with `docker build -t pinswarm .`, and see docs/server.md.
 FROM node:24-bookworm-slim AS build
 WORKDIR /build
 COPY package.json package-lock.json ./
@@ -6,7 +6,7 @@ RUN npm ci --no-audit --no-fund
 COPY . .
 RUN npm run build
 
-# What the programs import when they run, as the lock file names it.
+# Runtime dependencies, at the versions in the lock file.
 FROM node:24-bookworm-slim AS packages
 WORKDIR /app
 COPY package.json package-lock.json ./
@@ -21,7 +21,7 @@ COPY package.json LICENSE-MIT LICENSE-APACHE ./
 COPY --from=packages /app/node_modules ./node_modules
 COPY --from=build /build/dist ./dist
 COPY --chmod=755 docker/entrypoint.sh docker/healthcheck.mjs /usr/local/bin/
-# The user ID is that of the image of IPFS Cluster in Go: its volumes are taken over as they are.
+# The user ID matches the Go IPFS Cluster image, so that its volumes work unchanged.
 RUN for program in service ctl follow; do ln -s "/app/dist/bin/ipfs-cluster-$program.js" "/usr/local/bin/ipfs-cluster-$program"; done \
   && ln -s /app/dist/bin/pinswarm.js /usr/local/bin/pinswarm \
   && install -d -o node -g node -m 700 /data/ipfs-cluster /data/shared

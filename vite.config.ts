@@ -3,7 +3,7 @@ import { defineConfig } from 'vite'
 import { policyInPage } from './node/apis/csp.ts'
 import { shrinkBundle } from './node/build/bundle-patches.ts'
 
-// The dashboard as static files that work from any path: /webui of a peer, a web server, or IPFS.
+// Builds the dashboard as static files that work from any path: /webui of a peer, a web server, or IPFS.
 export default defineConfig({
   root: fileURLToPath(new URL('web/dashboard', import.meta.url)),
   base: './',

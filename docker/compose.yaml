@@ -1,4 +1,4 @@
-# Three members that are one cluster, each with a store of its own. In the folder of the clone:
+# A cluster of three peers, each with an embedded store. Run these commands in the root of the clone:
 #   echo "PINSWARM_PASSWORD=$(openssl rand -hex 16)" > docker/.env
 #   docker compose -f docker/compose.yaml up --build --detach --wait
 name: pinswarm
@@ -8,11 +8,11 @@ x-member: &member
   # Service `one` builds the image for all members. It is not in a registry.
   pull_policy: never
   restart: unless-stopped
-  # Running work ends, and what was acknowledged is closed in order.
+  # Allows time for a graceful shutdown.
   stop_grace_period: 30s
   environment: &environment
     IPFS_CLUSTER_IPFS: helia
-    # Here the first one leaves the cluster secret, and each its address.
+    # The first peer writes the cluster secret to this volume, and every peer writes its address.
     IPFS_CLUSTER_SHARED: /data/shared
 
 services:
@@ -26,7 +26,7 @@ services:
       CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: /ip4/0.0.0.0/tcp/9094
       CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: admin:${PINSWARM_PASSWORD:?set the password of the API in docker/.env}
     ports:
-      # The REST API and the dashboard, for this machine alone.
+      # The REST API and the dashboard, reachable only from the host.
       - 127.0.0.1:9094:9094
     volumes:
       - one:/data/ipfs-cluster

@@ -1,10 +1,10 @@
 #!/bin/sh
-# What the container runs: a configuration where there is none yet, then ipfs-cluster-service with the container's arguments.
+# Creates a configuration if there is none, then runs ipfs-cluster-service with the container's arguments.
 set -eu
 
 ipfs-cluster-service --version
 
-# Members that share a folder are one cluster: the first one makes its secret, each leaves its address for the others.
+# Peers that share a folder form one cluster. The first peer generates the secret, and each peer writes its address there.
 shared=${IPFS_CLUSTER_SHARED:-}
 host=${HOSTNAME:-$(hostname)}
 
@@ -27,7 +27,7 @@ else
   echo "Initializing default configuration..."
   if [ -n "$shared" ] && [ -z "${CLUSTER_SECRET:-}" ]; then
     (umask 077 && od -An -vtx1 -N32 /dev/urandom | tr -d ' \n' > "$shared/$host.new")
-    # Only one of those that start together succeeds.
+    # If several peers start at once, only one of them succeeds in writing the secret.
     ln "$shared/$host.new" "$shared/secret" 2> /dev/null || true
     rm "$shared/$host.new"
     CLUSTER_SECRET=$(cat "$shared/secret") ipfs-cluster-service init --consensus "$IPFS_CLUSTER_CONSENSUS" --ipfs "$IPFS_CLUSTER_IPFS"
@@ -39,11 +39,11 @@ fi
 if [ -n "$shared" ]; then
   id=$(sed -n 's/.*"id": *"\([^"]*\)".*/\1/p' "$IPFS_CLUSTER_PATH/identity.json")
   echo "/dns4/$host/tcp/9096/p2p/$id" > "$shared/$host.address"
-  # Written before the others are read: of any two, one knows the other.
+  # Write this peer's address before reading the others, so that of any two peers at least one knows the other.
   others=$(cat "$shared"/*.address | grep -v "/p2p/$id\$" | paste -sd, -) || true
   if [ -n "$others" ] && [ -z "${CLUSTER_PEERADDRESSES:-}" ]; then export CLUSTER_PEERADDRESSES="$others"; fi
 
-  # With Raft, addresses alone make no cluster: the first member founds it, and the others join with --bootstrap.
+  # With Raft, addresses are not enough: the first peer creates the cluster, and the others join with --bootstrap.
   if grep -q '"raft": *{' "$IPFS_CLUSTER_PATH/service.json" && is_plain_daemon "$@" && ! has_init_peerset; then
     echo "$id" > "$shared/$host.new"
     ln "$shared/$host.new" "$shared/founder" 2> /dev/null || true

@@ -1,8 +1,8 @@
-// Ends with 0 when the peer can do its part. One that still fetches the pinset can: it must not be taken for broken meanwhile.
+// Exits with 0 if the peer is healthy. A peer that is still syncing the pinset counts as healthy.
 const first = (process.env.CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS || '/ip4/127.0.0.1/tcp/9094').split(',')[0].trim()
 const [, , host, , port] = first.replace('/0.0.0.0/', '/127.0.0.1/').replace('/::/', '/::1/').split('/')
 const scheme = process.env.CLUSTER_RESTAPI_SSLCERTFILE ? 'https' : 'http'
-// The certificate is for the name that others use, not for this address.
+// The certificate is issued for the public name, not for this local address.
 if (scheme === 'https') process.env.NODE_TLS_REJECT_UNAUTHORIZED = '0'
 try {
   const answer = await fetch(`${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}/health/ready`, {

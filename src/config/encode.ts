@@ -1,4 +1,5 @@
 /** Serializes a configuration to `service.json`. */
+import { encodeJson } from '../encoding/go/json.ts'
 import type { Config } from './config.ts'
 import { componentsIn, lookUp } from './document.ts'
 import type { Json, JsonObject } from './json.ts'
@@ -58,8 +59,4 @@ export function encodeConfig (config: Config, original: JsonObject = {}): JsonOb
 /**
  * Formats JSON as the Go implementation does: two-space indentation, `<`, `>` and `&` escaped, and no trailing newline.
  */
-export const configText = (document: JsonObject): string =>
-  JSON.stringify(document, null, 2).replaceAll(
-    /[<>&\u2028\u2029]/g,
-    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
-  )
+export const configText = (document: JsonObject): string => encodeJson(document, '  ')
