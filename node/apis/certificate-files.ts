@@ -18,7 +18,7 @@ const sequence = 0x30
 async function readPem (path: string, key: string): Promise<string> {
   try {
     const bytes = await readFile(path)
-    if (bytes[0] === sequence) throw new Error(`${path} is DER or PKCS #12: save it as PEM (Base64)`)
+    if (bytes[0] === sequence) throw new Error(`${path} is in DER or PKCS #12 format. Convert it to PEM (Base64)`)
     return decodeText(bytes, path)
   } catch (error) {
     throw new InvalidConfigError(key, errorText(error), { cause: error })
@@ -64,14 +64,14 @@ export async function certificateOf (
 ): Promise<TlsOptions | undefined> {
   const read = async (): Promise<Certificate | undefined> =>
     await readCertificate(folder, `api.${section}.ssl`, sslCertFile, sslKeyFile)
-  const versionNow = async (): Promise<string> =>
+  const currentVersion = async (): Promise<string> =>
     `${await fileVersion(folder.at(sslCertFile))} ${await fileVersion(folder.at(sslKeyFile))}`
-  let version = await versionNow()
+  let version = await currentVersion()
   const certificate = await read()
   return certificate === undefined ? undefined : {
     ...certificate,
     renewed: async () => {
-      const now = await versionNow()
+      const now = await currentVersion()
       if (now === version) return undefined
       version = now
       return await read()

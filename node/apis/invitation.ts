@@ -47,11 +47,11 @@ export async function resolvedInvitation (
 ): Promise<Invitation> {
   const { announceMultiaddress: announced } = config.cluster
   if (![...addresses, ...announced].some(isDnsaddr)) return invitationOf(config, self, addresses)
-  const [here, sent] = await withTimeout(
+  const [listening, advertised] = await withTimeout(
     systemClock,
     dnsTimeout,
     {},
     async (options) => await Promise.all([addresses, announced].map((list) => resolveNames(list, resolve, options)))
   )
-  return invitationOf({ ...config, cluster: { ...config.cluster, announceMultiaddress: sent ?? [] } }, self, here ?? [])
+  return invitationOf({ ...config, cluster: { ...config.cluster, announceMultiaddress: advertised ?? [] } }, self, listening ?? [])
 }

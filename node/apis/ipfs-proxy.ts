@@ -39,13 +39,13 @@ export function upstreamOf (address: Multiaddr, secure: boolean): Upstream {
 }
 
 /** Wraps `forward` to add an Authorization header to requests that have none. */
-const withAuth = (forward: Forwarder['forward'], login: string | undefined): Forwarder['forward'] =>
-  login === undefined ? forward : async (request) => {
+const withAuth = (forward: Forwarder['forward'], authorization: string | undefined): Forwarder['forward'] =>
+  authorization === undefined ? forward : async (request) => {
     const { method, url, headers, headerList = [], body, remoteAddress, signal } = request
     return await forward(
       headers.get('authorization') !== null
         ? request
-        : { method, url, headers, headerList: [...headerList, ['Authorization', login]], body, remoteAddress, signal }
+        : { method, url, headers, headerList: [...headerList, ['Authorization', authorization]], body, remoteAddress, signal }
     )
   }
 

@@ -19,7 +19,7 @@ const common: HeaderList = [
   ['Referrer-Policy', 'no-referrer']
 ]
 const notBuilt =
-  'The dashboard is not built: run `npm run build:webui` in the clone of pinswarm, then load this page again.\n'
+  'The dashboard is not built: run `npm run build:webui` in the pinswarm repository, then reload this page.\n'
 /** Returns true if the file name contains a content hash added by the build. */
 const isHashed = (path: string): boolean => /^assets\/.+-[\w-]{8}\.\w+$/.test(path)
 
@@ -63,12 +63,12 @@ export const webUi = (folder: string): Pages => async ({ method, headers }, path
   // Redirect only browsers from `/` to the dashboard. Other clients get a 404, as they do from the Go implementation.
   if (path === '/' && method === 'GET' && headers.get('accept')?.includes('text/html') === true) return toDashboard()
   if (path !== '/webui' && !path.startsWith('/webui/')) return undefined
-  if (method !== 'GET' && method !== 'HEAD') return plain(405, 'the dashboard is only read\n', [['Allow', 'GET, HEAD']])
+  if (method !== 'GET' && method !== 'HEAD') return plain(405, 'the dashboard only supports GET and HEAD\n', [['Allow', 'GET, HEAD']])
   if (path === '/webui') return toDashboard()
   const file = fileOf(path.slice('/webui/'.length))
   const content = file === undefined ? undefined : await contentOf(folder, file)
   if (file === undefined || content === undefined) {
-    return plain(404, existsSync(join(folder, 'index.html')) ? 'the dashboard has no such file\n' : notBuilt)
+    return plain(404, existsSync(join(folder, 'index.html')) ? 'dashboard file not found\n' : notBuilt)
   }
   const etag = `"${createHash('sha256').update(content).digest('base64url').slice(0, 22)}"`
   const caching: HeaderList = [

@@ -60,7 +60,7 @@ async function* bodyOf (incoming: IncomingMessage, failure: () => Error | undefi
   }
   const failed = failure()
   if (failed !== undefined) throw failed
-  if (!incoming.complete) throw new Error('the connection closed before the end of the answer')
+  if (!incoming.complete) throw new Error('the connection closed before the response was complete')
 }
 
 const hasTrailers = (incoming: IncomingMessage): boolean => incoming.headers.trailer !== undefined
@@ -81,7 +81,7 @@ async function connectOptions (endpoint: DirectEndpoint, signal: AbortSignal): P
 }
 
 /** TLS options that decide which server certificates are accepted. */
-type Trust = Pick<ConnectionOptions, 'ca' | 'rejectUnauthorized'>
+type TrustOptions = Pick<ConnectionOptions, 'ca' | 'rejectUnauthorized'>
 
 interface ExchangeOptions {
   readonly signal: AbortSignal
@@ -93,7 +93,7 @@ interface ExchangeOptions {
 async function exchange (
   endpoint: DirectEndpoint,
   request: ClientRequest,
-  trust: Trust,
+  trust: TrustOptions,
   { signal, onConnect }: ExchangeOptions
 ): Promise<ClientResponse> {
   const url = new URL(request.url)
@@ -180,7 +180,7 @@ const unknownSigner =
  * Sends the request. If Node's bundled CA certificates cannot verify the server, retries with the system's CA
  * certificates, which Go programs also trust. They are not used first because loading them is slow.
  */
-async function trustingExchange (
+async function exchangeWithCaFallback (
   endpoint: Endpoint,
   request: ClientRequest,
   checkCertificate: boolean,
@@ -238,14 +238,14 @@ export const nodeTransport =
       timeout === 0 ? Infinity : timeout / endpoints.length
     )
     for (const [index, endpoint] of endpoints.entries()) {
-      const silent = new AbortController()
+      const connectAbort = new AbortController()
       const isLast = index === endpoints.length - 1
       const timer = isLast ? undefined : setTimeout(() => {
-        silent.abort()
+        connectAbort.abort()
       }, limit)
-      const signal = anySignal([request.signal, deadline, silent.signal])
+      const signal = anySignal([request.signal, deadline, connectAbort.signal])
       try {
-        const response = await trustingExchange(endpoint, request, checkCertificate, {
+        const response = await exchangeWithCaFallback(endpoint, request, checkCertificate, {
           signal,
           onConnect: () => {
             clearTimeout(timer)
@@ -256,14 +256,14 @@ export const nodeTransport =
             signal.clear()
           }),
           (error) =>
-            timedOut() ? new TimeoutError(`no whole answer within ${timeout / 1000} seconds`, { cause: error }) : error
+            timedOut() ? new TimeoutError(`the response did not complete within ${timeout / 1000} seconds`, { cause: error }) : error
         )
         return { ...response, body }
       } catch (error) {
         signal.clear()
-        if (timedOut()) throw new TimeoutError(`no answer within ${timeout / 1000} seconds`, { cause: error })
-        if (!silent.signal.aborted && !(error instanceof ConnectError)) throw error
-        failures.push(silent.signal.aborted ? 'no connection came about in time' : errorText(error))
+        if (timedOut()) throw new TimeoutError(`no response within ${timeout / 1000} seconds`, { cause: error })
+        if (!connectAbort.signal.aborted && !(error instanceof ConnectError)) throw error
+        failures.push(connectAbort.signal.aborted ? 'connection timeout' : errorText(error))
       } finally {
         clearTimeout(timer)
       }

@@ -14,7 +14,10 @@ import { codeOf } from '../system/files.ts'
 const maxUrlBytes = 128 * 1024
 /** Number of header bytes accepted beyond `max_header_bytes`, as in the Go implementation. */
 const headerSlack = 4096
-/** How long a refused client may go on sending, in ms. Closing earlier could reset the connection and lose the response. */
+/**
+ * How long a client may keep sending after its request was rejected, in ms. Closing the socket sooner could reset the
+ * connection before the client reads the error response.
+ */
 const lingerTime = 1000
 
 /** Maps the codes of client errors to the HTTP status that Node responds with. Unlisted codes get status 400. */
@@ -38,7 +41,7 @@ export class HeadLimits {
     return this.#url + this.#headers + 1
   }
 
-  #refusal (): ApiResponse {
+  #tooLarge (): ApiResponse {
     return this.#problem(
       431,
       `the request exceeds the limit of ${this.#url} bytes for the URL or of ${this.#headers} bytes for the headers. Split it into several requests, or raise max_header_bytes`,
@@ -50,7 +53,7 @@ export class HeadLimits {
   check ({ url = '', rawHeaders, socket }: IncomingMessage, outgoing: ServerResponse): ApiResponse | undefined {
     this.#responses.set(socket, outgoing)
     const headers = rawHeaders.reduce((sum, text) => sum + text.length, 0)
-    return url.length > this.#url || headers > this.#headers ? this.#refusal() : undefined
+    return url.length > this.#url || headers > this.#headers ? this.#tooLarge() : undefined
   }
 
   /** Handles a parser error as Node does, but adds a response body that states the size limits. */
@@ -64,7 +67,7 @@ export class HeadLimits {
     if (!socket.writable || isResponding) {
       socket.destroy()
     } else if (isTooLarge) {
-      const { body } = this.#refusal()
+      const { body } = this.#tooLarge()
       const text = typeof body === 'string' ? body : ''
       socket.end(
         `${headOf(431)}Content-Type: application/json\r\nContent-Length: ${Buffer.byteLength(text)}\r\n\r\n${text}`

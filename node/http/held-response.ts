@@ -20,18 +20,18 @@ class ReadAhead {
   readonly #spool = new Spool()
   #isAhead = true
   #isEnded = false
-  #grown = Promise.withResolvers<void>()
+  #changed = Promise.withResolvers<void>()
   /** Settles when buffering stops. Rejects with the error that stopped it, if any. */
   readonly taken: Promise<void>
-  #isTaken = false
+  #isBuffered = false
 
   constructor (source: AsyncIterable<Uint8Array>) {
     this.#source = source[Symbol.asyncIterator]()
-    this.taken = this.#take()
+    this.taken = this.#buffer()
     this.taken.catch(() => {})
   }
 
-  async #take (): Promise<void> {
+  async #buffer (): Promise<void> {
     try {
       while (this.#isAhead) {
         const { done, value } = await this.#source.next()
@@ -40,17 +40,17 @@ class ReadAhead {
           return
         }
         await this.#spool.push(value)
-        this.#grow()
+        this.#notify()
       }
     } finally {
-      this.#isTaken = true
-      this.#grow()
+      this.#isBuffered = true
+      this.#notify()
     }
   }
 
-  #grow (): void {
-    this.#grown.resolve()
-    this.#grown = Promise.withResolvers()
+  #notify (): void {
+    this.#changed.resolve()
+    this.#changed = Promise.withResolvers()
   }
 
   release (): void {
@@ -60,11 +60,11 @@ class ReadAhead {
   async *read (): AsyncGenerator<Uint8Array> {
     try {
       for (;;) {
-        const [isLast, { promise: grown }] = [this.#isTaken, this.#grown]
+        const [isLast, { promise: changed }] = [this.#isBuffered, this.#changed]
         const chunk = await this.#spool.take()
         if (chunk.length > 0) yield chunk
         else if (isLast) break
-        else await grown
+        else await changed
       }
       await this.taken
       while (!this.#isEnded) {

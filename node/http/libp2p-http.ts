@@ -65,7 +65,7 @@ export async function openLibp2pHttp (
 ): Promise<Libp2pHttpHost> {
   const usable = listen.filter((address) => !isQuic(address))
   if (usable.length === 0) {
-    throw new InvalidConfigError(listenKey, 'names no TCP or WebSocket address: QUIC is not spoken here')
+    throw new InvalidConfigError(listenKey, 'must include a TCP or WebSocket address: QUIC is not supported')
   }
   const node = await createLibp2p({
     ...baseOptions(),
@@ -135,7 +135,7 @@ export async function connectLibp2pHttp (
     })
     const [id] = found.flatMap((each) => each.getComponents().findLast(({ name }) => name === 'p2p')?.value ?? [])
     if (id === undefined) {
-      throw new Error(`${address} names no peer${failures.length === 0 ? '' : `: ${failures.join('; ')}`}`)
+      throw new Error(`${address} does not resolve to a peer ID${failures.length === 0 ? '' : `: ${failures.join('; ')}`}`)
     }
     return [peerIdFromString(id), found.filter((each) => each.toString().endsWith(`/p2p/${id}`))]
   }

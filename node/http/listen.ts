@@ -26,7 +26,7 @@ export async function listenOptions (
   key: string,
   all: readonly string[] = []
 ): Promise<ListenOptions> {
-  const refused = (reason: string, cause?: unknown): InvalidConfigError =>
+  const invalid = (reason: string, cause?: unknown): InvalidConfigError =>
     new InvalidConfigError(key, `${address}: ${reason}`, { cause })
   if (address.startsWith('/unix/')) {
     const path = address.slice('/unix'.length)
@@ -36,22 +36,22 @@ export async function listenOptions (
   try {
     components = multiaddr(address).getComponents()
   } catch (cause) {
-    throw refused('not a multiaddr', cause)
+    throw invalid('not a multiaddr', cause)
   }
   const [host, tcp, ...rest] = components
   const isHttp = rest.every(({ name }) => name === 'http' || name === 'https')
   if (host?.value === undefined || tcp?.value === undefined || tcp.name !== 'tcp' || !isHttp) {
-    throw refused('must be /ip4/…/tcp/…, /ip6/…/tcp/…, /dns…/tcp/… or /unix/…')
+    throw invalid('must be /ip4/…/tcp/…, /ip6/…/tcp/…, /dns…/tcp/… or /unix/…')
   }
   const port = Number(tcp.value)
   if (host.name === 'ip4') return { host: host.value, port }
   if (host.name === 'ip6') return { host: host.value, port, ipv6Only: sharesPort(address, all) }
-  if (!['dns', 'dns4', 'dns6'].includes(host.name)) throw refused('must name an IP address or a host')
+  if (!['dns', 'dns4', 'dns6'].includes(host.name)) throw invalid('must start with an IP address or a host name')
   const family = host.name === 'dns4' ? 4 : host.name === 'dns6' ? 6 : 0
   try {
     return { host: (await lookup(host.value, { family })).address, port }
   } catch (cause) {
-    throw refused(`does not resolve: ${errorText(cause)}`, cause)
+    throw invalid(`failed to resolve the host name: ${errorText(cause)}`, cause)
   }
 }
 

@@ -14,7 +14,7 @@ export interface ProxiedOptions {
 }
 
 /** Matches the error codes that mean the proxy or the target host could not be reached. */
-const unreached =
+const connectErrorCodes =
   /^(?:E(?:CONNREFUSED|NOTFOUND|HOSTUNREACH|NETUNREACH|AI_AGAIN|TIMEDOUT)|UND_ERR_(?:CONNECT_TIMEOUT|ABORTED|INVALID_ARG|PRX_TLS))$/
 
 /** Sends the request through the proxy. `unreachable` creates the error that triggers failover to the next endpoint. */
@@ -33,7 +33,7 @@ export async function proxiedExchange (
     headersTimeout: 0,
     bodyTimeout: 0
   })
-  const failed = (reason: string, cause?: unknown): Error => unreachable(`by the proxy ${proxy.host}: ${reason}`, cause)
+  const failed = (reason: string, cause?: unknown): Error => unreachable(`via proxy ${proxy.host}: ${reason}`, cause)
   try {
     const response = await send(url, {
       dispatcher,
@@ -53,12 +53,12 @@ export async function proxiedExchange (
     // The API sends its errors as JSON. An error in another format comes from the proxy.
     if (response.statusCode >= 400 && header('content-type')?.includes('json') !== true) {
       await response.body.dump()
-      throw failed(`it answered ${response.statusCode}`)
+      throw failed(`the proxy responded with HTTP ${response.statusCode}`)
     }
     return { status: response.statusCode, header, body: response.body }
   } catch (cause) {
     const code = cause instanceof Error && 'code' in cause ? String(cause.code) : ''
-    if (signal.aborted || !unreached.test(code)) throw cause
+    if (signal.aborted || !connectErrorCodes.test(code)) throw cause
     throw failed(errorText(cause), cause)
   }
 }

@@ -61,9 +61,9 @@ export function proxyFor (url: URL, environment: Environment): URL | undefined {
   }
   // Refuse HTTP_PROXY in a CGI program: there it holds the request's `Proxy` header, which any client can set.
   if (name === 'HTTP_PROXY' && (environment['REQUEST_METHOD'] ?? '') !== '') {
-    throw new Error('HTTP_PROXY does not count in a CGI environment (REQUEST_METHOD is set)')
+    throw new Error('HTTP_PROXY cannot be used in a CGI environment (REQUEST_METHOD is set)')
   }
   const address = /^[a-z][a-z0-9+.-]*:\/\//i.test(given) ? given : `http://${given}`
-  if (!URL.canParse(address)) throw new Error(`${name} is not the address of a proxy`)
+  if (!URL.canParse(address)) throw new Error(`${name} is not a valid proxy URL`)
   return new URL(address)
 }

@@ -108,35 +108,35 @@ class Batch {
 
 /** A streamed response yields to the event loop after this many bytes, so that new requests are served. */
 const yieldBytes = 16_384
-/** After this many bytes, a streamed response also pauses for pending requests that take several event loop turns. */
+/** After this many bytes, a streamed response also waits briefly for other in-flight requests to finish. */
 const waitBytes = 49_152
 
 async function sendBody (
   outgoing: ServerResponse,
   body: AsyncIterable<Uint8Array>,
-  turns: ResponseScheduler
+  scheduler: ResponseScheduler
 ): Promise<number> {
   const batch = new Batch(outgoing)
-  let [sent, turned, waited] = [0, 0, 0]
+  let [sent, yieldedAt, waited] = [0, 0, 0]
   for await (const chunk of body) {
     if (outgoing.destroyed) break
     sent += chunk.length
     if (!batch.push(chunk) || outgoing.writableNeedDrain) await drained(outgoing)
-    if (sent - turned < yieldBytes) continue
-    turned = sent
+    if (sent - yieldedAt < yieldBytes) continue
+    yieldedAt = sent
     if (sent - waited < waitBytes) {
       await turn()
       continue
     }
     waited = sent
-    await turns.next()
+    await scheduler.next()
   }
   batch.flush()
   return sent
 }
 
 /**
- * Sends the response and returns the body size in bytes. While streaming a body, uses the `turns` scheduler to let
+ * Sends the response and returns the body size in bytes. While streaming a body, uses `scheduler` to let
  * other requests run. `beforeEnd` runs just before the response is ended.
  *
  * Rejects if the body fails after the headers were sent. The caller must then destroy the connection, or the client
@@ -145,7 +145,7 @@ async function sendBody (
 export async function send (
   outgoing: ServerResponse,
   response: ApiResponse,
-  turns: ResponseScheduler,
+  scheduler: ResponseScheduler,
   beforeEnd: () => Promise<void>
 ): Promise<number> {
   const grouped = new Map<string, string | string[]>()
@@ -183,7 +183,7 @@ export async function send (
     return length
   } else {
     outgoing.flushHeaders()
-    const length = await sendBody(outgoing, body, turns)
+    const length = await sendBody(outgoing, body, scheduler)
     if (outgoing.destroyed) return length
     await beforeEnd()
     const trailers = await response.trailers ?? []

@@ -17,20 +17,19 @@ const chunksPerTurn = 4
 
 /** Tracks pending requests and delays streamed responses in their favor. */
 export class ResponseScheduler {
-  readonly #patience: number
-  readonly #short: number
+  readonly #maxWait: number
+  readonly #shortRequestTime: number
   readonly #waiting = new Set<() => void>()
   #running = 0
   /**
-   * The most recently scheduled event loop turn, and how many more chunks may run in it. Cleared once that turn has
-   * run.
+   * The most recently scheduled event loop turn and its remaining capacity in chunks. Cleared after that turn has run.
    */
-  #last: { readonly come: Promise<void>, places: number } | undefined
+  #last: { readonly reached: Promise<void>, slots: number } | undefined
   #newest = 0
 
   constructor ({ patience = 2, short = 25 }: TurnsOptions = {}) {
-    this.#patience = patience
-    this.#short = short
+    this.#maxWait = patience
+    this.#shortRequestTime = short
   }
 
   /** Number of streamed responses that are currently waiting. */
@@ -44,7 +43,7 @@ export class ResponseScheduler {
     this.#newest = performance.now()
     return () => {
       if (--this.#running > 0) return
-      for (const go of this.#waiting) go()
+      for (const resume of this.#waiting) resume()
     }
   }
 
@@ -54,33 +53,33 @@ export class ResponseScheduler {
    */
   async #slot (): Promise<void> {
     let last = this.#last
-    if (last === undefined || last.places === 0) {
-      const before = last?.come
+    if (last === undefined || last.slots === 0) {
+      const before = last?.reached
       this.#last = last = {
-        come: (async () => {
+        reached: (async () => {
           await before
           await turn()
         })(),
-        places: chunksPerTurn
+        slots: chunksPerTurn
       }
     }
-    last.places--
-    await last.come
+    last.slots--
+    await last.reached
     if (this.#last === last) this.#last = undefined
   }
 
   /** Resolves when a streamed response may produce its next chunk. */
   async next (): Promise<void> {
     await this.#slot()
-    if (this.#running === 0 || performance.now() - this.#newest > this.#short) return
+    if (this.#running === 0 || performance.now() - this.#newest > this.#shortRequestTime) return
     await new Promise<void>((resolve) => {
-      const go = (): void => {
+      const resume = (): void => {
         clearTimeout(timer)
-        this.#waiting.delete(go)
+        this.#waiting.delete(resume)
         resolve()
       }
-      const timer = setTimeout(go, this.#patience)
-      this.#waiting.add(go)
+      const timer = setTimeout(resume, this.#maxWait)
+      this.#waiting.add(resume)
     })
   }
 }

@@ -105,7 +105,7 @@ class ApiHttpServer implements HttpServer {
   /** In-flight requests, keyed by the controller that aborts them. */
   readonly #running = new Map<AbortController, Promise<void>>()
   #stopping = false
-  readonly #turns: ResponseScheduler
+  readonly #scheduler: ResponseScheduler
   readonly #limits: HeadLimits
   readonly #pipeline = new PipelineQueue()
 
@@ -115,7 +115,7 @@ class ApiHttpServer implements HttpServer {
     this.#log = components.logger.forComponent(facility)
     this.#options = options
     this.#limits = new HeadLimits(options.maxHeaderBytes, options.problem)
-    this.#turns = new ResponseScheduler(options.turns)
+    this.#scheduler = new ResponseScheduler(options.turns)
     const log = components.logger.forComponent(`${facility}log`)
     this.#accessLog = options.accessLog ?? ((line) => {
       log.info(line)
@@ -155,7 +155,7 @@ class ApiHttpServer implements HttpServer {
       this.#inner.emit('listening')
     }
     socket.on('error', (error) => {
-      this.#log.debug('a connection broke: %s', error.message)
+      this.#log.debug('connection error: %s', error.message)
     })
     this.#inner.emit('connection', socket)
   }
@@ -219,7 +219,7 @@ class ApiHttpServer implements HttpServer {
       tls.renewed?.().then((renewed) => {
         if (renewed !== undefined) server.setSecureContext(contextWith(renewed))
       }).catch((error: unknown) => {
-        this.#log.error('the renewed certificate cannot be used:', errorText(error))
+        this.#log.error('failed to load the renewed certificate:', errorText(error))
       })
     })
   }
@@ -239,12 +239,12 @@ class ApiHttpServer implements HttpServer {
       }, Math.min(this.#options.writeTimeout, longestTimer))
     const closed = new Promise<void>((resolve) => {
       outgoing.once('close', () => {
-        if (!outgoing.writableFinished) abort.abort(new Error('the client is gone'))
+        if (!outgoing.writableFinished) abort.abort(new Error('the client disconnected'))
         resolve()
       })
     })
     outgoing.on('error', (error) => {
-      this.#log.debug('answering %s %s: %s', incoming.method, redactUrl(incoming.url), error.message)
+      this.#log.debug('failed to respond to %s %s: %s', incoming.method, redactUrl(incoming.url), error.message)
     })
     incoming.on('error', () => {})
     let length = 0
@@ -254,15 +254,15 @@ class ApiHttpServer implements HttpServer {
         this.#limits.check(incoming, outgoing) ?? await this.#respond(request),
         request.body
       )
-      // Close the connection if `100 Continue` was never sent. The server could not tell whether further bytes are the
-      // upload or the next request.
+      // Close the connection if `100 Continue` was never sent, because the server cannot tell whether further bytes
+      // belong to the upload or to the next request.
       if (request.body?.isUnwanted === true) outgoing.setHeader('Connection', 'close')
-      length = await send(outgoing, response, this.#turns, async () => {
+      length = await send(outgoing, response, this.#scheduler, async () => {
         if (!incoming.complete && !incoming.destroyed) await drainUpload(incoming, outgoing)
       })
     } catch (error) {
       if (!abort.signal.aborted) {
-        this.#log.warn('answering %s %s: %s', incoming.method, redactUrl(incoming.url), errorText(error))
+        this.#log.warn('failed to respond to %s %s: %s', incoming.method, redactUrl(incoming.url), errorText(error))
       }
       abortResponse(incoming, outgoing)
     }
@@ -272,7 +272,7 @@ class ApiHttpServer implements HttpServer {
   }
 
   async #respond (request: ApiRequest): Promise<ApiResponse> {
-    const done = this.#turns.begin()
+    const done = this.#scheduler.begin()
     try {
       return await this.#api.fetch(request)
     } finally {

@@ -73,7 +73,7 @@ export class StreamSocket extends Duplex {
     try {
       while ((await this.#source.next()).done !== true) { /* discard */ }
     } catch {
-      /* reset by either side */
+      /* The stream was reset, so there is nothing left to read. */
     } finally {
       clearTimeout(timer)
     }

@@ -7,7 +7,7 @@ const proxyHeaders = ['via', 'forwarded', 'x-forwarded-for'] as const
 export class Upload implements AsyncIterable<Uint8Array> {
   readonly #incoming: IncomingMessage
   readonly #sendContinue: (() => void) | undefined
-  #isTaken = false
+  #isStarted = false
 
   /** `sendContinue` sends `100 Continue` to a client that is waiting for it (`Expect: 100-continue`). */
   constructor (incoming: IncomingMessage, sendContinue: (() => void) | undefined) {
@@ -20,8 +20,8 @@ export class Upload implements AsyncIterable<Uint8Array> {
    * body is discarded.
    */
   [Symbol.asyncIterator] (): AsyncIterator<Uint8Array> {
-    if (!this.#isTaken) this.#sendContinue?.()
-    this.#isTaken = true
+    if (!this.#isStarted) this.#sendContinue?.()
+    this.#isStarted = true
     const chunks = this.#incoming.iterator({ destroyOnReturn: false }) as AsyncIterator<Uint8Array>
     return {
       next: async () => await chunks.next(),
@@ -35,7 +35,7 @@ export class Upload implements AsyncIterable<Uint8Array> {
 
   /** Whether the API has started reading the body. */
   get isTaken (): boolean {
-    return this.#isTaken
+    return this.#isStarted
   }
   /** Whether more of the body is still to be received. */
   get isUnderWay (): boolean {
@@ -43,7 +43,7 @@ export class Upload implements AsyncIterable<Uint8Array> {
   }
   /** Whether the client is still waiting for `100 Continue` because the API has not read the body. */
   get isUnwanted (): boolean {
-    return this.#sendContinue !== undefined && !this.#isTaken
+    return this.#sendContinue !== undefined && !this.#isStarted
   }
 
   /**

@@ -94,7 +94,7 @@ const levelOf = (word: string): Level => {
   if (level === undefined) {
     throw new InvalidConfigError(
       'loglevel',
-      `${JSON.stringify(word)} is not a level: debug, info, warn, error or fatal`
+      `invalid log level ${JSON.stringify(word)}: use debug, info, warn, error or fatal`
     )
   }
   return level
@@ -128,7 +128,7 @@ const textOf = (value: unknown): string => {
 /** Substitutes values for placeholders such as `%s`, and appends the remaining values. */
 function fill (message: string, values: readonly unknown[]): string {
   let used = 0
-  const text = message.replaceAll(/%[sdiocp]/gi, (place) => used < values.length ? textOf(values[used++]) : place)
+  const text = message.replaceAll(/%[sdiocp]/gi, (placeholder) => used < values.length ? textOf(values[used++]) : placeholder)
   return [text, ...values.slice(used).map(textOf)].join(' ')
 }
 
@@ -249,7 +249,7 @@ export function loggerFromEnvironment (
   let toFile = file === undefined ? undefined : createWriteStream(file, { flags: 'a' })
   toFile?.on('error', (error) => {
     toFile = undefined
-    process.stderr.write(`GOLOG_FILE: ${errorText(error)}: the log goes on without it\n`)
+    process.stderr.write(`GOLOG_FILE: ${errorText(error)}. Continuing without the log file\n`)
   })
   const write = toFile === undefined && output === undefined
     ? undefined

@@ -38,7 +38,7 @@ const exportTimeout = 3000
 /** Maximum number of queued spans. Further spans are dropped. */
 const queueSize = 8192
 /** Minimum interval between warnings about failed exports, in ms. */
-const quietTime = 600_000
+const warnInterval = 600_000
 
 const kinds = { internal: SpanKind.INTERNAL, server: SpanKind.SERVER, client: SpanKind.CLIENT } as const
 const propagator = new W3CTraceContextPropagator()
@@ -78,12 +78,12 @@ export function openTracing (config: TracingConfig, components: TracingComponent
       })
     ]
   })
-  log.info(`traces are sent to ${url}`)
+  log.info(`sending traces to ${url}`)
   return {
     tracer: new PeerTracer(provider.getTracer('pinswarm', version)),
     stop: async () => {
       await provider.shutdown().catch((error: unknown) => {
-        log.warn('some traces are lost:', errorText(error))
+        log.warn('failed to export the remaining traces:', errorText(error))
       })
     }
   }
@@ -97,18 +97,18 @@ function withErrorLog (exporter: SpanExporter, url: string, log: Logger): SpanEx
       exporter.export(spans, ({ code, error }) => {
         if (code !== ExportResultCode.SUCCESS) {
           lost += spans.length
-          if (performance.now() - loggedAt > quietTime) {
+          if (performance.now() - loggedAt > warnInterval) {
             loggedAt = performance.now()
             isLogged = true
             log.warn(
-              `the collector at ${url} does not take traces: ${lost} spans are lost:`,
-              errorText(error ?? 'no reason was given')
+              `failed to export traces to ${url}, dropped ${lost} spans:`,
+              errorText(error ?? 'unknown error')
             )
             lost = 0
           }
         } else if (isLogged) {
           isLogged = false
-          log.info(`the collector at ${url} takes traces again`)
+          log.info(`resumed exporting traces to ${url}`)
         }
         done({ code: ExportResultCode.SUCCESS })
       })
@@ -125,9 +125,9 @@ function withErrorLog (exporter: SpanExporter, url: string, log: Logger): SpanEx
 class PeerTracer implements Tracer {
   readonly #recorder: Recorder
   /**
-   * Holds the current span, separately for each peer and independently of other tracing in the process. Code that
-   * outlives its request, such as a connection handler, still finds that request's span here, so spans that have ended
-   * are ignored.
+   * Holds the current span. Each peer has its own storage, independent of other tracing in the process. Spans that have
+   * ended are ignored, because code that outlives a request, such as a connection handler, still sees that request's
+   * span here.
    */
   readonly #storage = new AsyncLocalStorage<PeerSpan>()
 

@@ -40,7 +40,7 @@ export class CarImport {
 
   async add (entry: AddEntry): Promise<void> {
     if (entry.kind !== 'file') throw new DecodeError('expected CAR file is not of type file')
-    if (this.#root !== undefined) throw new DecodeError('a CAR upload is a single file')
+    if (this.#root !== undefined) throw new DecodeError('a CAR upload must contain exactly one file')
     const { roots, blocks } = await readCar(entry.content)
     const [root] = roots
     if (root === undefined || roots.length > 1) throw new DecodeError('only CAR files with a single root are supported')
@@ -49,7 +49,7 @@ export class CarImport {
     let size: number | undefined
     for await (const block of blocks) {
       if (!codecs.has(block.cid.code)) {
-        throw new InvalidValueError('format', `block ${block.cid} is neither dag-pb nor raw nor dag-cbor`)
+        throw new InvalidValueError('format', `block ${block.cid} has an unsupported codec: use dag-pb, raw or dag-cbor`)
       }
       if (!await matchesCid(block.cid, block.bytes)) throw new BlockMismatchError(block.cid)
       bytes += block.bytes.length

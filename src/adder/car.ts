@@ -31,7 +31,7 @@ class ByteReader {
   async take (length: number): Promise<Uint8Array> {
     const parts: Uint8Array[] = []
     for (let missing = length; missing > 0;) {
-      if (this.#rest.length === 0 && !await this.#more()) throw new DecodeError('CAR: unexpected end')
+      if (this.#rest.length === 0 && !await this.#more()) throw new DecodeError('CAR: unexpected end of data')
       const part = this.#rest.subarray(0, missing)
       this.#rest = this.#rest.subarray(part.length)
       missing -= part.length
@@ -49,7 +49,7 @@ class ByteReader {
       value += (byte & 0x7f) * 2 ** (7 * index)
       if (byte < 0x80) return value
     }
-    throw new DecodeError('CAR: not a length')
+    throw new DecodeError('CAR: invalid section length')
   }
 
   /**
@@ -58,7 +58,7 @@ class ByteReader {
    */
   async skipPadding (): Promise<void> {
     do {
-      if (this.#rest.some((byte) => byte !== 0)) throw new DecodeError('CAR: a section of 0 bytes, and more behind it')
+      if (this.#rest.some((byte) => byte !== 0)) throw new DecodeError('CAR: unexpected data after an empty section')
     } while (await this.#more())
   }
 
@@ -72,7 +72,7 @@ function decodeRoots (header: Uint8Array): readonly CID[] {
   try {
     value = dagCbor.decode(header)
   } catch (error) {
-    throw new DecodeError('CAR: the header does not parse', { cause: error })
+    throw new DecodeError('CAR: invalid header', { cause: error })
   }
   const { version, roots } = typeof value === 'object' && value !== null
     ? value as { readonly version?: unknown, readonly roots?: unknown }
@@ -87,12 +87,12 @@ function decodeRoots (header: Uint8Array): readonly CID[] {
 }
 
 const tooLarge = (length: number): DecodeError =>
-  new DecodeError(`CAR: a section of ${length} bytes: the limit for a block is ${maxBlockSize} bytes`)
+  new DecodeError(`CAR: a section of ${length} bytes exceeds the block size limit of ${maxBlockSize} bytes`)
 
 function decodeBlock (section: Uint8Array): Block {
   try {
     const [cid, bytes] = CID.decodeFirst(section)
-    if (cid.bytes.length > maxCid) throw new Error(`a CID of more than ${maxCid} bytes`)
+    if (cid.bytes.length > maxCid) throw new Error(`CID exceeds ${maxCid} bytes`)
     return { cid, bytes }
   } catch (error) {
     throw new DecodeError('CAR: a section does not begin with a CID', { cause: error })
@@ -109,7 +109,7 @@ export interface CarContent {
 export async function readCar (source: AsyncIterable<Uint8Array>): Promise<CarContent> {
   const reader = new ByteReader(source)
   const length = await reader.varint()
-  if (length === undefined || length === 0 || length > maxHeader) throw new DecodeError('CAR: no header')
+  if (length === undefined || length === 0 || length > maxHeader) throw new DecodeError('CAR: missing or oversized header')
   const roots = decodeRoots(await reader.take(length))
   return { roots, blocks: sections(reader) }
 }

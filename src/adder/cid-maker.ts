@@ -1,4 +1,4 @@
-/** Computes the CIDs of the blocks that an add creates. */
+/** Computes the CIDs of the blocks that an add operation creates. */
 import * as dagPb from '@ipld/dag-pb'
 import { CID } from 'multiformats/cid'
 import type * as raw from 'multiformats/codecs/raw'
@@ -11,7 +11,7 @@ import type { AddOptions } from './adder.ts'
 export type CidMaker = (code: typeof dagPb.code | typeof raw.code, bytes: Uint8Array) => CID | Promise<CID>
 
 /** Matches the names of hash functions that the Go implementation recognizes but kubo does not accept for blocks. */
-const refusedHash =
+const unsupportedHash =
   /^(?:identity|shake-128|keccak-(?:224|384)|blake2[bs]-\d{1,3}|murmur3-x64-64|md5|x11|poseidon-bls12_381-a2-fc1|sha2-256-trunc254-padded)$/
 
 const sha256Code = 0x12
@@ -49,10 +49,10 @@ export function cidMaker ({ hash: chosen = 'sha2-256', cidVersion = 0 }: AddOpti
   const name = chosen.toLowerCase()
   const hash = hashNamed(name)
   if (hash === undefined) {
-    if (!refusedHash.test(name)) throw new Error('hash function name not known')
+    if (!unsupportedHash.test(name)) throw new Error('hash function name not known')
     throw new InvalidValueError(
       'hash',
-      `IPFS takes no blocks of ${name}; take sha2-256, sha2-512, sha3-256, blake2b-256 or blake3`
+      `IPFS does not accept ${name} blocks. Use sha2-256, sha2-512, sha3-256, blake2b-256 or blake3`
     )
   }
   if (name !== 'sha2-256' && cidVersion === 0) throw new Error('invalid cid: invalid v0 prefix')

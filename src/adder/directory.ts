@@ -71,7 +71,7 @@ interface Hashed {
 
 /** Stores one HAMT node. Entries whose hashes share the byte at this level go into a child node. */
 async function putShard (entries: readonly Hashed[], level: number, put: PutBlock, cidOf: CidMaker): Promise<Linked> {
-  if (level === maxLevels) throw new DecodeError('the hashes of two names in a directory are the same')
+  if (level === maxLevels) throw new DecodeError('hash collision between two names in a directory')
   const links: NodeLink[] = []
   const bits = new Uint8Array(levelSize / 8)
   for (const [index, below] of [...Map.groupBy(entries, ({ hash }) => hash[level] ?? 0)].sort(([a], [b]) => a - b)) {

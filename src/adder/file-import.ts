@@ -59,7 +59,7 @@ export async function importFile (content: AsyncIterable<Uint8Array>, options: F
     const unixfs = new UnixFS({ type: 'file' })
     const full = nodes.filter((node) => bytesBelow(node) > 0n)
     for (const node of full) unixfs.addBlockSize(bytesBelow(node))
-    const made = await store(
+    const stored = await store(
       dagPb.code,
       dagPb.encode(
         dagPb.prepare({
@@ -69,7 +69,7 @@ export async function importFile (content: AsyncIterable<Uint8Array>, options: F
       ),
       unixfs
     )
-    return { ...made, size: full.reduce((sum, { size }) => sum + size, made.size) }
+    return { ...stored, size: full.reduce((sum, { size }) => sum + size, stored.size) }
   })
   return { cid: root.cid, size: Number(root.size) }
 }
@@ -77,7 +77,7 @@ export async function importFile (content: AsyncIterable<Uint8Array>, options: F
 /** Stores a symbolic link. */
 export async function importLink (target: string, { put, cidOf }: Pick<FileImport, 'put' | 'cidOf'>): Promise<Linked> {
   if (target.length > maxTarget) {
-    throw new InvalidValueError('path', `a symbolic link of more than ${maxTarget} characters`)
+    throw new InvalidValueError('path', `the symbolic link target exceeds ${maxTarget} characters`)
   }
   const bytes = dagPb.encode({ Data: new UnixFS({ type: 'symlink', data: bytesOfName(target) }).marshal(), Links: [] })
   const cid = await cidOf(dagPb.code, bytes)

@@ -1,7 +1,7 @@
 /**
- * Links the leaves of a file into a tree as the Go implementation does. Each node is created right after its last
- * child, also as in Go, because the order determines which blocks a shard holds. The layouts of ipfs-unixfs-importer
- * are not used, because they create the same nodes level by level.
+ * Links the leaves of a file into a tree. As in the Go implementation, each node is created right after its last child,
+ * because block order determines the contents of each shard. (The layouts of ipfs-unixfs-importer create the same
+ * nodes, but level by level.)
  */
 import { UnixFS } from 'ipfs-unixfs'
 import type { InProgressImportResult } from 'ipfs-unixfs-importer'

@@ -1,4 +1,4 @@
-/** Holds the directories of an add in memory until all their entries are known. */
+/** Holds the directories of an add operation in memory until all their entries are known. */
 import { DecodeError, InvalidValueError } from '../errors.ts'
 import type { CidMaker } from './cid-maker.ts'
 import type { Linked, PutBlock } from './directory.ts'
@@ -20,9 +20,9 @@ export function segmentsOf (path: string): readonly string[] {
     ? all.filter((segment) => segment !== '' && segment !== '.')
     : all
   if (segments.includes('..') || path.includes('\0')) {
-    throw new InvalidValueError('path', `${JSON.stringify(path)} is not a path below the root`)
+    throw new InvalidValueError('path', `${JSON.stringify(path)} must not contain ".." or a NUL character`)
   }
-  if (segments.length > maxDepth) throw new InvalidValueError('path', `more than ${maxDepth} folders deep`)
+  if (segments.length > maxDepth) throw new InvalidValueError('path', `exceeds the limit of ${maxDepth} nested folders`)
   return segments
 }
 
@@ -35,7 +35,7 @@ export class DirectoryTree {
     for (const segment of segments) {
       const found = folder.get(segment)
       if (found !== undefined && !(found instanceof Map)) {
-        throw new InvalidValueError('path', `${segments.join('/')} is a file and a folder`)
+        throw new InvalidValueError('path', `${segments.join('/')} is both a file and a folder`)
       }
       const next: Folder = found ?? new Map()
       if (found === undefined) {
@@ -60,7 +60,7 @@ export class DirectoryTree {
     if (name === undefined) throw new InvalidValueError('path', 'a file needs a name')
     const folder = this.#folder(segments.slice(0, -1))
     const found = folder.get(name)
-    if (found instanceof Map) throw new InvalidValueError('path', `${segments.join('/')} is a file and a folder`)
+    if (found instanceof Map) throw new InvalidValueError('path', `${segments.join('/')} is both a file and a folder`)
     if (found !== undefined && !found.cid.equals(linked.cid)) {
       throw new DecodeError(
         `two different files are named ${JSON.stringify(segments.join('/').toWellFormed())}: nothing was pinned`

@@ -104,18 +104,18 @@ export class UnixFsImport {
     }
     this.#top = segments[0]
     const { code, bytes } = smallBlock(entry.whole, this.#layout.rawLeaves)
-    const place = (cid: CID): Promise<void> | undefined => {
+    const store = (cid: CID): Promise<void> | undefined => {
       const putting = this.#put({ cid, bytes })
-      this.#place(segments, { cid, size: bytes.length })
+      this.#addFile(segments, { cid, size: bytes.length })
       const emit = (): Promise<void> | undefined => this.#emit({ name: displayName(segments), cid, size: bytes.length })
       // Emit after the put, because the allocations are known only once the first block is sent.
       return putting === undefined ? emit() : putting.then(emit)
     }
     const cid = this.#cidOf(code, bytes)
-    return cid instanceof Promise ? cid.then(place) : place(cid)
+    return cid instanceof Promise ? cid.then(store) : store(cid)
   }
 
-  /** Returns true if a file fits in one node and needs neither progress updates nor sharding. */
+  /** Returns true if the fast path applies: the file fits in one node, and progress updates and sharding are off. */
   #isSmall ({ length }: Uint8Array): boolean {
     return this.#mfs === undefined && this.#options.progress !== true && this.#smallSize !== undefined
       && length <= this.#smallSize
@@ -129,7 +129,7 @@ export class UnixFsImport {
       // A sharded add allows only one root, because unpinning one of several roots would remove the shards of all
       // roots.
       if (shard) {
-        throw new DecodeError('several files or folders in shards need a directory around them: wrap-with-directory')
+        throw new DecodeError('sharding several files or folders requires wrap-with-directory')
       }
       await this.#flush()
     }
@@ -142,11 +142,11 @@ export class UnixFsImport {
     const imported = await this.#import(entry, segments)
     await this.#mfs?.after(segments, imported)
     // A file without a name (from stdin) is always the only entry. Use its CID as its name in a wrapper directory.
-    this.#place(segments.length > 0 ? segments : [imported.cid.toString()], imported)
+    this.#addFile(segments.length > 0 ? segments : [imported.cid.toString()], imported)
     await this.#emit({ name: displayName(segments), ...imported })
   }
 
-  #place (segments: readonly string[], linked: Linked): void {
+  #addFile (segments: readonly string[], linked: Linked): void {
     this.#tree.addFile(segments, linked)
     if (segments.length === 1 && this.#options.wrapWithDirectory !== true) {
       this.#roots.set(segments[0] ?? '', linked.cid)
@@ -177,7 +177,7 @@ export class UnixFsImport {
         importerOptions(this.#options, this.#layout)
       )
     ) return { cid, size: Number(size) }
-    throw new Error('the importer made nothing of a file')
+    throw new Error('the UnixFS importer returned no result for a file')
   }
 
   async *#counted (content: AsyncIterable<Uint8Array>, segments: readonly string[]): AsyncGenerator<Uint8Array> {

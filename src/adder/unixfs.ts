@@ -19,8 +19,8 @@ const outputLimit = 64
 
 /** Adds UnixFS content and CARs. */
 export const createAdder = (components: AdderComponents): Adder => {
-  const loose: PendingParts = new Map()
-  return { add: (entries, options) => new AddOperation(components, options, loose).run(entries) }
+  const pending: PendingParts = new Map()
+  return { add: (entries, options) => new AddOperation(components, options, pending).run(entries) }
 }
 
 /** The state of one add request. */
@@ -30,15 +30,15 @@ class AddOperation {
   readonly #abort = new AbortController()
   readonly #sink: BlockSink
 
-  constructor (components: AdderComponents, options: AddOptions, loose: PendingParts) {
+  constructor (components: AdderComponents, options: AddOptions, pending: PendingParts) {
     this.#options = options
-    this.#sink = this.#sinkFor(components, options, loose)
+    this.#sink = this.#sinkFor(components, options, pending)
   }
 
-  #sinkFor (components: AdderComponents, options: AddOptions, loose: PendingParts): BlockSink {
+  #sinkFor (components: AdderComponents, options: AddOptions, pending: PendingParts): BlockSink {
     if (options.onlyHash === true) return noSink
     if (options.shard !== true) return new SingleSink(components, options, this.#abort.signal)
-    return new ShardSink(components, options, loose, this.#abort.signal, async (added) => {
+    return new ShardSink(components, options, pending, this.#abort.signal, async (added) => {
       await this.#report(added)
     })
   }
@@ -56,7 +56,7 @@ class AddOperation {
       yield* this.#output
     } finally {
       // Abort the add if the consumer stops reading.
-      this.#abort.abort(new Error('adding was given up'))
+      this.#abort.abort(new Error('the add operation was aborted'))
       detach()
       await working
     }

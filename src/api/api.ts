@@ -27,7 +27,7 @@ export interface ApiOptions extends ServiceOptions {
    * links.
    */
   readonly invitation?: (() => Invitation | Promise<Invitation>) | undefined
-  /** Additional routes that only server peers serve, as opposed to browser tabs. @default none */
+  /** Additional routes, used by server peers but not by browser tabs. @default none */
   readonly routes?: readonly RestRoute[] | undefined
   /**
    * Builds the `/openapi.json` document; `openApiOf` is an implementation. Without this option, `/openapi.json`

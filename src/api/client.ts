@@ -207,8 +207,8 @@ export class ClusterClient {
     return mapped(this.json.verify(options), verifyStepFromJson)
   }
   /**
-   * Lists retained copies: content that was reallocated to other peers, but that this peer keeps because too few of
-   * them have confirmed a replica.
+   * Lists retained copies. When a pin is reallocated, this peer keeps its copy until enough of the new holders confirm
+   * a replica.
    */
   async *retained (options?: AbortOptions): AsyncIterable<RetainedCopy> {
     for await (const { cid, reason } of this.json.retained(options)) {

@@ -174,9 +174,9 @@ export function pinSelection (query: URLSearchParams): PinSelection | undefined 
   const given = (name: string): string | undefined => query.get(name) || undefined
   const [after, limit, owner] = ['after', 'limit', 'owner'].map(given)
   const entries = metadata(query)
-  if (query.has('meta-')) throw badRequest('parameter meta- names no key')
+  if (query.has('meta-')) throw badRequest('parameter meta- is missing a key')
   if ((entries[ownerKey] ?? owner) !== owner && owner !== undefined) {
-    throw badRequest(`parameters owner and meta-${ownerKey} contradict each other`)
+    throw badRequest(`parameters owner and meta-${ownerKey} have different values`)
   }
   const wanted = owner === undefined ? entries : { ...entries, [ownerKey]: owner }
   const selection: PinSelection = {

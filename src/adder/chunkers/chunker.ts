@@ -44,7 +44,7 @@ function parseRabin (parts: readonly string[]): Chunker {
   if (min < 16) throw new ChunkerError('rabin min must be greater than 16')
   if (min >= average || average >= max) {
     throw new ChunkerError(
-      'incorrect format: rabin-min must be smaller than rabin-avg, and that smaller than rabin-max'
+      'incorrect format: rabin-min must be smaller than rabin-avg, and rabin-avg smaller than rabin-max'
     )
   }
   if (max > maxChunkSize) {

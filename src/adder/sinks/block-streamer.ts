@@ -13,7 +13,7 @@ import type { RpcClient } from '../../rpc/rpc.ts'
 import type { Delivery } from '../adder.ts'
 import { linkedSize } from '../linked-size.ts'
 
-/** Every destination failed; the first failure is the cause. */
+/** Thrown when sending blocks failed for every destination. `cause` is the first destination's error. */
 export class AllDestinationsFailedError extends Error {
   override name = 'AllDestinationsFailedError'
   /** @param reasons the failure reason of each destination */
@@ -83,17 +83,17 @@ export class BlockStreamer {
   put (block: Block, size?: number): Promise<void> | undefined {
     const node: NodeWithMeta = { ...block, cumulativeSize: size === undefined ? linkedSize(block) : BigInt(size) }
     const working = this.#destinations.filter(({ failure }) => failure === undefined)
-    if (working.length === 0) return this.#refuse()
+    if (working.length === 0) return this.#rejectAllFailed()
     const full = working.flatMap(({ channel }) => channel.add(node) ?? [])
     // Most blocks fit in the buffers, so start the stall timer only when waiting.
-    return full.length === 0 ? undefined : this.#whenTaken(working, full)
+    return full.length === 0 ? undefined : this.#whenDrained(working, full)
   }
 
-  async #refuse (): Promise<never> {
+  async #rejectAllFailed (): Promise<never> {
     throw this.#allFailed()
   }
 
-  async #whenTaken (working: readonly Destination[], full: ReadonlyArray<Promise<void>>): Promise<void> {
+  async #whenDrained (working: readonly Destination[], full: ReadonlyArray<Promise<void>>): Promise<void> {
     const taken = new AbortController()
     const watching = this.#dropStalled(working, taken.signal)
     try {
@@ -115,7 +115,7 @@ export class BlockStreamer {
       if (signal.aborted) return
       for (const [index, { channel, abort }] of working.entries()) {
         if (!channel.full || channel.taken !== before[index]) continue
-        abort.abort(new Error(`took no block for ${stallTimeout / 1000} s`))
+        abort.abort(new Error(`accepted no block for ${stallTimeout / 1000} s`))
         channel.end()
       }
     }

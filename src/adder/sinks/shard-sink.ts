@@ -31,7 +31,7 @@ interface Shard extends OpenStream {
   size: number
 }
 
-/** A shard, cluster DAG or root that was not pinned until a still unfinished add operation pinned it. */
+/** A shard, cluster DAG or root that was newly pinned by an add operation that is still running. */
 interface PendingPart {
   /** Number of unfinished adds that have pinned this part. */
   adds: number
@@ -56,7 +56,7 @@ export class ShardSink implements BlockSink {
   readonly #added = new Set<string>()
   readonly #shards: CID[] = []
   readonly #pending: PendingParts
-  /** The parts that this add has pinned. */
+  /** The shards and other parts that this add operation has pinned. */
   readonly #ownParts: PendingParts = new Map()
   #current: Shard | undefined
   #totalSize = 0
@@ -103,7 +103,7 @@ export class ShardSink implements BlockSink {
   }
 
   async #open (): Promise<Shard> {
-    if (this.#shards.length === maxLinks) throw new Error(`more than ${maxLinks} shards: choose a bigger shard-size`)
+    if (this.#shards.length === maxLinks) throw new Error(`the upload exceeds the limit of ${maxLinks} shards. Increase shard-size`)
     return { ...await openStream(this.#components, this.#options, this.#signal), links: [], size: 0 }
   }
 
@@ -204,7 +204,7 @@ export class ShardSink implements BlockSink {
       if (part.pin === undefined) continue
       await this.#components.unpinPart(Object.assign(CID.decode(part.pin.cid.bytes), part.pin)).catch(
         (error: unknown) => {
-          this.#log.error(`the shard ${key} of an add that failed stays pinned:`, error)
+          this.#log.error(`failed to unpin shard ${key} after a failed add:`, error)
         }
       )
     }

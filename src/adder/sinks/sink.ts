@@ -44,8 +44,8 @@ export function streamTo (
 }
 
 /**
- * Allocates peers and opens block streams to them. With `local`, blocks are streamed only to this peer. Unless the user
- * specified allocations, this peer then replaces the last allocated peer if it is not already allocated.
+ * Allocates peers and opens block streams to them. With `local`, blocks are streamed only to this peer. In that case,
+ * this peer replaces the last allocated peer, unless it is already allocated or the user specified the allocations.
  */
 export async function openStream (
   components: AdderComponents,

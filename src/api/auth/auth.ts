@@ -53,7 +53,7 @@ export type Login = (
  * it is called on each request, so the credentials can change at run time.
  */
 export const loginWith = (given: Credentials | (() => Credentials)): Login => (problem, { tokens, clock }) => {
-  const refused = (message: string, challenges: readonly string[]): ApiResponse =>
+  const unauthorized = (message: string, challenges: readonly string[]): ApiResponse =>
     problem(
       401,
       `unauthorized: ${message}`,
@@ -109,12 +109,12 @@ export const loginWith = (given: Credentials | (() => Credentials)): Login => (p
         const grant = await tokens?.check(value.trim(), clock.now())
         if (grant !== undefined) return { grant }
         const user = await bearerUser(value.trim())
-        return user === undefined ? refused('invalid token', [`Bearer ${realm}, error="invalid_token"`]) : { user }
+        return user === undefined ? unauthorized('invalid token', [`Bearer ${realm}, error="invalid_token"`]) : { user }
       }
       if (scheme.toLowerCase() === 'basic') {
-        return await basic(value.trim()) ?? refused('access denied', [`Basic ${realm}`])
+        return await basic(value.trim()) ?? unauthorized('access denied', [`Basic ${realm}`])
       }
-      return refused('no auth provided', [`Bearer ${realm}`, `Basic ${realm}`])
+      return unauthorized('no auth provided', [`Bearer ${realm}`, `Basic ${realm}`])
     },
     token: async (user) => json({ token: await sign({ iss: user }, passwordOf(user), 'HS256') })
   }

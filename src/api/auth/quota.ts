@@ -50,7 +50,7 @@ export class Quota {
   constructor (cluster: Cluster) {
     this.#cluster = cluster
     cluster.addEventListener('pin:added', ({ detail }) => {
-      this.#note(detail)
+      this.#onPinAdded(detail)
     })
     cluster.addEventListener('pin:removed', ({ detail }) => {
       for (const { owned } of this.#owners.values()) owned.pinned.delete(detail.toString())
@@ -74,22 +74,22 @@ export class Quota {
     await entry.counted
     const { owned } = entry
     const { pinned, coming } = owned
-    const places: symbol[] = []
+    const slots: symbol[] = []
     const take = (cids: ReadonlyArray<CID | undefined>): void => {
-      for (const place of places) if (coming.get(place) === undefined) coming.delete(place)
+      for (const slot of slots) if (coming.get(slot) === undefined) coming.delete(slot)
       const texts = cids.map((each) => each?.toString())
       // Call `fitsQuota` only near the limit, because it scans all reservations and there may be many.
       if (pinned.size + coming.size + texts.length > max && !fitsQuota(owned, max, texts)) {
-        throw new ApiError(403, `forbidden: quota: ${owner} may have ${max} pins`)
+        throw new ApiError(403, `forbidden: quota exceeded: ${owner} is limited to ${max} pins`)
       }
       for (const text of texts) {
-        const place = Symbol('place')
-        places.push(place)
-        coming.set(place, text)
+        const slot = Symbol('slot')
+        slots.push(slot)
+        coming.set(slot, text)
       }
     }
     const free = (): void => {
-      for (const place of places) coming.delete(place)
+      for (const slot of slots) coming.delete(slot)
     }
     take([cid])
     return {
@@ -99,7 +99,7 @@ export class Quota {
           free()
           return
         }
-        for (const place of places) coming.set(place, coming.get(place) ?? made.toString())
+        for (const slot of slots) coming.set(slot, coming.get(slot) ?? made.toString())
         void this.#cluster.settled().then(free)
       }
     }
@@ -126,7 +126,7 @@ export class Quota {
     }
   }
 
-  #note ({ cid, metadata }: Pin): void {
+  #onPinAdded ({ cid, metadata }: Pin): void {
     for (const [owner, { owned }] of this.#owners) {
       if (metadata[ownerKey] === owner) owned.pinned.add(cid.toString())
       else owned.pinned.delete(cid.toString())

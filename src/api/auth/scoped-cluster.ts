@@ -23,7 +23,7 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
 
   const checkName = (name: string): void => {
     if (namePrefix !== undefined && !name.startsWith(namePrefix)) {
-      throw forbidden(`this token is for pins whose name begins with ${JSON.stringify(namePrefix)}`)
+      throw forbidden(`this token only allows pins whose name begins with ${JSON.stringify(namePrefix)}`)
     }
   }
   const checkExisting = async (cid: CID, signal: AbortSignal | undefined): Promise<void> => {
@@ -37,10 +37,10 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
     }
     checkName(name)
   }
-  const refusePath = (): void => {
+  const assertPathsAllowed = (): void => {
     if (namePrefix !== undefined) {
       throw forbidden(
-        'a token for pins whose name begins with a prefix takes CIDs, and no paths that have to be resolved'
+        'a token with a name prefix can only be used with CIDs, not with paths'
       )
     }
   }
@@ -86,18 +86,18 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
     checkName(options.pin.name)
     // The number of pins is known only after the upload. Reserve one slot first, so that a full quota fails before any
     // data is sent.
-    const places = maxPins === undefined || options.noPin === true
+    const reservation = maxPins === undefined || options.noPin === true
       ? undefined
       : await quotaOf(cluster).reserve(owner, maxPins, undefined)
     let pinned: CID | undefined
     const beforePins = (cids: readonly CID[]): void => {
-      places?.take(cids)
+      reservation?.take(cids)
       pinned = cids[0]
     }
     try {
       yield* cluster.add(entries, { ...options, pin: owned(options.pin), beforePins })
     } finally {
-      places?.release(pinned)
+      reservation?.release(pinned)
     }
   }
 
@@ -112,7 +112,7 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
       return await reserved(cid, async () => await cluster.pin(cid, owned(wanted), abort))
     },
     pinPath: async (path, options = {}, abort = {}) => {
-      refusePath()
+      assertPathsAllowed()
       const wanted = await updating(options, abort)
       return await reserved(undefined, async () => await cluster.pinPath(path, owned(wanted), abort))
     },
@@ -121,7 +121,7 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
       return await cluster.unpin(cid, options)
     },
     unpinPath: async (path, options) => {
-      refusePath()
+      assertPathsAllowed()
       return await cluster.unpinPath(path, options)
     },
     add

@@ -98,16 +98,16 @@ function recordFromJson (value: Json): TokenRecord {
   const id = asText(token['id'], 'id')
   const owner = asText(token['owner'], 'owner')
   const hash = asText(token['hash'], 'hash')
-  if (!/^[0-9a-f]{16}$/.test(id)) throw new DecodeError('id: not 16 hex digits')
-  if (!/^[0-9a-f]{64}$/.test(hash)) throw new DecodeError('hash: not 64 hex digits')
-  if (!isOwner(owner)) throw new DecodeError('owner: not 1 to 64 letters, digits or . _ @ + -')
+  if (!/^[0-9a-f]{16}$/.test(id)) throw new DecodeError('id: must be 16 hex digits')
+  if (!/^[0-9a-f]{64}$/.test(hash)) throw new DecodeError('hash: must be 64 hex digits')
+  if (!isOwner(owner)) throw new DecodeError('owner: must be 1 to 64 letters, digits or . _ @ + -')
   const allowed = asList(token['scopes'], 'scopes').map((scope) => {
     if (isScope(scope)) return scope
-    throw new DecodeError(`scopes: there are ${scopes.join(', ')}`)
+    throw new DecodeError(`scopes: each must be one of ${scopes.join(', ')}`)
   })
   const maxPins = token['max_pins']
   if (maxPins !== undefined && !(typeof maxPins === 'number' && Number.isSafeInteger(maxPins) && maxPins >= 0)) {
-    throw new DecodeError('max_pins: not a whole number')
+    throw new DecodeError('max_pins: must be a non-negative integer')
   }
   const expires = token['expires_at']
   return {
@@ -128,9 +128,9 @@ export const encodeTokens = (tokens: readonly TokenRecord[]): string =>
 /** Parses the token file. Throws if any part is invalid, because a partial list would misrepresent permissions. */
 export function decodeTokens (text: string): readonly TokenRecord[] {
   if (text.length > maxTokensLength) {
-    throw new DecodeError(`tokens: the file is too long: the limit is ${maxTokensLength} characters`)
+    throw new DecodeError(`tokens: the file exceeds the limit of ${maxTokensLength} characters`)
   }
   const list = asList(asObject(parseJson(text), 'tokens')['tokens'], 'tokens')
-  if (list.length > maxTokens) throw new DecodeError(`tokens: more than ${maxTokens}`)
+  if (list.length > maxTokens) throw new DecodeError(`tokens: exceeds the limit of ${maxTokens} tokens`)
   return list.map(recordFromJson)
 }

@@ -42,7 +42,7 @@ function entryOf (value: Json): DirectoryEntry {
   const entry = asObject(value, 'entry')
   const name = asText(entry['name'], 'name')
   if (name === '' || name === '.' || name === '..' || /[/\0]/.test(name)) {
-    throw new ApiError(0, `the directory has an entry named ${JSON.stringify(name)}`)
+    throw new ApiError(0, `invalid directory entry name ${JSON.stringify(name)}`)
   }
   const type = asText(entry['type'], 'type')
   return {
@@ -65,7 +65,7 @@ async function* wholeContent (response: ClientResponse, size: bigint | undefined
     yield chunk
   }
   if (size !== undefined && received !== size) {
-    throw new ApiError(0, `the content was cut after ${received} of ${size} bytes`)
+    throw new ApiError(0, `the content was truncated after ${received} of ${size} bytes`)
   }
 }
 

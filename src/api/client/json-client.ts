@@ -166,8 +166,8 @@ export class JsonClient {
       query,
       headers: { Accept: statusLineType, ...call.headers }
     })
-    // Go peers always return the full list, so filter and page it here. They are recognized by their content type,
-    // which does not announce a closing status line.
+    // Go peers always return the full list, so filter and page it here. A response comes from a Go peer if its content
+    // type does not announce a final status line.
     const isSelected = selecting.size === 0 || hasStatusLine(response.header('content-type'))
     try {
       const lines = isSelected ? linesOf(response) : selectLines(linesOf(response), selection)

@@ -39,7 +39,7 @@ async function failureOf ({ status, body }: ClientResponse): Promise<ApiError> {
   try {
     const error = errorOf({ code: status, ...asObject(parseJson(text), 'error') })
     if (error.message !== '') return error
-  } catch { /* not an API error body */ }
+  } catch { /* The body is not an API error, so use its text below. */ }
   return new ApiError(status, text.trim() === '' ? `HTTP status ${status}` : text.trim().slice(0, 2000))
 }
 
@@ -72,7 +72,7 @@ async function* textLines (body: AsyncIterable<Uint8Array>): AsyncGenerator<stri
       from = at + 1
     }
     rest = rest.slice(from)
-    if (rest.length > maxLine) throw new DecodeError('a line of the answer is too long')
+    if (rest.length > maxLine) throw new DecodeError('a response line exceeds the size limit')
   }
   rest += decoder.decode()
   if (rest !== '') yield rest
@@ -101,6 +101,6 @@ export async function* linesOf (response: ClientResponse): AsyncGenerator<Json> 
     }
     yield value
   }
-  if (closing) throw new ApiError(0, 'the answer was cut before its end')
+  if (closing) throw new ApiError(0, 'the response was truncated')
   if (response.trailers !== undefined) throwTrailers(await response.trailers)
 }

@@ -27,8 +27,8 @@ export async function* selectLines (
     namePrefix,
     metadata: owner === '' ? metadata : { ...metadata, [ownerKey]: owner }
   }
-  const behind = after?.toString() ?? ''
-  const from = behind === '' ? '' : textKey(behind)
+  const afterCid = after?.toString() ?? ''
+  const from = afterCid === '' ? '' : textKey(afterCid)
   let page: Line[] = []
   const first = (): Line[] => page.toSorted((a, b) => a.key < b.key ? -1 : 1).slice(0, limit)
   for await (const value of lines) {

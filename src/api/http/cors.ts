@@ -24,15 +24,15 @@ export interface Cors {
   /** Returns the CORS headers for the response to a request that is not a preflight. */
   readonly headers: (request: ApiRequest) => HeaderList
   /**
-   * Returns true if the request must be refused: it changes state, comes from another origin, and is not allowed by the
-   * CORS rules. Browsers send simple requests without a preflight, so without this check any web page could pin on the
-   * visitor's machine. Non-browser clients send no origin and are not refused. The rule matches Go's
-   * http.CrossOriginProtection.
+   * Returns true if the request must be rejected as cross-site request forgery: it changes state, comes from another
+   * origin, and is not allowed by the CORS rules. Browsers send simple requests without a preflight, so any web page
+   * could otherwise pin on the visitor's machine. Requests without an origin (non-browser clients) are allowed. Matches
+   * Go's http.CrossOriginProtection.
    */
   readonly refuses: (request: ApiRequest) => boolean
 }
 
-const reading = new Set(['GET', 'HEAD', 'OPTIONS'])
+const safeMethods = new Set(['GET', 'HEAD', 'OPTIONS'])
 
 /** Checks whether the request comes from a page served by this API, or was not sent by a web page at all. */
 function isSameOrigin ({ headers }: ApiRequest): boolean {
@@ -95,7 +95,7 @@ export function createCors (
       ]
     },
     refuses: (request) =>
-      !reading.has(request.method) && !isSameOrigin(request)
+      !safeMethods.has(request.method) && !isSameOrigin(request)
       && !isAllowed(request.headers.get('origin') ?? '', request.method),
     headers: (request) => {
       const origin = request.headers.get('origin')

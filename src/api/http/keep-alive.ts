@@ -30,24 +30,24 @@ export async function* withKeepAlive (
   watch().catch(() => {})
   try {
     for (;;) {
-      const coming = iterator.next()
-      const orLate = async (): Promise<IteratorResult<string> | undefined> =>
+      const pending = iterator.next()
+      const nextOrTimeout = async (): Promise<IteratorResult<string> | undefined> =>
         await new Promise((resolve, reject) => {
           wake = () => {
             resolve(undefined)
           }
-          coming.then(resolve, reject)
+          pending.then(resolve, reject)
         })
       let next: IteratorResult<string> | undefined
-      while ((next = await orLate()) === undefined) yield lineEnd
+      while ((next = await nextOrTimeout()) === undefined) yield lineEnd
       if (next.done === true) return
       last = clock.now()
       yield encoder.encode(next.value)
     }
   } finally {
-    ended.abort(over)
+    ended.abort(endReason)
     await iterator.return?.()
   }
 }
 
-const over = new Error('done')
+const endReason = new Error('done')

@@ -32,11 +32,11 @@ export async function* sentEvents (body: AsyncIterable<Uint8Array>): AsyncGenera
   for await (const chunk of body) {
     const text = decoder.decode(chunk, { stream: true })
     // A trailing carriage return may be the first half of a CRLF.
-    const isHalf = held.at(-1)?.endsWith('\r') === true
+    const endsWithCr = held.at(-1)?.endsWith('\r') === true
     held.push(text)
     length += text.length
-    if (size + length > maxEvent) throw new DecodeError('an event of the answer is too long')
-    if (!isHalf && !/[\r\n]/.test(text)) continue
+    if (size + length > maxEvent) throw new DecodeError('a server-sent event exceeds the size limit')
+    if (!endsWithCr && !/[\r\n]/.test(text)) continue
     const rest = held.join('')
     let from = 0
     for (let match = lineEnd(rest, from); match !== undefined; match = lineEnd(rest, from)) {

@@ -83,12 +83,12 @@ export const repoGcFromJson = (value: Json): ReadonlyMap<string, RepoGc> =>
     }
   })
 
-const lackings: readonly Lacking[] = ['consensus', 'ipfs', 'sync']
+const readinessConditions: readonly Lacking[] = ['consensus', 'ipfs', 'sync']
 
 /** Decodes the unmet readiness conditions. Unknown values from newer versions are ignored. */
 export const readinessFromJson = (value: Json): readonly Lacking[] =>
   asList(asObject(value, 'readiness')['missing'], 'missing').flatMap((word) =>
-    lackings.filter((known) => known === word)
+    readinessConditions.filter((known) => known === word)
   )
 
 const cidText = (cid: CID): string => cid.version === 0 ? base58(cid.bytes) : cid.toString()

@@ -101,7 +101,7 @@ export function storageFromJson (value: Json): StorageState {
   const state = asObject(value, 'storage')
   const kind = asText(state['kind'], 'kind')
   if (kind !== 'helia' && kind !== 'kubo' && kind !== 'tab') {
-    throw new DecodeError(`storage kind ${JSON.stringify(kind.slice(0, 32))}`)
+    throw new DecodeError(`unknown storage kind ${JSON.stringify(kind.slice(0, 32))}`)
   }
   const persisted = state['persisted']
   return {

@@ -21,8 +21,8 @@ export function inviteFromJson (value: Json): Invite {
   const invite = asObject(value, 'invite')
   const fragment = asText(invite['fragment'], 'fragment')
   const role = asText(invite['role'], 'role')
-  if (!fragment.startsWith('join=')) throw new DecodeError('fragment: no join link')
-  if (role !== 'member' && role !== 'reader') throw new DecodeError('role: neither member nor reader')
+  if (!fragment.startsWith('join=')) throw new DecodeError('fragment: not a join link')
+  if (role !== 'member' && role !== 'reader') throw new DecodeError('role: must be member or reader')
   return {
     fragment,
     hasSecret: asBoolean(invite['has_secret'], 'has_secret'),

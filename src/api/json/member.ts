@@ -22,10 +22,10 @@ export function memberFromJson (value: Json): Member {
     member['last_seen']
   ]
   if (kind !== 'server' && kind !== 'tab') {
-    throw new DecodeError(`kind of a member: ${JSON.stringify(kind.slice(0, 32))}`)
+    throw new DecodeError(`unknown member kind: ${JSON.stringify(kind.slice(0, 32))}`)
   }
   if (state !== 'present' && state !== 'awaited' && state !== 'silent' && state !== 'gone') {
-    throw new DecodeError(`state of a member: ${JSON.stringify(state.slice(0, 32))}`)
+    throw new DecodeError(`unknown member state: ${JSON.stringify(state.slice(0, 32))}`)
   }
   return {
     id: peerIdOf(member['id'], 'id'),

@@ -67,13 +67,13 @@ function newestLog<T extends Omit<RaftVoterJson, 'lag'>> (voters: readonly T[]):
 /** Summarizes the Raft state for users. */
 export function raftSummary ({ role, leader, voters }: RaftJson): string {
   if (role === 'joining') return 'This peer has not joined a cluster yet.'
-  const answering = voters.filter(({ term }) => term !== null).length
+  const reachable = voters.filter(({ term }) => term !== null).length
   const needed = Math.floor(voters.length / 2) + 1
-  const count = `${answering} of ${voters.length} voters answer, and a change needs ${needed}.`
+  const count = `${reachable} of ${voters.length} voters are reachable, and a majority is ${needed}.`
   if (leader === '') {
     const newest = newestLog(voters)
-    const hint = newest === undefined ? '' : ` Among them, the newest log is at ${newest.id}.`
-    return `There is no leader, so nothing can be pinned or unpinned. ${count}${hint} If the others are lost permanently, see "Recover from a lost majority" in docs/raft.md.`
+    const hint = newest === undefined ? '' : ` Of these, ${newest.id} has the most recent log.`
+    return `There is no leader, so nothing can be pinned or unpinned. ${count}${hint} If the other voters are lost permanently, see "Recover from a lost majority" in docs/raft.md.`
   }
-  return answering > needed || voters.length === 1 ? count : `${count} One more failure stops pinning.`
+  return reachable > needed || voters.length === 1 ? count : `${count} If one more voter fails, pinning stops.`
 }

@@ -155,7 +155,7 @@ class MultipartReader {
     let skipped = 0
     for await (const chunk of this.#untilDelimiter()) {
       skipped += chunk.length
-      if (skipped > maxPreambleBytes) throw new DecodeError('multipart: no part begins')
+      if (skipped > maxPreambleBytes) throw new DecodeError('multipart: the first boundary was not found')
     }
     let group: Part[] = []
     for (let headers = this.#headers(); headers !== null; headers = this.#headers()) {

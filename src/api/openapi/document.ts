@@ -8,14 +8,14 @@ import type { Endpoint, OperationName } from './operations.ts'
 import { operations } from './operations.ts'
 import { ref, values } from './values.ts'
 
-const about = `The REST API of a pinswarm peer: that of IPFS Cluster 1.1.6, and more.
+const about = `The REST API of a pinswarm peer: a superset of the IPFS Cluster 1.1.6 API.
 
-Every JSON value ends with a line end. A list that streams is one JSON value a line under the content type application/json, as the reference sends it; \
-what ended it early is told by the trailer X-Stream-Error. Who cannot read trailers asks with \`Accept: ${statusLineType}\` for one more line at the end: \
+Every JSON value ends with a newline. Streamed lists contain one JSON value per line and have the content type application/json, as in the Go implementation. \
+The X-Stream-Error trailer reports an error that ends the stream early. Clients that cannot read trailers can send \`Accept: ${statusLineType}\` to get a final status line: \
 {"stream_status":"complete"} or {"stream_status":"failed","code":500,"message":"…"}. \`x-item-schema\` describes each line.
 
-Paths that end with a slash are redirected (307), and such with double slashes (301). A path that is known with other methods is answered with 405. \
-A URL or headers beyond the limits of the peer get 431 with an error that names the limits. A request that is not valid HTTP gets 400 without a body. A variable named \`path\` may hold slashes.`
+Paths with a trailing slash (307) or with double slashes (301) are redirected. An unsupported method on a known path gets 405. \
+A request whose URL or headers are too large gets 431, with an error that states the limits. A request that is not valid HTTP gets 400 without a body. A variable named \`path\` may contain slashes.`
 
 const security = {
   basic: { type: 'http', scheme: 'basic' },
@@ -77,7 +77,7 @@ function operationOf (name: OperationName, { names, suffix }: Path, method: stri
     parameterOf({
       name: variable,
       in: 'path',
-      description: 'part of the path',
+      description: 'a path parameter',
       schema: { type: 'string', minLength: 1 },
       ...path[variable]
     })
@@ -102,23 +102,23 @@ function operationOf (name: OperationName, { names, suffix }: Path, method: stri
 }
 
 const responses = (isSecured: boolean): JsonObject => ({
-  Cleaned: { description: 'to the path without double slashes', headers: headersOf({ Location: 'the path' }) },
+  Cleaned: { description: 'redirect to the path without double slashes', headers: headersOf({ Location: 'the path' }) },
   WithoutSlash: {
-    description: 'to the path without the last slash',
+    description: 'redirect to the path without the trailing slash',
     headers: headersOf({ Location: 'the path' }),
     content: { 'text/html; charset=utf-8': {} }
   },
-  HeadersTooLarge: failure('the URL or the headers exceed their limit, which the message names'),
+  HeadersTooLarge: failure('the URL or the headers exceed a size limit, which the error message states'),
   Forbidden: failure(
     `${
-      isSecured ? 'the scoped token does not allow it, or ' : ''
-    }the page of another site asks for a change, and CORS does not allow it`
+      isSecured ? 'the scoped token does not allow the operation, or ' : ''
+    }the CORS rules do not allow this cross-origin write request`
   ),
   ...isSecured
     ? {
       Unauthorized: {
-        ...failure('no credentials, or wrong ones'),
-        headers: headersOf({ 'Www-Authenticate': 'how to log in' })
+        ...failure('missing or invalid credentials'),
+        headers: headersOf({ 'Www-Authenticate': 'the supported authentication schemes' })
       }
     }
     : {}

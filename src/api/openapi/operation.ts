@@ -68,18 +68,18 @@ export const nothing = (description: string): Readonly<Record<number, Answer>> =
 const lines = (name: ValueName, headers: Headers = {}): Pick<Answer, 'content' | 'headers'> => ({
   content: { 'application/json': { 'x-item-schema': ref(name) }, [statusLineType]: { 'x-item-schema': ref(name) } },
   headers: {
-    Trailer: 'X-Stream-Error: after the lines, the failure that ended them; empty where there was none.',
+    Trailer: 'X-Stream-Error: the error that ended the stream, or empty on success.',
     ...headers
   }
 })
 export const streamOf = (name: ValueName, description: string, headers?: Headers): Answer => ({
-  description: `${description}, a JSON value a line`,
+  description: `${description}, one JSON value per line`,
   ...lines(name, headers)
 })
 /** Describes the responses of a list route: 200 with JSON Lines, or 204 if there are no items. */
 export const listing = (name: ValueName, description: string): Readonly<Record<number, Answer>> => ({
   200: streamOf(name, description),
-  204: { description: 'there are none', headers: { Trailer: 'X-Stream-Error' } }
+  204: { description: 'the list is empty', headers: { Trailer: 'X-Stream-Error' } }
 })
 
 export const inQuery = (name: string, description: string, schema: Schema): Parameter => ({
@@ -95,5 +95,5 @@ export const inHeader = (name: string, description: string, schema: Schema): Par
   schema
 })
 
-export const cidInPath = { description: 'a CID in any usual base', schema: ref('Cid') }
-export const notACid = 'the CID cannot be read'
+export const cidInPath = { description: 'a CID in any common base encoding', schema: ref('Cid') }
+export const notACid = 'invalid CID'

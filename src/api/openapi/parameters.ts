@@ -16,7 +16,7 @@ const factor = (which: string): Parameter['schema'] =>
     integer(`${which}; 0 = the cluster's default, -1 = everywhere`, { minimum: -(2 ** 31) + 1, maximum: 2 ** 31 - 1 })
   )
 
-export const local: Parameter = inQuery('local', '`true`: only the peer that is asked', text())
+export const local: Parameter = inQuery('local', '`true`: apply only to the peer that receives the request', text())
 
 const metadata = (description: string): Parameter => ({
   ...inQuery('metadata', description, {
@@ -29,84 +29,84 @@ const metadata = (description: string): Parameter => ({
 })
 
 export const pinOptionParameters: readonly Parameter[] = [
-  inQuery('name', 'a name for people', text()),
-  inQuery('mode', '`direct`; anything else is `recursive`', text()),
-  inQuery('replication', 'both of the next two', factor('peers')),
-  inQuery('replication-min', 'fewest peers that must hold it', factor('peers')),
-  inQuery('replication-max', 'most peers that may hold it', factor('peers')),
+  inQuery('name', 'a human-readable pin name', text()),
+  inQuery('mode', 'the pin mode: `direct`, or `recursive` for any other value', text()),
+  inQuery('replication', 'sets both replication-min and replication-max', factor('peers')),
+  inQuery('replication-min', 'minimum number of peers that must store the pin', factor('peers')),
+  inQuery('replication-max', 'maximum number of peers that may store the pin', factor('peers')),
   inQuery(
     'shard-size',
-    'bytes of a shard',
+    'shard size in bytes',
     orEmpty(integer(undefined, { minimum: 0, maximum: Number.MAX_SAFE_INTEGER }))
   ),
-  inQuery('user-allocations', 'comma list of peers that should hold it; what is no peer ID is left out', text()),
-  inQuery('expire-at', 'when it is unpinned; wins over expire-in', orEmpty(text('RFC 3339', { format: 'date-time' }))),
+  inQuery('user-allocations', 'comma-separated IDs of the peers that should store the pin; invalid IDs are ignored', text()),
+  inQuery('expire-at', 'the time at which the pin expires; takes precedence over expire-in', orEmpty(text('RFC 3339', { format: 'date-time' }))),
   inQuery(
     'expire-in',
-    'after which time it is unpinned, at least one second',
+    'the duration after which the pin expires; at least one second',
     orEmpty(
-      text('a duration of Go, as 72h or 1m30s', { pattern: '^\\+?([0-9]+(\\.[0-9]*)?|\\.[0-9]+)(ns|us|µs|ms|s|m|h)' })
+      text('a Go duration, such as 72h or 1m30s', { pattern: '^\\+?([0-9]+(\\.[0-9]*)?|\\.[0-9]+)(ns|us|µs|ms|s|m|h)' })
     )
   ),
-  metadata('each `meta-<key>=<value>` is one entry of the metadata'),
-  inQuery('pin-update', 'the pin whose content this one replaces', orEmpty(ref('Cid'))),
-  inQuery('origins', 'comma list of multiaddrs with /p2p/ where the content is', text())
+  metadata('each `meta-<key>=<value>` sets one metadata entry'),
+  inQuery('pin-update', 'the CID of an existing pin to update from', orEmpty(ref('Cid'))),
+  inQuery('origins', 'comma-separated multiaddrs (with /p2p/) of nodes that have the content', text())
 ]
 
 /** Filter and paging parameters of the list routes. */
 export const selectionParameters: readonly Parameter[] = [
-  inQuery('name', 'the whole name of the pin', text()),
-  inQuery('name-prefix', 'what its name begins with', text()),
-  metadata('each `meta-<key>=<value>` is in its metadata'),
-  inQuery('owner', 'whose scoped token it was made with; the same as `meta-owner`', text()),
+  inQuery('name', 'filter by exact pin name', text()),
+  inQuery('name-prefix', 'filter by pin name prefix', text()),
+  metadata('filter by metadata: each `meta-<key>=<value>` must match'),
+  inQuery('owner', 'filter by the owner of the scoped token that created the pin; same as `meta-owner`', text()),
   inQuery(
     'limit',
-    'at most so many; fewer are the last',
+    'maximum number of pins to return; a shorter page is the last page',
     orEmpty(integer(undefined, { minimum: 1, maximum: Number.MAX_SAFE_INTEGER }))
   ),
   inQuery(
     'after',
-    'only what comes behind this CID, be it pinned still or not. Listings have one order: the CID of the last line is where the next page begins',
+    'start after this CID, which need not be pinned any more. The list order is stable, so pass the last CID of a page to get the next page',
     orEmpty(ref('Cid'))
   )
 ]
 
 const uploadFlags = {
-  'raw-leaves': 'leaves without a wrapping',
-  'wrap-with-directory': 'one directory around all',
-  hidden: 'without effect here',
-  recursive: 'without effect here',
-  progress: 'tells how far it is',
-  local: 'blocks go to the peer that is asked alone',
-  shard: 'splits it among peers',
-  'no-pin': 'blocks are kept, nothing is pinned'
+  'raw-leaves': 'store leaves as raw blocks',
+  'wrap-with-directory': 'wrap all entries in a directory',
+  hidden: 'accepted for compatibility and ignored',
+  recursive: 'accepted for compatibility and ignored',
+  progress: 'stream progress updates',
+  local: 'send blocks only to the peer that receives the request',
+  shard: 'split the content into shards across peers',
+  'no-pin': 'store the blocks without pinning them'
 }
 
 export const addParameters: readonly Parameter[] = [
   inQuery('format', '`car`: the upload is a CAR file with one root', choice(['', 'unixfs', 'car'])),
-  inQuery('layout', 'of the DAG of a file', choice(['', 'balanced', 'trickle'])),
+  inQuery('layout', 'the DAG layout of files', choice(['', 'balanced', 'trickle'])),
   inQuery('chunker', 'size-N, rabin, rabin-min-avg-max or buzhash', text()),
-  inQuery('hash', 'name of a multihash', text()),
-  inQuery('cid-version', 'of the CIDs', choice(['', '0', '1'])),
+  inQuery('hash', 'the multihash function name', text()),
+  inQuery('the CID version', 'of the CIDs', choice(['', '0', '1'])),
   ...Object.entries(uploadFlags).map(([name, description]) => inQuery(name, description, goBoolean)),
-  inQuery('stream-channels', '`false`: one answer at the end', goBoolean),
-  inQuery('nocopy', 'is refused when true', goBoolean)
+  inQuery('stream-channels', '`false`: send a single response when the operation is complete', goBoolean),
+  inQuery('nocopy', 'not supported; `true` is rejected', goBoolean)
 ]
 
 export const pinTypesParameter: Parameter = inQuery(
   'filter',
-  `comma list of ${
+  `comma-separated pin types: ${
     pinTypes.slice(1).join(', ')
-  }; \`all\` and empty are all; unknown names beside known ones are left out`,
+  }; \`all\` or empty selects all types; unknown names are ignored if at least one is valid`,
   text()
 )
 export const statusParameter: Parameter = inQuery(
   'filter',
-  `comma list of ${Object.keys(trackerStatusBits).join(', ')}, error, queued; empty is all`,
+  `comma-separated statuses: ${Object.keys(trackerStatusBits).join(', ')}, error, queued; empty selects all`,
   text()
 )
 export const cidsParameter: Parameter = inQuery(
   'cids',
-  'comma list of CIDs; then `filter` does not count, and nothing else selects',
+  'comma-separated CIDs; overrides `filter` and cannot be combined with the other filters',
   text()
 )

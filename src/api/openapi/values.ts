@@ -32,9 +32,9 @@ const plain = {
     code: integer('the HTTP status'),
     message: text(),
     candidates: listOf(object({
-      reason: text('why they can hold the pin, or cannot'),
-      count: integer('how many'),
-      peers: listOf(object({ id: peerId, peername: text('empty where it is unknown') }))
+      reason: text('why these peers can or cannot store the pin'),
+      count: integer('the number of peers with this reason'),
+      peers: listOf(object({ id: peerId, peername: text('empty if unknown') }))
     }))
   }, ['candidates']),
   Cid: text('a content identifier', {
@@ -47,8 +47,8 @@ const plain = {
     examples: ['12D3KooWRWTQEAfTUiRJnXDJ3gH6NP7jqgwFYSzrVmwKLMzV4Cay']
   }),
   Multiaddr: text('a multiaddr', { pattern: '^/' }),
-  Time: text('RFC 3339; 0001-01-01T00:00:00Z is no time', { format: 'date-time' }),
-  TrackerStatus: choice(Object.keys(trackerStatusBits), 'what a peer says of a pin')
+  Time: text('RFC 3339; 0001-01-01T00:00:00Z means not set', { format: 'date-time' }),
+  TrackerStatus: choice(Object.keys(trackerStatusBits), 'the status of a pin on one peer')
 } satisfies Record<string, Schema>
 
 const pins = {
@@ -76,7 +76,7 @@ const pins = {
     ipfs_peer_addresses: listOf(address),
     status: to('TrackerStatus'),
     timestamp: time,
-    error: text('empty where there is none'),
+    error: text('empty if there is no error'),
     attempt_count: integer(),
     priority_pin: boolean()
   }, ['ipfs_peer_id', 'ipfs_peer_addresses']),
@@ -84,8 +84,8 @@ const pins = {
   Added: object({
     name: text(),
     cid: orNull(cid),
-    bytes: int64('read so far, of a file in progress'),
-    size: int64('of the DAG below'),
+    bytes: int64('bytes read so far, in a progress update'),
+    size: int64('cumulative DAG size in bytes'),
     allocations: listOf(peerId)
   }, ['bytes', 'size', 'allocations']),
   DirectoryEntry: object({
@@ -97,7 +97,7 @@ const pins = {
 } satisfies Record<string, Schema>
 
 const peers = {
-  IpfsId: object({ id: peerId, addresses: orNull(listOf(address)), error: text('empty where it answers') }, ['id']),
+  IpfsId: object({ id: peerId, addresses: orNull(listOf(address)), error: text('empty if the IPFS node responded') }, ['id']),
   Peer: object({
     id: peerId,
     addresses: orNull(listOf(address)),
@@ -106,17 +106,17 @@ const peers = {
     version: text(),
     commit: text(),
     rpc_protocol_version: text(),
-    error: text('why it did not answer; then only `id` counts'),
+    error: text('why the peer did not respond; if set, `id` is the only other valid field'),
     ipfs: to('IpfsId'),
     peername: text(),
-    light: boolean('a browser tab')
+    light: boolean('true if the peer runs in a browser tab')
   }, ['light']),
   Member: object({
     id: peerId,
-    name: text('empty where it is unknown'),
+    name: text('empty if unknown'),
     kind: choice(['server', 'tab']),
     state: choice(['present', 'awaited', 'silent', 'gone']),
-    last_seen: int64('unix ms; left out where it was never heard')
+    last_seen: int64('Unix time in ms; omitted if the peer has never been seen')
   }, ['last_seen']),
   Version: object({ version: text() }),
   ConnectGraph: object({
@@ -142,16 +142,16 @@ const peers = {
     cid,
     name: text(),
     status: to('TrackerStatus'),
-    missing: integer('blocks that were not there; there may be more beneath them'),
-    corrupt: integer('blocks whose stored bytes do not match their CID; left out if there are none'),
-    mended: boolean('left out where nobody tried'),
+    missing: integer('number of missing blocks; their descendants may be missing too'),
+    corrupt: integer('number of blocks whose stored bytes do not match their CID; omitted if zero'),
+    mended: boolean('whether the repair succeeded; omitted if no repair was attempted'),
     error: text(),
     progress: object({
       pins: integer(),
       checked: integer(),
       damaged: integer(),
       mended: integer(),
-      bytes: int64('read so far')
+      bytes: int64('bytes read so far')
     })
   }, ['cid', 'name', 'status', 'missing', 'corrupt', 'mended', 'error', 'progress']),
   Bandwidth: object({
@@ -183,7 +183,7 @@ const peers = {
     persisted: boolean()
   }, ['persisted']),
   Invite: object({
-    fragment: text('what follows # in the link'),
+    fragment: text('the URL fragment of the join link, after the #'),
     has_secret: boolean(),
     role: choice(['member', 'reader']),
     cluster_name: text(),

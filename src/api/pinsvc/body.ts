@@ -28,7 +28,7 @@ async function textOf (body: ApiRequest['body']): Promise<string> {
   let read = 0
   for await (const chunk of body ?? []) {
     read += chunk.byteLength
-    if (read > maxBodyBytes) throw new ApiError(413, `request body is over ${maxBodyBytes} bytes`)
+    if (read > maxBodyBytes) throw new ApiError(413, `request body exceeds the limit of ${maxBodyBytes} bytes`)
     text += decoder.decode(chunk, { stream: true })
   }
   return text + decoder.decode()

@@ -34,10 +34,10 @@ export class Newest<T extends Created> {
   }
 
   /**
-   * Returns the page, newest first. A client requests the next page by setting `before` to the timestamp of the last
-   * entry, which would skip any remaining entries with the same timestamp. The page is therefore shortened so that
-   * entries of the same nanosecond stay together. If possible, entries of the same millisecond stay together too,
-   * because some clients have no finer precision.
+   * Returns the page, newest first. A client requests the next page with `before` set to the last entry's timestamp,
+   * which would skip other entries with that timestamp. The page is therefore shortened so that it never splits entries
+   * with the same timestamp. Where possible, timestamps are compared in milliseconds, because some clients have no
+   * finer precision.
    */
   page (): readonly T[] {
     this.#trim()

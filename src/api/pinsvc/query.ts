@@ -30,7 +30,7 @@ const attempt = <T>(what: string, parse: () => T): T => {
     throw badRequest(`${what}: ${errorText(error)}`, error)
   }
 }
-const shown = (text: string): string => text.slice(0, 64)
+const truncated = (text: string): string => text.slice(0, 64)
 
 /** Matches parameter names that are filters, or were probably meant as filters. */
 const looksLikeFilter = /^(?:cids?|names?|match|status(?:es)?|before|after|limit|meta(?:data)?)(?![a-z])/i
@@ -55,8 +55,8 @@ function filtersOf (query: URLSearchParams): URLSearchParams {
     else if (looksLikeFilter.test(name)) {
       throw badRequest(
         `query param '${
-          shown(name)
-        }' cannot be read: filters are cid, name, match, status, before, after, limit and meta`
+          truncated(name)
+        }' is invalid: the supported filters are cid, name, match, status, before, after, limit and meta`
       )
     }
   }
@@ -79,7 +79,7 @@ function cidsOf (query: URLSearchParams): readonly CID[] {
   if (text === '') return []
   const texts = [...new Set(text.split(','))]
   if (texts.length > maxCids) throw badRequest(`more than ${maxCids} CIDs in 'cid' query param`)
-  return texts.map((item) => attempt(`error decoding cid ${shown(item)}`, () => decodeCid(item)))
+  return texts.map((item) => attempt(`error decoding cid ${truncated(item)}`, () => decodeCid(item)))
 }
 
 /**
@@ -98,7 +98,7 @@ function statusesOf (query: URLSearchParams): ReadonlySet<Status> {
 function limitOf (query: URLSearchParams): number {
   const text = query.get('limit') ?? ''
   if (text === '') return defaultLimit
-  if (!/^\d{1,20}$/.test(text)) throw badRequest(`error parsing 'limit' query param: ${shown(text)} is not a number`)
+  if (!/^\d{1,20}$/.test(text)) throw badRequest(`error parsing 'limit' query param: ${truncated(text)} is not a number`)
   return Math.min(Number(text), maxLimit)
 }
 
@@ -107,7 +107,7 @@ const timeOf = (query: URLSearchParams, name: string): string | undefined => {
   return text === '' ? undefined : attempt(`error decoding '${name}' query param`, () => parseCreated(text))
 }
 
-const partly: Readonly<Record<string, (name: string, wanted: string) => boolean>> = {
+const nameMatchers: Readonly<Record<string, (name: string, wanted: string) => boolean>> = {
   iexact: (name, wanted) => name.normalize().toLowerCase() === wanted.normalize().toLowerCase(),
   partial: (name, wanted) => unaccented(name).includes(unaccented(wanted)),
   ipartial: (name, wanted) => folded(name).includes(folded(wanted))
@@ -120,7 +120,7 @@ function metadataWanted (query: URLSearchParams): PinConditions['metadata'] {
     for (const [key, value] of Object.entries(
       attempt("error unmarshalling 'meta' query param", () => metadataOf(parseJson(text)))
     )) {
-      if ((wanted.get(key) ?? value) !== value) throw badRequest(`query param 'meta' has two values for ${shown(key)}`)
+      if ((wanted.get(key) ?? value) !== value) throw badRequest(`query param 'meta' has two values for ${truncated(key)}`)
       wanted.set(key, value)
     }
   }
@@ -141,7 +141,7 @@ export function listOptions (given: URLSearchParams): ListOptions {
   if (isLongName(wantedName)) throw badRequest(`error in 'name' query param: longer than ${maxNameLength} chars`)
   // An unknown match strategy falls back to `exact`. Without a name, the strategy is ignored.
   const match = query.get('match') ?? ''
-  const isPart = wantedName !== '' && Object.hasOwn(partly, match) ? partly[match] : undefined
+  const isPart = wantedName !== '' && Object.hasOwn(nameMatchers, match) ? nameMatchers[match] : undefined
   const conditions: PinConditions = {
     name: isPart === undefined && wantedName !== '' ? wantedName : undefined,
     metadata: metadataWanted(query)

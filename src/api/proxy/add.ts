@@ -43,7 +43,7 @@ async function* drained (source: AsyncIterable<Added>, log: Logger): AsyncGenera
   } finally {
     if (!ended) {
       rest().catch((error: unknown) => {
-        log.error('adding after the client was gone:', errorText(error))
+        log.error('add failed after the client disconnected:', errorText(error))
       })
     }
   }

@@ -67,13 +67,13 @@ function cidMaker ({ query }: EmbeddedContext): (bytes: Uint8Array) => Promise<C
   if (code === undefined) {
     throw new KuboApiError(
       501,
-      `codec ${JSON.stringify(codec.slice(0, 64))} is not supported: this peer has no kubo behind it`
+      `codec ${JSON.stringify(codec.slice(0, 64))} is not supported by the embedded IPFS store`
     )
   }
   if (hash === undefined) {
     throw new KuboApiError(
       501,
-      `hash function ${JSON.stringify(mhtype.slice(0, 64))} is not supported: this peer has no kubo behind it`
+      `hash function ${JSON.stringify(mhtype.slice(0, 64))} is not supported by the embedded IPFS store`
     )
   }
   const length = mhlen === -1 ? hash.length : mhlen
@@ -81,7 +81,7 @@ function cidMaker ({ query }: EmbeddedContext): (bytes: Uint8Array) => Promise<C
     throw new KuboApiError(500, 'only sha2-256-32 is allowed with CIDv0')
   }
   if (!hasLength(hash, length)) {
-    throw new KuboApiError(500, `digests of ${hash.name} have 20 to ${hash.maxLength ?? hash.length} bytes`)
+    throw new KuboApiError(500, `${hash.name} digests must be 20 to ${hash.maxLength ?? hash.length} bytes long`)
   }
   return async (bytes) =>
     CID.create(isV0 ? 0 : 1, code, create(hash.code, (await hash.digest(bytes, length)).subarray(0, length)))

@@ -20,7 +20,7 @@ import { KuboApiError, kuboError, kuboFailure, kuboJson } from './responses.ts'
 const base = '/api/v0/'
 
 const id: EmbeddedCommand = async ({ connector, arg, signal }) => {
-  if (arg !== '') throw new KuboApiError(501, 'id of other peers is not supported: this peer has no kubo behind it')
+  if (arg !== '') throw new KuboApiError(501, 'id of other peers is not supported by the embedded IPFS store')
   const { id, addresses } = await withTimeout(
     systemClock,
     responseTimeout,
@@ -54,8 +54,7 @@ function signalOf (request: ApiRequest, query: URLSearchParams): AbortSignal {
     throw new KuboApiError(400, `invalid timeout ${JSON.stringify(text.slice(0, 64))}`, { cause })
   }
   if (ms <= 0 || ms > longestTimer) return request.signal
-  // The timer is never cancelled, because the client may read the response long after it starts and this function
-  // cannot tell when the response ends.
+  // The timer is never cancelled, because this function cannot tell when the client has finished reading the response.
   const limit = new AbortController()
   startTimer(systemClock, ms, () => {
     limit.abort(new TimeoutError())
@@ -70,15 +69,15 @@ export const embeddedIpfs =
     const { path, search } = splitUrl(request.url)
     const name = path.startsWith(base) ? path.slice(base.length).replace(/\/+$/, '') : undefined
     if (request.method === 'OPTIONS') return new ApiResponse({ status: 204, headers: [['Vary', 'Origin']] })
-    const refuse = (status: number, message: string): ApiResponse =>
+    const errorResponse = (status: number, message: string): ApiResponse =>
       kuboError(message, status).with([['Content-Type', 'application/json']])
     const command = name === undefined ? undefined : commands.get(name)
     if (command === undefined) {
-      return refuse(
+      return errorResponse(
         501,
         `${
           name === undefined ? path.slice(0, 128) : `command ${JSON.stringify(name.slice(0, 128))}`
-        } is not supported: this peer has no kubo behind it`
+        } is not supported by the embedded IPFS store`
       )
     }
     if (request.method !== 'POST') {
@@ -95,7 +94,7 @@ export const embeddedIpfs =
     if (await isForbidden(request, async () => false)) return forbidden()
     const query = new URLSearchParams(search)
     try {
-      const answer = await command({
+      const response = await command({
         cluster,
         connector,
         request,
@@ -103,8 +102,8 @@ export const embeddedIpfs =
         arg: query.get('arg') ?? '',
         signal: signalOf(request, query)
       })
-      return answer.with([
-        ...answer.headers.some(([header]) => header === 'Content-Type')
+      return response.with([
+        ...response.headers.some(([header]) => header === 'Content-Type')
           ? []
           : [['Content-Type', 'application/json'] as const],
         ['Server', `pinswarm/${version}`],

@@ -91,7 +91,7 @@ export class KuboHeaders {
   async #request (method: string, path: string, headerList: HeaderList): Promise<HeaderList | undefined> {
     try {
       return await withTimeout(this.#clock, headerTimeout, {}, async ({ signal }) => {
-        const answer = await this.#forward({
+        const response = await this.#forward({
           method,
           url: `http://localhost${path}`,
           headers: new Headers(headerList.map(([name, value]) => [name, value] as [string, string])),
@@ -99,11 +99,11 @@ export class KuboHeaders {
           body: null,
           signal
         })
-        await discard(answer)
-        return answer.headers
+        await discard(response)
+        return response.headers
       })
     } catch (error) {
-      this.#log.error('taking headers from IPFS:', errorText(error))
+      this.#log.error('failed to fetch headers from IPFS:', errorText(error))
       return undefined
     }
   }

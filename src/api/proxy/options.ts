@@ -25,24 +25,24 @@ const isTrue = (value: string): boolean => value === 'true'
 const isNumber = (value: string): boolean => /^-?\d+$/.test(value) && Number(value) !== 0
 const isSet = (value: string): boolean => value !== ''
 
-const atKubo = 'add it with the kubo of a member, then `pin add` the CID here'
+const useKubo = 'add the content directly to kubo on a cluster peer, then `pin add` the CID here'
 
 /**
  * The options of kubo's `add` that are rejected. Each entry has the option name, a test for whether a value enables the
  * option, and an alternative to suggest to the user. The remaining unsupported options (`silent`, `fscache`,
  * `fast-provide-root`…) are ignored, because they affect neither the CID nor the pin.
  */
-const refused: ReadonlyArray<readonly [option: string, asks: (value: string) => boolean, instead: string]> = [
-  ['inline', isTrue, atKubo],
-  ['preserve-mode', isTrue, atKubo],
-  ['preserve-mtime', isTrue, atKubo],
-  ['mode', isNumber, atKubo],
-  ['mtime', isNumber, atKubo],
-  ['mtime-nsecs', isNumber, atKubo],
-  ['max-directory-links', isNumber, atKubo],
-  ['max-hamt-fanout', isNumber, atKubo],
-  ['nocopy', isTrue, 'leave it out: other members cannot read the files of this machine'],
-  ['to-files', isSet, 'run `ipfs files cp /ipfs/CID PATH` at a kubo afterwards']
+const unsupported: ReadonlyArray<readonly [option: string, isUsed: (value: string) => boolean, alternative: string]> = [
+  ['inline', isTrue, useKubo],
+  ['preserve-mode', isTrue, useKubo],
+  ['preserve-mtime', isTrue, useKubo],
+  ['mode', isNumber, useKubo],
+  ['mtime', isNumber, useKubo],
+  ['mtime-nsecs', isNumber, useKubo],
+  ['max-directory-links', isNumber, useKubo],
+  ['max-hamt-fanout', isNumber, useKubo],
+  ['nocopy', isTrue, 'omit it, because other peers cannot read the files on this machine'],
+  ['to-files', isSet, 'afterwards, run `ipfs files cp /ipfs/CID PATH` directly on kubo']
 ]
 
 function maxFileLinks (query: URLSearchParams): number | undefined {
@@ -61,9 +61,9 @@ export function kuboAddOptions (
   now: number,
   signal: AbortSignal
 ): ReturnType<typeof addOptions> {
-  for (const [option, isUsed, instead] of refused) {
+  for (const [option, isUsed, alternative] of unsupported) {
     if (isUsed(query.get(option) ?? '')) {
-      throw new KuboApiError(500, `${option} is not supported when adding to cluster: ${instead}`)
+      throw new KuboApiError(500, `${option} is not supported when adding to cluster: ${alternative}`)
     }
   }
   const params = new URLSearchParams(query)

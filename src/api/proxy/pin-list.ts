@@ -23,7 +23,7 @@ function listingOf (query: URLSearchParams): Listing {
   const type = query.get('type') ?? ''
   const part = nameIn(query, 'name')
   if (type === 'indirect') {
-    throw new KuboApiError(500, 'the cluster knows no indirect pins: ask the kubo of a member for those')
+    throw new KuboApiError(500, 'the cluster does not track indirect pins. Query kubo directly to list them')
   }
   if (type !== '' && type !== 'all' && type !== 'direct' && type !== 'recursive') {
     throw new KuboApiError(

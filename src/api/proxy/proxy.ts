@@ -38,7 +38,7 @@ const commands = new Map<string, ProxyHandler>([
 ])
 const methods = new Set(['POST', 'GET', 'PUT'])
 /** Read-only commands. They skip the origin check, because cross-origin pages cannot read their responses. */
-const reading = new Set([pinList, repoStat])
+const readOnly = new Set([pinList, repoStat])
 
 interface Hijacked {
   readonly handler: ProxyHandler
@@ -85,7 +85,7 @@ export function createProxy (
   const headers = new KuboHeaders({ forward: components.forward, clock, log }, headerOptions)
   return {
     close: () => {
-      closing.abort(new Error('the proxy closes'))
+      closing.abort(new Error('the proxy is stopping'))
     },
     fetch: async (request) => {
       const { path, search } = splitUrl(request.url)
@@ -100,14 +100,14 @@ export function createProxy (
       }
       if (command.arg !== undefined) query.set('arg', command.arg)
       if (
-        !reading.has(command.handler)
+        !readOnly.has(command.handler)
         && await isForbidden(request, async (origin) => await headers.allows(origin, path))
       ) return forbidden()
-      const ofKubo = await headers.of(request, path)
+      const kuboHeaders = await headers.of(request, path)
       const response = await Promise.resolve(
         command.handler({ ...components, cluster, clock, log, closing: closing.signal, request, query })
       ).catch(kuboFailure)
-      return response.with([...ofKubo.filter(([name]) => !ownNames.has(name.toLowerCase())), ...ownHeaders])
+      return response.with([...kuboHeaders.filter(([name]) => !ownNames.has(name.toLowerCase())), ...ownHeaders])
     }
   }
 }

@@ -46,7 +46,7 @@ const putting =
           const stored = decode(parseJson(line))
           // If pinning fails, record the error and continue with the remaining blocks.
           await cluster.pin(stored.cid, {}, request).catch((error: unknown) => {
-            log.error(`pinning ${stored.cid.toString()}:`, errorText(error))
+            log.error(`failed to pin ${stored.cid.toString()}:`, errorText(error))
             failures.push(errorText(error))
           })
           yield `${encodeJson(stored.answer)}\n`

@@ -39,10 +39,10 @@ export function addOptions (
 ): AddOptions & { readonly streamed: boolean } {
   for (const name of ['hidden', 'recursive'] as const) flag(query, name)
   if (flag(query, 'nocopy') === true) {
-    throw badRequest('nocopy is not supported: blocks that refer to files of one machine cannot be sent to others')
+    throw badRequest('nocopy is not supported: blocks that reference local files cannot be sent to other peers')
   }
   if (flag(query, 'shard') === true && flag(query, 'no-pin') === true) {
-    throw badRequest('no-pin cannot be combined with shard: shards are pins')
+    throw badRequest('no-pin cannot be combined with shard, because shards must be pinned')
   }
   return {
     signal,
@@ -67,7 +67,7 @@ export function addOptions (
  * `parts`.
  */
 function entriesOf (first: readonly Part[], parts: AsyncIterable<readonly Part[]>): AddEntries {
-  const made = async (group: readonly Part[]): Promise<readonly AddEntry[]> => {
+  const toEntries = async (group: readonly Part[]): Promise<readonly AddEntry[]> => {
     const entries: AddEntry[] = []
     for (const part of group) {
       const entry = entryOf(part)
@@ -76,8 +76,8 @@ function entriesOf (first: readonly Part[], parts: AsyncIterable<readonly Part[]
     return entries
   }
   const groups = async function* (): AsyncGenerator<readonly AddEntry[]> {
-    yield await made(first)
-    for await (const group of parts) yield await made(group)
+    yield await toEntries(first)
+    for await (const group of parts) yield await toEntries(group)
   }
   return {
     groups,
@@ -149,7 +149,7 @@ async function* inBatches (added: AsyncIterable<Added>, reported: Channel<Added>
 
 const add: Handler = async ({ cluster, clock, request, query }) => {
   const { streamed: asStream, ...options } = addOptions(query, clock.now(), request.signal)
-  const refusal = (error: unknown): ApiResponse =>
+  const errorResponse = (error: unknown): ApiResponse =>
     failure(
       error instanceof DecodeError && statusOf(error) === 500 ? badRequest(error.message, error) : error,
       uploadHeaders
@@ -158,7 +158,7 @@ const add: Handler = async ({ cluster, clock, request, query }) => {
     let failed: unknown
     const reported = new Channel<Added>(maxBatch)
     const onAdded = (one: Added): Promise<void> | undefined => {
-      if (reported.ended) throw new Error('nobody reads what is added')
+      if (reported.ended) throw new Error('the response stream was closed')
       return reported.add(one)
     }
     const added = await addUpload(cluster, request, { ...options, onAdded })
@@ -177,7 +177,7 @@ const add: Handler = async ({ cluster, clock, request, query }) => {
     return new UploadResponse({
       answer,
       isEarly: options.progress === true,
-      instead: (error = failed) => error === undefined ? undefined : refusal(error)
+      instead: (error = failed) => error === undefined ? undefined : errorResponse(error)
     })
   }
   const added = await addUpload(cluster, request, options)
@@ -186,7 +186,7 @@ const add: Handler = async ({ cluster, clock, request, query }) => {
     for await (const each of added) all.push(addedToJson(each))
     return jsonText(encodeJson(all.length === 0 ? null : all), 200, uploadHeaders)
   } catch (error) {
-    return refusal(error)
+    return errorResponse(error)
   }
 }
 

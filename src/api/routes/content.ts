@@ -128,17 +128,17 @@ function directoryResponse (node: Extract<ContentNode, { kind: 'directory' }>, r
     size,
     type: kind
   }))
-  const answer = streamed(request, lines)
+  const response = streamed(request, lines)
   const type = `${directoryType}${hasStatusLine(request.headers.get('accept')) ? '; status=line' : ''}`
   return new ApiResponse({
     status: 200,
     headers: [
       ['Content-Type', type],
-      ...answer.headers.filter(([name]) => name !== 'Content-Type'),
+      ...response.headers.filter(([name]) => name !== 'Content-Type'),
       ...contentHeaders(node, etagOf(node))
     ],
-    body: answer.body,
-    trailers: answer.trailers
+    body: response.body,
+    trailers: response.trailers
   })
 }
 
@@ -193,9 +193,9 @@ const isStream = (body: ApiResponse['body']): body is AsyncIterable<Uint8Array> 
  * Reads the first chunk of the body before the status is sent. This way, a file whose root block is available but whose
  * data blocks are not is reported as missing.
  */
-async function withFirstChunk (answer: ApiResponse): Promise<ApiResponse> {
-  const { status, headers, body } = answer
-  if (!isStream(body)) return answer
+async function withFirstChunk (response: ApiResponse): Promise<ApiResponse> {
+  const { status, headers, body } = response
+  if (!isStream(body)) return response
   const chunks = body[Symbol.asyncIterator]()
   const first = await chunks.next()
   return new ApiResponse({ status, headers, body: first.done === true ? '' : continued(first.value, chunks) })

@@ -63,7 +63,7 @@ class Outbox {
   }
 
   async *read (signal: AbortSignal): AsyncGenerator<Uint8Array> {
-    yield encodeComment('events of this peer')
+    yield encodeComment('connected')
     while (!signal.aborted) {
       if (this.#dropped > 0) {
         const data = this.#dropped
@@ -75,7 +75,7 @@ class Outbox {
       if (events.length > 0) continue
       if (this.#heartbeats > 0) {
         this.#heartbeats = 0
-        yield encodeComment('still here')
+        yield encodeComment('keep-alive')
         continue
       }
       const { promise, resolve } = Promise.withResolvers<void>()
@@ -153,9 +153,9 @@ async function* stream (
   const signal = anySignal(signals)
   const outbox = new Outbox()
   const names = Object.keys(eventOf) as Array<keyof ClusterEvents>
-  const forget = names.filter((name) => wanted.types.has(name)).map((name) => listen(cluster, name, wanted, outbox))
+  const removers = names.filter((name) => wanted.types.has(name)).map((name) => listen(cluster, name, wanted, outbox))
   const end = new AbortController()
-  const leave = onAbort(signal, () => {
+  const removeAbortListener = onAbort(signal, () => {
     outbox.wake()
   })
   const beating = every(clock, heartbeat, () => {
@@ -164,9 +164,9 @@ async function* stream (
   try {
     yield* outbox.read(signal)
   } finally {
-    leave()
+    removeAbortListener()
     signal.clear()
-    for (const stop of forget) stop()
+    for (const stop of removers) stop()
     end.abort()
     await beating
   }
@@ -178,7 +178,7 @@ function typesOf ({ query }: RouteContext): ReadonlySet<string> {
   const types = text.split(',')
   const unknown = types.find((type) => !isEventType(type))
   if (unknown !== undefined) {
-    throw badRequest(`types: ${JSON.stringify(unknown.slice(0, 64))} is no event; there are ${eventTypes.join(', ')}`)
+    throw badRequest(`types: ${JSON.stringify(unknown.slice(0, 64))} is not an event type. Valid types: ${eventTypes.join(', ')}`)
   }
   return new Set(types)
 }

@@ -23,18 +23,18 @@ export async function invite (context: RouteContext, { secret, ...link }: Invita
   const { query } = context
   const role = query.get('role') ?? 'member'
   if (role !== 'member' && role !== 'reader') {
-    throw badRequest(`role: ${JSON.stringify(role.slice(0, 32))} is neither member nor reader`)
+    throw badRequest(`role: ${JSON.stringify(role.slice(0, 32))} is invalid. Use member or reader`)
   }
   const wanted = query.get('secret') ?? 'true'
   if (wanted !== 'true' && wanted !== 'false') {
-    throw badRequest(`secret: ${JSON.stringify(wanted.slice(0, 32))} is neither true nor false`)
+    throw badRequest(`secret: ${JSON.stringify(wanted.slice(0, 32))} is invalid. Use true or false`)
   }
   if (link.isRaft === true) throw new ApiError(409, `${noTabsInRaft}. For servers: ipfs-cluster-service invite`)
-  if (secret === '') throw new ApiError(409, 'cluster.secret is empty: browsers join only a cluster that has one')
+  if (secret === '') throw new ApiError(409, 'cluster.secret is empty: browsers can only join a cluster that has a secret')
   if (link.addresses.length === 0) {
     throw new ApiError(
       409,
-      'this peer listens nowhere that a browser can reach: add /ip4/0.0.0.0/tcp/9098/ws or /ip4/0.0.0.0/udp/9098/webrtc-direct to cluster.listen_multiaddress'
+      'this peer has no listen address that a browser can reach: add /ip4/0.0.0.0/tcp/9098/ws or /ip4/0.0.0.0/udp/9098/webrtc-direct to cluster.listen_multiaddress'
     )
   }
   const hasSecret = wanted === 'true' && await mayHaveSecret(context)

@@ -5,7 +5,7 @@ import type { RestRoute } from './route.ts'
 
 export const inviteRoutes: readonly RestRoute[] = [
   ['GET', '/invite', async (context) => {
-    if (context.invitation === undefined) throw new ApiError(404, 'this peer makes no join links')
+    if (context.invitation === undefined) throw new ApiError(404, 'this peer does not create join links')
     return await invite(context, await context.invitation())
   }, 'invite']
 ]

@@ -5,7 +5,7 @@ import type { RestRoute } from './route.ts'
 
 export const openApiRoutes: readonly RestRoute[] = [
   ['GET', '/openapi.json', ({ openApi }) => {
-    if (openApi === undefined) throw new ApiError(404, 'this peer does not describe its API')
+    if (openApi === undefined) throw new ApiError(404, 'this peer does not serve an OpenAPI document')
     return json(openApi())
   }, 'openApi']
 ]

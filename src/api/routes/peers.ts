@@ -56,7 +56,7 @@ export const peerRoutes: readonly RestRoute[] = [
     'peers'
   ],
   ['GET', '/members', ({ cluster }) => {
-    if (cluster.members === undefined) throw new ApiError(404, 'this peer knows no members but its peers')
+    if (cluster.members === undefined) throw new ApiError(404, 'this peer does not support listing members')
     return json(cluster.members().map(memberToJson))
   }, 'members'],
   ['POST', '/peers', add, 'peerAdd'],

@@ -69,7 +69,7 @@ const statusAll: Handler = async (context) => {
   const selection = pinSelection(query)
   if (cids.length > 0) {
     if (selection !== undefined) {
-      throw badRequest('parameter cids goes with none of name, name-prefix, meta-, owner, after and limit')
+      throw badRequest('parameter cids cannot be combined with name, name-prefix, meta-, owner, after or limit')
     }
     return await statusListing(
       context,

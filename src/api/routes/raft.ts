@@ -5,7 +5,7 @@ import { json, noContent } from '../http/response.ts'
 import { raftToJson } from '../json/raft.ts'
 import type { RestRoute } from './route.ts'
 
-const noRaft = (): ApiError => new ApiError(404, 'this peer has CRDT consensus, which has no leader and no log')
+const noRaft = (): ApiError => new ApiError(404, 'this peer uses CRDT consensus, not Raft')
 
 export const raftRoutes = (consensus: Consensus): readonly RestRoute[] => [
   ['GET', '/raft', async ({ cluster, request }) => {
@@ -16,7 +16,7 @@ export const raftRoutes = (consensus: Consensus): readonly RestRoute[] => [
   ['GET', '/raft/barrier', async ({ request }) => {
     if (consensus.log.confirm === undefined) throw noRaft()
     if (!await consensus.log.confirm(request)) {
-      throw new ApiError(409, 'the leader is a Go peer, which confirms no reads')
+      throw new ApiError(409, 'the leader is a Go peer, which does not support read barriers')
     }
     return noContent().with([['Cache-Control', 'no-store']])
   }, 'raftBarrier']

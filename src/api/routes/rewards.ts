@@ -9,8 +9,8 @@ import { ApiError, badRequest } from '../errors.ts'
 import { json } from '../http/response.ts'
 import type { Handler, RestRoute, RouteContext } from './route.ts'
 
-const off =
-  'this peer has no rewards. A community begins them by `ipfs-cluster-service rewards init`, and an owner by `join --pay-to`'
+const notEnabled =
+  'rewards are not enabled on this peer. Set them up for the cluster with `ipfs-cluster-service rewards init`, or enroll a peer with `join --pay-to`'
 
 function peerOf ({ param }: RouteContext): string {
   try {
@@ -22,23 +22,23 @@ function peerOf ({ param }: RouteContext): string {
 
 async function epochOf ({ reader }: Rewards, text: string): Promise<number> {
   if (text === 'last') return await reader.lastEpoch()
-  if (!/^\d{1,12}$/.test(text)) throw badRequest('an epoch is a number, or "last"')
+  if (!/^\d{1,12}$/.test(text)) throw badRequest('the epoch must be a number or "last"')
   return Number(text)
 }
 
 export function rewardsRoutes (running: Rewards | undefined): readonly RestRoute[] {
-  const by = (answer: (rewards: Rewards, context: RouteContext) => Promise<Json>): Handler => async (context) => {
-    if (running === undefined) throw new ApiError(404, off)
+  const route = (respond: (rewards: Rewards, context: RouteContext) => Promise<Json>): Handler => async (context) => {
+    if (running === undefined) throw new ApiError(404, notEnabled)
     try {
-      return json(await answer(running, context))
+      return json(await respond(running, context))
     } catch (error) {
       throw error instanceof RewardsError ? new ApiError(409, error.message) : error
     }
   }
-  const overview = by(async (rewards, { cluster, request }) =>
+  const overview = route(async (rewards, { cluster, request }) =>
     await rewards.overview(new Map(cluster.members?.().map(({ id, name }) => [id.toString(), name])), request)
   )
-  const peer = by(async (rewards, context) => {
+  const peer = route(async (rewards, context) => {
     const epoch = context.query.get('epoch')
     return await rewards.reader.peer(
       peerOf(context),
@@ -46,16 +46,16 @@ export function rewardsRoutes (running: Rewards | undefined): readonly RestRoute
       context.request
     )
   })
-  const admit = by(async (rewards, context) =>
+  const admit = route(async (rewards, context) =>
     await rewards.admit(peerOf(context), context.query.get('pay-to') ?? undefined)
   )
-  const vouch = by(async (rewards, context) => await rewards.vouch(peerOf(context), context.request))
-  const audit = by(async (rewards, context) => await rewards.auditNow(peerOf(context), context.request))
-  const epoch = by(async (rewards, { param }) => await rewards.reader.epoch(await epochOf(rewards, param('epoch'))))
-  const records = by(async (rewards, { param }) => await rewards.reader.records(await epochOf(rewards, param('epoch'))))
-  const file = by(async (rewards, { param, query }) => {
+  const vouch = route(async (rewards, context) => await rewards.vouch(peerOf(context), context.request))
+  const audit = route(async (rewards, context) => await rewards.auditNow(peerOf(context), context.request))
+  const epoch = route(async (rewards, { param }) => await rewards.reader.epoch(await epochOf(rewards, param('epoch'))))
+  const records = route(async (rewards, { param }) => await rewards.reader.records(await epochOf(rewards, param('epoch'))))
+  const file = route(async (rewards, { param, query }) => {
     const format = fileFormats.find((each) => each === (query.get('format') ?? 'payout'))
-    if (format === undefined) throw badRequest(`the format is one of ${fileFormats.join(', ')}`)
+    if (format === undefined) throw badRequest(`the format must be one of ${fileFormats.join(', ')}`)
     return await rewards.reader.file(await epochOf(rewards, param('epoch')), format)
   })
   return [

@@ -8,8 +8,8 @@ import { ref } from '../values.ts'
 
 const added = streamOf(
   'Added',
-  'what was added, once the upload has been read (with `progress=true` meanwhile, too): directories after what is in them, the root last; with `stream-channels=false` one list on one line, when all is done',
-  { 'X-Chunked-Output': '1 where it streams' }
+  'the added entries, sent after the upload has been read (or during it, with `progress=true`). Directories follow their contents, and the root is last. With `stream-channels=false`, a single array is sent when the operation is complete',
+  { 'X-Chunked-Output': '1 if the response is streamed' }
 )
 const parts = {
   type: 'object',
@@ -21,21 +21,21 @@ const headers = {
   Vary: 'Accept',
   'X-Unixfs-Mode': 'the stored permission bits in octal, if any',
   'X-Unixfs-Mtime': 'the stored modification time in Unix seconds with a fraction, if any',
-  'Content-Security-Policy': 'content is no page of this origin; a PDF needs none',
+  'Content-Security-Policy': 'sandboxes the content so that it cannot run as a page of this origin; omitted for PDFs',
   'X-Content-Type-Options': 'nosniff'
 }
-const ofFiles = { ...headers, 'Accept-Ranges': 'bytes', 'Content-Disposition': 'the name that was asked for' }
+const ofFiles = { ...headers, 'Accept-Ranges': 'bytes', 'Content-Disposition': 'the requested file name' }
 const entries = { 'x-item-schema': ref('DirectoryEntry') }
 
 const content = {
-  summary: 'Content that the cluster keeps',
-  path: { path: { description: 'a CID, and maybe a path below it', schema: text(undefined, { minLength: 1 }) } },
+  summary: 'Download content from the cluster',
+  path: { path: { description: 'a CID, optionally followed by a path', schema: text(undefined, { minLength: 1 }) } },
   parameters: [
-    inQuery('filename', 'a name for a file, which also says its type; scripts come as text', text()),
-    inQuery('download', '`true`: a file with a `filename` is to be saved', text()),
+    inQuery('filename', 'the file name, which also determines the content type; scripts are served as plain text', text()),
+    inQuery('download', '`true`: serve the file as an attachment; requires `filename`', text()),
     inQuery(
       'format',
-      '`raw` for the block, `car` for the DAG. Takes precedence over Accept. Other formats are refused',
+      '`raw` for the block, `car` for the DAG. Takes precedence over Accept. Other formats are rejected',
       text()
     ),
     inQuery('dag-scope', 'with `format=car`: `all` (default), or `block` for only the blocks on the path', text()),
@@ -44,12 +44,12 @@ const content = {
       'how long to search for the content, such as `90s`. The default is `20s`; with `0`, only the timeout of the IPFS connector applies',
       text()
     ),
-    inHeader('Range', 'a part of a file', text()),
-    inHeader('If-None-Match', 'the Etag of what is there already', text())
+    inHeader('Range', 'the byte range of the file to return', text()),
+    inHeader('If-None-Match', 'the Etag of the cached copy', text())
   ],
   answers: {
     200: {
-      description: 'a file as its bytes, a directory as a JSON value for each entry, a symlink as its target',
+      description: 'the bytes of a file, one JSON value per entry of a directory, or the target of a symlink',
       headers: ofFiles,
       content: {
         '*/*': {},
@@ -60,28 +60,28 @@ const content = {
         [carType]: {}
       }
     },
-    206: { description: 'the part', headers: { ...ofFiles, 'Content-Range': 'which part' }, content: { '*/*': {} } },
-    304: { description: 'it is what is there already', headers },
+    206: { description: 'the requested range', headers: { ...ofFiles, 'Content-Range': 'the returned byte range' }, content: { '*/*': {} } },
+    304: { description: 'the cached copy is current', headers },
     416: {
-      description: 'the file has no such part',
-      headers: { ...headers, 'Content-Range': 'how long the file is' }
+      description: 'the range is outside the file',
+      headers: { ...headers, 'Content-Range': 'the file size' }
     }
   },
   failures: {
     400: 'the path or a parameter is invalid, or the format is not supported',
     404: 'the path does not exist, or the IPFS connector reports a missing block',
-    406: 'Accept names only formats that are not supported',
-    500: 'the content cannot be read',
+    406: 'the Accept header lists only unsupported formats',
+    500: 'failed to read the content',
     504: 'the content was not found within the timeout'
   }
 } satisfies Operation
 
 export const contentOperations = {
   add: {
-    summary: 'Add files, or a CAR file, and pin what comes of it',
+    summary: 'Add and pin files or a CAR file',
     parameters: [...pinOptionParameters, ...addParameters],
     body: {
-      description: 'a part for each file, depth first; the file name of a part is its path',
+      description: 'one part per file, in depth-first order; the file name of each part is its path',
       content: { 'multipart/form-data': { schema: parts } }
     },
     answers: {
@@ -94,8 +94,8 @@ export const contentOperations = {
       }
     },
     failures: {
-      400: 'the parameters or the upload cannot be read: nothing is pinned',
-      500: 'what was uploaded cannot be added or pinned. Where the answer has begun, its end says so'
+      400: 'invalid parameters or malformed upload; nothing is pinned',
+      500: 'failed to add or pin the upload. If the response has already started, the error is reported at its end'
     }
   },
   content,

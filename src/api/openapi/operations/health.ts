@@ -7,30 +7,30 @@ import { boolean, listOf, mapOf, text } from '../schema.ts'
 import { ref } from '../values.ts'
 
 export const healthOperations = {
-  health: { summary: 'Whether it answers', isOpen: true, answers: nothing('it does'), failures: {} },
+  health: { summary: 'Liveness check', isOpen: true, answers: nothing('the peer is running'), failures: {} },
   ready: {
-    summary: 'Whether it does its part',
+    summary: 'Readiness check',
     isOpen: true,
-    answers: { ...value('Readiness', 'it does'), 503: answer('it does not: what is missing', ref('Readiness')) },
+    answers: { ...value('Readiness', 'the peer is ready'), 503: answer('the peer is not ready; lists the unmet conditions', ref('Readiness')) },
     failures: {}
   },
   graph: {
-    summary: 'Who is connected to whom',
+    summary: 'Get the peer connection graph',
     answers: value('ConnectGraph', 'the graph'),
-    failures: { 500: 'the members cannot be asked' }
+    failures: { 500: 'failed to query the peers' }
   },
   alerts: {
-    summary: 'Metrics that expired',
-    answers: { 200: answer('newest first', listOf(ref('Alert'))) },
+    summary: 'List alerts for expired metrics',
+    answers: { 200: answer('the alerts, newest first', listOf(ref('Alert'))) },
     failures: {}
   },
   bandwidth: {
-    summary: 'Traffic of this peer',
-    answers: { 200: answer('by protocol', mapOf(ref('Bandwidth'))) },
+    summary: 'Get the bandwidth usage of this peer',
+    answers: { 200: answer('bandwidth usage by protocol', mapOf(ref('Bandwidth'))) },
     failures: {}
   },
   retained: {
-    summary: 'List the copies that this peer keeps of pins that were moved to other peers',
+    summary: 'List the copies that this peer retains of pins reallocated to other peers',
     answers: listing('RetainedCopy', 'the retained copies'),
     failures: {}
   },
@@ -40,67 +40,67 @@ export const healthOperations = {
     answers: nothing('the copy was unpinned'),
     failures: { 400: 'invalid CID', 404: 'this peer does not retain the CID', 500: 'IPFS does not respond' }
   },
-  sync: { summary: 'How far the pinset here has come', answers: value('SyncState', 'counts'), failures: {} },
+  sync: { summary: 'Get the pinset sync progress', answers: value('SyncState', 'the sync counters'), failures: {} },
   storage: {
-    summary: 'Where content is kept, and what room there is',
-    answers: value('StorageState', 'the storage'),
-    failures: { 500: 'the IPFS does not answer' }
+    summary: 'Get the storage backend, usage and capacity',
+    answers: value('the storage state', 'the storage'),
+    failures: { 500: 'IPFS does not respond' }
   },
   metricNames: {
-    summary: 'Names of metrics',
-    answers: { 200: answer('the names, in no order', listOf(text())) },
+    summary: 'List metric names',
+    answers: { 200: answer('the metric names, unordered', listOf(text())) },
     failures: {}
   },
   metrics: {
-    summary: 'A metric of every peer',
-    path: { name: { description: 'its name', schema: text(undefined, { minLength: 1 }) } },
-    answers: { 200: answer('the latest ones that are valid, none for an unknown name', listOf(ref('Metric'))) },
-    failures: { 400: 'the name cannot be read' }
+    summary: 'Get a metric for all peers',
+    path: { name: { description: 'the metric name', schema: text(undefined, { minLength: 1 }) } },
+    answers: { 200: answer('the latest valid metric of each peer; empty for an unknown name', listOf(ref('Metric'))) },
+    failures: { 400: 'invalid metric name' }
   },
   events: {
-    summary: 'What happens at this peer, as it happens',
+    summary: 'Subscribe to live events from this peer',
     parameters: [
-      inQuery('types', `comma list of ${eventTypes.join(', ')}; empty is all`, text()),
+      inQuery('types', `comma-separated event types: ${eventTypes.join(', ')}; empty selects all`, text()),
       inQuery(
         'cids',
-        'comma list: only what is about one of these CIDs. Events of peers, alerts and sync:progressed are about none',
+        'comma-separated CIDs to filter by. Excludes peer events, alerts and sync:progressed, which have no CID',
         text()
       ),
       inQuery(
         'peers',
-        'comma list: only what is about one of these peers. pin:added and pin:removed are about none; statuses and progress are about the peer that is asked',
+        'comma-separated peer IDs to filter by. Excludes pin:added and pin:removed, which have no peer. Status and progress events belong to the queried peer',
         text()
       )
     ],
     answers: {
       200: {
-        description: 'server-sent events, until the client leaves',
+        description: 'server-sent events, until the client disconnects',
         content: { 'text/event-stream': { schema: text() } }
       }
     },
-    failures: { 400: 'an unknown type, or a CID or a peer ID that cannot be read' }
+    failures: { 400: 'unknown event type, invalid CID or invalid peer ID' }
   },
   repoGc: {
-    summary: 'Free what no pin holds',
+    summary: 'Run garbage collection to remove unpinned blocks',
     parameters: [
       local,
-      inQuery('force', 'do not wait up to 60 s for adds in progress on a kubo; their content may be lost', boolean())
+      inQuery('force', 'do not wait up to 60 s for running add operations on kubo; their content may be lost', boolean())
     ],
     answers: value('RepoGc', 'the removed blocks of each peer; a peer that refused or failed has an `error`'),
-    failures: { 400: 'a parameter cannot be read', 500: 'the members cannot be asked' }
+    failures: { 400: 'invalid parameter', 500: 'failed to query the peers' }
   },
   verify: {
-    summary: 'Whether the IPFS of this peer has what it is to keep',
+    summary: 'Verify that the local IPFS node holds all content allocated to this peer',
     parameters: [
       inQuery('full', 'also read and hash every block of pinned content', boolean()),
       inQuery('repair', 'restore lost pins, fetch missing blocks and replace corrupt ones', boolean())
     ],
-    answers: listing('PinCheck', 'pins that are not as they should be, and counts between them'),
-    failures: { 400: 'a parameter cannot be read', 404: 'this peer cannot do it', 500: 'the IPFS does not answer' }
+    answers: listing('PinCheck', 'the pins that failed verification, interleaved with progress counts'),
+    failures: { 400: 'invalid parameter', 404: 'this peer does not support verification', 500: 'IPFS does not respond' }
   },
   openApi: {
-    summary: 'This description',
-    answers: { 200: answer('OpenAPI 3.1', { type: 'object' }) },
-    failures: { 404: 'this API does not describe itself' }
+    summary: 'Get this OpenAPI document',
+    answers: { 200: answer('an OpenAPI 3.1 document', { type: 'object' }) },
+    failures: { 404: 'this peer does not serve an OpenAPI document' }
   }
 } satisfies Record<string, Operation>

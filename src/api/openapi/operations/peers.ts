@@ -7,57 +7,57 @@ import { ref } from '../values.ts'
 
 export const peerOperations = {
   id: {
-    summary: 'This peer',
-    answers: value('Peer', 'the peer, with what its IPFS says now'),
-    failures: { 500: 'the peer cannot tell' }
+    summary: 'Get information about this peer',
+    answers: value('Peer', 'this peer, including the current state of its IPFS node'),
+    failures: { 500: 'failed to get the peer information' }
   },
-  version: { summary: 'The version of this peer', answers: value('Version', 'the version'), failures: {} },
+  version: { summary: 'Get the version of this peer', answers: value('Version', 'the version'), failures: {} },
   peers: {
-    summary: 'The members',
-    answers: listing('Peer', 'the members'),
-    failures: { 500: 'the peerset cannot be read' }
+    summary: 'List the cluster peers',
+    answers: listing('Peer', 'the cluster peers'),
+    failures: { 500: 'failed to read the peerset' }
   },
   members: {
-    summary: 'The members, and servers that are silent',
-    answers: { 200: answer('this peer first', listOf(ref('Member'))) },
-    failures: { 404: 'this peer knows no members but its peers' }
+    summary: 'List all members, including servers that stopped sending metrics',
+    answers: { 200: answer('the members, starting with this peer', listOf(ref('Member'))) },
+    failures: { 404: 'this peer does not support listing members' }
   },
   peerAdd: {
-    summary: 'Ask for a member to be one',
-    body: { description: 'who', content: jsonOf(object({ peer_id: ref('PeerId') })) },
-    answers: value('Peer', 'the member'),
-    failures: { 400: 'the body or the peer ID in it cannot be read', 500: 'the peer cannot be reached' }
+    summary: 'Add a peer to the cluster',
+    body: { description: 'the peer to add', content: jsonOf(object({ peer_id: ref('PeerId') })) },
+    answers: value('Peer', 'the added peer'),
+    failures: { 400: 'invalid request body or peer ID', 500: 'the peer cannot be reached' }
   },
   peerRemove: {
-    summary: 'Remove a member',
-    path: { peer: { description: 'its peer ID', schema: ref('PeerId') } },
+    summary: 'Remove a peer from the cluster',
+    path: { peer: { description: 'the ID of the peer to remove', schema: ref('PeerId') } },
     parameters: [
-      inQuery('force', 'with Raft: remove it even if the remaining reachable voters lack a majority', goBoolean)
+      inQuery('force', 'with Raft: remove the peer even if the remaining reachable voters lack a majority', goBoolean)
     ],
-    answers: nothing('it is no member any more'),
+    answers: nothing('the peer was removed'),
     failures: {
-      400: 'the peer ID cannot be read',
-      500: 'the consensus cannot remove peers, as that of CRDTs, or the removal would cost Raft its majority'
+      400: 'invalid peer ID',
+      500: 'the consensus (CRDT) does not support removing peers, or Raft would lose its majority'
     }
   },
   token: {
-    summary: 'A token that stands for the credentials of the request',
+    summary: 'Create a token that can be used instead of the credentials',
     answers: value('Token', 'the token'),
-    failures: { 401: 'this API asks for no login, and has no tokens' }
+    failures: { 401: 'authentication is disabled, so this API issues no tokens' }
   },
   invite: {
-    summary: 'A link by which a browser joins',
+    summary: 'Create a join link for a browser',
     description:
-      'The secret of the cluster is in it only for who has logged in, or sends a token for it: the one in `invite.token` of its folder, or one with the scope `invite`.',
+      'The link includes the cluster secret only if the request is authenticated, or carries either the token in the `invite.token` file of the peer or a token with the `invite` scope.',
     parameters: [
-      inQuery('role', 'what the newcomer becomes', choice(['member', 'reader'])),
-      inQuery('secret', '`false` leaves it out', choice(['true', 'false']))
+      inQuery('role', 'the role of the joining peer', choice(['member', 'reader'])),
+      inQuery('secret', '`false` omits the cluster secret', choice(['true', 'false']))
     ],
-    answers: value('Invite', 'the link'),
+    answers: value('Invite', 'the join link'),
     failures: {
-      400: 'an unknown role',
-      404: 'this peer makes no links',
-      409: 'browsers cannot join: the cluster has no secret, or the peer no address that they reach'
+      400: 'unknown role',
+      404: 'this peer does not create join links',
+      409: 'browsers cannot join: the cluster has no secret, or this peer has no address that browsers can reach'
     }
   }
 } satisfies Record<string, Operation>

@@ -14,66 +14,66 @@ import { text } from '../schema.ts'
 const path = { cid: cidInPath }
 const pathOf = {
   path: {
-    description: 'what follows the namespace: a CID, or a name, and maybe more of a path',
+    description: 'the path after the namespace: a CID or name, optionally followed by more segments',
     schema: text(undefined, { minLength: 1 })
   }
 }
-const cannotResolve = 'the IPFS cannot resolve the path'
+const cannotResolve = 'IPFS cannot resolve the path'
 const cannotPin =
-  'the cluster cannot pin it so: too few peers, options that contradict each other or the pin that is there, a peer that follows only'
-const cannotUnpin = 'the cluster cannot unpin it: a part of a larger pin, a peer that follows only'
-const cannotTell = 'its status cannot be told'
-const absent = 'it is not in the pinset'
+  'pinning failed: too few peers, options that conflict with each other or with the existing pin, or this peer is a follower'
+const cannotUnpin = 'unpinning failed: the CID is part of a sharded pin, or this peer is a follower'
+const statusFailed = 'failed to get the pin status'
+const absent = 'the CID is not in the pinset'
 const noSource = 'the pin to update from is not in the pinset'
 
 export const pinOperations = {
   pins: {
-    summary: 'The pinset',
+    summary: 'List the pinset',
     parameters: [pinTypesParameter, ...selectionParameters],
     answers: listing('Pin', 'the pins'),
-    failures: { 400: 'the filter names no type, or a parameter cannot be read', 500: 'the pinset cannot be read' }
+    failures: { 400: 'invalid filter or other parameter', 500: 'failed to read the pinset' }
   },
   pinGet: {
-    summary: 'One pin',
+    summary: 'Get a pin',
     path,
     answers: value('Pin', 'the pin'),
-    failures: { 400: notACid, 404: absent, 500: 'the pinset cannot be read' }
+    failures: { 400: notACid, 404: absent, 500: 'failed to read the pinset' }
   },
   statusAll: {
-    summary: 'The status of the pins, or of some CIDs',
+    summary: 'List the status of all pins, or of the given CIDs',
     parameters: [statusParameter, local, cidsParameter, ...selectionParameters],
     answers: listing('GlobalPinInfo', 'the statuses'),
     failures: {
-      400: 'the filter names no status, a parameter cannot be read, or `cids` comes with what selects of all pins',
-      500: 'the first status cannot be told'
+      400: 'invalid filter or other parameter, or `cids` is combined with name, metadata, owner or paging parameters',
+      500: 'failed to get the first pin status'
     }
   },
   recoverAll: {
-    summary: 'Try again what failed',
+    summary: 'Retry all failed pins',
     parameters: [local],
-    answers: listing('GlobalPinInfo', 'what is tried again'),
-    failures: { 500: 'the first status cannot be told' }
+    answers: listing('GlobalPinInfo', 'the statuses of the retried pins'),
+    failures: { 500: 'failed to get the first pin status' }
   },
   recover: {
-    summary: 'Try one again',
+    summary: 'Retry a failed pin',
     path,
     parameters: [local],
-    answers: value('GlobalPinInfo', 'its status'),
-    failures: { 400: notACid, 404: 'it is not in the pinset, and `local` was asked for', 500: cannotTell }
+    answers: value('the pin status', 'its status'),
+    failures: { 400: notACid, 404: '`local` is set and the CID is not in the pinset', 500: statusFailed }
   },
   status: {
-    summary: 'The status of one CID',
+    summary: 'Get the status of a CID',
     path,
     parameters: [local],
-    answers: value('GlobalPinInfo', 'its status; `unpinned` everywhere where there is no pin'),
-    failures: { 400: notACid, 500: cannotTell }
+    answers: value('GlobalPinInfo', 'the pin status; `unpinned` on all peers if the CID is not in the pinset'),
+    failures: { 400: notACid, 500: statusFailed }
   },
   pin: {
     summary: 'Pin a CID',
     path,
     parameters: pinOptionParameters,
-    answers: value('Pin', 'the pin as it was made'),
-    failures: { 400: 'the CID or an option cannot be read: nothing is pinned', 404: noSource, 500: cannotPin }
+    answers: value('Pin', 'the created pin'),
+    failures: { 400: 'invalid CID or option; nothing is pinned', 404: noSource, 500: cannotPin }
   },
   unpin: {
     summary: 'Unpin a CID',
@@ -82,20 +82,20 @@ export const pinOperations = {
     failures: { 400: notACid, 404: absent, 500: cannotUnpin }
   },
   pinPath: {
-    summary: 'Pin what a path leads to',
+    summary: 'Pin the CID that a path resolves to',
     path: pathOf,
     parameters: pinOptionParameters,
-    answers: value('Pin', 'the pin as it was made'),
+    answers: value('Pin', 'the created pin'),
     failures: {
-      400: 'the path or an option cannot be read: nothing is pinned',
+      400: 'invalid path or option; nothing is pinned',
       404: noSource,
       500: `${cannotResolve}, or ${cannotPin}`
     }
   },
   unpinPath: {
-    summary: 'Unpin what a path leads to',
+    summary: 'Unpin the CID that a path resolves to',
     path: pathOf,
     answers: value('Pin', 'the pin that was removed'),
-    failures: { 400: 'the path cannot be read', 404: absent, 500: `${cannotResolve}, or ${cannotUnpin}` }
+    failures: { 400: 'invalid path', 404: absent, 500: `${cannotResolve}, or ${cannotUnpin}` }
   }
 } satisfies Record<string, Operation>

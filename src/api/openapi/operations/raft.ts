@@ -4,17 +4,17 @@ import { answer, nothing } from '../operation.ts'
 import { choice, integer, listOf, object, orNull, text } from '../schema.ts'
 import { ref } from '../values.ts'
 
-const noRaft = 'this peer has CRDT consensus'
+const noRaft = 'this peer uses CRDT consensus'
 
 export const raftOperations = {
   raft: {
-    summary: 'Leader, term, and how far the log of each voter has come',
+    summary: 'Get the Raft leader, term and log position of each voter',
     answers: {
       200: answer(
-        'as this peer sees it; what a voter does not answer is null',
+        'the Raft state as seen by this peer; the fields of an unreachable voter are null',
         object({
           role: choice(['leader', 'follower', 'candidate', 'joining']),
-          leader: text('its peer ID; empty where there is none'),
+          leader: text('the peer ID of the leader; empty if there is no leader'),
           term: integer(),
           commit_index: integer(),
           applied_index: integer(),
@@ -25,7 +25,7 @@ export const raftOperations = {
             term: orNull(integer()),
             last_index: orNull(integer()),
             last_term: orNull(integer('term of the last entry; null for a voter that does not report it')),
-            lag: orNull(integer('entries behind the leader'))
+            lag: orNull(integer('number of log entries by which the voter is behind the leader'))
           }))
         })
       )
@@ -33,9 +33,9 @@ export const raftOperations = {
     failures: { 404: noRaft }
   },
   raftBarrier: {
-    summary: 'Wait until this peer has every change that any member has answered',
-    description: 'The leader confirms it by a round of heartbeats. Reads from this peer that follow are linearizable.',
-    answers: nothing('it has them'),
+    summary: 'Wait until this peer has applied every change acknowledged by any member',
+    description: 'The leader confirms this with a round of heartbeats. Subsequent reads from this peer are linearizable.',
+    answers: nothing('this peer is up to date'),
     failures: { 404: noRaft, 409: 'the leader is a Go peer', 500: 'there is no leader' }
   }
 } satisfies Readonly<Record<string, Operation>>

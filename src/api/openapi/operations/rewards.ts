@@ -9,8 +9,8 @@ const integers = (...names: readonly string[]): Readonly<Record<string, Schema>>
 
 const peer = ref('PeerId')
 const operator = text('a payout address: scheme:address')
-const time = integer('unix ms')
-const amountMicro = text('millionths of the unit')
+const time = integer('Unix time in ms')
+const amountMicro = text('amount in millionths of the payout unit')
 const head = {
   epoch: integer(),
   begin: time,
@@ -35,54 +35,54 @@ const terms = object({
 const overview = object({
   self: peer,
   payer: peer,
-  offered: integer('bytes that this peer gives'),
+  offered: integer('storage that this peer offers, in bytes'),
   problems: listOf(text()),
   now: orNull(object({ epoch: integer(), ends: time, terms, next: orNull(terms) })),
   owners: listOf(object({ peer, name: text(), operator, claimed: operator, standing: text() })),
   epochs: listOf(object({ ...head, bytes: integer(), amountMicro }))
 })
 
-const off = { 404: 'this peer has no rewards' }
-const failures = { ...off, 400: 'a parameter cannot be read', 409: 'it cannot be done; the message says why' }
-const ofPeer = { failures, path: { peer: { description: 'a member', schema: peer } } }
-const ofEpoch = { failures, path: { epoch: { description: 'its number, or `last`', schema: text() } } }
+const off = { 404: 'rewards are not enabled on this peer' }
+const failures = { ...off, 400: 'invalid parameter', 409: 'the operation is not possible; the message gives the reason' }
+const ofPeer = { failures, path: { peer: { description: 'the peer ID of a member', schema: peer } } }
+const ofEpoch = { failures, path: { epoch: { description: 'the epoch number, or `last`', schema: text() } } }
 
 export const rewardsOperations = {
   rewards: {
-    summary: 'The terms, the owners, and the last 30 epochs',
-    answers: { 200: answer('`now` is null until the policy has arrived', overview) },
+    summary: 'Get the reward terms, the peer owners and the last 30 epochs',
+    answers: { 200: answer('the overview; `now` is null until the reward policy has been received', overview) },
     failures: off
   },
   rewardsPeer: {
     ...ofPeer,
-    summary: 'What a peer earned, and its audits',
-    parameters: [inQuery('epoch', 'the audits of this epoch, in place of the last two', text())],
+    summary: 'Get the earnings and audits of a peer',
+    parameters: [inQuery('epoch', 'return the audits of this epoch instead of the last two epochs', text())],
     answers: {
-      200: answer('the newest first', object({ epochs: listOf(object({ ...head, ...line })), audits: listOf(audit) }))
+      200: answer('the epochs and audits, newest first', object({ epochs: listOf(object({ ...head, ...line })), audits: listOf(audit) }))
     }
   },
   rewardsAdmit: {
     ...ofPeer,
-    summary: 'At the payer: pay a peer from the next epoch on',
-    parameters: [inQuery('pay-to', 'for a peer that has sent no claim', operator)],
-    answers: { 200: answer('it is admitted', object({ peer, operator, ...integers('seq', 'fromEpoch') })) }
+    summary: 'Admit a peer to rewards from the next epoch (payer only)',
+    parameters: [inQuery('pay-to', 'the payout address, for a peer that has not sent a claim', operator)],
+    answers: { 200: answer('the peer was admitted', object({ peer, operator, ...integers('seq', 'fromEpoch') })) }
   },
   rewardsVouch: {
     ...ofPeer,
-    summary: 'Say that a peer has the same owner as this one',
-    answers: { 200: answer('the payer can admit it now', object({ peer, operator })) }
+    summary: 'Confirm that a peer has the same owner as this peer',
+    answers: { 200: answer('the payer can now admit the peer', object({ peer, operator })) }
   },
   rewardsAudit: {
     ...ofPeer,
-    summary: 'Audit a peer now, without effect on its pay',
-    answers: { 200: answer('the verdict', audit) }
+    summary: 'Audit a peer now, without affecting its rewards',
+    answers: { 200: answer('the audit result', audit) }
   },
   rewardsEpoch: {
     ...ofEpoch,
-    summary: 'A closed epoch, recomputed by this peer',
+    summary: 'Get the report of a closed epoch, recomputed by this peer',
     answers: {
       200: answer(
-        'a line for each peer',
+        'the report, with one line per peer',
         object({
           ...head,
           reportSha256: text(),
@@ -95,18 +95,18 @@ export const rewardsOperations = {
   },
   rewardsRecords: {
     ...ofEpoch,
-    summary: 'The signed records that an epoch is computed from',
+    summary: 'Get the signed records that an epoch is computed from',
     answers: {
       200: answer(
-        'all of them',
+        'all records of the epoch',
         object({ clusterName: text(), payer: peer, epoch: integer(), records: listOf(text('base64')) })
       )
     }
   },
   rewardsFile: {
     ...ofEpoch,
-    summary: 'A file to pay from, or the report',
-    parameters: [inQuery('format', '`payout` is the one that the policy names', choice(fileFormats))],
-    answers: { 200: answer('its name and its content', object({ name: text(), text: text() })) }
+    summary: 'Get the payout file or the report of an epoch',
+    parameters: [inQuery('format', 'the file format; `payout` selects the format set in the reward policy', choice(fileFormats))],
+    answers: { 200: answer('the file name and content', object({ name: text(), text: text() })) }
   }
 } satisfies Readonly<Record<string, Operation>>
