@@ -60,8 +60,8 @@ export const systemClock: Clock = {
   }
 }
 
-const nothing = (): void => {}
-const silent: Logger = { debug: nothing, info: nothing, warn: nothing, error: nothing }
+const noop = (): void => {}
+const silent: Logger = { debug: noop, info: noop, warn: noop, error: noop }
 export const silentLogger: ComponentLogger = { forComponent: () => silent }
 
 /** Starts the components in order. If one fails, stops the started ones in reverse order and rethrows. */
@@ -72,7 +72,7 @@ export async function startAll (components: readonly Startable[], options?: Abor
       await component.start(options)
       started.push(component)
     } catch (error) {
-      await stopAll([...started, component]).catch(nothing)
+      await stopAll([...started, component]).catch(noop)
       throw error
     }
   }

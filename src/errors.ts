@@ -78,9 +78,9 @@ export class FewerCopiesError extends Error {
   /** `missing` lists each peer that lacks the content, with the reason. */
   constructor (cid: string, copies: number, needed: number, missing: readonly string[]) {
     super(
-      `${cid} is pinned, but stored on ${copies} of at least ${needed} peers. Not on ${
+      `${cid} is pinned, but stored on ${copies} of at least ${needed} peers. Missing on ${
         missing.join('; ')
-      }. The cluster goes on trying: see ipfs-cluster-ctl status ${cid}`
+      }. The cluster keeps retrying: see ipfs-cluster-ctl status ${cid}`
     )
   }
 }

@@ -10,7 +10,7 @@ import type { Pin, PinOptions } from '../pin/pin.ts'
 /** Reports which peers received the blocks of the content that is about to be pinned. */
 export interface Delivery {
   readonly delivered: readonly PeerId[]
-  /** Peers that did not receive all blocks. `isUnreachable` is true if the peer could not be dialed. */
+  /** Peers that did not receive all blocks. `isAway` is true if the peer could not be dialed. */
   readonly failed: ReadonlyArray<{ readonly peer: PeerId, readonly reason: string, readonly isAway: boolean }>
 }
 

@@ -52,10 +52,7 @@ export interface Api {
    * Handles a request, which is a web Request or the `ApiRequest` subset of it. Never rejects: errors become responses.
    */
   readonly fetch: (request: ApiRequest) => Promise<ApiResponse>
-  /**
-   * Ends all long-lived responses, such as event streams. A long-lived response that is requested after this call ends
-   * immediately.
-   */
+  /** Ends all long-lived responses, such as event streams. Any that are requested later end immediately. */
   readonly close: () => void
 }
 
@@ -104,7 +101,7 @@ export function createService<C> (
     values.map((value) => [name, value] as const)
   )
 
-  const refusal = (error: unknown): ApiResponse => problem(statusOf(error), errorText(error), [], candidatesIn(error))
+  const errorResponse = (error: unknown): ApiResponse => problem(statusOf(error), errorText(error), [], candidatesIn(error))
 
   const route = async (
     request: ApiRequest,
@@ -133,7 +130,7 @@ export function createService<C> (
     }
     if (path === '/token') {
       if (request.method !== 'POST') return empty(405)
-      if (grant !== undefined) return problem(403, 'forbidden: a scoped token makes no other tokens').with(extra)
+      if (grant !== undefined) return problem(403, 'forbidden: a scoped token cannot create other tokens').with(extra)
       return (auth === undefined || user === undefined ? problem(401, 'unauthorized') : await auth.token(user)).with(
         extra
       )
@@ -144,11 +141,11 @@ export function createService<C> (
     const [route, params] = found as [Route<C> | undefined, Readonly<Record<string, string>>]
     if (route === undefined) return empty(405)
     const [, , handler, needed = ['admin']] = route
-    const lacking = grant === undefined || grant.scopes.includes('admin')
+    const missing = grant === undefined || grant.scopes.includes('admin')
       ? []
       : needed.filter((scope) => !grant.scopes.includes(scope))
-    if (lacking.length > 0) {
-      return problem(403, `forbidden: this token lacks the scope ${lacking.join(', ')}`).with(extra)
+    if (missing.length > 0) {
+      return problem(403, `forbidden: this token lacks the scope ${missing.join(', ')}`).with(extra)
     }
     // The router reuses its result object, so copy the parameters before the first await.
     const variables = { ...params }
@@ -166,7 +163,7 @@ export function createService<C> (
       )
       return response.with(extra)
     } catch (error) {
-      return refusal(error).with(extra)
+      return errorResponse(error).with(extra)
     }
   }
 
@@ -176,7 +173,7 @@ export function createService<C> (
     },
     fetch: async (request) => {
       const { path, search } = splitUrl(request.url)
-      const page = await pages?.(request, path).catch(refusal)
+      const page = await pages?.(request, path).catch(errorResponse)
       if (page !== undefined) return page.with(extra)
       const checked = auth === undefined ? {} : await auth.check(request, path)
       if (checked instanceof ApiResponse) return checked.with(extra)
@@ -185,7 +182,7 @@ export function createService<C> (
       const response = cors.refuses(request)
         ? problem(
           403,
-          'forbidden: cors_allowed_origins and cors_allowed_methods do not let pages of other sites do this'
+          'forbidden: cors_allowed_origins and cors_allowed_methods do not allow this cross-origin request'
         ).with(extra)
         : await route(request, path, search, checked.user, checked.grant)
       return response.with(cors.headers(request))

@@ -10,10 +10,7 @@ import { withBody } from './http/upload-response.ts'
 import type { Api } from './service.ts'
 import { splitUrl } from './service.ts'
 
-/**
- * Maximum length of a span's name and path, in characters. Without it, they could be as long as the header size limit
- * allows.
- */
+/** Maximum length of a span's name and path, in characters. */
 const maxName = 1024
 
 /**
@@ -38,7 +35,7 @@ export function tracedApi (api: Api, tracer: Tracer | undefined, prefix = ''): A
       try {
         const response = await span.run(async () => await api.fetch(request))
         span.set({ 'http.response.status_code': response.status })
-        if (response.status >= 500) span.fail(`answered ${response.status}`)
+        if (response.status >= 500) span.fail(`HTTP ${response.status}`)
         return untilRead(response, span, method, request.signal)
       } catch (error) {
         span.fail(error)
@@ -50,13 +47,13 @@ export function tracedApi (api: Api, tracer: Tracer | undefined, prefix = ''): A
 }
 
 /** Keeps the span of a streaming response open until the body is fully read or the client disconnects. */
-function untilRead (response: ApiResponse, span: Span, method: string, gone: AbortSignal): ApiResponse {
+function untilRead (response: ApiResponse, span: Span, method: string, signal: AbortSignal): ApiResponse {
   const { body } = response
   if (body === undefined || typeof body === 'string' || body instanceof Uint8Array || method === 'HEAD') {
     span.end()
     return response
   }
-  onAbort(gone, () => {
+  onAbort(signal, () => {
     span.end()
   })
   return withBody(response, insideSpan(span, () => body))

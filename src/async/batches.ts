@@ -1,6 +1,6 @@
 /** Buffers items from a source into batches while the consumer is busy. Reading pauses when the buffer is full. */
 
-/** A source that can return already buffered items synchronously, which makes thousands of small items cheap. */
+/** A source that can return already buffered items synchronously, which avoids one await per item. */
 interface Ready<T> {
   readonly takeReady?: () => T | undefined
 }

@@ -29,8 +29,8 @@ export async function* mapConcurrently<I, O> (
     running.push(own)
     open.push(own)
     const end = (outcome: Outcome<I, O>): void => {
-      const place = order === 'of items' ? own : open.shift()
-      place?.resolve(outcome)
+      const slot = order === 'of items' ? own : open.shift()
+      slot?.resolve(outcome)
     }
     work(item).then((value) => {
       end({ item, value })

@@ -3,8 +3,8 @@ export class Mutex {
   #last: Promise<unknown> = Promise.resolve()
 
   async run<T> (work: () => Promise<T>): Promise<T> {
-    const turn = this.#last.then(work)
-    this.#last = turn.catch(() => {})
-    return await turn
+    const result = this.#last.then(work)
+    this.#last = result.catch(() => {})
+    return await result
   }
 }

@@ -9,8 +9,8 @@ import { raceSignal } from 'race-signal'
 import type { AbortOptions, Clock } from '../component.ts'
 
 /**
- * `anySignal` combines signals until its `clear()` is called. `raceSignal` gives the result of a promise, or rejects if
- * the signal fires first.
+ * `anySignal` combines several signals into one; call its `clear()` to remove the listeners. `raceSignal` settles like
+ * the given promise, but rejects if the signal aborts first.
  */
 export { anySignal, raceSignal }
 
@@ -25,7 +25,7 @@ export class TimeoutError extends Error {
 /**
  * The abort reason that all cancelled timers share. Reusing one error avoids capturing a stack trace on every abort.
  */
-const cancelled = new Error('the work has ended')
+const cancelled = new Error('the timer was cancelled')
 
 /**
  * Calls `listener` when the signal aborts, or immediately if it already has. Returns a function that stops listening.

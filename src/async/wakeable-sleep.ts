@@ -19,7 +19,7 @@ export class Wakeable {
   async sleep (ms: number, signal: AbortSignal): Promise<void> {
     const ended = new AbortController()
     const end = (): void => {
-      ended.abort(new Error('woken'))
+      ended.abort(new Error('the sleep was interrupted'))
     }
     this.#end = end
     const unlisten = onAbort(signal, end)

@@ -8,7 +8,10 @@ const pairs = Array.from(
   { length: 58 * 58 },
   (_, index) => `${alphabet[Math.floor(index / 58)] ?? ''}${alphabet[index % 58] ?? ''}`
 )
-/** The radix for groups of four base58 digits (58^4). Its product with 65,536 is still a safe integer. */
+/**
+ * The radix for groups of four base58 digits (58^4). It is small enough that multiplying by 65,536 stays within the
+ * safe integer range.
+ */
 const base = pairs.length ** 2
 
 export function base58 (bytes: Uint8Array): string {

@@ -67,7 +67,7 @@ export function foreignCharacter (text: string): string | undefined {
  */
 export function plainCid (given: string): CID {
   if (given.length < 2) throw new DecodeError('invalid cid: cid too short')
-  if (given.length > maxCidLength) throw new DecodeError(`invalid cid: ${given.length} characters`)
+  if (given.length > maxCidLength) throw new DecodeError(`invalid cid: too long (${given.length} characters)`)
   const foreign = foreignCharacter(given)
   if (foreign !== undefined) throw new DecodeError(`invalid cid: ${foreign}`)
   const isV0 = given.length === 46 && given.startsWith('Qm')
@@ -87,7 +87,7 @@ export function plainCid (given: string): CID {
   }
   throw new DecodeError(
     /^qm\w{44}$/i.test(given)
-      ? 'invalid cid: its letters were changed to small or capital ones, and tell apart what begins with Qm'
+      ? 'invalid cid: a CID that starts with Qm is case-sensitive, and its case was changed'
       : 'invalid cid: selected encoding not supported'
   )
 }
@@ -109,37 +109,37 @@ function named (namespace: Namespace, [root = '', ...segments]: readonly string[
 }
 
 /** Decodes a domain name that a gateway inlined into one DNS label, such as `en-wikipedia--on--ipfs-org`. */
-const siteOf = (label: string): string =>
+const domainOf = (label: string): string =>
   label.includes('.') ? label : label.replaceAll(/--|-/g, (dashes) => dashes === '--' ? '-' : '.')
 
 /** Parses a gateway URL: `https://host/ipfs/<CID>/a` or `https://<CID>.ipfs.host/a`. */
-function inAddress (address: string): ContentName {
+function parseGatewayUrl (address: string): ContentName {
   let url
   try {
     url = new URL(address)
   } catch (cause) {
-    throw new DecodeError(`${JSON.stringify(address)} is no address`, { cause })
+    throw new DecodeError(`${JSON.stringify(address)} is not a valid URL`, { cause })
   }
   let segments
   try {
     segments = url.pathname.split('/').filter((segment) => segment !== '').map(decodeURIComponent)
   } catch (cause) {
-    throw new DecodeError(`${JSON.stringify(address)} has a percent sign that escapes nothing`, { cause })
+    throw new DecodeError(`${JSON.stringify(address)} contains invalid percent-encoding`, { cause })
   }
   const [, label = '', space] = /^(.+)\.(ipfs|ipns)\..+$/.exec(url.hostname) ?? []
   if (isNamespace(space)) {
     const isKey = space === 'ipfs' || /^(?:k|bafz)\w{50,}$/.test(label)
-    return named(space, [isKey ? label : siteOf(label), ...segments], address)
+    return named(space, [isKey ? label : domainOf(label), ...segments], address)
   }
   const [namespace, ...below] = segments
   if (!isNamespace(namespace)) {
-    throw new DecodeError(`${JSON.stringify(address)} names no content: the address of a gateway has /ipfs/ and a CID`)
+    throw new DecodeError(`${JSON.stringify(address)} is not a gateway URL: expected /ipfs/ followed by a CID`)
   }
   return named(namespace, below, address)
 }
 
 /** Parses a path, tolerating a missing namespace and repeated slashes. */
-function inPath (path: string): ContentName {
+function parsePath (path: string): ContentName {
   const segments = path.split('/').filter((segment) => segment !== '')
   const [first, ...below] = segments
   if (isNamespace(first)) return named(first, below, path)
@@ -152,18 +152,18 @@ export function readContentName (given: string): ContentName {
   const text = bare(given)
   const [, scheme = '', rest = ''] = /^(?:web\+)?([a-z]+):(?!\d)(.*)$/is.exec(text) ?? []
   const kind = scheme.toLowerCase()
-  if (kind === 'http' || kind === 'https') return inAddress(text)
+  if (kind === 'http' || kind === 'https') return parseGatewayUrl(text)
   if (isNamespace(kind)) {
     const [first = '', ...below] = rest.replace(/[?#].*$/s, '').split('/').filter((segment) => segment !== '')
     // Also accept the legacy form ipfs://ipfs/<CID>.
     return isNamespace(first) ? named(first, below, text) : named(kind, [first, ...below], text)
   }
-  if (kind === 'dweb') return inPath(rest)
+  if (kind === 'dweb') return parsePath(rest)
   // Detect a gateway URL without a scheme, as browsers display it: a host name or IPv4 address, with `/ipfs/`,
   // `/ipns/`, `.ipfs.` or `.ipns.` in the text.
   const isHost = /^(?:localhost|[\w.-]+\.[a-z]{2,}|\d+(?:\.\d+){3})(?::\d+)?\//i.test(`${text}/`)
     && /\/ip[fn]s\/|\.ip[fn]s\./.test(text)
-  return isHost ? inAddress(`https://${text}`) : inPath(text)
+  return isHost ? parseGatewayUrl(`https://${text}`) : parsePath(text)
 }
 
 /** Formats a content reference as a path such as `/ipfs/<CID>/a/b`. */
@@ -180,12 +180,12 @@ export function decodeCid (given: string): CID {
     if (!/[\s/"'<`.]/.test(given)) throw error
     const { namespace, root, segments } = readContentName(given)
     if (namespace === 'ipns') {
-      throw new DecodeError(`invalid cid: ${JSON.stringify(given.slice(0, 200))} is a name, not a CID`, {
+      throw new DecodeError(`invalid cid: ${JSON.stringify(given.slice(0, 200))} is an IPNS name, not a CID`, {
         cause: error
       })
     }
     if (segments.length > 0) {
-      throw new DecodeError(`invalid cid: ${JSON.stringify(given.slice(0, 200))} is a path below a CID`, {
+      throw new DecodeError(`invalid cid: ${JSON.stringify(given.slice(0, 200))} is a path, not a CID`, {
         cause: error
       })
     }

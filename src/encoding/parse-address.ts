@@ -23,7 +23,7 @@ export function namesKey (peer: PeerId): boolean {
 }
 
 export function withKey (peer: PeerId): PeerId {
-  if (!namesKey(peer)) throw new Error('it names no public key')
+  if (!namesKey(peer)) throw new Error('it does not identify a public key')
   return peer
 }
 
@@ -32,12 +32,12 @@ export function withKey (peer: PeerId): PeerId {
  * but the Go implementation cannot parse them.
  */
 export function checkIdCharacters (id: string): void {
-  if (/[^\dA-Za-z]/.test(id)) throw new Error(foreignCharacter(id) ?? 'a peer ID contains only letters and digits')
+  if (/[^\dA-Za-z]/.test(id)) throw new Error(foreignCharacter(id) ?? 'a peer ID may contain only letters and digits')
 }
 
 /** Parses a peer ID. Throws if it is invalid. */
 export function peerIdOfText (text: string): PeerId {
-  if (text.length > maxIdLength) throw new Error(`${text.length} characters are no peer ID`)
+  if (text.length > maxIdLength) throw new Error(`peer ID too long (${text.length} characters)`)
   checkIdCharacters(text)
   return withKey(peerIdFromString(text))
 }
@@ -47,12 +47,12 @@ export function peerIdOfText (text: string): PeerId {
  * validates values only when the bytes are accessed.
  */
 export function encodableAddress (text: string, checkId = checkIdCharacters): Multiaddr {
-  if (text.length > maxLength) throw new Error(`an address of ${text.length} characters`)
+  if (text.length > maxLength) throw new Error(`address too long (${text.length} characters)`)
   const address = multiaddr(text)
   for (const { name, value = '' } of address.getComponents()) {
     if (name === 'p2p') checkId(value)
     if ((name === 'p2p' || name === 'certhash') && value.length > maxHashLength) {
-      throw new Error(`its ${name} is too long`)
+      throw new Error(`the ${name} component is too long`)
     }
   }
   if (address.bytes.length === 0) throw new Error('the address is empty')
@@ -68,7 +68,7 @@ export const addressOfText = (text: string): Multiaddr =>
     try {
       peerIdOfText(id)
     } catch (cause) {
-      throw new Error(`${JSON.stringify(id)} is no peer ID, or a part of one`, { cause })
+      throw new Error(`${JSON.stringify(id)} is an invalid or truncated peer ID`, { cause })
     }
   })
 

@@ -41,7 +41,7 @@ const maxPeerIdBytes = 1024
 const maxMultiaddrBytes = 4096
 
 const peerIdReader = (check: (peer: PeerId) => PeerId): (bytes: Uint8Array) => PeerId => shared((bytes) => {
-  if (bytes.length > maxPeerIdBytes) throw new DecodeError(`peer ID of ${bytes.length} bytes`)
+  if (bytes.length > maxPeerIdBytes) throw new DecodeError(`peer ID too long (${bytes.length} bytes)`)
   try {
     return check(peerIdFromMultihash(Digest.decode(bytes)))
   } catch (error) {
@@ -92,10 +92,10 @@ function hasLongId (bytes: Uint8Array): boolean {
 /** Decodes a binary multiaddr. Throws DecodeError. */
 export const multiaddrFromBytes: (bytes: Uint8Array) => Multiaddr = shared((bytes) => {
   if (bytes.length === 0 || bytes.length > maxMultiaddrBytes) {
-    throw new DecodeError(`multiaddr of ${bytes.length} bytes`)
+    throw new DecodeError(`invalid multiaddr length (${bytes.length} bytes)`)
   }
   try {
-    if (bytes.length > maxSharedBytes && hasLongId(bytes)) throw new RangeError('its peer ID is too long')
+    if (bytes.length > maxSharedBytes && hasLongId(bytes)) throw new RangeError('the peer ID is too long')
     return multiaddr(bytes)
   } catch (error) {
     throw new DecodeError(`invalid multiaddr: ${errorText(error)}`, { cause: error })

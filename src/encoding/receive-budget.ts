@@ -34,7 +34,7 @@ export class HeldBytes {
     else this.#peers.set(name, held)
     this.#all += bytes
     if (bytes > 0 && (held > this.#limits.perPeer || this.#all > this.#limits.all)) {
-      throw new DecodeError('too much is sent at once')
+      throw new DecodeError('receive buffer limit exceeded')
     }
   }
 }

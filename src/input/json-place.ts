@@ -7,7 +7,7 @@ const pieceBytes = 4096
  * Returns the offset of the first byte that the JSON parser rejects, accurate to `step` bytes. For an unexpected token,
  * returns the offset at which the token starts. The bytes before `from` must be known to be valid.
  */
-function refusedIn (bytes: Uint8Array, from: number, step: number): number {
+function errorOffset (bytes: Uint8Array, from: number, step: number): number {
   const tokenizer = new Tokenizer()
   const parser = new TokenParser({ paths: [], keepStack: false })
   let word: number | undefined
@@ -43,7 +43,7 @@ export function faultIn (
   start: Place = { line: 1, column: 1 }
 ): { readonly place: string, readonly isEnd: boolean } {
   const bytes = new TextEncoder().encode(text)
-  const at = refusedIn(bytes, refusedIn(bytes, 0, pieceBytes), 1)
+  const at = errorOffset(bytes, errorOffset(bytes, 0, pieceBytes), 1)
   const lines = new TextDecoder().decode(bytes.subarray(0, at)).split(/\r\n|[\r\n]/)
   const before = (lines.at(-1) ?? '').length
   return {

@@ -17,23 +17,23 @@ const maxLength = 128
 
 /** Returns the validated peer ID string. Throws DecodeError if it is truncated or invalid. */
 export function readPeerId (given: string): string {
-  if (given.length > maxAddress) throw new DecodeError(`${given.length} characters are no peer ID`)
+  if (given.length > maxAddress) throw new DecodeError(`peer ID too long (${given.length} characters)`)
   const text = given.trim().replace(/^.*\/(?:p2p|ipfs)\/([^/]+)\/?$/s, '$1')
   const foreign = foreignCharacter(text)
   if (foreign !== undefined) throw new DecodeError(`${JSON.stringify(text)} is not a peer ID: ${foreign}`)
   if (!/^(?:1|Qm)/.test(text)) {
     const cid = decodeCid(text)
     if (cid.code !== keyCodec) {
-      throw new DecodeError(`${JSON.stringify(text)} is the CID of content, not of a peer's key`)
+      throw new DecodeError(`${JSON.stringify(text)} is a content CID, not a peer ID`)
     }
     return cid.toString()
   }
-  if (text.length > maxLength) throw new DecodeError(`${text.length} characters are no peer ID`)
+  if (text.length > maxLength) throw new DecodeError(`peer ID too long (${text.length} characters)`)
   try {
     const { code, digest } = decode(base58btc.baseDecode(text))
     if (code === identity || (code === sha256 && digest.length === 32)) return text
   } catch (cause) {
-    throw new DecodeError(`${JSON.stringify(text)} is no peer ID, or a part of one: ${errorText(cause)}`, { cause })
+    throw new DecodeError(`${JSON.stringify(text)} is an invalid or truncated peer ID: ${errorText(cause)}`, { cause })
   }
-  throw new DecodeError(`${JSON.stringify(text)} is no peer ID`)
+  throw new DecodeError(`${JSON.stringify(text)} is not a valid peer ID`)
 }

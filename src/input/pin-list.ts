@@ -43,7 +43,7 @@ const ignoreReasons = {
   unpinned: 'unpinned',
   descriptive: 'in a name or metadata',
   comment: 'commented out',
-  otherField: 'in a field that was not chosen'
+  otherField: 'in a field that was not selected'
 } as const
 type IgnoreReason = keyof typeof ignoreReasons
 
@@ -91,7 +91,7 @@ const maxExcerpt = 200
 const colorCode = /\p{Cc}(?<![\t\n])\[[\d;]{0,20}m/gu
 const direct: PinRequest = { mode: 'direct' }
 
-interface Doubt {
+interface Unresolved {
   readonly line: number
   readonly field?: string | undefined
   readonly reason: string
@@ -106,7 +106,7 @@ class Ledger {
   readonly #isRemoval: boolean
   readonly #pins = new Map<string, ListedPin>()
   readonly #ignored = new Map<string, IgnoreReason>()
-  readonly #doubts = new Map<string, Doubt>()
+  readonly #unresolved = new Map<string, Unresolved>()
   /** Damaged CIDs that have already been reported as part of a rejected entry. */
   readonly #damaged = new Set<string>()
   readonly #refused: RefusedRow[] = []
@@ -121,7 +121,7 @@ class Ledger {
   }
 
   add (entry: Entry): void {
-    if (entry.error !== undefined) this.#refuse({ line: entry.line, values: [] }, entry.error)
+    if (entry.error !== undefined) this.#reject({ line: entry.line, values: [] }, entry.error)
     const own = this.#choice.ownValues(entry)
     const cids = entry.values.map((value) => [value, [...cidsIn(value.text)]] as const)
     const hasOwnCid = cids.some(([value, found]) => found.length > 0 && own.has(value))
@@ -138,8 +138,8 @@ class Ledger {
           : this.#reasonToIgnore(each, value, own.has(value), hasOwnCid)
         if (reason !== undefined) this.#ignored.set(each.cid, this.#ignored.get(each.cid) ?? reason)
         else if (own.has(value)) {
-          this.#take(each, value, entry, found.length === 1 ? name : undefined, state === 'direct')
-        } else this.#doubt(each, entry.line, value.field)
+          this.#accept(each, value, entry, found.length === 1 ? name : undefined, state === 'direct')
+        } else this.#markUnresolved(each, entry.line, value.field)
       }
     }
     this.#hasSeenCid ||= hasOwnCid
@@ -150,7 +150,7 @@ class Ledger {
     const isDamaged = looksLikeCid(text) || (text !== '' && field !== 'text' && isCidKey(key))
     // Entries without a CID are not errors before the first CID, where they are usually titles or planned entries.
     if (!this.#hasSeenCid && !isDamaged) this.#counts.leading++
-    else this.#refuse(entry, reasonWithoutCid(text))
+    else this.#reject(entry, reasonWithoutCid(text))
   }
 
   #reasonToIgnore ({ kind }: FoundCid, value: Value, isOwn: boolean, hasOwnCid: boolean): IgnoreReason | undefined {
@@ -162,17 +162,17 @@ class Ledger {
       ?? (isDescriptive(value) ? 'descriptive' : this.#choice.isExplicit ? 'otherField' : undefined)
   }
 
-  #take (found: FoundCid, { field }: Value, entry: Entry, label: Value | undefined, isDirect: boolean): void {
+  #accept (found: FoundCid, { field }: Value, entry: Entry, label: Value | undefined, isDirect: boolean): void {
     const { cid, kind, error } = found
     if (error !== undefined) {
       this.#damaged.add(cid)
-      return this.#refuse(entry, error)
+      return this.#reject(entry, error)
     }
     if (kind === 'fragment' || (this.#isRemoval && (kind === 'path' || entry.comment === 'maybe'))) {
       const reason = kind === 'content'
         ? 'on a line that may be a comment'
         : `part of a ${kind === 'path' ? 'path' : 'longer word'}`
-      if (!this.#doubts.has(cid)) this.#doubts.set(cid, { line: entry.line, reason })
+      if (!this.#unresolved.has(cid)) this.#unresolved.set(cid, { line: entry.line, reason })
       return
     }
     this.#cidFields.add(field)
@@ -190,13 +190,13 @@ class Ledger {
     this.#pins.set(cid, { number: entry.line, cid, name: name?.text ?? '', options })
   }
 
-  #doubt ({ cid, kind, error }: FoundCid, line: number, field: string): void {
-    if (this.#doubts.has(cid)) return
+  #markUnresolved ({ cid, kind, error }: FoundCid, line: number, field: string): void {
+    if (this.#unresolved.has(cid)) return
     const isUsable = kind === 'content' || (kind === 'path' && !this.#isRemoval)
-    this.#doubts.set(cid, { line, field: isUsable ? field : undefined, reason: error ?? `in ${field}` })
+    this.#unresolved.set(cid, { line, field: isUsable ? field : undefined, reason: error ?? `in ${field}` })
   }
 
-  #refuse ({ line, values }: Pick<Entry, 'line' | 'values'>, reason: string): void {
+  #reject ({ line, values }: Pick<Entry, 'line' | 'values'>, reason: string): void {
     if (++this.#counts.refusedCount > maxRefused) return
     const texts = values.slice(0, 20).map(({ text }) => text.slice(0, maxExcerpt)).filter((text) => text !== '')
     this.#refused.push({ number: line, text: texts.join(' ').slice(0, maxExcerpt), reason })
@@ -209,20 +209,20 @@ class Ledger {
     let [line, counted] = [1, 0]
     for (const { cid, start, kind, error } of cidsIn(text)) {
       if (isSettled(cid)) continue
-      const doubt = this.#doubts.get(cid)
-      if (doubt === undefined && this.#ignored.has(cid)) continue
-      if (doubt === undefined && (kind === 'peer' || kind === 'shard' || kind === 'deal')) {
+      const unresolved = this.#unresolved.get(cid)
+      if (unresolved === undefined && this.#ignored.has(cid)) continue
+      if (unresolved === undefined && (kind === 'peer' || kind === 'shard' || kind === 'deal')) {
         this.#ignored.set(cid, kind)
         continue
       }
       line += countLines(text.slice(counted, start))
       counted = start
-      if (line < (doubt?.line ?? 0)) continue
-      const reason = doubt?.reason ?? error ?? 'outside any readable entry'
-      result.set(cid, { number: line, text: cid.slice(0, maxExcerpt), reason, field: doubt?.field })
+      if (line < (unresolved?.line ?? 0)) continue
+      const reason = unresolved?.reason ?? error ?? 'outside any readable entry'
+      result.set(cid, { number: line, text: cid.slice(0, maxExcerpt), reason, field: unresolved?.field })
     }
     // Add the unresolved CIDs that the raw scan missed, which can happen if they contain JSON escapes.
-    for (const [cid, { line: number, reason, field }] of this.#doubts) {
+    for (const [cid, { line: number, reason, field }] of this.#unresolved) {
       if (!isSettled(cid)) result.set(cid, { number, text: cid.slice(0, maxExcerpt), reason, field })
     }
     return [...result.values()]
@@ -232,7 +232,7 @@ class Ledger {
     const unexplained = this.#unexplained(text)
     const ignored = new Map<string, number>()
     for (const [cid, reason] of this.#ignored) {
-      if (this.#pins.has(cid) || this.#doubts.has(cid)) continue
+      if (this.#pins.has(cid) || this.#unresolved.has(cid)) continue
       ignored.set(ignoreReasons[reason], (ignored.get(ignoreReasons[reason]) ?? 0) + 1)
     }
     const fields = [...this.#cidFields]

@@ -25,7 +25,7 @@ function countLineEnds (bytes: Uint8Array): number {
 }
 
 /** Counts the lines before the first one that is not valid UTF-8. */
-function linesBeforeFault (bytes: Uint8Array): number {
+function linesBeforeError (bytes: Uint8Array): number {
   const decoder = new TextDecoder('utf-8', { fatal: true })
   for (let at = 0, line = 0;; line++) {
     const end = bytes.indexOf(lineEnd, at)
@@ -40,8 +40,8 @@ function linesBeforeFault (bytes: Uint8Array): number {
 }
 
 /**
- * If `bytes` ends in a multi-byte UTF-8 character, which may continue in the next chunk, returns that character's
- * offset. Returns `bytes.length` if not.
+ * Returns the offset of a trailing multi-byte UTF-8 character, which may continue in the next chunk, or `bytes.length`
+ * if there is none.
  */
 function lastCharacter (bytes: Uint8Array): number {
   let at = bytes.length - 1
@@ -90,12 +90,12 @@ export class TextPieces {
       text = this.#decoder.decode(bytes, { stream })
     } catch (cause) {
       const reason = this.#decoder.encoding === 'utf-8'
-        ? `line ${this.#lines + linesBeforeFault(bytes) + 1} is not UTF-8`
-        : 'is damaged UTF-16'
+        ? `line ${this.#lines + linesBeforeError(bytes) + 1} is not valid UTF-8`
+        : 'is not valid UTF-16'
       throw new InvalidValueError(this.#name, `${reason}: ${remedy}`, { cause })
     }
     if (text.includes('\0')) {
-      throw new InvalidValueError(this.#name, `has zero bytes, as UTF-16 without a byte-order mark does: ${remedy}`)
+      throw new InvalidValueError(this.#name, `contains NUL bytes and may be UTF-16 without a byte-order mark: ${remedy}`)
     }
     this.#lines += countLineEnds(bytes)
     return text

@@ -36,14 +36,14 @@ export function browserAddresses (
   announced: readonly Multiaddr[] = []
 ): readonly Multiaddr[] {
   const known = new Set(announced.map(withoutPeer))
-  const placeOf = (address: Multiaddr): number => known.has(withoutPeer(address)) ? 0 : 1 + reachRank(address)
+  const rankOf = (address: Multiaddr): number => known.has(withoutPeer(address)) ? 0 : 1 + reachRank(address)
   const unique = new Map(addresses.map((address) => [address.toString(), address]))
   const sorted = [...unique.values()].filter((address) => isDialable(address) && !isUseless(address)).toSorted((a, b) =>
-    placeOf(a) - placeOf(b) || kindOf(a) - kindOf(b)
+    rankOf(a) - rankOf(b) || kindOf(a) - kindOf(b)
   )
   // Pick addresses from each transport in turn. On a host with many networks, one transport could otherwise fill the
   // link and exclude the only transport that a page can dial.
   const kinds = [0, 1, 2].map((kind) => sorted.filter((address) => kindOf(address) === kind))
-  const chosen = new Set(sorted.flatMap((_, turn) => kinds.flatMap((same) => same[turn] ?? [])).slice(0, maxAddresses))
+  const chosen = new Set(sorted.flatMap((_, index) => kinds.flatMap((same) => same[index] ?? [])).slice(0, maxAddresses))
   return sorted.filter((address) => chosen.has(address))
 }

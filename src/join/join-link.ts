@@ -35,7 +35,7 @@ export class InvalidJoinLinkError extends Error {
   override name = 'InvalidJoinLinkError'
 }
 
-export const noTabsInRaft = 'a browser cannot be a member of a Raft cluster: use the dashboard or the API of a member'
+export const noTabsInRaft = 'a browser cannot join a Raft cluster. Use the dashboard or API of an existing peer'
 
 const prefix = 'join='
 /** The base64url encoding of `{"v":`, which starts the JSON of every link. */
@@ -53,7 +53,7 @@ export function encodeJoinFragment (
 ): string {
   if (trustedPeers.length > maxTrusted) {
     throw new InvalidJoinLinkError(
-      `a join link holds at most ${maxTrusted} trusted peers, and this cluster has ${trustedPeers.length}`
+      `a join link is limited to ${maxTrusted} trusted peers, but this cluster has ${trustedPeers.length}`
     )
   }
   const fields = {
@@ -73,29 +73,29 @@ export function encodeJoinFragment (
 /**
  * Finds and decodes a join link in `text`. Accepts the whole link, or its fragment with or without `#`, and ignores
  * surrounding text and line breaks that chat and mail programs add. Returns undefined if there is no link, and throws
- * InvalidJoinLinkError if the link is invalid. If `isMeant` is true, `text` is treated as a link even without `join=`.
+ * InvalidJoinLinkError if the link is invalid. If `assumeLink` is true, `text` is treated as a link even without `join=`.
  */
-export function decodeJoinLink (text: string, isMeant = false): JoinLink | undefined {
-  // Remove percent escapes, HTML entities and all characters outside the base64url alphabet. Of a quoted-printable
-  // escape such as `=3D`, the `3D` remains.
+export function decodeJoinLink (text: string, assumeLink = false): JoinLink | undefined {
+  // Remove percent escapes, HTML entities and all characters outside the base64url alphabet. A quoted-printable escape
+  // such as `=3D` leaves `3D` behind.
   const letters = text.replace(/%[\da-f]{2}|&\w+;|[^\w-]/gi, '')
   const at = letters.indexOf(begin)
-  if (!isMeant && (at < 0 ? !/(?:^|#)join=/.test(text) : !/join[-\dD]*$/i.test(letters.slice(0, at).slice(-16)))) {
+  if (!assumeLink && (at < 0 ? !/(?:^|#)join=/.test(text) : !/join[-\dD]*$/i.test(letters.slice(0, at).slice(-16)))) {
     return undefined
   }
   if (at < 0) throw new InvalidJoinLinkError(damaged)
   const fields = parse(letters.slice(at, at + maxLength))
   const { v: version, n: clusterName, s: secret, a: addresses, r: role, t: trusted, l: light, p: payer } = fields
   if (version !== 1 && version !== 2) {
-    throw new InvalidJoinLinkError('the join link is of a version that this program does not know')
+    throw new InvalidJoinLinkError('unsupported join link version')
   }
   if (typeof clusterName !== 'string' || clusterName === '' || clusterName.length > 256) {
-    throw new InvalidJoinLinkError('the join link names no cluster')
+    throw new InvalidJoinLinkError('the join link has no valid cluster name')
   }
   if (secret !== undefined && (typeof secret !== 'string' || !/^[0-9a-f]{64}$/i.test(secret))) {
     throw new InvalidJoinLinkError('the secret in the join link is not 64 hexadecimal characters')
   }
-  if (role !== 'member' && role !== 'reader') throw new InvalidJoinLinkError('the join link has no known role')
+  if (role !== 'member' && role !== 'reader') throw new InvalidJoinLinkError('the join link has an invalid role')
   return {
     clusterName,
     secret,
@@ -108,7 +108,7 @@ export function decodeJoinLink (text: string, isMeant = false): JoinLink | undef
   }
 }
 
-const damaged = 'the join link is damaged: copy it again, whole'
+const damaged = 'the join link is damaged. Copy the whole link again'
 
 /** Parses the link's JSON object, ignoring any characters that follow it. */
 function parse (letters: string): Readonly<Record<string, unknown>> {
@@ -132,7 +132,7 @@ function addressOf (text: string): Multiaddr {
 
 function list<T> (value: unknown, what: string, limit: number, decode: (text: string) => T): readonly T[] {
   if (!Array.isArray(value) || value.length > limit) {
-    throw new InvalidJoinLinkError(`the ${what} in the join link are not a list of at most ${limit}`)
+    throw new InvalidJoinLinkError(`the ${what} in the join link must be a list of at most ${limit} entries`)
   }
   return value.map((item: unknown) => {
     try {

@@ -32,7 +32,7 @@ export function limitedLog (
     log[level](
       message,
       ...values,
-      ...quota.dropped === 0 ? [] : [`(${quota.dropped} lines of this kind were left out)`]
+      ...quota.dropped === 0 ? [] : [`(${quota.dropped} similar lines suppressed)`]
     )
     quota.dropped = 0
   }

@@ -31,8 +31,8 @@ export interface Store {
   /** Applies the operations atomically. Once it resolves, they survive a killed process. */
   batch: (operations: readonly StoreOperation[], options?: BatchOptions) => Promise<void>
   /**
-   * Reads a range in chunks of up to about 1000 items. This is not a snapshot: an entry that exists throughout is
-   * returned once, but one that is added or removed meanwhile may be missed. A slow reader holds no resources in the
+   * Reads a range in chunks of up to about 1000 items. The result is not a snapshot: entries that are added or removed
+   * during the read may be missed, and all others are returned exactly once. A slow reader holds no resources in the
    * store.
    */
   entries: (range: StoreRange) => AsyncIterable<ReadonlyArray<readonly [key: string, value: Uint8Array]>>
@@ -45,8 +45,8 @@ export interface Store {
    */
   readonly mayHaveGaps?: boolean | undefined
   /**
-   * Recovers from a failed batch. Call this before reading data for the next batch. Afterwards the outcome of the
-   * failed batch is final: it is either fully written or not written at all. This method is optional.
+   * Recovers from a failed batch, so that it is either fully written or not written at all. Call this before reading
+   * data for the next batch. Optional: custom implementations may omit it.
    */
   readonly mend?: (() => Promise<void>) | undefined
   close: () => Promise<void>

@@ -56,7 +56,7 @@ export async function valueOf (response: ClientResponse, also?: number): Promise
   try {
     return parseJson(text)
   } catch (cause) {
-    throw new ApiError(response.status, cause instanceof Error ? cause.message : 'not JSON', { cause })
+    throw new ApiError(response.status, cause instanceof Error ? cause.message : 'invalid JSON', { cause })
   }
 }
 

@@ -50,7 +50,7 @@ export function parseJson (text: string): Json {
   try {
     return JSON.parse(text, longInteger.test(text) ? exactIntegers : undefined) as Json
   } catch (cause) {
-    throw new DecodeError(`not JSON: ${text.slice(0, 80)}`, { cause })
+    throw new DecodeError(`invalid JSON: ${text.slice(0, 80)}`, { cause })
   }
 }
 
@@ -70,7 +70,7 @@ export function asList (value: Json | undefined, at: string): readonly Json[] {
 /** Returns the value as a string. Null and undefined become empty. */
 export function asText (value: Json | undefined, at: string): string {
   if (value == null) return ''
-  if (typeof value !== 'string') throw new InvalidValueError(at, 'not a text')
+  if (typeof value !== 'string') throw new InvalidValueError(at, 'not a string')
   return value
 }
 
@@ -97,6 +97,6 @@ export function asNumber (value: Json | undefined, at: string): number {
 
 export function asBoolean (value: Json | undefined, at: string): boolean {
   if (value == null) return false
-  if (typeof value !== 'boolean') throw new InvalidValueError(at, 'not true or false')
+  if (typeof value !== 'boolean') throw new InvalidValueError(at, 'not a boolean')
   return value
 }

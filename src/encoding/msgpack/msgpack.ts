@@ -56,7 +56,7 @@ export function encodeAfter<T> (prefix: Uint8Array, schema: Schema<T>, value: T)
 export function decode<T> (schema: Schema<T>, bytes: Uint8Array): T {
   const reader = new Reader(bytes)
   const value = schema.read(reader)
-  if (reader.remaining > 0) throw new DecodeError(`msgpack: ${reader.remaining} bytes after the value`)
+  if (reader.remaining > 0) throw new DecodeError(`msgpack: ${reader.remaining} trailing bytes`)
   return value
 }
 
@@ -195,7 +195,7 @@ export const list = <T>(schema: Schema<T>, max = 65_536): Schema<readonly T[]> =
   read: (from) => {
     if (from.nil()) return nilList
     const count = from.arrayHeader()
-    if (count > max) throw new DecodeError(`msgpack: list of ${count} entries`)
+    if (count > max) throw new DecodeError(`msgpack: list too long (${count} entries)`)
     const items: T[] = []
     for (let i = 0; i < count; i++) items.push(schema.read(from))
     return items
@@ -280,7 +280,7 @@ export function struct<T extends object> (title: string, fields: Fields<T>): Sch
         else values[field.name] = field.schema.read(from)
       }
       for (const { name, key } of required) {
-        if (values[name] === undefined) throw new DecodeError(`msgpack: ${title} without ${key} (${name})`)
+        if (values[name] === undefined) throw new DecodeError(`msgpack: ${title} is missing ${key} (${name})`)
       }
       return values as T
     }

@@ -8,9 +8,9 @@ const textDecoder = new TextDecoder('utf-8', { ignoreBOM: true })
 const two32 = 2 ** 32
 const maxEntries = 1 << 20
 
-const truncated = (): DecodeError => new DecodeError('msgpack: value is cut off')
+const truncated = (): DecodeError => new DecodeError('msgpack: value is truncated')
 const unexpected = (tag: number, wanted: string): DecodeError =>
-  new DecodeError(`msgpack: 0x${tag.toString(16)} where ${wanted} is expected`)
+  new DecodeError(`msgpack: expected ${wanted}, got 0x${tag.toString(16)}`)
 
 /** Seconds and nanoseconds since 1970. */
 export interface Instant {
@@ -98,7 +98,7 @@ export class Reader {
 
   uint (): number {
     const value = this.int()
-    if (value < 0) throw new DecodeError(`msgpack: ${value} where an unsigned integer is expected`)
+    if (value < 0) throw new DecodeError(`msgpack: expected an unsigned integer, got ${value}`)
     return value
   }
 
@@ -110,7 +110,7 @@ export class Reader {
 
   bigUint (): bigint {
     const value = BigInt(this.#integer())
-    if (value < 0n) throw new DecodeError(`msgpack: ${value} where an unsigned integer is expected`)
+    if (value < 0n) throw new DecodeError(`msgpack: expected an unsigned integer, got ${value}`)
     return value
   }
 
@@ -204,12 +204,12 @@ export class Reader {
 
   #count (count: number): number {
     if (count > this.remaining) throw truncated()
-    if (count > maxEntries) throw new DecodeError(`msgpack: ${count} entries`)
+    if (count > maxEntries) throw new DecodeError(`msgpack: too many entries (${count})`)
     return count
   }
 }
 
 function whole (value: number): number {
-  if (!Number.isSafeInteger(value)) throw new DecodeError(`msgpack: ${value} where an integer is expected`)
+  if (!Number.isSafeInteger(value)) throw new DecodeError(`msgpack: expected an integer, got ${value}`)
   return value
 }

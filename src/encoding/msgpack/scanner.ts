@@ -88,7 +88,7 @@ export class ValueScanner {
     this.#values--
     if (tag >= 0x80 && tag <= 0x8f) this.#values += 2 * (tag & 15)
     else if (tag >= 0x90 && tag <= 0x9f) this.#values += tag & 15
-    else if (tag === 0xc1) throw new DecodeError('msgpack: 0xc1 is not a value')
+    else if (tag === 0xc1) throw new DecodeError('msgpack: invalid tag 0xc1')
     else {
       this.#skip = payload[tag] as number
       this.#lengthBytes = lengths[tag] as number

@@ -33,7 +33,7 @@ export class ValueReader {
   ready (maxBytes: number): Uint8Array | undefined {
     const end = new ValueScanner().scan(this.#chunk, this.#at)
     if (end === -1) return undefined
-    if (end - this.#at > maxBytes) throw new DecodeError(`msgpack: value of more than ${maxBytes} bytes`)
+    if (end - this.#at > maxBytes) throw new DecodeError(`msgpack: value exceeds ${maxBytes} bytes`)
     return this.#chunk.slice(this.#at, this.#at = end)
   }
 
@@ -47,7 +47,7 @@ export class ValueReader {
     if (tag === 0xc0) return 0
     if (tag >= short && tag <= short + 15) return tag - short
     if (tag !== long && tag !== long + 1) {
-      throw new DecodeError(`msgpack: 0x${tag.toString(16)} where a ${kind} is expected`)
+      throw new DecodeError(`msgpack: expected a ${kind}, got 0x${tag.toString(16)}`)
     }
     let count = 0
     for (let left = tag === long ? 2 : 4; left > 0; left--) count = count * 256 + await this.#byte()
@@ -78,7 +78,7 @@ export class ValueReader {
       const part = this.#chunk.subarray(this.#at, end === -1 ? this.#chunk.length : end)
       this.#at += part.length
       length += part.length
-      if (length + scanner.owed > maxBytes) throw new DecodeError(`msgpack: value of more than ${maxBytes} bytes`)
+      if (length + scanner.owed > maxBytes) throw new DecodeError(`msgpack: value exceeds ${maxBytes} bytes`)
       onBytes()
       parts.push(part)
       this.#onHeld(part.length)

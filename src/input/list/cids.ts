@@ -70,7 +70,7 @@ function decodeWord (word: string, start: number): FoundCid {
  * a generic message.
  */
 export const reasonWithoutCid = (text: string): string =>
-  (looksLikeCid(text) ? decodeWord(text, 0).error : undefined) ?? 'there is no CID'
+  (looksLikeCid(text) ? decodeWord(text, 0).error : undefined) ?? 'no CID found'
 
 /**
  * Adjusts the `kind` of a valid CID based on the surrounding text, which can show that it is an IPNS name, a peer ID,

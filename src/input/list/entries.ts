@@ -80,13 +80,13 @@ export function* entriesIn (text: string): Generator<Entry> {
     advance(start)
     if (value === undefined) {
       const { place, isEnd } = faultIn(json, { line, column: start - lineStart + 1 })
-      const error = `not valid JSON: ${isEnd ? 'it ends too soon, at' : 'syntax error at'} ${place}`
+      const error = `not valid JSON: ${isEnd ? 'unexpected end of input at' : 'syntax error at'} ${place}`
       yield { line, group: '', values: [], error }
-      // Skip to the next JSON value, so that the rest of the invalid JSON is not read as a table. Any CIDs in the
-      // skipped text are later reported as unexplained.
+      // Skip to the next JSON value, so that the remainder of the invalid JSON is not parsed as a table. CIDs in the
+      // skipped text are later reported to the user as not accounted for.
       at = matchEnd(jsonOnLaterLine, text, at) ?? text.length
     } else if (isObject(value) && Boolean(value['error']) && !('cid' in value)) {
-      yield { line, group: '', values: [], error: `an error response instead of a list: ${json.slice(0, 200)}` }
+      yield { line, group: '', values: [], error: `expected a list, but got an error response: ${json.slice(0, 200)}` }
     } else yield* recordsIn(value, line)
     advance(at)
   }

@@ -13,8 +13,8 @@ export interface Value {
   /** True if this value is used as the pin's name even though its key is not a recognized name field. */
   readonly isLabel?: boolean
   /**
-   * Restricts the use of this value's CIDs when the user has not selected its field. `add`: they are used for pinning
-   * but not for unpinning. `never`: they are not used.
+   * Restricts how this value's CIDs are used if the user did not select its field explicitly. `add`: used for pinning,
+   * but not for unpinning. `never`: ignored.
    */
   readonly byDefault?: 'add' | 'never'
 }

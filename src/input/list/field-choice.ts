@@ -20,8 +20,8 @@ interface Field {
   /** The number of values in this field that contain a CID. */
   count: number
   /**
-   * True if some entry has a CID both in this field and in a preferred field. This field is then never used as a
-   * fallback when an entry lacks a CID in the preferred field.
+   * True if some entry has a CID in both this field and a preferred field. A secondary field is never used as a
+   * fallback for a missing CID.
    */
   isSecondary: boolean
 }

@@ -9,7 +9,7 @@ import { isCidKey, isNameKey, isNoName } from './entry.ts'
 
 type Fields = Readonly<Record<string, unknown>>
 
-/** Maximum nesting depth that is searched for entries. CIDs that are nested deeper are reported as unexplained. */
+/** Maximum nesting depth to search for entries. CIDs nested deeper are reported to the user instead of being pinned. */
 const maxDepth = 32
 /**
  * Maximum length of a JSON path, in characters. Longer paths are cut at the start, so that a long key is not copied
@@ -82,7 +82,7 @@ function recordEntry (record: Fields, path: string, line: number): Entry {
   try {
     return { ...entry, values, isClusterPin: true, options: clusterOptions(record) }
   } catch (error) {
-    return { ...entry, values, error: `cannot read the options of this pin: ${errorText(error)}` }
+    return { ...entry, values, error: `invalid pin options: ${errorText(error)}` }
   }
 }
 

@@ -141,8 +141,8 @@ class Columns {
       const title = this.#header[column] ?? ''
       if (text === '' && title === '' && column !== this.cid) continue
       const field = `column ${column + 1}${title === '' ? '' : ` (${title})`}`
-      // A row whose width differs from the header's may come from another table. Ignore a name title in that case, so
-      // that a CID is not mistaken for a name.
+      // If the row and the header have different widths, the row may belong to another table. Ignore a "name" column
+      // title in that case, so that a CID is not mistaken for a name.
       const key = cells.length !== this.#header.length && isNameKey(title) && isCid(text) ? '' : title
       // Two stray quotation marks can turn several rows into one multi-line cell. Never treat such a cell as a name,
       // because that would hide its CIDs.

@@ -1,6 +1,6 @@
 /**
  * Parses YAML block mappings and sequences, and `Key: value` reports that have the same form. Other YAML syntax is not
- * interpreted; any CID inside it is later reported as unexplained.
+ * interpreted, so CIDs inside it are reported to the user instead of being pinned.
  */
 import { isCid } from './cids.ts'
 import type { Entry } from './entry.ts'
