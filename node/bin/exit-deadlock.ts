@@ -9,12 +9,15 @@ const isAffected = /^2[456]\./.test(process.versions.node)
 const maglevOnMainThread = '--no-maglev-build-code-on-background'
 
 /**
- * Flags for a program that re-executes itself. They cannot be set at run time, because the workers read them and V8
- * would crash.
+ * V8 flags that a program passes when it re-executes itself. Setting them at run time would crash V8, because its
+ * worker threads read them.
  */
 export const startupFlags: readonly string[] = isAffected ? [maglevOnMainThread] : []
 
-/** Moves Sparkplug to the main thread. Disables Maglev, unless the process was started with `startupFlags`. */
+/**
+ * Prevents the deadlock: runs the Sparkplug compiler on the main thread, and disables the Maglev compiler unless the
+ * process was started with `startupFlags`.
+ */
 export function preventExitDeadlock (): void {
   if (!isAffected) return
   setFlagsFromString('--no-concurrent-sparkplug')

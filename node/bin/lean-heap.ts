@@ -23,9 +23,9 @@ const countBuffers = '--external-memory-accounted-in-global-limit'
 const arenaLimit = 'MALLOC_ARENA_MAX'
 
 /**
- * Re-executes this process with the memory limits, keeping its process ID. The old generation may then grow by
- * `percent` of the live data between collections. Does nothing if the user has set limits or if the system lacks
- * `execve`.
+ * Re-executes this process with V8 memory limits, keeping its process ID. `percent` is how far the old generation may
+ * grow beyond the live data between collections. Does nothing if the user has set the size of the young generation, or
+ * if the system lacks `execve`.
  */
 export function leanHeap (percent = 100): void {
   const chosen = [...process.execArgv, process.env['NODE_OPTIONS'] ?? ''].join(' ')

@@ -9,7 +9,7 @@ export function checkNode (versions: { readonly node: string } = process.version
   preventExitDeadlock()
   if (major > 22 || (major === 22 && minor >= 19)) return
   process.stderr.write(
-    `This program needs Node 22.19 or newer; this is Node ${versions.node}. See https://nodejs.org.\n`
+    `This program requires Node 22.19 or newer, but is running on Node ${versions.node}. See https://nodejs.org.\n`
   )
   process.exit(1)
 }

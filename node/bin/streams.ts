@@ -23,7 +23,7 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (isServing) return
   // A closed pipe (`… | head`) is not an error.
   if (error.code === 'EPIPE') process.exit(0)
-  process.stderr.write(`what is printed cannot be written: ${error.message}\n`)
+  process.stderr.write(`failed to write to stdout: ${error.message}\n`)
   process.exit(1)
 })
 

@@ -21,5 +21,5 @@ export async function buildWebui (): Promise<boolean> {
 }
 
 if (import.meta.main) {
-  if (await buildWebui()) process.stderr.write('The dashboard was built.\n')
+  if (await buildWebui()) process.stderr.write('Built the dashboard.\n')
 }

@@ -45,7 +45,7 @@ const bundled: Plugin = {
         readFile(path, 'utf8'),
         readFile(join(path, '../../../package.json'), 'utf8')
       ])
-      if (!code.includes(ssdp.manifest)) throw new Error(`${path} has changed: its name and version cannot be put in`)
+      if (!code.includes(ssdp.manifest)) throw new Error(`${path} has changed: cannot inline its package.json`)
       return { contents: code.replace(ssdp.manifest, () => `(${manifest})`) }
     })
     builder.onEnd(({ metafile }) => {
@@ -119,7 +119,7 @@ async function buildTypes (): Promise<void> {
     join(root, 'tsconfig.build.json')
   ], { stdio: 'inherit' })
   const [code] = await once(tsc, 'exit') as [number | null]
-  if (code !== 0) throw new Error('the declarations could not be made')
+  if (code !== 0) throw new Error('failed to generate the type declarations')
   // tsc keeps the .ts import extensions in declarations, so rewrite them to .js.
   for (const entry of await readdir(join(dist, 'types'), { recursive: true, withFileTypes: true })) {
     if (!entry.isFile()) continue

@@ -66,7 +66,7 @@ const unixfs = {
 }
 /** The importer's tree builder is left out of the bundle, because pinswarm builds directories itself. */
 const fileImporter = { file: '/ipfs-unixfs-importer/dist/src/index.js', unused: './tree-builder.js' }
-const leftOut = '\0left-out:'
+const omitted = '\0left-out:'
 
 /**
  * Marks the shortcut methods and iterators of idb for removal. The stores do not need them, because they use IndexedDB
@@ -118,10 +118,10 @@ export function shrinkBundle (): Plugin {
     enforce: 'pre',
     async resolveId (source, importer, options) {
       if (importer?.endsWith(fileImporter.file) === true && source === fileImporter.unused) {
-        return `${leftOut}defaultTreeBuilder`
+        return `${omitted}defaultTreeBuilder`
       }
       const [, command] = importer?.endsWith(unixfs.file) === true ? unixfs.unused.exec(source) ?? [] : []
-      if (command !== undefined) return leftOut + command
+      if (command !== undefined) return omitted + command
       if (source === dagJson.name) return dagJson.instead
       if (importer === undefined || /^[./\0]/.test(source)) return null
       const found = await this.resolve(source, importer, { ...options, skipSelf: true })
@@ -133,14 +133,14 @@ export function shrinkBundle (): Plugin {
       return { ...found, id: first + rest, ...pure.has(name) ? { moduleSideEffects: false } : {} }
     },
     load (id) {
-      if (!id.startsWith(leftOut)) return null
-      const name = id.slice(leftOut.length)
-      return `export const ${name} = function () { throw new Error('${name} is left out of this bundle') }`
+      if (!id.startsWith(omitted)) return null
+      const name = id.slice(omitted.length)
+      return `export const ${name} = function () { throw new Error('${name} is not included in this bundle') }`
     },
     transform (code, id) {
       if (id.endsWith(idbExtras.file)) {
         const [from, to] = [code.indexOf(idbExtras.begin), code.lastIndexOf(idbExtras.end)]
-        if (from < 0 || to < from) throw new Error(`${id} has changed: its extras cannot be left out`)
+        if (from < 0 || to < from) throw new Error(`${id} has changed: cannot remove its unused helpers`)
         return { code: code.slice(0, from) + code.slice(to), map: null }
       }
       const end = stubs.find(({ file }) => id.endsWith(file))
@@ -152,7 +152,7 @@ export function shrinkBundle (): Plugin {
         return changed === code ? null : { code: changed, map: null }
       }
       const at = code.indexOf(end.begin)
-      if (at < 0) throw new Error(`${id} has changed: its end cannot be left out`)
+      if (at < 0) throw new Error(`${id} has changed: cannot replace its code with the stub`)
       return { code: `${code.slice(0, at)}${end.instead}\n`, map: null }
     }
   }

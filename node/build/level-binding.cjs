@@ -14,7 +14,7 @@ function binding () {
       return require('classic-level/binding.js')
     } catch (error) {
       if (error.code !== 'MODULE_NOT_FOUND') throw error
-      throw new Error('pinswarm has no LevelDB for this machine: `npm install classic-level@3` builds it', { cause })
+      throw new Error('no LevelDB binary for this platform. Run `npm install classic-level@3` to build one', { cause })
     }
   }
 }

@@ -34,10 +34,10 @@ else if (process.env.npm_lifecycle_event === 'prepack') {
     shell: process.platform === 'win32'
   })
 } else if (isInstallation()) {
-  process.stderr.write(`pinswarm cannot be installed this way: npm has not installed the tools that build it.
-It may also have removed an earlier installation. In a clone of the repository, make a package and install that:
+  process.stderr.write(`pinswarm cannot be installed this way, because npm did not install its build tools.
+npm may also have removed an earlier installation. Clone the repository, and run in the clone:
 
   npm install --global "./$(npm pack --silent)"
 `)
   process.exitCode = 1
-} else process.stderr.write('The package is not built: that needs the development dependencies.\n')
+} else process.stderr.write('Skipping the build: the development dependencies are not installed.\n')

@@ -23,7 +23,7 @@ export interface Definition<C, F extends Flags = Flags> {
   /** The text at the end of the help. */
   readonly notes?: string
   readonly flags?: F
-  /** Runs the command. A number is the exit code. */
+  /** Runs the command. If it returns a number, that number is the exit code. */
   run?(context: C & Input<F>): Promise<number> | Promise<void>
 }
 

@@ -67,7 +67,8 @@ export function parseFlags (words: readonly string[], flags: Flags, options: Par
     const isSwitch = inProgram !== undefined && (found?.[1] ?? inProgram).value === undefined
     if (isSwitch && parseBool(assigned ?? '') === false) continue
     if (found === undefined) {
-      // The name of another command's flag is never split, so that `state export -force` does not mean `-f orce`.
+      // Never split the name of another command's flag into short flags: `state export -force` must not be read as `-f
+      // orce`.
       const maySplit = options.findFlag !== undefined && inProgram === undefined
       const split = maySplit ? splitShortFlags(word.slice(1), known) : undefined
       if (split === undefined) throw new UsageError(`flag provided but not defined: -${name}`)

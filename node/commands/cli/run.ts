@@ -11,7 +11,10 @@ import { byName, parseFlags } from './parse.ts'
 export interface Invocation<C> {
   /** The words that name the command, such as `pin add`. */
   readonly words: readonly string[]
-  /** A group if the command is missing or unknown. The unknown word is then the first of `args`. */
+  /**
+   * The selected command. If the subcommand is missing or unknown, this is its parent group, and the unknown word is
+   * the first of `args`.
+   */
   readonly command: Command<C>
   readonly args: readonly string[]
   /** The values of the global flags. */

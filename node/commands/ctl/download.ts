@@ -17,7 +17,7 @@ import { onDisk } from './upload-files.ts'
 
 const concurrentFiles = 8
 
-/** Where a file, directory or link is written. */
+/** The local path to which a file, directory or symlink is written. */
 export interface Destination {
   readonly path: string
   /** The CID or path of the content. */
@@ -41,23 +41,23 @@ async function restore (path: string, { kind, mode, mtime }: FileMetadata & Pick
  * Creates a file or symlink under a temporary name and then renames it, so that a partial file is never visible.
  * Returns false if the final name is taken.
  */
-async function place (
+async function writeAtomically (
   { path, existed }: Destination,
   node: RemoteNode,
   make: (partial: string | Buffer) => Promise<void>
 ): Promise<boolean> {
   const partial = join(dirname(path), `.${randomBytes(6).toString('hex')}.partial`)
-  let isPlaced = false
+  let isWritten = false
   try {
     await make(onDisk(partial))
     await restore(partial, node)
     // Synchronous, so that no other entry can take the name between the check and the rename.
     if (!existed && lstatSync(onDisk(path), { throwIfNoEntry: false }) !== undefined) return false
     renameSync(onDisk(partial), onDisk(path))
-    isPlaced = true
+    isWritten = true
     return true
   } finally {
-    if (!isPlaced) await rm(onDisk(partial), { force: true })
+    if (!isWritten) await rm(onDisk(partial), { force: true })
   }
 }
 
@@ -109,10 +109,10 @@ export async function download (
       return
     }
     if (node.kind === 'file') {
-      const isPlaced = await place(to, node, async (partial) => {
+      const isWritten = await writeAtomically(to, node, async (partial) => {
         await pipeline(node.content, createWriteStream(partial, { mode: (node.mode ?? 0o666) & 0o777 }), { signal })
       })
-      if (!isPlaced) skipped.push(to)
+      if (!isWritten) skipped.push(to)
       return
     }
     const present = await makeFolder(to, node)
@@ -139,8 +139,8 @@ export async function download (
     }
     folders.push([to.path, { mode: node.mode, mtime: node.mtime }])
   }
-  // A peer lists a directory as a file if it could not read the directory in time. The same worker then downloads the
-  // files of that directory.
+  // If the peer could not read a subdirectory in time, it lists that subdirectory as a file. The worker that fetches
+  // such an entry then downloads its children too.
   const fetchEntry = async (to: Destination): Promise<void> => {
     for await (const child of write(await nodeAt(to.source, 0), to)) await fetchEntry(child)
   }
@@ -148,7 +148,8 @@ export async function download (
   if (await lstat(path).then((found) => found.isDirectory(), () => false) && root.kind !== 'directory') {
     throw new UsageError(`error : ${path} is a directory`)
   }
-  // Errors abort the signal instead of rejecting, so that every worker has removed its partial file before the throw.
+  // Abort the signal on an error instead of rejecting, so that all workers remove their partial files before `download`
+  // throws.
   async function* entries (): AsyncGenerator<Destination> {
     try {
       yield* write(root, { path, source: target, existed: true })
@@ -161,10 +162,10 @@ export async function download (
   })
   signal.throwIfAborted()
   for (const [to, link] of links) {
-    const isPlaced = await place(to, link, async (partial) => {
+    const isWritten = await writeAtomically(to, link, async (partial) => {
       await symlink(onDisk(link.target), partial)
     })
-    if (!isPlaced) skipped.push(to)
+    if (!isWritten) skipped.push(to)
   }
   // Restore directory metadata last, children first: writing an entry changes its directory's mtime, and a mode may
   // deny access.

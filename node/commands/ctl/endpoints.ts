@@ -101,7 +101,7 @@ async function endpointsAt (
     ? isIP(host) === 6
     : ['dns', 'dns4', 'dns6'].includes(kind) && host !== ''
   if (!isAddress) throw invalid(text, 'must begin with an IP address, a DNS name or /unix/')
-  if (!/^\d{1,5}$/.test(port) || Number(port) > 65_535) throw invalid(text, 'needs a TCP port')
+  if (!/^\d{1,5}$/.test(port) || Number(port) > 65_535) throw invalid(text, 'missing or invalid TCP port')
   if (rest.some((part) => !['http', 'https', 'tls'].includes(part))) throw invalid(text, `unexpected ${rest.join('/')}`)
   // With HTTPS, keep the host name for certificate verification. Node.js then skips unreachable addresses itself.
   const hosts = kind.startsWith('ip') || https

@@ -35,10 +35,10 @@ export async function* gcPartsOf (body: AsyncIterable<Uint8Array>): AsyncGenerat
     try {
       parser.write(chunk)
     } catch (cause) {
-      throw new DecodeError(`the report is not JSON: ${errorText(cause)}`, { cause })
+      throw new DecodeError(`invalid JSON in the garbage collection report: ${errorText(cause)}`, { cause })
     }
     yield* parts
     parts = []
   }
-  if (!parser.isEnded) throw new DecodeError('the report was cut before its end')
+  if (!parser.isEnded) throw new DecodeError('the garbage collection report is truncated')
 }

@@ -13,16 +13,16 @@ export const duration = (help: string, ...names: readonly string[]): Flag<number
   help,
   initial: 0,
   read: (given, name) => {
-    const refuse = (reason: string, cause?: unknown): UsageError =>
+    const invalid = (reason: string, cause?: unknown): UsageError =>
       new UsageError(`invalid value ${JSON.stringify(given)} for flag -${name}: ${reason}`, { cause })
     let ms: number
     // A number without a unit means seconds, as documented in the Go implementation's help.
     try {
       ms = /^\d+$/.test(given) ? Number(given) * 1000 : parseDuration(given)
     } catch (cause) {
-      throw refuse(errorText(cause), cause)
+      throw invalid(errorText(cause), cause)
     }
-    if (ms < 0) throw refuse('must not be negative')
+    if (ms < 0) throw invalid('must not be negative')
     return ms
   }
 })

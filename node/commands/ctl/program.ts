@@ -94,8 +94,8 @@ function encodingOf (flags: Globals): Encoding {
 }
 
 /**
- * Formats the allocation candidates of an API error: one line per named peer, plus a line per reason that counts the
- * peers that the error does not name.
+ * Formats the allocation candidates of an API error. Prints one line for each peer that the error names, and for each
+ * reason a line with the number of further peers.
  */
 const formatCandidates = (candidates: readonly Candidates[] = []): string =>
   candidates.length === 0 ? '' : `  Peers:\n${
@@ -168,7 +168,7 @@ async function runCommand (
     return exitCodes.cancelled
   } finally {
     stopListening()
-    for (const close of closing) await close().catch(() => {})
+    for (const close of closing) await close().catch(() => {}) // the command has already finished
   }
 }
 

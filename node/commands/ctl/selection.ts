@@ -21,11 +21,11 @@ export function refuseSelection (flags: Values<typeof selectionFlags>): void {
   const given = Object.keys(selectionFlags).find((key) =>
     !['', '0'].includes(String(flags[key as keyof typeof selectionFlags]))
   )
-  if (given !== undefined) throw new UsageError(`error : --${dashed(given)} does not go with a CID`)
+  if (given !== undefined) throw new UsageError(`error : --${dashed(given)} cannot be used with a CID`)
 }
 
 function requestOf ({ after, limit, metadata, ...names }: Values<typeof selectionFlags>): SelectionRequest {
-  if (limit < 0) throw new UsageError('error : --limit is less than 1')
+  if (limit < 0) throw new UsageError('error : --limit must be at least 1')
   return {
     name: names.name,
     namePrefix: names.namePrefix,
@@ -50,5 +50,5 @@ export async function printSelected (
     last = value
     count++
   }
-  if (flags.limit > 0 && count === flags.limit) tell(`more: --after ${asText(last['cid'], 'cid')}\n`)
+  if (flags.limit > 0 && count === flags.limit) tell(`next page: --after ${asText(last['cid'], 'cid')}\n`)
 }

@@ -8,7 +8,7 @@ function formatRaft (raft: RaftJson): string {
     `Term ${raft.term}. This peer: ${raft.role}, committed ${raft.commit_index}, applied ${raft.applied_index}, snapshot ${raft.snapshot_index}`,
     ...raft.voters.map(({ id, peername, last_index: last, last_term: term, lag }) => {
       const state = last === null
-        ? 'no answer'
+        ? 'no response'
         : `${id === raft.leader ? 'leader  ' : 'follower'} | last entry: term ${
           term ?? 'unknown'
         }, index ${last} | lag ${lag}`

@@ -34,7 +34,7 @@ wait for the collection. Kubo's own garbage collection (\`ipfs repo gc\`, --enab
       await out.text(text)
     }
     if (failed.size > 0) {
-      throw new Error(`garbage collection did not complete on ${[...failed].join(', ')}: the report has the reasons`)
+      throw new Error(`garbage collection did not complete on ${[...failed].join(', ')}. See the errors above`)
     }
   }
 })

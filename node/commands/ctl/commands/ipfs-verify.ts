@@ -31,16 +31,16 @@ export function formatCheck (pin: JsonObject): string {
     ...corrupt === 0 ? [] : [`${plural(corrupt, 'block')} corrupt`],
     ...missing === undefined || (missing === 0 && corrupt > 0)
       ? []
-      : [missing === 0 ? 'all content is here' : `at least ${plural(missing, 'block')} missing`],
+      : [missing === 0 ? 'all blocks present' : `at least ${plural(missing, 'block')} missing`],
     ...reason,
-    ...pin['mended'] === undefined ? [] : [asBoolean(pin['mended'], 'mended') ? 'mended' : `NOT MENDED: ${error}`]
+    ...pin['mended'] === undefined ? [] : [asBoolean(pin['mended'], 'mended') ? 'repaired' : `NOT REPAIRED: ${error}`]
   ].join(' | ') + '\n'
 }
 
 const progressText = (progress: JsonObject): string =>
   `${count(progress, 'checked')} of ${plural(count(progress, 'pins'), 'pin')} checked, ${
     count(progress, 'damaged')
-  } damaged, ${count(progress, 'mended')} mended, ${humanBytes(asBigInt(progress['bytes'], 'bytes'))} read`
+  } damaged, ${count(progress, 'mended')} repaired, ${humanBytes(asBigInt(progress['bytes'], 'bytes'))} read`
 
 export const ipfsVerify = command({
   description:
@@ -51,7 +51,7 @@ exit code is 4 if damage remains.
 is fetched without --repair.
 
 --repair restores lost pins, fetches missing blocks and replaces corrupt ones with a copy from another peer. It never
-removes a pin. Content that no peer has is listed as NOT MENDED. To replace a block, kubo (0.39 or later) scans its
+removes a pin. Content that no peer has is listed as NOT REPAIRED. To replace a block, kubo (0.39 or later) scans its
 whole repository and deletes all corrupt blocks in it.`,
   examples: [
     ['ipfs verify', 'list lost pins'],
@@ -83,8 +83,8 @@ whole repository and deletes all corrupt blocks in it.`,
     if (left > 0) {
       throw new DamageError(
         flags.repair
-          ? `${plural(left, 'pin')} could not be mended`
-          : `${plural(left, 'pin')} to mend: run it with --repair`
+          ? `${plural(left, 'pin')} could not be repaired`
+          : `${plural(left, 'pin')} damaged. Run the command again with --repair`
       )
     }
   }

@@ -36,7 +36,7 @@ flags override them. Existing pins are not changed, so you can interrupt the com
     checkListFlags(context)
     const targets = flags.from === '' ? parseTargets(args) : []
     if (!['', 'recursive', 'direct'].includes(flags.mode)) {
-      throw new UsageError(`error : --mode: ${JSON.stringify(flags.mode)} is neither recursive nor direct`)
+      throw new UsageError(`error : invalid --mode ${JSON.stringify(flags.mode)}: expected recursive or direct`)
     }
     const request: PinRequest = {
       ...pinRequest(flags, Date.now()),

@@ -39,11 +39,11 @@ be fetched. Existing pins are not changed, so you can interrupt the command and 
     const { flags, tell } = context
     const token = flags.token === '' ? process.env[tokenVariable] ?? '' : flags.token
     if (flags.service === '') {
-      throw new UsageError('error : --service is missing: the address of the service that has the pins')
+      throw new UsageError('error : --service is required: the API endpoint of the pinning service')
     }
     if (token === '') {
       throw new UsageError(
-        `error : --token is missing: the access token that the service gave you, here or in $${tokenVariable}`
+        `error : an access token for the service is required. Use --token or $${tokenVariable}`
       )
     }
     const { pins, invalid, warnings, received, count } = await listRemotePins(flags.service, token, context)
@@ -52,7 +52,7 @@ be fetched. Existing pins are not changed, so you can interrupt the command and 
     const problems = invalid.length === 0 ? [] : [`${formatCount(invalid.length)} invalid`]
     if (received < count) {
       problems.push(
-        `the service counts ${plural(count, 'pin')} but listed ${
+        `the service reports ${plural(count, 'pin')} but listed ${
           formatCount(received)
         }. Export the list from the service, and use \`pin add --from\``
       )
@@ -73,7 +73,7 @@ be fetched. Existing pins are not changed, so you can interrupt the command and 
     // Even if some pins failed, wait for the content of the successful pins. The user needs that content before closing
     // the account at the old service.
     if (flags.noWait) {
-      tell(`the peers fetch the content now: \`${context.program} status --filter error\` lists what nobody has\n`)
+      tell(`the peers are fetching the content. Run \`${context.program} status --filter error\` to list failed pins\n`)
     } else {
       await untilFetched(new Map(pins.map(({ cid, name }) => [cid, name])), context).catch((error: unknown) => {
         if (failure !== undefined) tell(`error : ${failure.message}\n`)
@@ -96,7 +96,7 @@ async function listRemotePins (
   }
   const onPause = (reason: string, ms: number): void => {
     line?.clear()
-    tell(`${reason}; going on in ${Math.ceil(ms / 1000)} s\n`)
+    tell(`${reason}; retrying in ${Math.ceil(ms / 1000)} s\n`)
   }
   try {
     return await remotePins({ service, token, signal, onPage, onPause, fetch: proxiedFetch })
@@ -139,15 +139,15 @@ async function untilFetched (
       }
       if (missing.size > 0) {
         throw new PartlyFailedError(
-          `nobody had ${plural(missing.size, 'CID')} to give. \`${program} recover\` tries again`
+          `failed to fetch ${plural(missing.size, 'CID')}. Run \`${program} recover\` to retry`
         )
       }
       return
     }
     line?.update(
-      `${formatCount(names.size - busy - missing.size)} of ${formatCount(names.size)} are here, ${
+      `${formatCount(names.size - busy - missing.size)} of ${formatCount(names.size)} fetched, ${
         formatCount(missing.size)
-      } nobody has so far. Ctrl-C ends the waiting, not the pinning`
+      } failed so far. Press Ctrl-C to stop waiting; pinning continues`
     )
     await systemClock.sleep(interval, { signal })
   }

@@ -40,14 +40,14 @@ recognized, nothing is unpinned: choose the field with --field.`,
       )
       return
     }
-    if (flags.field.length > 1) throw new UsageError('error : pin rm takes one --field: run it once for each field')
+    if (flags.field.length > 1) throw new UsageError('error : pin rm accepts only one --field. Run it once for each field')
     const list = await readList('remove', context)
     const { pins, unexplained } = list
     if (unexplained.length > 0) {
       throw new UsageError(
         `error : nothing was unpinned: ${
           plural(unexplained.length, 'CID')
-        } not understood. Choose a --field, or edit the list`
+        } not recognized. Select a field with --field, or edit the list`
       )
     }
     if (flags.dryRun) return failOn(problemsOf(list), 'would be unpinned')

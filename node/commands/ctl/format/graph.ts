@@ -37,7 +37,7 @@ export function formatGraph (graph: JsonObject, allIpfsPeers: boolean): string {
   )
   const clusterLinks = linksOf(graph, 'cluster_links')
   const ipfsLinks = linksOf(graph, 'ipfs_links')
-  const mine = new Set(toIpfs.map(([, ipfs]) => ipfs))
+  const memberIpfs = new Set(toIpfs.map(([, ipfs]) => ipfs))
 
   const clusterNames = new Map<string, string>()
   for (const id of new Set([...clusterLinks.keys(), ...[...clusterLinks.values()].flat()])) {
@@ -49,7 +49,7 @@ export function formatGraph (graph: JsonObject, allIpfsPeers: boolean): string {
     ...toIpfs.map(([, ipfs]) => ipfs),
     ...allIpfsPeers ? [...ipfsLinks.values()].flat() : []
   ])
-  for (const id of everyIpfs) if (allIpfsPeers || mine.has(id)) ipfsNames.set(id, `I${ipfsNames.size}`)
+  for (const id of everyIpfs) if (allIpfsPeers || memberIpfs.has(id)) ipfsNames.set(id, `I${ipfsNames.size}`)
   const withIpfs = new Map(toIpfs)
   const lost = [...clusterNames.keys()].filter((id) => !withIpfs.has(id))
   const lostNames = new Map(lost.map((id, index) => [id, `I${ipfsNames.size + index}`]))

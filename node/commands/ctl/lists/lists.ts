@@ -40,7 +40,7 @@ async function readBytes (file: string, name: string, signal: AbortSignal): Prom
     const stream = file === '-' ? process.stdin : createReadStream(file, { highWaterMark: 2 ** 20 })
     for await (const chunk of addAbortSignal(signal, stream) as AsyncIterable<Uint8Array>) {
       length += chunk.length
-      if (length > maxBytes) throw new Error(`${name} is larger than ${maxBytes / 2 ** 20} MiB: split it into parts`)
+      if (length > maxBytes) throw new Error(`${name} exceeds the limit of ${maxBytes / 2 ** 20} MiB. Split the list`)
       chunks.push(chunk)
     }
   } catch (cause) {
@@ -59,8 +59,8 @@ const counted = (...parts: ReadonlyArray<readonly [count: number, phrase: string
 /** Summarizes the rejected lines and unrecognized CIDs for the final error. Empty if the whole list was parsed. */
 export const problemsOf = ({ refusedCount, unexplained }: PinList): readonly string[] =>
   counted(
-    [refusedCount, `${formatCount(refusedCount)} refused`],
-    [unexplained.length, `${plural(unexplained.length, 'CID')} not understood`]
+    [refusedCount, `${formatCount(refusedCount)} rejected`],
+    [unexplained.length, `${plural(unexplained.length, 'CID')} not recognized`]
   )
 
 function report (list: PinList, name: string, isRemoval: boolean, tell: Terminal['tell']): void {
@@ -69,7 +69,7 @@ function report (list: PinList, name: string, isRemoval: boolean, tell: Terminal
     tell(`line ${number}: ${printable(`${reason}${row === '' ? '' : `: ${row}`}`)}\n`)
   }
   for (const { number, text: cid, reason } of unexplained) {
-    tell(`line ${number}: not understood (${printable(reason)}): ${cid}\n`)
+    tell(`line ${number}: CID not recognized (${printable(reason)}): ${cid}\n`)
   }
   const taken = [
     plural(pins.length, 'CID'),
@@ -77,12 +77,12 @@ function report (list: PinList, name: string, isRemoval: boolean, tell: Terminal
     ...columns.name === undefined ? [] : [`with names from ${columns.name}`]
   ].join(' ')
   const facts = counted(
-    [repeated, plural(repeated, 'repetition')],
-    [paths, `${plural(paths, 'path')} taken as the root CID`],
+    [repeated, plural(repeated, 'duplicate')],
+    [paths, `${plural(paths, 'path')} reduced to the root CID`],
     [leading, `${plural(leading, 'leading line')} without a CID`],
     ...ignored.map(([reason, count]) => [count, `${formatCount(count)} ignored (${reason})`] as const),
-    [refusedCount, `${plural(refusedCount, 'line')} refused`],
-    [unexplained.length, `${plural(unexplained.length, 'CID')} not understood`]
+    [refusedCount, `${plural(refusedCount, 'line')} rejected`],
+    [unexplained.length, `${plural(unexplained.length, 'CID')} not recognized`]
   )
   tell(`${printable(`${name}: ${[taken, ...facts].join(', ')}`)}\n`)
   const others = unexplained.flatMap(({ field }) => field ?? [])
@@ -106,13 +106,13 @@ export async function readList (
   const [unknown] = list.unknownFields
   if (unknown !== undefined) {
     throw new UsageError(
-      `error : ${name} has no CIDs in a field ${JSON.stringify(unknown)}: run without --field to see its fields`
+      `error : ${name} has no CIDs in field ${JSON.stringify(unknown)}. Omit --field to list its fields`
     )
   }
   report(list, name, purpose === 'remove', tell)
   if (list.pins.length === 0) {
     const syntax = list.refused.find(({ reason }) => reason.startsWith('not valid JSON'))?.reason
-    const none = list.unexplained.length + list.ignored.length === 0 ? 'there is no CID in' : 'no CID was taken from'
+    const none = list.unexplained.length + list.ignored.length === 0 ? 'no CID found in' : 'no usable CID found in'
     throw new UsageError(`error : ${syntax === undefined ? `${none} ${name}` : `${name} is ${syntax}`}`)
   }
   if (dryRun) {
@@ -137,19 +137,19 @@ export function failOn (problems: readonly string[], done: string): void {
  */
 export function checkListFlags ({ args, flags }: Pick<CommandContext<Flags>, 'args' | 'flags'>): void {
   if (flags['from'] === '') {
-    if (flags['dryRun'] === true) throw new UsageError('error : --dry-run is for lists: give --from')
-    if (String(flags['field']) !== '') throw new UsageError('error : --field is for lists: give --from')
+    if (flags['dryRun'] === true) throw new UsageError('error : --dry-run requires --from')
+    if (String(flags['field']) !== '') throw new UsageError('error : --field requires --from')
     return
   }
   const given = ['wait', 'noStatus'].find((key) => flags[key] === true)
-  if (given !== undefined) throw new UsageError(`error : --${dashed(given)} does not go with --from`)
-  if (args.length > 0) throw new UsageError('error : --from and CIDs do not go together: put them into the list')
+  if (given !== undefined) throw new UsageError(`error : --${dashed(given)} cannot be used with --from`)
+  if (args.length > 0) throw new UsageError('error : CID arguments cannot be used with --from. Add them to the list')
 }
 
 /** Prompts for confirmation. Throws UsageError if there is no terminal. */
 export async function askToConfirm (question: string, { tell, signal }: Terminal): Promise<boolean> {
   if (!process.stdin.isTTY || !process.stderr.isTTY) {
-    throw new UsageError('error : there is no terminal to ask on: give --yes')
+    throw new UsageError('error : confirmation required, but there is no terminal. Use --yes')
   }
   tell(`${question} [y/N] `)
   return isYes(await raceSignal(nextLine(process), signal) ?? '')
@@ -217,7 +217,7 @@ export async function processItems<I> (
     }
   } catch (error) {
     bar?.clear()
-    tell(`${sum()}, of ${formatCount(items.length)}. The same command goes on from there.\n`)
+    tell(`${sum()}, out of ${formatCount(items.length)}. Run the same command again to resume.\n`)
     throw error
   }
   bar?.clear()

@@ -20,8 +20,8 @@ export interface PageQuery {
   readonly after: number
   readonly before: number
   /**
-   * True if the query may exceed what the Pinning Service specification allows. The service may then reject the query
-   * without causing an error.
+   * True if the query may go beyond the Pinning Service specification. If the service rejects such a query, the listing
+   * continues without an error.
    */
   readonly isOptional?: boolean
 }
@@ -63,7 +63,8 @@ function split (query: PageQuery, { results }: Page, step: number): readonly [Pa
   // If the page is sorted newest first, pivot on its last entry, so that the newer half repeats this page.
   const isNewestFirst = times.every((time, index) => time <= (times[index - 1] ?? Infinity))
   const chosen = (isNewestFirst ? times.at(-1) : times.toSorted((a, b) => a - b)[times.length >> 1]) ?? 0
-  // In ranges of up to two seconds, use the midpoint: the reported times may be coarser than those used for filtering.
+  // If the range spans at most two seconds, split at its midpoint, because the service may report less precise times
+  // than it uses for filtering.
   const wanted = before - after <= 2000 ? Math.floor((after + before) / 2) : chosen
   const pivot = Math.min(Math.max(wanted, after + step), before - 2 * step)
   return [{ ...query, before: pivot + step }, { ...query, after: pivot }]
@@ -95,8 +96,8 @@ class Listing {
   #isComplete ({ limit }: PageQuery, { count, results: { length } }: Page): boolean {
     // A page that reaches `limit` is treated as incomplete, because `count` may be missing or may count only this page.
     if (length === 0 || (length >= count && length < limit)) return true
-    // A page that is shorter than an earlier page was not truncated, so accept it despite two known errors in `count`:
-    // some services overcount by one, and some count all pins regardless of the filter.
+    // A page that is shorter than an earlier page cannot have been truncated. Accept it if `count` is wrong in one of
+    // two known ways: too high by one, or the total of all pins regardless of the filter.
     return length < this.#longestPage && (count === length + 1 || count === this.count)
   }
 

@@ -55,11 +55,11 @@ const maxDelay = 120_000
 const maxOrigins = 10
 
 /**
- * Returns the delay in ms before a retry, from the response headers or else `usual`. `X-RateLimit-Reset` may be a Unix
- * time in seconds or a number of seconds to wait. A value of several years is taken as a Unix time, because no rate
- * limit lasts that long.
+ * Returns the delay in ms before a retry: the value in the response headers, or else `fallback`. `X-RateLimit-Reset`
+ * may be a Unix time in seconds or a number of seconds to wait. A value of several years is taken as a Unix time,
+ * because no rate limit lasts that long.
  */
-function retryDelay (headers: Headers, usual: number, now: number): number {
+function retryDelay (headers: Headers, fallback: number, now: number): number {
   const after = headers.get('retry-after') ?? headers.get('x-ratelimit-reset') ?? ''
   const seconds = Number(after)
   const ms = after === ''
@@ -69,18 +69,18 @@ function retryDelay (headers: Headers, usual: number, now: number): number {
     : seconds > 1e8
     ? seconds * 1000 - now
     : seconds * 1000
-  return Math.min(maxDelay, Number.isNaN(ms) ? usual : Math.max(ms, 1000))
+  return Math.min(maxDelay, Number.isNaN(ms) ? fallback : Math.max(ms, 1000))
 }
 
 const textsOf = (value: Json | undefined): readonly string[] =>
   Array.isArray(value) ? value.filter((item) => typeof item === 'string') : []
 
 /** Returns the reason why an address is not a valid pin origin, or undefined if it is valid. */
-function addressFault (text: string): string | undefined {
+function addressError (text: string): string | undefined {
   try {
     // The REST API separates origins by commas.
-    if (!text.startsWith('/') || text.includes(',')) return 'it is not a multiaddr'
-    return addressOfText(text).getComponents().some(({ name }) => name === 'p2p') ? undefined : 'it has no peer ID'
+    if (!text.startsWith('/') || text.includes(',')) return 'not a multiaddr'
+    return addressOfText(text).getComponents().some(({ name }) => name === 'p2p') ? undefined : 'missing peer ID'
   } catch (error) {
     return errorText(error)
   }
@@ -89,7 +89,7 @@ function addressFault (text: string): string | undefined {
 /** Converts a service entry to a pin. Throws if the entry has no valid CID. */
 function pinOf ({ pin, delegates }: JsonObject, isUsable: (address: string) => boolean): RemotePin {
   const { cid, name, meta, origins: given }: JsonObject = isObject(pin) ? pin : {}
-  if (typeof cid !== 'string') throw new Error('there is no CID')
+  if (typeof cid !== 'string') throw new Error('missing CID')
   const metadata = Object.entries(isObject(meta) ? meta : {}).map(([key, value]) =>
     [key, typeof value === 'string' ? value : JSON.stringify(value)] as const
   )
@@ -150,15 +150,15 @@ async function fetchPage (
       if (isOptional && status !== 429) return undefined
       const explanation = explanationIn(body, token)
       if (status === 401 || status === 403) {
-        throw new UsageError(`error : ${url.host} refuses this token (${status})${explanation}`)
+        throw new UsageError(`error : ${url.host} rejected the access token (${status})${explanation}`)
       }
       if (ok || status === 404) {
         throw new UsageError(
           `error : ${url.origin}${url.pathname} did not return a list of pins (${status}${explanation}). Use the Pinning Service API endpoint from the service's documentation`
         )
       }
-      if (status !== 429 && status < 500) throw new UsageError(`error : ${url.host} answered ${status}${explanation}`)
-      reason = `${status === 429 ? 'asks to wait' : `answered ${status}`}${explanation}`
+      if (status !== 429 && status < 500) throw new UsageError(`error : ${url.host} returned HTTP ${status}${explanation}`)
+      reason = `${status === 429 ? 'rate limit exceeded' : `returned HTTP ${status}`}${explanation}`
       pause = retryDelay(response.headers, pause, clock.now())
     } catch (error) {
       if (signal.aborted || error instanceof UsageError) throw error
@@ -174,10 +174,10 @@ async function fetchPage (
 function endpointOf (service: string): URL {
   const url = URL.parse(`${service.replace(/\/+$/, '').replace(/\/pins$/, '')}/pins`)
   if (url === null) {
-    throw new UsageError(`error : --service: ${JSON.stringify(service)} is no address such as https://host/psa`)
+    throw new UsageError(`error : invalid --service ${JSON.stringify(service)}: expected a URL such as https://host/psa`)
   }
   if (url.username !== '' || url.password !== '') {
-    throw new UsageError('error : --service must hold no user or password: the service takes a --token')
+    throw new UsageError('error : --service must not contain a user name or password. Use --token')
   }
   return url
 }
@@ -194,10 +194,10 @@ export async function remotePins (options: RemoteOptions): Promise<RemotePins> {
     }).toString()
     return await fetchPage(url, isOptional, options)
   }, options.onPage)
-  const faults = new Map<string, string | undefined>()
+  const errors = new Map<string, string | undefined>()
   const isUsable = (address: string): boolean => {
-    if (!faults.has(address)) faults.set(address, addressFault(address))
-    return faults.get(address) === undefined
+    if (!errors.has(address)) errors.set(address, addressError(address))
+    return errors.get(address) === undefined
   }
   const pins = new Map<string, RemotePin>()
   const invalid: string[] = []
@@ -211,7 +211,7 @@ export async function remotePins (options: RemoteOptions): Promise<RemotePins> {
       invalid.push(`request ${JSON.stringify(requestid)}: ${errorText(error)}: ${JSON.stringify(pin).slice(0, 300)}`)
     }
   }
-  const warnings = [...faults].filter(([, fault]) => fault !== undefined)
+  const warnings = [...errors].filter(([, fault]) => fault !== undefined)
     .map(([address, fault]) => `skipped the address ${JSON.stringify(address.slice(0, 300))}: ${fault ?? ''}`)
   return { pins: [...pins.values()], invalid, warnings, received: entries.length, count }
 }

@@ -10,9 +10,9 @@ const timeText = (time: number): string => `${new Date(time).toISOString().slice
 
 /** Formats a table with a title. Returns an empty string if there are no rows. */
 function table (title: string, rows: ReadonlyArray<readonly string[]>): string {
-  const widths = rows[0]?.map((_, place) => rows.reduce((most, row) => Math.max(most, row[place]?.length ?? 0), 0))
+  const widths = rows[0]?.map((_, column) => rows.reduce((most, row) => Math.max(most, row[column]?.length ?? 0), 0))
   const lines = rows.map((row) =>
-    `  ${row.map((cell, place) => cell.padEnd(widths?.[place] ?? 0)).join(' | ').trimEnd()}\n`
+    `  ${row.map((cell, column) => cell.padEnd(widths?.[column] ?? 0)).join(' | ').trimEnd()}\n`
   )
   return rows.length === 0 ? '' : `\n${title}:\n${lines.join('')}`
 }
@@ -34,7 +34,7 @@ export function peerText ({ epochs, audits }: PeerRewardsJson, hasAllAudits: boo
     audit
   ) => [timeText(audit.at), auditText(audit)])
   const count = `Audits: ${audits.length - failed.length} of ${audits.length} passed`
-  return (table('Earned', earned) || '\nNo epoch with this peer is closed yet.\n')
+  return (table('Earned', earned) || '\nThis peer has no closed epochs yet.\n')
     + (audits.length === 0 ? '' : table(count, shown) || `\n${count}.\n`)
 }
 
@@ -43,13 +43,13 @@ export function standingText ({ self, payer, now, owners, offered, problems }: O
   const who = peer === self ? 'This peer' : peer
   const unpaid = peer === payer
     ? 'is the payer'
-    : 'has no claim in the ledger. An owner sets rewards.pay_to in service.json'
-  if (now === null) return `The policy of the payer ${payer} is not here yet.\n${list('Problems', problems)}`
+    : 'has no claim in the ledger. To claim rewards, set rewards.pay_to in service.json'
+  if (now === null) return `The policy of payer ${payer} has not been received yet.\n${list('Problems', problems)}`
   return [
     own === undefined
       ? `${who} ${unpaid}.\n`
       : `${who}: ${own.standing}. Payout address: ${own.operator || own.claimed}\n`,
-    own === undefined || own.claimed === '' ? '' : `The payer lets it in by: ipfs-cluster-ctl rewards admit ${peer}\n`,
+    own === undefined || own.claimed === '' ? '' : `To admit it, run on the payer: ipfs-cluster-ctl rewards admit ${peer}\n`,
     `Epoch ${now.epoch + 1} begins at ${timeText(now.ends)}.\n`,
     list('Problems', problems),
     list('Terms', termsText(now.terms, peer === self ? offered : 0, humanBytes)),

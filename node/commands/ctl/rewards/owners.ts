@@ -43,7 +43,7 @@ export const admit = command({
     const admitted = await rewardsCalls(client, { signal }).admit(peerOf(args[0]), flags.payTo)
     await out.value(
       admitted,
-      ({ peer, operator, fromEpoch }) => `${peer} is paid at ${operator} from epoch ${fromEpoch}.\n`
+      ({ peer, operator, fromEpoch }) => `${peer} is admitted with payout address ${operator}, starting with epoch ${fromEpoch}.\n`
     )
   }
 })
@@ -56,7 +56,7 @@ export const vouch = command({
   run: async ({ client, args, out, signal }) => {
     await out.value(
       await rewardsCalls(client, { signal }).vouch(peerOf(args[0])),
-      ({ peer, operator }) => `The payer can now admit ${peer} for ${operator}.\n`
+      ({ peer, operator }) => `The payer can now admit ${peer} with payout address ${operator}.\n`
     )
   }
 })
@@ -73,6 +73,6 @@ export const audit = command({
     const calls = rewardsCalls(client, { signal })
     const done = await calls.audit(peerOf(args[0] ?? (await calls.overview()).self))
     await out.value(done, () => `${auditText(done)}\n`)
-    if (done.verdict !== 'pass') throw new UsageError('the peer has not passed')
+    if (done.verdict !== 'pass') throw new UsageError('the peer did not pass the audit')
   }
 })
