@@ -1,4 +1,4 @@
-/** The composition of a Node.js peer: which components it has, and the order in which they start. */
+/** Assembles a Node.js peer: creates its components and starts them in order. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { createAdder } from '../src/adder/unixfs.ts'
 import { balancedAllocator } from '../src/allocator/balanced.ts'
@@ -75,14 +75,14 @@ export interface RunningPeer {
   readonly stop: () => Promise<void>
 }
 
-/** Creates and starts all components. They stop in reverse order, also if a step fails. */
+/** Creates and starts all components. They are stopped in reverse order, on shutdown or if a startup step fails. */
 export async function runPeer (options: RunOptions, abort: AbortOptions = {}): Promise<RunningPeer> {
   const { folder, identity, logger, joinThrough } = options
   const config = options.config()
   const log = logger.forComponent('service')
   const stack = new StopStack()
   try {
-    // 1. The folder. Data that the configured consensus cannot use is rejected before a store is opened.
+    // 1. The folder. Reject data that the configured consensus cannot use before opening any store.
     stack.defer((await lockFolder(folder.path)).release)
     const peerstore = {
       path: folder.at(config.cluster.peerstoreFile || 'peerstore'),
@@ -100,7 +100,8 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     const tracing = await openPeerTracing(options, stack)
     const tracer = tracing?.tracer
 
-    // 3. The network. `members` transfers content, and `exchange` the blocks of the CRDT and of the rewards ledger.
+    // 3. The network. `members` transfers content between peers. `exchange` transfers the blocks of the CRDT and the
+    // rewards ledger.
     const transport = await openTransport(options, config)
     const monitor = pubsubMonitor({ transport, logger }, { checkInterval: config.monitor.pubsubmon.checkInterval })
     const contentBlocks = new ServedBlocks()
@@ -159,8 +160,8 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
       await stack.start(rewards, abort)
     }
 
-    // 7. The HTTP APIs. They stop concurrently: each gives running requests a grace period, and the sum of these could
-    // exceed the `docker stop` timeout.
+    // 7. The HTTP APIs. Stop them concurrently: each gives running requests a grace period, and consecutive grace
+    // periods could exceed the `docker stop` timeout.
     const apis = options.hasApis ? await openApis({ peer, transport, connector, tracing, rewards }, options) : {}
     stack.defer(async () => {
       await Promise.all(Object.values(apis).map(async (api) => await api?.stop()))
@@ -178,7 +179,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     abort.signal?.throwIfAborted()
     return { peer, transport, ...apis, stop: async () => await stack.stop() }
   } catch (error) {
-    await stack.stop().catch((failure: unknown) => log.error('undoing a failed start', failure))
+    await stack.stop().catch((failure: unknown) => log.error('failed to clean up after a failed start', failure))
     throw error
   }
 }
@@ -195,7 +196,7 @@ async function checkForeign ({ folder, config, resync, logger }: RunOptions): Pr
   }
   const path = folder.at(datastore.leveldb.folder)
   if (await isGoLevel(path, crdt.datastoreNamespace)) {
-    logger.forComponent('service').info(`the LevelDB of a Go peer is kept as ${await setGoLevelAside(path)}`)
+    logger.forComponent('service').info(`moved the Go peer's LevelDB to ${await setGoLevelAside(path)}`)
   }
 }
 

@@ -37,11 +37,11 @@ export class Input {
   async line (within?: number): Promise<string | undefined> {
     while (!this.#buffer.includes('\n')) {
       const more = this.#more()
-      const came = within === undefined
+      const hasData = within === undefined
         ? await more
         : await Promise.race([more, sleep(within, undefined, { ref: false })])
-      if (came === undefined || (!came && this.#buffer === '')) return undefined
-      if (!came) break
+      if (hasData === undefined || (!hasData && this.#buffer === '')) return undefined
+      if (!hasData) break
     }
     const [line = ''] = this.#buffer.split('\n', 1)
     this.#buffer = this.#buffer.slice(line.length + 1)

@@ -73,11 +73,11 @@ async function childrenOf ({ path, name }: Found, { hidden }: WalkOptions): Prom
 }
 
 /** Walks the tree at `path`, yielding each directory before its contents. */
-async function* foundAt (path: string, name: string, options: WalkOptions): AsyncGenerator<Found> {
-  const left: Found[] = [{ path, name, kind: kindOf(statOf(path)) }]
-  for (let found = left.pop(); found !== undefined; found = left.pop()) {
+async function* walk (path: string, name: string, options: WalkOptions): AsyncGenerator<Found> {
+  const pending: Found[] = [{ path, name, kind: kindOf(statOf(path)) }]
+  for (let found = pending.pop(); found !== undefined; found = pending.pop()) {
     yield found
-    if (found.kind === 'directory') { for (const child of await childrenOf(found, options)) left.push(child) }
+    if (found.kind === 'directory') { for (const child of await childrenOf(found, options)) pending.push(child) }
   }
 }
 
@@ -142,7 +142,7 @@ export async function* entriesAt (
   options: WalkOptions,
   onModified: OnModified
 ): AsyncGenerator<UploadEntry> {
-  for await (const found of foundAt(path, name, options)) {
+  for await (const found of walk(path, name, options)) {
     if (found.kind === 'directory') yield { kind: 'directory', path: found.name }
     else if (found.kind === 'symlink') {
       yield { kind: 'symlink', path: found.name, target: nameOfBytes(readlinkSync(onDisk(found.path), 'buffer')) }
@@ -158,7 +158,7 @@ export async function* entriesAt (
 /** Returns the total size in bytes of all files at or below `path`. */
 export async function bytesAt (path: string, options: WalkOptions): Promise<number> {
   let bytes = 0
-  for await (const found of foundAt(path, '', options)) {
+  for await (const found of walk(path, '', options)) {
     if (found.kind === 'file') bytes += lstatSync(onDisk(found.path), { throwIfNoEntry: false })?.size ?? 0
   }
   return bytes

@@ -30,7 +30,7 @@ function nameOfUrl (url: string): string {
 async function fromUrl (url: string, name: string, signal: AbortSignal): Promise<UploadEntry> {
   const { address, headers } = withoutLogin(url)
   const response = await proxiedFetch(address, { headers, signal })
-  if (!response.ok) throw new UsageError(`error : ${address} answered ${response.status}`)
+  if (!response.ok) throw new UsageError(`error : ${address} returned HTTP ${response.status}`)
   return { kind: 'file', path: name, content: bytesOf(response.body), source: url }
 }
 
@@ -46,9 +46,9 @@ function recoverPath (path: string): string {
   )
   if (alike.length > 1) {
     throw new UsageError(
-      `error : ${alike.length} files in ${folder.toWellFormed()} are shown as ${
+      `error : ${alike.length} files in ${folder.toWellFormed()} have non-UTF-8 names that display as ${
         basename(path)
-      }: add the folder, or rename them`
+      }. Add the folder, or rename them`
     )
   }
   return alike[0] === undefined ? path : join(folder, alike[0])
@@ -108,7 +108,7 @@ export async function sourcesOf (
       throw new UsageError(
         `error : ${shown(other)} and ${
           shown(source)
-        } are both named ${source.name.toWellFormed()}, and only one could be in the directory that is added: rename one, or add them one by one`
+        } are both named ${source.name.toWellFormed()}, so they cannot share a directory. Rename one, or add them separately`
       )
     }
   }

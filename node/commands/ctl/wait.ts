@@ -37,14 +37,14 @@ const isSettled = (status: JsonObject, target: 'pinned' | 'unpinned'): boolean =
 
 /** Polls the status for up to a second, so that fast operations are shown as completed. */
 async function settledStatus (
-  ask: () => Promise<JsonObject>,
+  fetchStatus: () => Promise<JsonObject>,
   target: 'pinned' | 'unpinned',
   signal: AbortSignal
 ): Promise<JsonObject> {
   const end = systemClock.now() + settleTime
   for (let attempt = 1;; attempt++) {
     const pause = backoffTime(attempt, 25, 250)
-    const status = await ask()
+    const status = await fetchStatus()
     if (isSettled(status, target) || systemClock.now() + pause > end) return status
     await systemClock.sleep(pause, { signal })
   }

@@ -28,7 +28,7 @@ export function followFolder (environment: Environment): string {
 /** Returns the folder of a cluster. Throws FollowError if the name is not a plain folder name. */
 export function clusterFolder (base: string, name: string): Folder {
   if (/[/\\\0]/.test(name) || ['', '.', '..'].includes(name)) {
-    throw new FollowError(`${JSON.stringify(name)} is not a name for a cluster: it is also that of its folder`)
+    throw new FollowError(`invalid cluster name ${JSON.stringify(name)}: it must be a valid folder name`)
   }
   return folderAt(join(base, name))
 }

@@ -14,7 +14,7 @@ import { defaultKubo, loadFollower, usesHelia } from './load.ts'
 const timeout = 10_000
 
 /** Loads the configuration. Returns undefined if its remote source is unreachable. */
-async function loadIfThere (context: FollowContext): Promise<Awaited<ReturnType<typeof loadFollower>> | undefined> {
+async function loadIfReachable (context: FollowContext): Promise<Awaited<ReturnType<typeof loadFollower>> | undefined> {
   try {
     return await loadFollower(context, {}, silentLogger.forComponent('config'))
   } catch (error) {
@@ -27,7 +27,7 @@ async function loadIfThere (context: FollowContext): Promise<Awaited<ReturnType<
 export async function info (context: FollowContext): Promise<number> {
   const { folder, name, out, environment } = context
   if (!await exists(folder.config)) return notInitialized(context)
-  const loaded = await loadIfThere(context)
+  const loaded = await loadIfReachable(context)
   const given = sourceOf(await readDocument(folder))
   const source = given === undefined ? '' : withoutLogin(given).address
   out(`Information about follower peer for Cluster "${name}":\n\nConfig folder: ${folder.path}\n`)
@@ -43,7 +43,7 @@ export async function info (context: FollowContext): Promise<number> {
   out(`Cluster Peer online: ${online}\n`)
   const ipfs = loaded?.config.ipfsConnector
   if (ipfs?.kind === 'helia' || await usesHelia(context, {})) {
-    out(`IPFS peer online: ${online} (the embedded store, which runs with the peer)\n`)
+    out(`IPFS peer online: ${online} (embedded store)\n`)
   } else {
     out(
       `IPFS peer online: ${await isKuboOnline(

@@ -23,7 +23,7 @@ function sourceUrl (given: string, gateway: string): { readonly url: string, rea
   const path = given.replace(/^(ip[fn]s):\/\//, '/$1/')
   const isPath = /^\/ip[fn]s\/./.test(path)
   if (!isPath && /^\/|^[a-z][a-z0-9+.-]*:\/\//i.test(given)) {
-    throw new FollowError(`${given} is neither an http(s) URL nor an IPFS path nor a DNSLink name`)
+    throw new FollowError(`invalid source ${given}: expected an HTTP(S) URL, an IPFS path or a DNSLink name`)
   }
   const notice = [
     isPath
@@ -39,18 +39,18 @@ function sourceUrl (given: string, gateway: string): { readonly url: string, rea
 
 /**
  * Initializes a follower and returns the exit code. If the follower is already configured, throws FollowError, or does
- * nothing if `again` is true.
+ * nothing if `skipExisting` is true.
  */
 export async function init (
   context: FollowContext,
   given: string | undefined,
   flags: InitFlags,
-  again = false
+  skipExisting = false
 ): Promise<number> {
   const { folder, name, out, environment } = context
   if (given === undefined || given === '') throw new FollowError('configuration URL not provided')
   if (await exists(folder.config)) {
-    if (!again) {
+    if (!skipExisting) {
       throw new FollowError(
         `Configuration for this cluster already exists.\nPlease delete ${folder.path} if you wish to re-initialize.`
       )

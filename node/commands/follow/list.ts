@@ -103,7 +103,7 @@ export async function list (context: FollowContext): Promise<number> {
   } catch (error) {
     if (error instanceof ForeignStoreError) {
       throw new FollowError(
-        `error obtaining the pinset: ${error.path} was written by Go's program, which can list it; see "run --help" for --resync`,
+        `error obtaining the pinset: ${error.path} was written by the Go implementation. List it with that program, or see --resync in "run --help"`,
         { cause: error }
       )
     }

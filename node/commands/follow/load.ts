@@ -29,7 +29,7 @@ const inner = (value: Json | undefined, key: string): JsonObject => {
  * Applies the follower's local settings to the configuration fetched from the remote source. Replaces all APIs with one
  * REST API on the Unix socket. An environment variable can override that address.
  */
-function ofFollower (given: JsonObject, { ipfs, maxStorage }: FollowSettings, socket: string): JsonObject {
+function withLocalSettings (given: JsonObject, { ipfs, maxStorage }: FollowSettings, socket: string): JsonObject {
   const document = lowerFields(given)
   const connector = document['ipfs_connector']
   return {
@@ -82,7 +82,7 @@ export async function loadFollower (
     ...abort,
     adjust: (full, stored) => {
       const kept = storedSettings(stored)
-      return ofFollower(
+      return withLocalSettings(
         full,
         { ipfs: given.ipfs === 'config' ? kept.ipfs : given.ipfs, maxStorage: kept.maxStorage },
         socketAddress(folder)

@@ -92,19 +92,19 @@ export async function run (context: FollowContext, flags: RunFlags): Promise<num
     await withFolder(async () => {
       await runPeer({ ...context, logger }, { bootstrap: [], trust: false, resync: flags.resync, loaded, reload: load })
     }, () => {
-      out('Another program uses the folder: waiting for it.\n')
+      out('Waiting for another program to release the folder.\n')
     })
   } catch (error) {
     const cause = error instanceof Error ? error.cause : undefined
-    const place = cause instanceof ForeignStoreError
+    const goStore = cause instanceof ForeignStoreError
       ? cause.path
       : errorText(cause).includes('another IPFS Cluster program')
       ? folder.at('leveldb')
       : undefined
-    if (place === undefined) throw error
+    if (goStore === undefined) throw error
     throw new FollowError(
-      `Go's program has followed this cluster from here: its data is in ${place} and cannot be read by this one. `
-        + `Run "${programName} ${name} run --resync" once: the pinset comes from the cluster again, and Go's data stays as it is.`,
+      `${goStore} contains the data of a Go follower, which pinswarm cannot read. `
+        + `Run "${programName} ${name} run --resync" once to fetch the pinset from the cluster. The Go follower's data is kept.`,
       { cause: error }
     )
   }

@@ -45,9 +45,9 @@ export async function askForUnit (context: FollowContext, { maxStorage }: Settin
     || !('isTTY' in stdin && stdin.isTTY === true)
   ) return
   if (
-    await confirm(context, `--max-storage ${maxStorage} means ${maxStorage} bytes; gigabytes are "${maxStorage}GB".`)
+    await confirm(context, `--max-storage ${maxStorage} means ${maxStorage} bytes. For gigabytes, use "${maxStorage}GB".`)
     !== true
-  ) throw new FollowError('nothing was changed')
+  ) throw new FollowError('cancelled: nothing was changed')
 }
 
 /** Parses the settings from flags. Throws InvalidConfigError naming the invalid flag. */

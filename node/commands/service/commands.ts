@@ -216,7 +216,7 @@ export const serviceProgram: Program<ServiceContext> = {
       summary: 'Print a shell completion script',
       minArguments: 1,
       run: async ({ args: [shell = ''], out }) =>
-        out(await doing('printing the completion', async () => await completionScript(shell, serviceProgram)))
+        out(await doing('generating the completion script', async () => await completionScript(shell, serviceProgram)))
     }),
     version: command({ summary: 'Print the version', run: ({ out }) => Promise.resolve(out(`${version}\n`)) })
   }

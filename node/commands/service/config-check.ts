@@ -36,10 +36,10 @@ export async function configCheck (
     const source = sourceOf(inspected.document)
     if (source !== undefined) file = withoutLogin(source).address
     findings = inspected.findings
-    if (inspected.isLegacy) findings.warn('cluster.private_key', ` is moved to ${folder.identity} by the next start`)
+    if (inspected.isLegacy) findings.warn('cluster.private_key', ` will be moved to ${folder.identity} at the next start`)
     const isRunning = await inspectStart({ folder, config: inspected.config, findings }, { resync })
     if (isRunning) {
-      tell('A peer runs in this folder: whether the addresses that it listens on are free was not looked at.\n')
+      tell('Skipped the check for ports in use, because a peer is running in this folder.\n')
     }
   } catch (error) {
     findings.add(error, folder.config)
@@ -50,7 +50,7 @@ export async function configCheck (
   if (length > 0) {
     throw new CommandError(
       'checking the configuration',
-      `${counted(length, 'error')}, for which \`daemon\` would not start, ${counted(warnings.length, 'warning')}`
+      `${counted(length, 'error')}, ${counted(warnings.length, 'warning')}. \`daemon\` would not start`
     )
   }
   tell(`No errors in ${folder.path}, ${counted(warnings.length, 'warning')}.\n`)

@@ -23,12 +23,12 @@ function reportFindings ({ tell }: ServiceContext, document: JsonObject): void {
   for (const finding of [...findings.errors, ...findings.all.filter(({ level }) => level === 'warning')]) {
     tell(findingLine(finding, 'service.json'))
   }
-  if (findings.errors.length > 0) tell('`daemon` of this program would not start with it.\n')
+  if (findings.errors.length > 0) tell('A pinswarm peer would not start with this configuration.\n')
 }
 
 export async function configExport (context: ServiceContext, { for: program, file }: ConfigExportFlags): Promise<void> {
   if (program !== 'go') {
-    throw new CommandError('exporting the configuration', `--for: ${JSON.stringify(program)} is not go`)
+    throw new CommandError('exporting the configuration', `invalid --for ${JSON.stringify(program)}: expected go`)
   }
   const document = await doing('loading configurations', async () => await readDocument(context.folder))
   const text = configText(

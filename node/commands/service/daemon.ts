@@ -20,7 +20,7 @@ export interface DaemonFlags {
 export async function daemon (context: ServiceContext, flags: DaemonFlags): Promise<void> {
   const log = context.logger.forComponent('service')
   if (flags.upgrade === true) {
-    log.warn('--upgrade has no effect: stores are upgraded by themselves when they are opened')
+    log.warn('--upgrade has no effect: stores are upgraded automatically when they are opened')
   }
   const bootstrap = await doing('parsing --bootstrap', () => parsePeers(flags.bootstrap ?? '', '--bootstrap'))
   if (flags.randomports === true) await takeFreePorts(context)

@@ -26,9 +26,9 @@ export async function takeFreePorts ({ folder, tell }: Pick<ServiceContext, 'fol
       const changed = await withoutTakenPorts(config)
       await saveConfig(folder, changed, document)
       tell(
-        `Another program on this machine has ${
+        `Ports in use by another program: ${
           taken.map(([, address]) => address).join(', ')
-        }: this peer, ${changed.cluster.peername}, listens on free ports instead, and keeps them.\n`
+        }. Saved free ports in the configuration of this peer (${changed.cluster.peername}).\n`
       )
     })
   } finally {
@@ -49,10 +49,10 @@ export async function startErrors (
   const ports = taken.map(([key, address]) => `${address} (${key})`).join(', ')
   const remedy = command === undefined
     ? ''
-    : `. If that is another peer, give this one free ports: ${command} --randomports`
+    : `. To switch this peer to free ports, run: ${command} --randomports`
   return (error) =>
     new CommandError(
       'starting cluster',
-      taken.length === 0 ? error : `${errorText(error)}. Another program has the port of ${ports}${remedy}`
+      taken.length === 0 ? error : `${errorText(error)}. Already in use by another program: ${ports}${remedy}`
     )
 }

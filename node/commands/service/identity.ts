@@ -9,15 +9,15 @@ import { exists } from '../../folder/setup.ts'
 import type { ServiceContext } from './context.ts'
 import { CommandError, doing } from './context.ts'
 
-const making = 'making a new identity'
+const creating = 'creating a new identity'
 
 /** Renames a file to an unused backup name, and returns the new path. */
 async function backUp (folder: Folder, path: string): Promise<string> {
   for (let number = 1;; number++) {
-    const aside = folder.at(path.replace(/\.json$/, `-former-${number}.json`))
-    if (await exists(aside)) continue
-    await rename(folder.at(path), aside)
-    return aside
+    const backup = folder.at(path.replace(/\.json$/, `-former-${number}.json`))
+    if (await exists(backup)) continue
+    await rename(folder.at(path), backup)
+    return backup
   }
 }
 
@@ -26,8 +26,8 @@ export async function newIdentity (context: ServiceContext): Promise<void> {
   const name = ['CLUSTER_ID', 'CLUSTER_PRIVATEKEY'].find((each) => (environment[each] ?? '') !== '')
   if (name !== undefined) {
     throw new CommandError(
-      making,
-      `${name} is set and counts in place of ${folder.identity}: unset CLUSTER_ID and CLUSTER_PRIVATEKEY, or give them new values`
+      creating,
+      `${name} is set and overrides ${folder.identity}. Unset CLUSTER_ID and CLUSTER_PRIVATEKEY, or give them new values`
     )
   }
   const lock = await doing('obtaining execution lock', async () => await lockFolder(folder.path))
@@ -39,21 +39,21 @@ export async function newIdentity (context: ServiceContext): Promise<void> {
     const next = await createIdentity()
     const { ipfsConnector: ipfs } = config
     // The embedded store generates a new identity at the next start.
-    const ofStore = ipfs.kind === 'helia' ? join(ipfs.helia.folder, 'identity.json') : undefined
-    await doing(making, async () => {
-      if (ofStore !== undefined && await exists(folder.at(ofStore))) await backUp(folder, ofStore)
-      const aside = await backUp(folder, 'identity.json')
+    const storeIdentity = ipfs.kind === 'helia' ? join(ipfs.helia.folder, 'identity.json') : undefined
+    await doing(creating, async () => {
+      if (storeIdentity !== undefined && await exists(folder.at(storeIdentity))) await backUp(folder, storeIdentity)
+      const backup = await backUp(folder, 'identity.json')
       await saveIdentity(folder.identity, next)
-      tell(`The former identity, ${former.peerId.toString()}, is kept as ${aside}.\n`)
+      tell(`Saved the previous identity (${former.peerId.toString()}) to ${backup}.\n`)
     })
     out(`${next.peerId.toString()}\n`)
     tell(
-      `This peer is a new member from its next start on; its name is still ${
+      `At its next start, this peer joins as a new member. Its name is still ${
         JSON.stringify(config.cluster.peername)
-      } (cluster.peername). Members that name trusted_peers must add its ID.\n`
+      } (cluster.peername). Add its ID on peers that list their trusted_peers.\n`
     )
     if (ipfs.kind === 'ipfshttp') {
-      tell('If kubo was copied, too, it needs a new identity of its own: ipfs key rotate --oldkey former\n')
+      tell('If the kubo repository was also copied, give it a new identity: ipfs key rotate --oldkey former\n')
     }
   } finally {
     await lock.release()

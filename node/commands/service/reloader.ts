@@ -37,12 +37,12 @@ const namesOf = (peers: readonly string[]): string =>
 
 /** Describes which peers were added to and removed from the trusted set. */
 function trustText (before: TrustedPeers, now: TrustedPeers): string {
-  if (now === '*') return 'everybody is trusted now'
-  if (before === '*') return `trusted now: only ${now.length === 0 ? 'this peer' : namesOf(now.map(String))}`
-  const parts = ([['trusted now', without(now, before)], ['not trusted any more', without(before, now)]] as const)
+  if (now === '*') return 'all peers are now trusted'
+  if (before === '*') return `now trusted: only ${now.length === 0 ? 'this peer' : namesOf(now.map(String))}`
+  const parts = ([['now trusted', without(now, before)], ['no longer trusted', without(before, now)]] as const)
     .filter(([, peers]) => peers.length > 0)
   return parts.length === 0
-    ? 'the same peers as before'
+    ? 'the set of trusted peers is unchanged'
     : parts.map(([what, peers]) => `${what}: ${namesOf(peers)}`).join('; ')
 }
 
@@ -102,17 +102,17 @@ export class Reloader implements Startable {
         log.info(
           key === 'consensus.crdt.trusted_peers'
             ? `${key}: ${trustText(before, peer.config.consensus.crdt.trustedPeers)}`
-            : `${key}: taken over`
+            : `${key}: applied the new value`
         )
       }
-      if (waiting.length > 0) log.warn(`changed, and counts from the next start on: ${waiting.join(', ')}`)
-      if (taken.length + waiting.length === 0) log.info('the configuration was read again: nothing of it has changed')
+      if (waiting.length > 0) log.warn(`these changes require a restart: ${waiting.join(', ')}`)
+      if (taken.length + waiting.length === 0) log.info('reloaded the configuration: no changes')
       if (environment[variable] !== undefined) {
-        log.info(`${variable} is set: consensus.crdt.trusted_peers in the file does not count`)
+        log.info(`${variable} is set and overrides consensus.crdt.trusted_peers in the file`)
       }
     } catch (error) {
       if (!signal.aborted) {
-        log.error('the configuration was read again and is wrong, everything stays as it was:', error)
+        log.error('failed to reload the configuration, keeping the current one:', error)
       }
     }
   }

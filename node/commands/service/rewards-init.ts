@@ -37,17 +37,17 @@ export async function rewardsInit (
     const document = await readDocument(folder)
     const { crdt, raft } = config.consensus
     if (sourceOf(document) !== undefined) {
-      throw new Error('service.json only says where the configuration is (source). The payer needs one of its own')
+      throw new Error('service.json refers to a remote configuration ("source"), but the payer needs a local one')
     }
     if ((config.rewards?.payer ?? payer) !== payer) {
-      throw new Error(`this cluster has a payer: ${config.rewards?.payer}`)
+      throw new Error(`this cluster already has a payer: ${config.rewards?.payer}`)
     }
     if (await exists(path)) {
-      throw new Error(`${path} is there already. Change the terms in it: a running peer signs them by itself`)
+      throw new Error(`${path} already exists. Edit the terms there; a running peer signs them automatically`)
     }
     if (raft === undefined && crdt.trustedPeers === '*' && flags.onlyThisPeerPins !== true) {
       throw new Error(
-        'every member may pin, so an owner could pin for himself. Add --only-this-peer-pins, or name those who may in consensus.crdt.trusted_peers'
+        'all peers are trusted, so owners could earn rewards for their own pins. Add --only-this-peer-pins, or restrict consensus.crdt.trusted_peers'
       )
     }
     const given = {
@@ -64,7 +64,7 @@ export async function rewardsInit (
     await writeAtomic(path, `${JSON.stringify(terms, null, 2)}\n`, 0o644)
   })
   tell(`This peer is the payer and the auditor. The terms are in ${path}.
-Start or restart it. Pay counts from the next midnight (UTC).
-Then give owners what \`ipfs-cluster-service invite\` prints.
+Start or restart the peer. Rewards accrue from the next midnight (UTC).
+Then send peer owners the output of \`ipfs-cluster-service invite\`.
 `)
 }

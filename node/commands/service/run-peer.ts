@@ -20,8 +20,8 @@ import { Reloader } from './reloader.ts'
 
 export interface RunOptions {
   /**
-   * The command that the error message for a port in use suggests rerunning with `--randomports`. By default, the
-   * message has no suggestion.
+   * The command that starts this peer. If a port is in use, the error suggests running it with `--randomports`. By
+   * default, the error has no suggestion.
    */
   readonly command?: string | undefined
   /** Addresses of the peers to join through. */
@@ -68,7 +68,7 @@ async function runUntilStopped (context: ServiceContext, options: RunOptions): P
   const { config, identity } = options.loaded ?? await doing('loading configurations', async () => await load())
   for (const secret of [config.cluster.secret, ...config.cluster.previousSecrets]) logger.hide(secret)
   if (options.leave === true && config.consensus.raft === undefined) {
-    log.warn('--leave has no effect: only Raft members leave the peerset; a CRDT member just stops')
+    log.warn('--leave has no effect with CRDT consensus: it applies only to Raft')
   }
   const abort = new AbortController()
   let reloader: Reloader | undefined
@@ -81,11 +81,11 @@ async function runUntilStopped (context: ServiceContext, options: RunOptions): P
     // Ignore a duplicate signal: npm forwards the SIGINT that the terminal has already sent to the whole process group.
     if (first?.signal === signal && performance.now() - first.at < echoTime) return
     if (first !== undefined) {
-      context.tell('\nStopping now, without waiting for running work. What was acknowledged is on disk.\n')
+      context.tell('\nExiting without waiting for pending work. All acknowledged changes are on disk.\n')
       context.exitNow(1)
     }
     first = { signal, at: performance.now() }
-    log.info(`got ${signal}: shutting down. A second one ends the program at once`)
+    log.info(`received ${signal}, shutting down. Send it again to exit immediately`)
     abort.abort(new Error(`stopped by ${signal}`))
   })
   try {
@@ -100,7 +100,7 @@ async function runUntilStopped (context: ServiceContext, options: RunOptions): P
     try {
       await reloader.start()
       await serve(peer, context, options, abort.signal)
-      if (end !== undefined && end.name !== 'RemovedError') throw new CommandError('taking part in the cluster', end)
+      if (end !== undefined && end.name !== 'RemovedError') throw new CommandError('running the peer', end)
     } finally {
       await reloader.stop()
       await peer.stop().catch((error: unknown) => {

@@ -22,14 +22,14 @@ async function ownDocument ({ folder, environment }: ServiceContext): Promise<Js
   if (await doing('loading configurations', () => sourceOf(document)) !== undefined) {
     throw new CommandError(
       changing,
-      'service.json only says where the configuration is (source): change cluster.secret and cluster.previous_secrets there'
+      'service.json refers to a remote configuration ("source"). Change cluster.secret and cluster.previous_secrets there'
     )
   }
   const name = ['CLUSTER_SECRET', 'CLUSTER_PREVIOUSSECRETS'].find((each) => (environment[each] ?? '') !== '')
   if (name !== undefined) {
     throw new CommandError(
       changing,
-      `${name} is set and counts in place of the file: set CLUSTER_SECRET to the new secret and CLUSTER_PREVIOUSSECRETS to the old one, and leave out the latter to finish`
+      `${name} is set and overrides service.json. Set CLUSTER_SECRET to the new secret and CLUSTER_PREVIOUSSECRETS to the old one. To finish, unset CLUSTER_PREVIOUSSECRETS`
     )
   }
   return document
@@ -45,26 +45,26 @@ export async function rotate (context: ServiceContext, { customSecret }: RotateF
   const document = await ownDocument(context)
   const next = customSecret === true ? await askSecret(context) : randomBytes(32).toString('hex')
   if (next.toLowerCase() === secretOf(document).toLowerCase()) {
-    context.tell('This peer has that secret already. Nothing was changed.\n')
+    context.tell('This peer already has that secret. Nothing was changed.\n')
     return
   }
   await save(context, await doing(changing, () => withNewSecret(document, next)))
   if (customSecret !== true) context.out(`${next}\n`)
   context.tell(
-    `The new secret is in ${context.folder.config}, beside the old one. Restart this peer${
+    `Saved the new secret in ${context.folder.config}, and kept the old one. Restart this peer${
       customSecret === true
         ? ''
         : ', then give the new secret to every other member:\n  ipfs-cluster-service secret rotate -s'
-    }\nWhen all have it: ipfs-cluster-service secret finish, on each.\n`
+    }\nOnce all peers have it, run on each: ipfs-cluster-service secret finish\n`
   )
 }
 
 export async function finish (context: ServiceContext): Promise<void> {
   const document = await ownDocument(context)
   if (!isRotating(document)) {
-    context.tell('There is no old secret to forget. Nothing was changed.\n')
+    context.tell('There is no old secret to remove. Nothing was changed.\n')
     return
   }
   await save(context, withoutPreviousSecrets(document))
-  context.tell('The old secret is forgotten. Restart this peer.\n')
+  context.tell('Removed the old secret. Restart this peer.\n')
 }

@@ -33,8 +33,8 @@ type StartFlags = Values<typeof startFlags>
 
 const dashboardRow = (rest: readonly string[], isTls: boolean, token: string | undefined): string =>
   existsSync(joinPath(webUiFolder(), 'index.html'))
-    ? dashboardUrl(rest, isTls, token) ?? 'off: the REST API listens on no port'
-    : 'not built: npm run build:webui'
+    ? dashboardUrl(rest, isTls, token) ?? 'off: the REST API has no TCP listener'
+    : 'not built. Run: npm run build:webui'
 
 /**
  * Returns the invite token to include in the printed dashboard URL. Returns undefined unless the output goes to a
@@ -52,16 +52,16 @@ function readyBlock (peer: NodePeer, folder: string, isDefaultFolder: boolean, t
   const isTls = restapi !== undefined && restapi.sslCertFile !== ''
   const pinswarm = `${invocation.pinswarm}${isDefaultFolder ? '' : ` -c ${quoted(folder)}`}`
   const content = ipfs.kind === 'ipfshttp'
-    ? [`kubo at ${ipfs.ipfshttp.nodeMultiaddress.toString()}, on the networks that kubo is on`]
+    ? [`kubo at ${ipfs.ipfshttp.nodeMultiaddress.toString()}, using its own network settings`]
     : ipfs.helia.network === 'private'
     ? [
-      'embedded store, private: content moves between the members of this cluster only.',
-      'A CID from the public network is pinned only when a member (or its kubo) has it;',
-      'set ipfs_connector.helia.network to "public" to fetch from everybody.'
+      'embedded store, private: content is exchanged only between the members of this cluster.',
+      'A CID from the public network can be pinned only if a member (or its kubo) has it;',
+      'set ipfs_connector.helia.network to "public" to fetch from the public network.'
     ]
     : [
-      'embedded store, public: content also moves over the public IPFS network.',
-      'Any CID can be pinned, and what this peer keeps can be fetched by everybody.'
+      'embedded store, public: content is also exchanged over the public IPFS network.',
+      'Any CID can be pinned, and anyone can fetch the content of this peer.'
     ]
   const rows: ReadonlyArray<readonly [string, readonly string[]]> = [
     ['Peer', [`${peer.peerId.toString()} (${peer.name})`]],
@@ -107,7 +107,7 @@ async function start (context: ServiceContext, flags: StartFlags, onReady?: (pee
   }
   // A new peer automatically picks free ports if another peer already uses the default ports.
   if (isNew || flags.randomports) await takeFreePorts(context)
-  // The printed commands omit `-c` only if this folder is the default both in this shell and in a shell without
+  // Omit `-c` from the suggested commands only if they would find this folder both in this shell and in a shell without
   // IPFS_CLUSTER_PATH.
   const isDefaultFolder = [environment, { HOME: environment['HOME'] }].every((each) =>
     folder.path === folderAt(defaultFolder(each)).path
@@ -129,11 +129,11 @@ async function joinAndStart (
   invitation: string | undefined,
   flags: StartFlags & JoinFlags
 ): Promise<void> {
-  const winners = await (await import('./join/join.ts')).join(context, invitation, flags)
-  if (winners.length > 0) {
+  const overriding = await (await import('./join/join.ts')).join(context, invitation, flags)
+  if (overriding.length > 0) {
     throw new CommandError(
       'starting cluster',
-      `the peer is not started: with ${winners.join(', ')} set it would not be in that cluster`
+      `the environment overrides the settings of the joined cluster. Unset ${overriding.join(', ')}`
     )
   }
   const { config } = await doing(
@@ -149,7 +149,7 @@ async function joinAndStart (
     tell: context.tell
   }
   const report = reportJoin(options, { signal: stopped.signal }).catch((error: unknown) => {
-    context.logger.forComponent('service').debug('stopped counting the members:', errorText(error))
+    context.logger.forComponent('service').debug('stopped waiting for peer connections:', errorText(error))
   })
   try {
     await start(context, flags, (ready) => {
@@ -166,8 +166,8 @@ async function joinAndStart (
 }
 
 /**
- * Lists a client command (see ../client.ts) in the help. It is loaded only if it follows an option that applies only to
- * starting a peer.
+ * Creates a placeholder that lists a client command (see ../client.ts) in the help. The placeholder is selected only if
+ * the command follows an option for starting a peer, which is a usage error.
  */
 const listed = (name: string, client: Command): Command<ServiceContext> => ({
   summary: summaryOf(client),

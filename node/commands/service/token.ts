@@ -30,7 +30,7 @@ function expiryOf (text: string, now: number): number {
   try {
     at = now + parseDuration(text)
   } catch { /* reported below */ }
-  return at > now && Number.isSafeInteger(at) ? at : fail(`--expires ${text}: must be a time to come, such as 720h`)
+  return at > now && Number.isSafeInteger(at) ? at : fail(`--expires ${text}: expected a duration such as 720h`)
 }
 
 export async function createToken (
@@ -47,14 +47,14 @@ export async function createToken (
   const open = sections.filter((section) => api[section]?.basicAuthCredentials === null)
   if (open.length === sections.length) {
     fail(
-      `no API asks for a login (${
+      `no API requires authentication (${
         open.map((section) => `api.${section}.basic_auth_credentials`).join(', ')
-      } is not set), so a token would limit nobody`
+      } is not set), so a token would have no effect`
     )
   }
   if (!isOwner(owner)) fail('the name must be 1 to 64 letters, digits or . _ @ + -')
   const wanted = [...new Set(scope.split(','))].map((each) =>
-    isScope(each) ? each : fail(`--scope ${each}: there are ${scopes.join(', ')}`)
+    isScope(each) ? each : fail(`invalid --scope ${each}: expected one of ${scopes.join(', ')}`)
   )
   if (maxPins !== undefined && !/^\d{1,15}$/.test(maxPins)) fail(`--max-pins ${maxPins}: must be a whole number`)
   const now = Date.now()
@@ -68,10 +68,10 @@ export async function createToken (
     await changeTokens(folder, (tokens) => [...tokens, record])
   })
   context.out(`${token}\n`)
-  context.tell(`This is shown once; to take it back: ipfs-cluster-service token revoke ${record.id}\n`)
+  context.tell(`The token is shown only once. To revoke it: ipfs-cluster-service token revoke ${record.id}\n`)
   for (const section of open) {
     context.tell(
-      `api.${section} asks for no login (basic_auth_credentials): everybody who reaches it may do everything there.\n`
+      `api.${section} has no basic_auth_credentials: anyone who can reach it has full access.\n`
     )
   }
 }
@@ -81,8 +81,8 @@ const line = ({ id, owner, scopes: allowed, namePrefix, maxPins, expiresAt }: To
     id,
     owner,
     allowed.join(','),
-    ...namePrefix === undefined ? [] : [`names ${JSON.stringify(namePrefix)}…`],
-    ...maxPins === undefined ? [] : [`${maxPins} pins`],
+    ...namePrefix === undefined ? [] : [`name prefix ${JSON.stringify(namePrefix)}`],
+    ...maxPins === undefined ? [] : [`max ${maxPins} pins`],
     expiresAt === undefined ? 'never expires' : `${expiresAt <= now ? 'expired' : 'expires'} ${formatGoTime(expiresAt)}`
   ].join(' | ')
 
@@ -96,9 +96,9 @@ export async function revokeToken ({ folder, tell }: ServiceContext, id: string)
   await doing(revoking, async () => {
     await changeTokens(folder, (tokens) => {
       const left = tokens.filter((token) => token.id !== id)
-      if (left.length === tokens.length) throw new CommandError(revoking, 'there is none with this ID: see token ls')
+      if (left.length === tokens.length) throw new CommandError(revoking, 'token not found. See `token ls`')
       return left
     })
   })
-  tell('Revoked. A running peer refuses it from now on.\n')
+  tell('Token revoked. This takes effect immediately.\n')
 }

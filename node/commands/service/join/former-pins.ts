@@ -47,9 +47,9 @@ export const countPins = async (context: ServiceContext, config: Config): Promis
   )
 
 /**
- * Exports the old pinset to `pins.json` in the backup folder `aside`, and records its pins in the new store at `place`
- * as former pins (pins that the user has yet to keep or drop). Former pins from earlier clusters are carried over too.
- * Returns the total number of former pins.
+ * Exports the old pinset to `pins.json` in the folder `aside`. Records its pins in the new store at `place` as "former
+ * pins", which the user has yet to keep or drop. Former pins from earlier clusters are carried over too. Returns the
+ * total number of former pins.
  */
 export async function saveFormerPins (
   context: ServiceContext,
@@ -68,7 +68,7 @@ export async function saveFormerPins (
         const state = await stateIn(context, store, config)
         await writeOut(context, join(aside, 'pins.json'), 'the pinset', pinsetText(state.pinset))
         const count = await doing(
-          'keeping the pins',
+          'saving the previous pins',
           async () => await addFormerPins(next, formerPins(store)) + await addFormerPins(next, state.pinset.pins())
         )
         if (choice !== undefined) await chooseForFormer(next, choice)

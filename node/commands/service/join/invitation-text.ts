@@ -20,7 +20,7 @@ export function readInvitation (text: string): Invited {
   if (trimmed.startsWith('/')) return { addresses: parsePeers(trimmed.replaceAll(/\s+/g, ','), 'the invitation') }
   const link = decodeJoinLink(trimmed, true)
   if (link === undefined || link.addresses.length === 0) {
-    throw new InvalidJoinLinkError('the invitation names no member to join through')
+    throw new InvalidJoinLinkError('the invitation contains no peer address')
   }
   return link
 }

@@ -47,7 +47,7 @@ const maxInvited = 4
  */
 const maxCopied = 16_384
 const file = 'invitation.txt'
-const toBePaid = 'To be paid for storage, add: --max-storage 500GB --pay-to <scheme:address>'
+const rewardsHint = 'To be paid for storage, add: --max-storage 500GB --pay-to <scheme:address>'
 
 /** Capacity of the largest QR code, in bytes. */
 const maxCode = 2953
@@ -69,7 +69,7 @@ export function peerInvitation (
   const [address, ...others] = joinAddresses(config, self.toString(), interfaces)
   if (address === undefined) {
     throw new CommandError(
-      'making the invitation',
+      'creating the invitation',
       'this peer has no fixed TCP address: set cluster.listen_multiaddress or cluster.announce_multiaddress'
     )
   }
@@ -100,50 +100,50 @@ function forPeers (
   const byInvitation = [
     ...isLong
       ? [
-        `It names ${trustedPeers.length} trusted peers, and is too long to be copied: write all of this into a file, and take that along.`,
+        `The invitation lists ${trustedPeers.length} trusted peers and is too long to paste. Save this output to a file, and copy it to the other machine:`,
         `  ipfs-cluster-service invite > ${file}`,
         ''
       ]
       : [],
     withSecret
-      ? 'Whoever has this text can join the cluster: pass it on as you would a password.'
-      : 'The cluster secret goes another way: `join` asks for it, and it belongs in place of SECRET.',
+      ? 'This invitation contains the cluster secret. Share it like a password.'
+      : 'Send the cluster secret separately. `join` prompts for it; in the commands below, it replaces SECRET.',
     '',
-    'On another machine, which is a member from then on. Where pinswarm is installed, then start its peer:',
+    'On another machine with pinswarm installed (start the peer afterwards):',
     `  ipfs-cluster-service join ${text}`,
-    'In a clone of pinswarm after `npm ci`, which also starts it:',
+    'In a clone of pinswarm, after `npm ci` (also starts the peer):',
     `  npm start -- join ${text}`,
-    'On this machine, as a second peer with a folder of its own:',
+    'On this machine, as a second peer with its own folder:',
     `  IPFS_CLUSTER_PATH=~/.ipfs-cluster-2 ${invocation.start} join ${text}`,
-    ...config.rewards === undefined ? [] : [toBePaid],
+    ...config.rewards === undefined ? [] : [rewardsHint],
     ''
   ]
   if (config.consensus.raft !== undefined) {
     return [
       ...byInvitation,
-      'By the environment instead, also with the programs of Go:',
+      'Or with environment variables, which also works for Go peers:',
       `  ${environment} ipfs-cluster-service init --consensus raft && ipfs-cluster-service daemon --bootstrap ${address}`,
       '',
-      'The newcomer votes: from then on more than half of all members must run.',
-      `There is no join link, since ${noTabsInRaft}.`
+      'The new peer is a voter: more than half of all members must keep running.',
+      `No join link for browsers: ${noTabsInRaft}.`
     ]
   }
   return [
     ...byInvitation,
-    'By the environment instead, which a machine without a configuration remembers, and one that has a secret of its own does not:',
+    'Or with environment variables. They are saved only on a machine that has no configuration yet:',
     '',
     'On another machine, in a clone of pinswarm after `npm ci`:',
     `  ${environment} npm start -- --bootstrap ${address}`,
-    'On another machine, where pinswarm is installed:',
+    'On another machine with pinswarm installed:',
     `  ${environment} ipfs-cluster-service init --ipfs helia && ipfs-cluster-service daemon --bootstrap ${address}`,
-    'On this machine, as a second peer with a folder and ports of its own:',
+    'On this machine, as a second peer with its own folder and ports:',
     `  IPFS_CLUSTER_PATH=~/.ipfs-cluster-2 ${environment} npm start -- --randomports --bootstrap ${address}`,
     ...others.length === 0 ? [] : ['', 'Other addresses of this peer:', ...others.map((other) => `  ${other}`)],
     ...trustedPeers === '*'
       ? []
       : [
         '',
-        'This cluster trusts named peers only (consensus.crdt.trusted_peers): the newcomer can read and replicate; add its peer ID there to let it pin.'
+        'The new peer can only read and replicate the pinset. To let it pin, add its ID to consensus.crdt.trusted_peers.'
       ],
     ...isLong ? ['', 'The invitation:', `  join=${whole}`] : []
   ]
@@ -161,8 +161,8 @@ function forBrowsers (
   if (short === undefined) {
     return [
       '',
-      'No join link for browsers: this peer needs a listener for them, such as /ip4/0.0.0.0/tcp/9098/ws in cluster.listen_multiaddress,',
-      'and a dashboard that opens on localhost or https: the API on a TCP port (api.restapi), or one elsewhere (--url).'
+      'No join link for browsers. It requires a browser listener, such as /ip4/0.0.0.0/tcp/9098/ws in cluster.listen_multiaddress,',
+      'and a dashboard on localhost or HTTPS: serve the API on a TCP port (api.restapi), or pass another dashboard as --url.'
     ]
   }
   return [
@@ -170,24 +170,24 @@ function forBrowsers (
     `In a browser, as a ${role}${isRunning ? '' : ' (start this peer first)'}:`,
     ...(short.length > maxCopied ? urls.slice(0, 1) : urls).map((each) => `  ${each}`),
     '',
-    qrCode(short)?.trimEnd() ?? 'It names so many trusted peers that no QR code can hold it.',
+    qrCode(short)?.trimEnd() ?? 'No QR code: the link lists too many trusted peers.',
     ...isLocal
       ? [
         '',
-        'These links work on this machine only: browsers want localhost or https, and a way to this peer. See --help for other devices.'
+        'These links work only on this machine: browsers require localhost or HTTPS, and a reachable peer address. For other devices, see --help.'
       ]
       : [],
     ...role === 'reader'
       ? [
         '',
-        "A reader's link is a wish: only consensus.crdt.trusted_peers of the other peers decides whose changes count."
+        'The reader role is not enforced: only consensus.crdt.trusted_peers on the other peers decides whose changes are accepted.'
       ]
       : [],
     ...isRunning
       ? []
       : [
         '',
-        'Asked for while the peer runs, the link also has its webrtc-direct address, which pages on https reach without a domain.'
+        'Run invite while the peer is running to include its webrtc-direct address, which HTTPS pages can dial without a domain.'
       ]
   ]
 }
@@ -200,7 +200,7 @@ function commandSummary (
 ): readonly string[] {
   if (whole.length > maxCopied) {
     return [
-      'The invitation names too many trusted peers to be copied from a terminal.',
+      'The invitation lists too many trusted peers to be copied from a terminal.',
       `Run this command again with \`> ${file}\`, and on the other machine:`,
       '',
       `  pinswarm join - < ${file}`
@@ -215,11 +215,11 @@ function commandSummary (
     '',
     `  pinswarm join ${whole}`,
     ...[
-      config.rewards !== undefined && toBePaid,
+      config.rewards !== undefined && rewardsHint,
       addresses.every((address) => isPrivate(multiaddr(address)))
       && 'This peer has only private addresses. For machines outside its network, set\ncluster.announce_multiaddress to its public address, and invite again.',
       config.consensus.raft !== undefined
-        ? 'The new peer votes: more than half of all members must keep running.'
+        ? 'The new peer is a voter: more than half of all members must keep running.'
         : config.consensus.crdt.trustedPeers !== '*'
           && 'To let the new peer pin, add its ID to consensus.crdt.trusted_peers.'
     ].flatMap((note) => note === false ? [] : ['', note])
@@ -253,20 +253,20 @@ function linkSummary (
 export async function invite (context: ServiceContext, flags: InviteFlags): Promise<void> {
   const { role } = flags
   if (role !== 'member' && role !== 'reader') {
-    throw new CommandError('making the invitation', `--role: ${JSON.stringify(role)} is neither member nor reader`)
+    throw new CommandError('creating the invitation', `invalid --role ${JSON.stringify(role)}: expected member or reader`)
   }
   if (flags.url !== undefined && !/^https?:\/\/[^\s]+$/.test(flags.url)) {
-    throw new CommandError('making the invitation', `--url: ${JSON.stringify(flags.url)} is no http or https URL`)
+    throw new CommandError('creating the invitation', `--url ${JSON.stringify(flags.url)} is not an HTTP(S) URL`)
   }
   const { config, identity } = await doing(
     'loading configurations',
     async () => await loadFolder(context.folder, context.environment, context.logger.forComponent('config'))
   )
   if (config.cluster.secret === '') {
-    throw new CommandError('making the invitation', 'cluster.secret is empty: anybody who reaches this peer is let in')
+    throw new CommandError('creating the invitation', 'cluster.secret is empty, so anyone can join this peer')
   }
   const isRaft = config.consensus.raft !== undefined
-  if (isRaft && role === 'reader') throw new CommandError('making the invitation', noRaftFollowers)
+  if (isRaft && role === 'reader') throw new CommandError('creating the invitation', noRaftFollowers)
   const options: LinkOptions = { role, withSecret: !flags.noSecret, url: flags.url }
   const interfaces = networkInterfaces()
   const isBrief = context.outIsTerminal === true

@@ -71,8 +71,8 @@ export async function runningAddresses (
 }
 
 /**
- * Derives the addresses that browsers can dial from the configuration alone. `resolve` is passed to
- * `resolvedInvitation`.
+ * Derives the addresses that browsers can dial from the configuration, for use when the peer is not running. `resolve`
+ * replaces the default DNS resolver.
  */
 export async function configuredAddresses (
   config: Config,

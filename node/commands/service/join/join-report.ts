@@ -40,15 +40,15 @@ async function responses (cluster: ReturnType<JoinReportOptions['cluster']>, abo
 export const unreachedText = ({ addresses, cluster }: JoinReportOptions, errors: readonly string[] = []): string =>
   [
     cluster() === undefined
-      ? 'This peer is not ready. Unless the log gives another cause, no peer was reached. Addresses tried:'
-      : 'No peer was reached. Addresses tried:',
+      ? 'This peer is not ready. Unless the log shows another cause, it could not reach any peer. Addresses tried:'
+      : 'Could not reach any peer. Addresses tried:',
     ...addresses.map((address) => `  ${withoutPeer(address)}`),
     ...errors.length === 0 ? [] : ['Errors:', ...errors.map((error) => `  ${error}`)],
     'Check that:',
-    '  - the inviting peer is running, and its firewall or router lets these TCP ports in',
+    '  - the inviting peer is running, and its firewall or router allows these TCP ports',
     ...addresses.every(isLocal)
       ? [
-        '  - both machines are in one network, because these addresses are private. Otherwise, set',
+        '  - both machines are on the same network, because these addresses are private. Otherwise, set',
         '    cluster.announce_multiaddress of the inviting peer to its public address, and invite again'
       ]
       : [],
@@ -68,9 +68,9 @@ export async function reportJoin (options: JoinReportOptions, abort: AbortOption
     previous = count
     if (count === 0 && clock.now() >= warnAt) {
       warnAt = Infinity
-      // Promise further attempts only if the peer is ready. A Raft peer that has not been admitted gives up after
+      // Say that the peer keeps trying only if it is ready. A Raft peer that has not been admitted gives up after
       // `wait_for_leader_timeout`.
-      const outlook = cluster() === undefined ? '' : 'This peer keeps trying. Ctrl-C stops it.\n'
+      const outlook = cluster() === undefined ? '' : 'Still trying. Press Ctrl-C to stop the peer.\n'
       tell(unreachedText(options, errors) + outlook)
     }
   }

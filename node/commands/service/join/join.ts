@@ -43,12 +43,12 @@ const fail = (reason: string): never => {
   throw new CommandError(joining, reason)
 }
 const nextStart = {
-  keep: 'The next start takes the former pins into the new cluster',
-  drop: 'The next start gives up the content of the former pins'
+  keep: 'The previous pins will be added to the new cluster at the next start',
+  drop: 'The content of the previous pins will be unpinned at the next start'
 } as const satisfies Record<FormerChoice, string>
 
 function choiceOf ({ keepPins, dropPins }: JoinFlags): FormerChoice | undefined {
-  if (keepPins === true && dropPins === true) fail('--keep-pins and --drop-pins exclude each other')
+  if (keepPins === true && dropPins === true) fail('--keep-pins and --drop-pins cannot be used together')
   return keepPins === true ? 'keep' : dropPins === true ? 'drop' : undefined
 }
 
@@ -56,7 +56,7 @@ function choiceOf ({ keepPins, dropPins }: JoinFlags): FormerChoice | undefined 
 async function whileStopped<T> ({ folder }: ServiceContext, use: () => Promise<T>): Promise<T> {
   const lock = await lockFolder(folder.path).catch((error: unknown) => {
     if (error instanceof FolderLockedError && error.cause === undefined) {
-      fail(`the peer of ${folder.path} is running: stop it first. ${error.message}`)
+      fail(`a peer is running in ${folder.path}. Stop it first. ${error.message}`)
     }
     throw new CommandError('obtaining execution lock', error)
   })
@@ -70,7 +70,7 @@ async function whileStopped<T> ({ folder }: ServiceContext, use: () => Promise<T
 async function ownDocument ({ folder }: ServiceContext): Promise<JsonObject> {
   const document = await doing('loading configurations', async () => await readDocument(folder))
   if (await doing('loading configurations', () => sourceOf(document)) !== undefined) {
-    fail('service.json only says where the configuration is (source): change it there')
+    fail('service.json refers to a remote configuration ("source"). Change that configuration instead')
   }
   return document
 }
@@ -87,8 +87,8 @@ const peerstoreOf = (folder: Folder, { cluster: { peerstoreFile } }: Config): st
 const pasteGap = 300
 /** Maximum line length that Linux terminals accept, in characters. */
 const maxTyped = 4095
-/** Once the input exceeds this many characters, it is no longer parsed again after each line. */
-const maxBroken = 65_536
+/** Input is parsed after each line until it exceeds this many characters. Longer input is parsed once, at its end. */
+const maxReparsed = 65_536
 
 /** Reads lines until they contain an invitation, which may span several lines or be surrounded by other text. */
 async function invitationIn (stdin: ServiceContext['stdin']): Promise<string> {
@@ -97,11 +97,11 @@ async function invitationIn (stdin: ServiceContext['stdin']): Promise<string> {
   for (let line = await Input.of(stdin).line(); line !== undefined; line = await Input.of(stdin).line(within)) {
     if (within !== undefined && line.length >= maxTyped) {
       fail(
-        `a terminal takes ${maxTyped} characters in a line, and the invitation is longer: give it behind \`join\`, or in a file: join < invitation.txt`
+        `the invitation exceeds the terminal's limit of ${maxTyped} characters per line. Pass it as an argument, or from a file: join < invitation.txt`
       )
     }
     text += `${line}\n`
-    if (text.length > maxBroken) continue
+    if (text.length > maxReparsed) continue
     try {
       readInvitation(text)
       break
@@ -110,10 +110,10 @@ async function invitationIn (stdin: ServiceContext['stdin']): Promise<string> {
   return text
 }
 
-async function askInvitation (context: ServiceContext, text: string | undefined): Promise<Invited> {
-  if (text === undefined) context.out('Invitation (what `invite` prints at a member, or the address of one): ')
+async function promptInvitation (context: ServiceContext, text: string | undefined): Promise<Invited> {
+  if (text === undefined) context.out('Invitation (the output of `invite` on a member, or its address): ')
   const given = text === undefined || text === '-' ? await invitationIn(context.stdin) : text
-  if (given.trim() === '') fail('there is no invitation. A member prints one: pinswarm invite')
+  if (given.trim() === '') fail('no invitation given. To create one, run on a member: pinswarm invite')
   return await doing(joining, () => readInvitation(given))
 }
 
@@ -126,19 +126,19 @@ async function decide (context: ServiceContext, choice: FormerChoice): Promise<v
       async () => decoded(applyEnvironment(await readDocument(folder), environment))
     )
     const none =
-      'there are no pins of a former cluster here. To join a cluster give an invitation, or - to read it from stdin'
+      'this peer has no pins from a previous cluster. To join a cluster, pass an invitation, or - to read it from stdin'
     if (!await hasStore(folder.at(leveldb.folder))) fail(none)
     await withStore(context, leveldb.folder, async (store) => {
       if ((await formerPins(store).next()).done === true) fail(none)
       await chooseForFormer(store, choice)
     })
   })
-  context.tell(`${nextStart[choice]}, once it has heard another member.\n`)
+  context.tell(`${nextStart[choice]}, once this peer has reached another member.\n`)
 }
 
 /**
- * Backs up the configuration and the peerstore. If `place`, the folder of a new store, is given, also preserves the old
- * pinset.
+ * Backs up the configuration and the peerstore. If the peer switches to a new store (the folder `place`), also saves
+ * the old pinset.
  */
 async function backUp (
   context: ServiceContext,
@@ -149,20 +149,20 @@ async function backUp (
   const { folder, tell } = context
   const aside = folder.at(await freeName(folder, 'before-join', 1))
   const peerstore = peerstoreOf(folder, config)
-  await doing('keeping a copy', async () => {
+  await doing('creating a backup', async () => {
     await mkdir(aside, { mode: 0o700 })
     await copyFile(folder.config, joinPath(aside, 'service.json'))
     if (await exists(peerstore)) await copyFile(peerstore, joinPath(aside, 'peerstore'))
   })
   const pins = place === undefined ? 0 : await saveFormerPins(context, config, { aside, place, choice })
-  tell(`A copy of what is replaced is in ${aside}.\n`)
+  tell(`Saved a backup in ${aside}.\n`)
   if (pins === 0) return
   tell(
     choice !== undefined
       ? `${nextStart[choice]}.\n`
-      : `The content of the former pins stays pinned here until you decide, while the peer is stopped:
-  ${invocation.service} join --keep-pins    takes them into the new cluster
-  ${invocation.service} join --drop-pins    gives them up\n`
+      : `The content of the previous pins stays pinned here until you stop the peer and run one of:
+  ${invocation.service} join --keep-pins    add them to the new cluster
+  ${invocation.service} join --drop-pins    unpin their content\n`
   )
 }
 
@@ -187,12 +187,12 @@ async function replace (
   })
   const isLeaving = !isMemberAlready(config, next) && await hasStore(folder.at(former))
   if (isLeaving && (environment['CLUSTER_LEVELDB_FOLDER'] ?? '') !== '') {
-    fail('CLUSTER_LEVELDB_FOLDER is set, so the old pinset would go into the new cluster: unset it first')
+    fail('CLUSTER_LEVELDB_FOLDER is set, which would carry the old pinset into the new cluster. Unset it first')
   }
   const place = isLeaving ? await freeName(folder, 'leveldb', 2) : undefined
   const changed = joined(document, next, place)
   if (configText(changed) === configText(document)) {
-    return tell(`This peer is a member of ${next.clusterName} already. Nothing was changed.\n`)
+    return tell(`This peer is already a member of ${next.clusterName}. Nothing was changed.\n`)
   }
   const { raft = config.consensus.raft } = (await doing(joining, () => decoded(changed))).consensus
   const raftLog = context.logger.forComponent('raft')
@@ -200,12 +200,12 @@ async function replace (
   if (storage !== undefined && await storage.hasData()) {
     const count = await storage.hasGoData() ? '' : ` (pins: ${(await readRaftInfo(storage, raftLog)).pinCount})`
     fail(
-      `this peer has the log of a Raft cluster${count}, which may count on its vote. Before joining, remove it there with \`peers rm\`, or save its pins with \`${invocation.service} state export\` and then run \`${invocation.service} state cleanup\``
+      `this peer has data from a Raft cluster${count} that may still need its vote. Before joining, remove it from that cluster with \`peers rm\`, or save its pins with \`${invocation.service} state export\` and then run \`${invocation.service} state cleanup\``
     )
   }
   tell(changesText(config, next, isLeaving ? await countPins(context, config) : undefined, choice))
-  if (flags.yes !== true && await confirm(context, 'A copy is kept.') !== true) {
-    fail('nothing was changed: answer y, or use --yes')
+  if (flags.yes !== true && await confirm(context, 'A backup will be saved.') !== true) {
+    fail('cancelled: nothing was changed. Confirm with y, or use --yes')
   }
   await backUp(context, config, place, choice)
   await save(context, changed, config)
@@ -222,13 +222,13 @@ async function save ({ folder, tell, logger }: ServiceContext, document: JsonObj
       0o644
     )
   })
-  tell(`Joined ${crdt.clusterName}. ${folder.config} remembers it, and the peer connects when it starts.\n`)
+  tell(`Joined ${crdt.clusterName}. Updated ${folder.config}; the peer connects at its next start.\n`)
   if (rewards?.payTo === '') tell('This cluster pays for storage. To be paid, join again with --pay-to.\n')
-  else if (rewards !== undefined) tell('Once the peer runs, `ipfs-cluster-ctl rewards` shows what it earns.\n')
+  else if (rewards !== undefined) tell('Once the peer is running, see its earnings with `ipfs-cluster-ctl rewards`.\n')
 }
 
 /** Joins from a folder that has no configuration yet. Nothing is replaced, so no confirmation is needed. */
-async function begin (
+async function joinAsNewPeer (
   context: ServiceContext,
   invited: Invited & Offer,
   secret: string,
@@ -273,10 +273,10 @@ export async function join (
   const isNew = !await exists(folder.config)
   // Check for a running peer or a remote configuration before prompting the user.
   if (!isNew) await whileStopped(context, async () => await ownDocument(context))
-  const link = await askInvitation(context, text)
+  const link = await promptInvitation(context, text)
   const invited = { ...link, ...await doing(joining, () => readOffer(flags, link.payer)) }
   const secret = invited.secret ?? await askSecret(context)
-  if (isNew) await begin(context, invited, secret, flags)
+  if (isNew) await joinAsNewPeer(context, invited, secret, flags)
   else {
     await whileStopped(context, async () => {
       await replace(context, invited, secret, flags)
@@ -285,9 +285,9 @@ export async function join (
   const names = overridingVariables(await readDocument(folder), environment)
   if (names.length > 0) {
     tell(
-      `Set in the environment, and stronger than service.json at the next start: ${
+      `These environment variables will override service.json at the next start: ${
         names.join(', ')
-      }. Unset this, also where a service or a compose file sets it.\n`
+      }. Unset them, including in any service unit or Compose file.\n`
     )
   }
   return names

@@ -48,9 +48,9 @@ export const isMemberAlready = (
 
 const change = (key: string, from: string, to: string): readonly string[] =>
   from === to ? [] : [`  ${key}: ${from === '' ? '(none)' : from} -> ${to}`]
-const fates = {
-  keep: 'they go along into the new cluster',
-  drop: 'their content is given up here'
+const outcomes = {
+  keep: 'they will be added to the new cluster',
+  drop: 'their content will be unpinned on this peer'
 } as const satisfies Record<FormerChoice, string>
 
 /** Describes the changes for the confirmation prompt. `pins` is the size of the old pinset, if it is being replaced. */
@@ -60,7 +60,7 @@ export function changesText (
   pins: number | undefined,
   choice: FormerChoice | undefined
 ): string {
-  const fate = choice === undefined ? 'their content stays pinned here until you decide' : fates[choice]
+  const outcome = choice === undefined ? 'their content stays pinned here until you use --keep-pins or --drop-pins' : outcomes[choice]
   return [
     `Joining ${next.clusterName} replaces:`,
     ...isSame(cluster.secret, next.secret) ? [] : ['  cluster.secret'],
@@ -73,7 +73,7 @@ export function changesText (
     ...next.maxStorage === undefined
       ? []
       : change('max_storage', String(pinTracker.stateless.maxStorage), String(next.maxStorage)),
-    ...pins === undefined ? [] : [`  the pinset. Pins in it: ${pins}; they are written to a file, and ${fate}`],
+    ...pins === undefined ? [] : [`  the pinset (pins: ${pins}). The pins are exported to a file, and ${outcome}`],
     ''
   ].join('\n')
 }

@@ -15,12 +15,12 @@ const minStorage = 1e6
 export function readOffer ({ payTo, maxStorage }: OfferFlags, payer: string | undefined): Offer {
   if (payTo !== undefined && payer === undefined) {
     throw new Error(
-      '--pay-to: the invitation names no payer, so nobody would pay. Ask a member with rewards for a new one'
+      'cannot use --pay-to: the invitation has no payer. Request a new one from a member that has rewards enabled'
     )
   }
   const bytes = maxStorage === undefined ? undefined : readSize(maxStorage) ?? 0
   if (bytes !== undefined && bytes < minStorage) {
-    throw new Error(`--max-storage: write ${JSON.stringify(maxStorage)} as 500GB or 2TB, and 1MB at least`)
+    throw new Error(`invalid --max-storage ${JSON.stringify(maxStorage)}: expected at least 1MB, such as 500GB`)
   }
   return { payTo: payTo === undefined ? undefined : readAddress(payTo), maxStorage: bytes }
 }

@@ -21,7 +21,7 @@ export async function stateCleanup (context: ServiceContext, force: boolean): Pr
     if (answer === undefined) {
       throw new CommandError(
         'cleaning the state',
-        'nobody answers, and nothing was removed: --force removes it without a question'
+        'confirmation required, but stdin is closed. Nothing was removed. Use --force'
       )
     }
     if (!answer) return

@@ -49,16 +49,16 @@ async function replaceFolder (context: ServiceContext, { datastore, consensus }:
   const path = context.folder.at(datastore.leveldb.folder)
   const namespace = consensus.crdt.datastoreNamespace
   const isGo = await doing('opening the datastore', async () => await isGoLevel(path, namespace))
-  const place = isGo ? `${path}.new` : path
-  const isEmpty = (await namesIn(place)).length === 0
+  const target = isGo ? `${path}.new` : path
+  const isEmpty = (await namesIn(target)).length === 0
   try {
-    await replaceState(context, place, namespace, fill)
+    await replaceState(context, target, namespace, fill)
     if (isGo) {
-      context.tell(`the LevelDB of a Go peer is kept as ${await setGoLevelAside(path)}\n`)
-      await rename(place, path)
+      context.tell(`moved the Go peer's LevelDB to ${await setGoLevelAside(path)}\n`)
+      await rename(target, path)
     }
   } catch (error) {
-    if (isEmpty) await rm(place, { recursive: true, force: true })
+    if (isEmpty) await rm(target, { recursive: true, force: true })
     throw error
   }
 }
@@ -77,8 +77,8 @@ async function replaceState (
   })
   try {
     const former = old === undefined ? 0 : (await readCrdtState(context, old, namespace)).pinset.count()
-    await replaceStore(path, async (aside) => {
-      const store = await doing('making the datastore', async () => await openLevelStore(aside))
+    await replaceStore(path, async (staging) => {
+      const store = await doing('creating the datastore', async () => await openLevelStore(staging))
       try {
         if (old !== undefined) await copyOthers(old, store, namespace)
         await old?.close()

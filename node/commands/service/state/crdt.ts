@@ -64,21 +64,21 @@ export async function crdtMark (context: ServiceContext, dirty: boolean): Promis
   })
   context.out(`Datastore marked '${dirty ? 'dirty' : 'clean'}'\n`)
   if (!dirty && missing > 0) {
-    context.tell(`${missing} blocks are known to be missing: the running peer fetches them all the same\n`)
+    context.tell(`${missing} blocks are known to be missing, and will still be fetched when the peer runs\n`)
   }
 }
 
 export async function crdtRepair (context: ServiceContext): Promise<void> {
   const { folder, logger } = context
   const onDamage = ({ message }: StoreError): void => {
-    context.tell(`${message}\nmending the files of the store\n`)
+    context.tell(`${message}\nrepairing the store files\n`)
   }
   const outcome = await withFolder(context, async ({ config }) => {
     const { ipfsConnector: ipfs, datastore, consensus: { crdt: { datastoreNamespace: namespace }, raft } } = config
     const path = folder.at(datastore.leveldb.folder)
     if (raft === undefined) await doing('opening the datastore', async () => await refuseForeign(folder, config))
     if (ipfs.kind === 'helia') {
-      await doing('repairing the pins of the embedded IPFS', async () => {
+      await doing('repairing the pins of the embedded store', async () => {
         await repairStore(pinsFolder(folder.at(ipfs.helia.folder)), { onDamage })
       })
     }
@@ -86,7 +86,7 @@ export async function crdtRepair (context: ServiceContext): Promise<void> {
       if (raft === undefined) return countsText(await repairState(path, { namespace, logger, onDamage }))
       // Repair the store of a Raft peer too, because the error message for a damaged store suggests this command.
       await repairStore(path, { onDamage })
-      return 'The Raft data is checked at each start, and mended by joining anew.'
+      return 'Raft data is checked at each start. To repair it, join the cluster again.'
     })
   })
   context.out(`Datastore repaired. ${outcome}\n`)

@@ -87,8 +87,8 @@ function withFactors (pin: Pin, { config: { cluster }, identity }: Importer): Pi
   ] as const
   const [fewest, most] = isValidRange(...factors) ? factors : [min === 0 ? max : min, max === 0 ? min : max]
   const factored = { ...pin, replicationFactorMin: fewest, replicationFactorMax: most }
-  // Allocate a pin without allocations to this peer, so that at least one peer stores it. No other peer is known
-  // offline.
+  // If the pin has no allocations, allocate it to this peer, so that at least one peer stores it. No other peers are
+  // known during an offline import.
   return isEverywhere(factored) || pin.allocations.length > 0
     ? factored
     : { ...factored, allocations: [identity.peerId] }
@@ -103,7 +103,7 @@ function pinOf (value: unknown, importer: Importer, overrides: Overrides): Pin {
   // Check the size here, where the error can name the pin.
   if (encodePin(pin).length > maxPinBytes) {
     throw new RangeError(
-      `the options of ${pin.cid.toString()} are too long to be stored: the limit is ${maxPinBytes} bytes`
+      `the options of ${pin.cid.toString()} exceed the limit of ${maxPinBytes} bytes`
     )
   }
   return pin
@@ -141,7 +141,7 @@ async function confirmImport (context: ServiceContext): Promise<boolean> {
   if (answer === undefined) {
     throw new CommandError(
       'importing state',
-      'nobody answers, and nothing was imported: --force imports without a question'
+      'confirmation required, but stdin is closed. Nothing was imported. Use --force'
     )
   }
   return answer
@@ -160,22 +160,22 @@ export async function stateImport (
   const fill = (importer: Importer): Fill => async (importPins, former) => {
     await doing('importing state', async () => {
       const text = path === undefined ? Input.of(context.stdin).rest() : fileText(path)
-      let short = 0
+      let underAllocated = 0
       const count = await importPins(pinsIn(text, (value) => {
         const pin = pinOf(value, importer, overrides)
-        if (pin.type === 'pin' && pin.allocations.length < pin.replicationFactorMin) short++
+        if (pin.type === 'pin' && pin.allocations.length < pin.replicationFactorMin) underAllocated++
         return pin
       }))
       // Refuse to replace existing pins with empty input, which usually means that the previous command in a pipeline
       // failed.
       if (count === 0 && former > 0) {
         throw new Error(
-          `there is no pin in it, and the ${former} of this peer stay: to remove them, run \`state export\` first and then \`state cleanup\``
+          `the input contains no pins, so the existing pins (${former}) were kept. To remove them, run \`state export\` and then \`state cleanup\``
         )
       }
-      if (short > 0) {
+      if (underAllocated > 0) {
         log.warn(
-          `${short} of the pins are allocated to fewer peers than they ask for, or to none: pin them again once this peer runs`
+          `${underAllocated} of the pins have fewer allocations than their minimum replication factor. Pin them again once this peer is running`
         )
       }
       log.info(`state successfully imported: ${count} pins. Make sure all peers have consistent states`)

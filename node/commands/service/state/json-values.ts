@@ -6,7 +6,7 @@ import { faultIn } from '../../../../src/input/json-place.ts'
 const maxLength = 1 << 20
 
 /** Hint added to the error if a line starts like a CID. */
-const cidListHint = '. A list of CIDs is for the running peer: ipfs-cluster-ctl pin add --from FILE'
+const cidListHint = '. To pin a list of CIDs, start the peer and run: ipfs-cluster-ctl pin add --from FILE'
 
 /** The text of an object and its start position. */
 export interface JsonPiece {
@@ -74,9 +74,9 @@ export async function* jsonObjects (chunks: AsyncIterable<string>): AsyncGenerat
     }
     if (depth > 0) pending += chunk.slice(from)
     if (pending.length > maxLength) {
-      throw unterminated(pending, place, `there is an object of more than ${maxLength} characters`)
+      throw unterminated(pending, place, `more than ${maxLength} characters in the object`)
     }
   }
-  if (depth > 0) throw unterminated(pending, place, 'the text ends inside an object')
-  if (lists > 0) throw new DecodeError('the text ends inside a list: some of it is missing')
+  if (depth > 0) throw unterminated(pending, place, 'unexpected end of input in the object')
+  if (lists > 0) throw new DecodeError('unexpected end of input in an array')
 }

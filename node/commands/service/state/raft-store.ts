@@ -31,15 +31,15 @@ export function raftState (
       const peerstore = folder.at(config.cluster.peerstoreFile || 'peerstore')
       const known = (await readPeerstore(peerstore, log)).flatMap((address) => peerIdOf(address) ?? [])
       const voters = [...new Set([...known, identity.peerId].map(String))]
-      await storage.replace(async (aside) => {
-        await fill(async (pins) => await importRaftState(aside, log, voters, pins), former)
+      await storage.replace(async (staging) => {
+        await fill(async (pins) => await importRaftState(staging, log, voters, pins), former)
       })
       log.info(
         voters.length === 1
-          ? 'this peer is the only voter: the others join it with `daemon --bootstrap`'
+          ? 'this peer is the only voter. Add other peers with `daemon --bootstrap`'
           : `the voters are this peer and those in ${peerstore}: ${
             voters.join(', ')
-          }. Import the same file at each of them before any starts: a voter with another pinset than the leader stops. To begin alone, empty that file and import again`
+          }. Import the same file on each voter before starting any, because a voter stops if its pinset differs from the leader's. To start as the only voter, empty the peerstore and import again`
       )
     }
   }

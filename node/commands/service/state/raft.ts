@@ -13,7 +13,7 @@ export async function raftInfo (context: ServiceContext): Promise<void> {
     const log = context.logger.forComponent('raft')
     const { last, voters, pinCount, damage } = await doing('reading the state', async () => {
       const storage = new RaftFolder(context.folder, raft, log)
-      if (!await storage.hasData()) throw new Error(`there is no Raft data in ${storage.path}`)
+      if (!await storage.hasData()) throw new Error(`no Raft data found in ${storage.path}`)
       return await readRaftInfo(storage, log)
     })
     context.out([
