@@ -192,7 +192,7 @@ class FullPeer implements NodePeer {
   }
 
   get #peer (): Peer {
-    if (this.#running === undefined) throw new Error('the peer is not running: call start first')
+    if (this.#running === undefined) throw new Error('the peer is not running. Call start() first')
     return this.#running.peer
   }
 
@@ -226,7 +226,7 @@ class FullPeer implements NodePeer {
     // Join here only with CRDT. Raft joins by itself, because it must first decide what to do with its existing log.
     if (consensus.name === 'crdt') this.#joining = this.#join()
     consensus.ended?.then(async (reason) => {
-      this.#log.warn('this peer stops:', reason.message)
+      this.#log.warn('stopping the peer:', reason.message)
       this.#end.resolve(reason)
       await this.stop()
     }).catch((error: unknown) => this.#log.error('the peer did not stop cleanly', error))
@@ -251,7 +251,7 @@ class FullPeer implements NodePeer {
   }
 
   async #stop (): Promise<void> {
-    this.#abort.abort(new Error('the peer stops'))
+    this.#abort.abort(new Error('the peer is stopping'))
     // Ignore a startup error, because the caller of `start` has already received it.
     await this.#starting?.catch(() => {})
     await this.#joining

@@ -64,7 +64,7 @@ export async function inspectStart (components: StartComponents, { resync = fals
     await check('api.ipfsproxy', () => upstreamOf(ipfsproxy.nodeMultiaddress, ipfsproxy.nodeHttps))
   }
   await readTokens(folder).catch((error: unknown) => {
-    findings.warn('tokens.json', ` cannot be read, so no token is let in: ${String(error)}`)
+    findings.warn('tokens.json', ` cannot be read, so all tokens are rejected: ${String(error)}`)
   })
   if (!resync) {
     await check('datastore', async () => {
@@ -94,12 +94,12 @@ async function inspectStore (folder: Folder, config: Config): Promise<void> {
   if (raft !== undefined) return await new RaftFolder(folder, raft, silentLogger.forComponent('raft')).refuseGoData()
   await refuseForeign(folder, config)
   // Look for a Go peer's marker in LevelDB's log files. Opening the store would be more reliable, but would modify it.
-  const place = folder.at(config.datastore.leveldb.folder)
-  const logs = await Promise.all(['LOG', 'LOG.old'].map(async (name) => await readIfExists(`${place}/${name}`)))
+  const path = folder.at(config.datastore.leveldb.folder)
+  const logs = await Promise.all(['LOG', 'LOG.old'].map(async (name) => await readIfExists(`${path}/${name}`)))
   if (logs.some((text) => text?.includes('log@legend') === true)) {
     throw new InvalidConfigError(
       'datastore.leveldb',
-      `${place} holds the state of a Go peer: take it over by \`state export\` there and \`state import\` here, or start empty with \`daemon --resync\``
+      `${path} contains the state of a Go peer. Migrate it with Go's \`state export\` and pinswarm's \`state import\`, or start with an empty pinset using \`daemon --resync\``
     )
   }
 }
@@ -138,7 +138,7 @@ async function tryAddress (key: string, address: Multiaddr, all: readonly Multia
     try {
       await once(socket, 'listening')
     } catch (error) {
-      throw new InvalidConfigError(key, `${address} cannot be listened on: ${codeOf(error) ?? String(error)}`, {
+      throw new InvalidConfigError(key, `cannot listen on ${address}: ${codeOf(error) ?? String(error)}`, {
         cause: error
       })
     } finally {

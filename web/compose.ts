@@ -1,4 +1,4 @@
-/** The composition of the peer in the leader tab: which components it has, and the order in which they start. */
+/** Assembles the peer that runs in the leader tab: creates its components and starts them in order. */
 import { createAdder } from '../src/adder/unixfs.ts'
 import { balancedAllocator } from '../src/allocator/balanced.ts'
 import { type Api, createApi } from '../src/api/api.ts'
@@ -55,26 +55,26 @@ export interface RunOptions
 /** Dial timeout in ms. It is long enough to reach distant peers and to dial through a relay. */
 const dialTimeout = 10_000
 /** A tab stops dialing further peers once it has this many connections. */
-const enoughNeighbours = 8
+const targetConnections = 8
 /**
  * TTL in ms of the ping metric while the page is hidden. Timers in a hidden page run once a minute, so this allows for
  * two missed pings.
  */
 const hiddenTtl = 180_000
 /** Interval in ms at which a tab with too few connections looks for peers. */
-const lookInterval = 5_000
+const discoveryInterval = 5_000
 
-/** Creates and starts all components. They stop in reverse order, also if a step fails. */
+/** Creates and starts all components. They are stopped in reverse order, on shutdown or if a startup step fails. */
 export async function runPeer (options: RunOptions, abort?: AbortOptions): Promise<RunningPeer> {
   const { profile: { privateKey, link }, logger, iceServers, dnsResolver, turn } = options
   const stack = new StopStack()
   try {
-    // 1. The databases. Another tab may have taken over while they were opened.
+    // 1. The databases. After opening them, confirm that no other tab has become the leader in the meantime.
     const copies = new ReplicaEvictor()
     const [state, pins, storage] = await openDatabases(options, copies, stack)
     await turn.confirm()
 
-    // 2. The network. `members` transfers content, and `exchange` the blocks of the CRDT.
+    // 2. The network. `members` transfers content between peers. `exchange` transfers the blocks of the CRDT.
     const dns = browserDns(dnsResolver)
     const transport = await createLibp2pTransport(
       { privateKey, logger, dns, ...webTransports({ iceServers }) },
@@ -83,7 +83,7 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
         secret: link.secret,
         agentVersion: `pinswarm/${version}`,
         dialTimeout,
-        seek: enoughNeighbours,
+        seek: targetConnections,
         pubsub: { floodPublish: true }
       }
     )
@@ -98,9 +98,9 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
       {
         peerAddresses: link.addresses,
         knownAddresses: await knownAddresses(state),
-        lowWater: enoughNeighbours,
+        lowWater: targetConnections,
         dialTimeout,
-        interval: lookInterval,
+        interval: discoveryInterval,
         priorityInterval: 60_000
       }
     )
@@ -160,7 +160,7 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
     })
     const announce = async (options?: Parameters<Peer['announce']>[0]): Promise<void> => {
       await peer.announce(options).catch((error: unknown) => {
-        logger.forComponent('tab').debug('could not announce itself: %s', errorText(error))
+        logger.forComponent('tab').debug('failed to announce this peer: %s', errorText(error))
       })
     }
     const life = watchLifecycle({
@@ -204,7 +204,7 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
       }
     }
   } catch (error) {
-    await stack.stop().catch(() => {})
+    await stack.stop().catch(() => {}) // report the startup error instead
     throw error
   }
 }

@@ -30,8 +30,8 @@ const pollInterval = 250
 const leaveTimeout = 10_000
 
 /**
- * Returns the channel and lock names shared by all tabs of one peer. The store of version 0.1.0 can run one peer per
- * cluster, so its leader lock is named per cluster. Any other store runs a single peer.
+ * Returns the channel and lock names shared by all tabs of one peer. The default store of version 0.1.0 (`firstStore`)
+ * can run one peer per cluster, so its leader lock is named after the cluster. Any other store runs a single peer.
  */
 const sharedBy = ({ store, databases }: Profile) => {
   const scope = store === firstStore ? databases : store
@@ -182,7 +182,7 @@ class TabPeer implements WebPeer {
   }
 
   #current (): TabSession<RunningPeer> {
-    if (this.#session === undefined) throw new Error('the peer of this tab is not started: call start first')
+    if (this.#session === undefined) throw new Error('the peer is not running. Call start() first')
     return this.#session.tab
   }
 
@@ -195,7 +195,7 @@ class TabPeer implements WebPeer {
     } catch (error) {
       signal.throwIfAborted()
       if (error instanceof Error && error.cause instanceof SleepingTabError) throw error.cause
-      this.#log.debug('the other tab does not tell who is near: %s', errorText(error))
+      this.#log.debug('failed to list peers through the leader tab: %s', errorText(error))
     }
     return false
   }
@@ -257,9 +257,9 @@ class TabPeer implements WebPeer {
   /** Stops the peer after a fatal error and emits `peer:failed`. */
   #fail (session: Session, error: unknown): void {
     if (session.ending !== undefined) return
-    this.#log.error('the peer of this tab ended: %s', errorText(error))
+    this.#log.error('the peer in this tab failed: %s', errorText(error))
     this.#end(session).catch((reason: unknown) => {
-      this.#log.warn('it did not stop cleanly: %s', errorText(reason))
+      this.#log.warn('the peer did not stop cleanly: %s', errorText(reason))
     })
     this.#events.dispatchEvent(
       new CustomEvent('peer:failed', { detail: error instanceof Error ? error : new Error(errorText(error)) })

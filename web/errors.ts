@@ -8,8 +8,8 @@ export class NotJoinedError extends Error {
   constructor (others: readonly string[] = []) {
     super(
       others.length === 0
-        ? 'this browser has joined no cluster yet: open a join link'
-        : `this page has joined no cluster yet: open a join link. Other pages of this site are in ${others.join(', ')}`
+        ? 'this browser has not joined a cluster. Open a join link'
+        : `this page has not joined a cluster. Open a join link. Other pages of this site joined ${others.join(', ')}`
     )
     this.others = others
   }
@@ -20,7 +20,7 @@ export class SecretNeededError extends Error {
   override name = 'SecretNeededError'
   readonly clusterName: string
   constructor (clusterName: string) {
-    super(`the secret of the cluster ${clusterName} is needed: it is not in the link, and not kept here`)
+    super(`the secret of cluster ${clusterName} is required: it is not in the link or in browser storage`)
     this.clusterName = clusterName
   }
 }
@@ -32,7 +32,7 @@ export class UnsupportedPageError extends Error {
   constructor (missing: readonly string[], isSecure: boolean) {
     super(
       `this page cannot run a peer: it lacks ${missing.join(', ')}${
-        isSecure ? '' : '. Open it on https or on localhost: browsers give these to secure contexts only'
+        isSecure ? '' : '. Open it over HTTPS or on localhost: these features require a secure context'
       }`
     )
     this.missing = missing
@@ -43,7 +43,7 @@ export class UnsupportedPageError extends Error {
 export class LeaderGoneError extends Error {
   override name = 'LeaderGoneError'
   constructor () {
-    super('the tab that ran the peer was closed in the middle of this call')
+    super('the tab that ran the peer was closed during this request')
   }
 }
 
@@ -51,7 +51,7 @@ export class LeaderGoneError extends Error {
 export class SleepingTabError extends Error {
   override name = 'SleepingTabError'
   constructor () {
-    super('an older page in another tab of this browser holds up the peer: reload that tab, or close it')
+    super('a tab with an older pinswarm version is blocking the peer. Reload or close that tab')
   }
 }
 
@@ -63,7 +63,7 @@ export class OtherClusterError extends Error {
   override name = 'OtherClusterError'
   constructor () {
     super(
-      'another tab of this browser is in another cluster: close it, or leave that cluster there, and open this page again'
+      'another tab has joined a different cluster. Close that tab or leave its cluster, then reload this page'
     )
   }
 }
@@ -83,7 +83,7 @@ export class LeftError extends Error {
 export function asDenied (error: unknown): unknown {
   const reasons = error instanceof Error ? [error, error.cause] : []
   return reasons.some((reason) => reason instanceof Error && reason.name === 'SecurityError')
-    ? new UnsupportedPageError(['storage, which the browser denies to this page'], true)
+    ? new UnsupportedPageError(['storage access (denied by the browser)'], true)
     : error
 }
 
@@ -96,7 +96,7 @@ export function checkPage (scope: typeof globalThis = globalThis): void {
     ['WebSocket', 'WebSocket' in scope],
     ['BroadcastChannel', 'BroadcastChannel' in scope]
   ]
-  const missing = parts.filter(([, isThere]) => !isThere).map(([name]) => name)
+  const missing = parts.filter(([, isPresent]) => !isPresent).map(([name]) => name)
   if (missing.length > 0 || !scope.isSecureContext) {
     throw new UnsupportedPageError(missing.length > 0 ? missing : ['a secure context'], scope.isSecureContext)
   }

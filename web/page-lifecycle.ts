@@ -16,9 +16,12 @@ export interface LifecycleListener {
   readonly closing?: (() => void) | undefined
 }
 
-/** The timer interval in ms. A gap of more than `stall` ms between ticks means that the page was stalled or frozen. */
+/**
+ * The timer interval in ms. A gap of more than `stallThreshold` ms between ticks means that the page was stalled or
+ * frozen.
+ */
 const tick = 5_000
-const stall = 15_000
+const stallThreshold = 15_000
 /** Delay in ms before a page is reported as hidden. A page that is still running after this delay is not closing. */
 const hiddenDelay = 1_500
 
@@ -42,7 +45,7 @@ export function watchLifecycle (listener: LifecycleListener): Startable {
       let last = Date.now()
       timer = setInterval(() => {
         const now = Date.now()
-        if (now - last > stall && !isHidden()) listener.woken()
+        if (now - last > stallThreshold && !isHidden()) listener.woken()
         last = now
       }, tick)
       for (const type of ['online', 'pageshow'] as const) {

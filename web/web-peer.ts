@@ -50,6 +50,7 @@ export interface WebPeerOptions {
 }
 
 /**
+ * The role of this tab:
  * - `leader`: the peer runs in this tab.
  * - `follower`: the peer runs in another tab of this browser profile, and this tab uses it.
  * - `electing`: the leader is not known yet.

@@ -77,7 +77,7 @@ export function contentNode (
         { maxConnections }
       )
     logger.forComponent('ipfs-network').info(
-      'content node %s has started (%s network)',
+      'content node %s started (%s network)',
       peerIdFromPrivateKey(key),
       network
     )
@@ -102,7 +102,7 @@ async function openPublic ({ key, storage }: ContentNodeComponents): Promise<Con
     },
     get: async (cid, options) => {
       for await (const bytes of node.blockstore.get(cid, options)) return bytes
-      throw new Error(`no bytes for ${cid}`)
+      throw new Error(`received no data for block ${cid}`)
     },
     stop: async () => {
       await node.stop()

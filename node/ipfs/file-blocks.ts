@@ -118,7 +118,7 @@ export class FileBlocks implements BlockStorage {
       blocks.#counted = true
     } else {
       blocks.#counting = blocks.#count().catch((error: unknown) => {
-        log.error('could not count the stored blocks: %s', error)
+        log.error('failed to count the stored blocks: %s', error)
       }).finally(() => {
         blocks.#fresh = undefined
       })
@@ -145,7 +145,7 @@ export class FileBlocks implements BlockStorage {
       const current = await read()
       if (current === undefined || await matchesCid(cid, current)) return
       await this.delete(cid)
-      this.#log.warn('block %s was broken on disk and has been removed', cid)
+      this.#log.warn('removed corrupt block %s from disk', cid)
     })
     return undefined
   }
@@ -166,7 +166,7 @@ export class FileBlocks implements BlockStorage {
       return new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.byteLength)
     } catch (error) {
       if (isMissing(error) || this.#unreadable.has(key)) return undefined
-      this.#log.warn('block %s cannot be read: %s', cidOf(key), errorText(error))
+      this.#log.warn('failed to read block %s: %s', cidOf(key), errorText(error))
       await this.#onDamage(async () => {
         this.#unreadable.add(key)
       })
@@ -182,7 +182,7 @@ export class FileBlocks implements BlockStorage {
 
   async put ({ cid, bytes }: Block): Promise<void> {
     const key = blockKey(cid)
-    const writing = this.#writing.get(key) ?? this.#keep(key, bytes).finally(() => {
+    const writing = this.#writing.get(key) ?? this.#store(key, bytes).finally(() => {
       this.#writing.delete(key)
     })
     this.#writing.set(key, writing)
@@ -190,7 +190,7 @@ export class FileBlocks implements BlockStorage {
     this.#unreadable.delete(key)
   }
 
-  async #keep (key: string, bytes: Uint8Array): Promise<void> {
+  async #store (key: string, bytes: Uint8Array): Promise<void> {
     if (this.#small === undefined || bytes.length > smallBlock) {
       await this.#withFile(async () => {
         await this.#write(key, bytes)
@@ -223,16 +223,16 @@ export class FileBlocks implements BlockStorage {
     const added = BigInt(bytes.length - (present?.size ?? 0))
     this.#reserve(added)
     this.#fresh?.add(key)
-    const aside = join(this.#folder, `${this.#run}-${this.#serial++}${temporary}`)
+    const partial = join(this.#folder, `${this.#run}-${this.#serial++}${temporary}`)
     try {
       await this.#makeFolder(folder)
-      await writeFile(aside, bytes)
-      await rename(aside, file)
+      await writeFile(partial, bytes)
+      await rename(partial, file)
       this.#unsynced?.add(folder, file)
       if (this.#unsynced !== undefined && this.#unsynced.size >= maxUnsynced) await this.#unsynced.run()
     } catch (error) {
       this.#size -= added
-      await rm(aside, { force: true }).catch(() => {})
+      await rm(partial, { force: true }).catch(() => {}) // report the write error instead
       throw this.#mapError(error)
     }
   }

@@ -30,7 +30,7 @@ export class HeliaBlockstore implements Blockstore {
 
   async *get (cid: CID): AsyncGenerator<Uint8Array> {
     const bytes = await this.#storage.get(cid)
-    if (bytes === undefined) throw new NotFoundError(`block ${cid} is not here`)
+    if (bytes === undefined) throw new NotFoundError(`block ${cid} is not in the blockstore`)
     yield bytes
   }
 

@@ -33,6 +33,6 @@ function decode (path: string, text: string): PrivateKey {
     ) throw new Error('private_key is missing')
     return privateKeyFromProtobuf(base64pad.baseDecode(value.private_key))
   } catch (error) {
-    throw new InvalidValueError('private_key', `${path} is not an identity`, { cause: error })
+    throw new InvalidValueError('private_key', `${path} is not a valid identity file`, { cause: error })
   }
 }

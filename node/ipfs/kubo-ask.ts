@@ -1,6 +1,6 @@
 /**
- * Sends small requests to kubo with HTTP pipelining, which takes a third of the work of separate requests. Go's HTTP
- * server responds in order, and does not abort a request because others follow it.
+ * Sends small requests to kubo with HTTP pipelining, which takes a third of the work of separate requests. This is safe
+ * because Go's HTTP server responds in order, and does not abort a request when more requests follow on the connection.
  */
 import type { Dispatcher } from 'undici'
 import { Pool } from 'undici'
@@ -17,7 +17,8 @@ export interface KuboPipeline {
 }
 
 /**
- * Uses several connections with short pipelines, because a slow response blocks all later responses on its connection.
+ * Connection pool settings. Uses several connections with short pipelines, because a slow response blocks all later
+ * responses on its connection.
  */
 const settings = { connections: 4, pipelining: 16, headersTimeout: 0, bodyTimeout: 0 }
 const closing = new Set(['ECONNRESET', 'EPIPE', 'UND_ERR_SOCKET'])
@@ -103,7 +104,7 @@ async function dispatchAll (
       onResponseData: (_, part) => {
         parts.push(part)
         length += part.length
-        if (length > maxBodySize) fail(new Error(`IPFS answered more than ${maxBodySize} bytes`))
+        if (length > maxBodySize) fail(new Error(`IPFS response exceeds the limit of ${maxBodySize} bytes`))
       },
       onResponseEnd: (controller) => {
         running.delete(controller)

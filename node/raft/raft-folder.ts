@@ -20,8 +20,8 @@ import { syncFolder } from '../system/fsync-directory.ts'
 import { SnapshotFolder } from './snapshot-files.ts'
 
 /**
- * Name of the file that records that the log has lost writes. It is needed because LevelDB reports such a loss only
- * once.
+ * Name of a marker file that records that the Raft log has lost writes. The marker is needed because LevelDB reports
+ * such a loss only once.
  */
 const lostName = 'LOST-WRITES'
 /** File with the membership state. Stored outside the data folder, so that it survives the loss of that folder. */
@@ -37,7 +37,7 @@ export class RaftFolder implements RaftStorage {
   constructor (folder: Folder, config: RaftConfig, log: Logger) {
     this.path = resolve(folder.at(config.dataFolder))
     if ((resolve(folder.path) + sep).startsWith(join(this.path, sep))) {
-      throw new InvalidConfigError('consensus.raft.data_folder', 'must be a folder of its own, since backups rename it')
+      throw new InvalidConfigError('consensus.raft.data_folder', 'must be a dedicated folder, because backups rename it')
     }
     this.snapshots = new SnapshotFolder(join(this.path, 'snapshots'))
     this.#folder = folder
@@ -62,7 +62,7 @@ export class RaftFolder implements RaftStorage {
     if (!await this.hasGoData()) return
     throw new StoreError(
       'unavailable',
-      `${this.path} holds the Raft data of a Go peer, which this program cannot read. Save its pins first with \`state export\` of the Go program. While the other members run, \`daemon --bootstrap <address of a member>\` sets it aside and joins anew. To move a stopped cluster, use \`state export\` of the Go program and \`state import\` of this one`
+      `${this.path} contains the Raft data of a Go peer, which pinswarm cannot read. First save its pins with Go's \`state export\`. If the other members are running, \`daemon --bootstrap <address of a member>\` backs up the data and rejoins the cluster. To migrate a stopped cluster, load the export with pinswarm's \`state import\``
     )
   }
 
@@ -105,12 +105,12 @@ export class RaftFolder implements RaftStorage {
     await rm(old(free), { recursive: true, force: true })
     for (; free > 0; free--) await rename(old(free - 1), old(free))
     await rename(path, old(0)).catch((cause: unknown) => {
-      const advice = 'If it is a mount point, name a folder below it in consensus.raft.data_folder'
-      throw new StoreError('unavailable', `${path} cannot be set aside: ${errorText(cause)}. ${advice}`, { cause })
+      const advice = 'If it is a mount point, set consensus.raft.data_folder to a subfolder'
+      throw new StoreError('unavailable', `failed to back up ${path}: ${errorText(cause)}. ${advice}`, { cause })
     })
     await makeFolder(path, 0o700)
     await syncFolder(dirname(path))
-    this.#log.info(`the Raft data is kept as ${old(0)}`)
+    this.#log.info(`backed up the Raft data to ${old(0)}`)
   }
 
   /**
@@ -119,20 +119,20 @@ export class RaftFolder implements RaftStorage {
    */
   async replace<T> (make: (storage: RaftStorage) => Promise<T>): Promise<T> {
     const path = await realpath(this.path).catch(() => this.path)
-    const aside = new RaftFolder(this.#folder, { ...this.#config, dataFolder: `${path}.new` }, this.#log)
-    await rm(aside.path, { recursive: true, force: true })
+    const staging = new RaftFolder(this.#folder, { ...this.#config, dataFolder: `${path}.new` }, this.#log)
+    await rm(staging.path, { recursive: true, force: true })
     try {
-      const result = await make(aside)
+      const result = await make(staging)
       // Mark the peer as a voter first, so that it does not found an empty cluster if it crashes between the two
       // renames.
       await this.setStanding('voter')
       await this.backUp()
       await rm(path, { recursive: true, force: true })
-      await rename(aside.path, path)
+      await rename(staging.path, path)
       await syncFolder(dirname(path))
       return result
     } finally {
-      await rm(aside.path, { recursive: true, force: true })
+      await rm(staging.path, { recursive: true, force: true })
     }
   }
 
@@ -146,7 +146,7 @@ export class RaftFolder implements RaftStorage {
   }
 
   async #replaceDamaged (path: string): Promise<Store> {
-    this.#log.warn(`${path} is damaged: the pinset is made anew from the snapshot and the log`)
+    this.#log.warn(`${path} is damaged. Rebuilding the pinset from the snapshot and the log`)
     await rm(`${path}.damaged`, { recursive: true, force: true })
     await rename(path, `${path}.damaged`)
     return await openLevelStore(path)

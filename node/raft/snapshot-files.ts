@@ -60,7 +60,7 @@ export class SnapshotFolder implements SnapshotFiles {
       let sum = 0
       for await (const chunk of chunksOf(file, size)) sum = crc32(chunk, sum)
       if (size < 0 || (await file.read(Buffer.alloc(sumBytes), 0, sumBytes, size)).buffer.readUInt32BE() !== sum) {
-        throw new StoreError('damaged', `the snapshot ${path} fails its checksum`)
+        throw new StoreError('damaged', `checksum mismatch in snapshot ${path}`)
       }
       return await use({ size, chunks: chunksOf(file, size) })
     } finally {
@@ -80,7 +80,7 @@ export class SnapshotFolder implements SnapshotFiles {
 async function* chunksOf (file: FileHandle, size: number): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < size;) {
     const { buffer, bytesRead } = await file.read(new Uint8Array(Math.min(chunkBytes, size - at)), { position: at })
-    if (bytesRead === 0) throw new StoreError('damaged', 'a snapshot was cut while it was read')
+    if (bytesRead === 0) throw new StoreError('damaged', 'a snapshot was truncated while being read')
     at += bytesRead
     yield buffer.subarray(0, bytesRead)
   }

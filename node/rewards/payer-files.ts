@@ -18,16 +18,16 @@ export const payerFiles = (folder: Folder, payer: string): PayerFiles => ({
   termsName,
   readTerms: async () => {
     const bytes = await bytesIfExists(folder.at(termsName))
-    if (bytes === undefined) throw new RewardsError('the file is missing. `ipfs-cluster-service rewards init` makes it')
+    if (bytes === undefined) throw new RewardsError('file not found. Create it with `ipfs-cluster-service rewards init`')
     return readTerms(parseJsonText(decodeText(bytes, termsName), termsName), payer)
   },
   save: async (epoch, make) => {
-    const place = folder.at(join('rewards', String(epoch)))
-    if (await exists(place)) return
+    const path = folder.at(join('rewards', String(epoch)))
+    if (await exists(path)) return
     // Write to a temporary folder and rename it, so that a payment script sees all files of an epoch or none.
     const draft = folder.at(join('rewards', `.${epoch}`))
     await mkdir(draft, { recursive: true })
     for (const { name, text } of await make()) await writeAtomic(join(draft, name), text, 0o644)
-    await rename(draft, place)
+    await rename(draft, path)
   }
 })

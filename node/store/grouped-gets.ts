@@ -36,7 +36,7 @@ export class GroupedGets<K, V> {
     const isFirst = this.#waiting === undefined
     if (isFirst) {
       setImmediate(() => {
-        this.#endTurn()
+        this.#flush()
       })
     }
     this.#waiting ??= []
@@ -46,7 +46,7 @@ export class GroupedGets<K, V> {
     return await promise
   }
 
-  #endTurn (): void {
+  #flush (): void {
     const group = this.#waiting ?? []
     this.#waiting = undefined
     if (this.#isSlow || group.length > maxSyncReads) void this.#readMany(group)

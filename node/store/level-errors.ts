@@ -3,7 +3,7 @@ import { asError, errorText } from '../../src/component.ts'
 import { StoreError } from '../../src/store/errors.ts'
 
 /** The remedy that error messages give for a damaged folder. */
-const repairAdvice = 'stop the peer and mend it with `ipfs-cluster-service state crdt repair`'
+const repairAdvice = 'stop the peer and run `ipfs-cluster-service state crdt repair`'
 
 /** Returns the codes of an error and its causes, outermost first. */
 function codesOf (error: unknown): string[] {
@@ -28,7 +28,7 @@ export const damagedError = (folder: string, what: string, options?: ErrorOption
 export const fullError = (folder: string, what: string, options?: ErrorOptions): StoreError =>
   new StoreError(
     'full',
-    `no room left on the disk of ${folder}: this was not written; what was acknowledged is kept, and writing goes on once there is room (${what})`,
+    `no space left on the disk of ${folder}: the write failed. Acknowledged data is intact, and writes resume once space is free (${what})`,
     options
   )
 
@@ -41,7 +41,7 @@ export function openError (folder: string, error: unknown): StoreError {
   }
   if (isDamage(error)) return damagedError(folder, rootText(error), { cause: error })
   if (isFull(error)) return fullError(folder, rootText(error), { cause: error })
-  return new StoreError('unavailable', `the data folder ${folder} cannot be opened: ${rootText(error)}`, {
+  return new StoreError('unavailable', `failed to open the data folder ${folder}: ${rootText(error)}`, {
     cause: error
   })
 }
@@ -52,7 +52,7 @@ export function useError (folder: string, error: unknown, isOpen: boolean): Erro
   const codes = codesOf(error)
   if (codes.includes('LEVEL_DATABASE_NOT_OPEN') || codes.includes('LEVEL_ITERATOR_NOT_OPEN')) {
     return isOpen
-      ? new StoreError('unavailable', 'the store was opened anew after the disk had been full: ask again', {
+      ? new StoreError('unavailable', 'the store was reopened after a full disk. Retry the request', {
         cause: error
       })
       : new StoreError('closed', 'the store is closed', { cause: error })

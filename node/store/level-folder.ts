@@ -17,7 +17,7 @@ import { manifestDamage } from './level-manifest.ts'
 
 /** Marker file that exists while the store is open. LevelDB ignores it. */
 const markName = 'RUNNING'
-/** Content of the marker file when batches may be missing. Otherwise the file holds the boot ID. */
+/** Content of the marker file if write batches may have been lost. In the normal case, the file holds the boot ID. */
 const gapsMarker = 'gaps'
 /** Extra free bytes required on top of the data to be written, to allow for table indexes and manifest growth. */
 const spareBytes = 1 << 20

@@ -57,7 +57,7 @@ export interface ManifestSummary {
 }
 
 /** Adds one manifest edit to the summary. Throws RangeError if the edit is malformed. */
-function addEdit (named: ManifestSummary, edit: Uint8Array): void {
+function addEdit (summary: ManifestSummary, edit: Uint8Array): void {
   let at = 0
   const number = (): number => {
     const [value, length] = varint.decode(edit, at)
@@ -67,21 +67,21 @@ function addEdit (named: ManifestSummary, edit: Uint8Array): void {
   while (at < edit.length) {
     const tag = number()
     const shape = fields[tag]
-    if (shape === undefined) throw new RangeError(`an unknown field ${tag}`)
+    if (shape === undefined) throw new RangeError(`unknown manifest field ${tag}`)
     for (const kind of shape) {
       const value = number()
       if (kind === 's') at += value
-      else if (tag === logTag) named.log = value
+      else if (tag === logTag) summary.log = value
     }
-    if (tag === tableTag) named.tables++
+    if (tag === tableTag) summary.tables++
   }
 }
 
 /** Summarizes a manifest. Throws RangeError if the file is not a manifest. */
 export function readManifest (file: Uint8Array): ManifestSummary {
-  const named: ManifestSummary = { log: 0, tables: 0 }
-  for (const record of recordsIn(file)) addEdit(named, record)
-  return named
+  const summary: ManifestSummary = { log: 0, tables: 0 }
+  for (const record of recordsIn(file)) addEdit(summary, record)
+  return summary
 }
 
 /**
@@ -91,19 +91,19 @@ export function readManifest (file: Uint8Array): ManifestSummary {
 export async function manifestDamage (folder: string, names: readonly string[]): Promise<string | undefined> {
   const current = (await readIfExists(join(folder, 'CURRENT')))?.trim() ?? ''
   if (!names.includes(current)) return undefined
-  let named: ManifestSummary
+  let summary: ManifestSummary
   try {
-    named = readManifest(await readFile(join(folder, current)))
+    summary = readManifest(await readFile(join(folder, current)))
   } catch (error) {
     if (error instanceof RangeError) return undefined
     throw error
   }
   // A manifest written by LevelDB's repair lists tables but no log.
-  if (named.log === 0) {
-    return named.tables === 0 && names.some((name) => /\.(ldb|sst)$/.test(name))
-      ? `the file ${current} was cut off`
+  if (summary.log === 0) {
+    return summary.tables === 0 && names.some((name) => /\.(ldb|sst)$/.test(name))
+      ? `the file ${current} is truncated`
       : undefined
   }
   const numbers = names.filter((name) => name.endsWith('.log')).map((name) => Number.parseInt(name, 10))
-  return numbers.includes(named.log) ? undefined : `the file ${current} was cut off, or a log is missing`
+  return numbers.includes(summary.log) ? undefined : `the file ${current} is truncated, or a log is missing`
 }

@@ -24,7 +24,7 @@ const batchSize = 1000
  */
 export async function repairFolder (folder: string): Promise<void> {
   const names = await readdir(folder).catch(() => [])
-  if (names.length === 0) throw new StoreError('unavailable', `there is no store in ${folder}`)
+  if (names.length === 0) throw new StoreError('unavailable', `no store found in ${folder}`)
   const lost = join(folder, lostName)
   try {
     await makeFolder(lost)
@@ -46,7 +46,7 @@ export async function repairFolder (folder: string): Promise<void> {
 export async function checkTables (folder: string): Promise<void> {
   for (const name of (await readdir(folder).catch(() => [])).filter(isTable)) {
     const table = await tableIn(join(folder, name))
-    if (table?.isWhole !== true) throw damagedError(folder, `the file ${name} has other bytes than were written`)
+    if (table?.isWhole !== true) throw damagedError(folder, `the file ${name} failed checksum verification`)
   }
 }
 
@@ -93,10 +93,10 @@ function* chunksOf (table: Table): Generator<readonly Entry[]> {
  * newest.
  */
 async function putMissing (database: ClassicLevel<Uint8Array, Uint8Array>, entries: readonly Entry[]): Promise<void> {
-  const here = await database.getMany(entries.map(([key]) => key))
+  const existing = await database.getMany(entries.map(([key]) => key))
   const missing = new Map(
     entries.flatMap(([key, value], at) =>
-      here[at] === undefined ? [[Buffer.from(key).toString('latin1'), { type: 'put', key, value }] as const] : []
+      existing[at] === undefined ? [[Buffer.from(key).toString('latin1'), { type: 'put', key, value }] as const] : []
     ).toReversed()
   )
   await database.batch([...missing.values()])

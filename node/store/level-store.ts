@@ -1,6 +1,6 @@
 /** The on-disk store, backed by LevelDB. Only one process can open it at a time. */
 import { ClassicLevel } from 'classic-level'
-import { setImmediate as turn } from 'node:timers/promises'
+import { setImmediate as nextTick } from 'node:timers/promises'
 import type { AbortOptions } from '../../src/component.ts'
 import type { BatchOptions, Store, StoreOperation, StoreRange } from '../../src/store/store.ts'
 import { rangeAfter } from '../../src/store/store.ts'
@@ -53,7 +53,7 @@ export async function openLevelStore (folder: string, options: LevelStoreOptions
   })
   try {
     await database.open()
-    await handOverStore(folder)
+    await chownStore(folder)
     const mayHaveGaps = await hasDropped(folder) || inDoubt
     await markOpen(folder, mayHaveGaps)
     return new LevelStore(folder, database, options.sync ?? false, mayHaveGaps)
@@ -64,7 +64,7 @@ export async function openLevelStore (folder: string, options: LevelStoreOptions
 }
 
 /** Sets the owner of the store's files. LevelDB creates new files on every open, and more while it runs. */
-const handOverStore = async (folder: string): Promise<void> => {
+const chownStore = async (folder: string): Promise<void> => {
   await chownToFolder(folder, (await namesIn(folder)).filter(isStoreFile))
 }
 
@@ -77,7 +77,9 @@ class LevelStore implements Store {
   /** Count of the batches written (`#written`), and serial number of the last batch known to be on disk (`#synced`). */
   #written = 0
   #synced = 0
-  /** Number of batches with deletions. After each of them, range reads continue with a new iterator. */
+  /**
+   * Number of batches that contained deletions. A range read switches to a new iterator whenever this number changes.
+   */
   #removals = 0
   /**
    * True after a failed write. The log may end in a partial record, and LevelDB would lose anything written after it.
@@ -149,7 +151,7 @@ class LevelStore implements Store {
   async #reopen (): Promise<void> {
     try {
       await checkFreeSpace(this.#folder)
-      await turn() // lets reads that are already queued run first
+      await nextTick() // lets reads that are already queued run first
       await this.#database.close()
       await this.#database.open()
       this.#broken = false
@@ -174,7 +176,7 @@ class LevelStore implements Store {
     if (this.#closed) return
     await this.#reopening?.catch(() => {})
     this.#closed = true
-    await turn()
+    await nextTick()
     // Sync before removing the marker file, so that the store is never marked as cleanly closed while batches are not
     // yet on disk.
     const isClean = !this.#broken
@@ -183,7 +185,7 @@ class LevelStore implements Store {
           await flushDrive(this.#folder)
         ).then(() => true, () => false))
     await this.#database.close()
-    await handOverStore(this.#folder)
+    await chownStore(this.#folder)
     if (isClean) await markClosed(this.#folder)
   }
 

@@ -22,7 +22,7 @@ const maxBlockLength = 1 << 30
 export function readTable (file: Uint8Array): Table {
   const bytes = Buffer.from(file.buffer, file.byteOffset, file.byteLength)
   if (bytes.length < footerLength || bytes.readBigUInt64LE(bytes.length - 8) !== magic) {
-    throw new DecodeError('no table')
+    throw new DecodeError('not a LevelDB table')
   }
   const footer = bytes.subarray(bytes.length - footerLength)
   const meta = readHandle(footer)
@@ -70,7 +70,7 @@ function number (bytes: Uint8Array, at: number): readonly [value: number, length
   try {
     return varint.decode(bytes, at)
   } catch (error) {
-    throw new DecodeError('no number', { cause: error })
+    throw new DecodeError('invalid varint', { cause: error })
   }
 }
 
@@ -86,7 +86,7 @@ function blockAt (bytes: Buffer, handle: Handle): Buffer | undefined {
 }
 
 function* entriesIn (block: Buffer): Generator<readonly [key: Uint8Array, value: Uint8Array]> {
-  if (block.length < 4) throw new DecodeError('no block')
+  if (block.length < 4) throw new DecodeError('truncated block')
   const end = block.length - 4 - 4 * block.readUInt32LE(block.length - 4)
   let key = new Uint8Array(0)
   for (let at = 0; at < end;) {
@@ -94,7 +94,7 @@ function* entriesIn (block: Buffer): Generator<readonly [key: Uint8Array, value:
     const [own, second] = number(block, at + first)
     const [length, third] = number(block, at + first + second)
     at += first + second + third
-    if (shared > key.length || at + own + length > end) throw new DecodeError('an entry beyond its block')
+    if (shared > key.length || at + own + length > end) throw new DecodeError('entry exceeds its block')
     key = Buffer.concat([key.subarray(0, shared), block.subarray(at, at + own)])
     yield [key, block.subarray(at + own, at + own + length)]
     at += own + length

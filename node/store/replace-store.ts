@@ -9,11 +9,11 @@ import { makeFolder } from '../system/chown.ts'
 import { syncFolder } from '../system/fsync-directory.ts'
 import { namesIn } from './level-folder.ts'
 
-/** Subfolder name while the new store is being built. Discarded after an interruption. */
+/** Name of the subfolder in which the new store is built. This subfolder is discarded after an interruption. */
 const makingName = 'new'
-/** Subfolder name once the new store is complete. From then on, the old store will be deleted. */
+/** Name that the subfolder gets once the new store is complete. After this rename, the old store is deleted. */
 const completeName = 'complete'
-/** Subfolder name after the old store is deleted, while the new files are being moved up. */
+/** Name that the subfolder gets once the old store is deleted, while its files are moved into the parent folder. */
 const movingName = 'moving'
 
 /** Returns true if the folder holds a store, including one whose replacement was interrupted. */

@@ -42,7 +42,10 @@ export class ShortLived<T> {
     await this.#closing
   }
 
-  /** Reads one more item before closing, because an iterator retains its last result until it is garbage collected. */
+  /**
+   * Reads one more item before closing, to release the iterator's last chunk, which it would otherwise retain until it
+   * is garbage collected.
+   */
   async #close (): Promise<void> {
     await this.#iterator.nextv(1).catch(() => {})
     await this.#iterator.close().catch(() => {})

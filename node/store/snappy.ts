@@ -6,28 +6,28 @@ import { varint } from 'multiformats'
 import { DecodeError } from '../../src/errors.ts'
 
 /**
- * Decompresses `bytes`. Throws DecodeError if they are not valid Snappy data, or if the output would exceed `most`
+ * Decompresses `bytes`. Throws DecodeError if they are not valid Snappy data, or if the output would exceed `maxLength`
  * bytes.
  */
-export function uncompress (bytes: Uint8Array, most: number): Uint8Array {
+export function uncompress (bytes: Uint8Array, maxLength: number): Uint8Array {
   const [length, start] = lengthOf(bytes)
   // Reject impossible lengths: one input byte expands to at most 64 output bytes.
-  if (length > most || length > 64 * bytes.length) throw new DecodeError(`${length} bytes out of ${bytes.length}`)
+  if (length > maxLength || length > 64 * bytes.length) throw new DecodeError(`invalid Snappy length: ${length}`)
   const out = new Uint8Array(length)
   let to = 0
   for (let at = start; at < bytes.length;) {
     const tag = bytes[at] ?? 0
     const [size, distance, header] = (tag & 3) === 0 ? literal(bytes, at, tag) : copy(bytes, at, tag)
     at += header
-    if (to + size > length || distance > to) throw new DecodeError('a piece beyond its end')
+    if (to + size > length || distance > to) throw new DecodeError('Snappy element is out of bounds')
     if (distance === 0) {
-      if (at + size > bytes.length) throw new DecodeError('a piece is missing')
+      if (at + size > bytes.length) throw new DecodeError('truncated Snappy data')
       out.set(bytes.subarray(at, at + size), to)
       at += size
       to += size
     } else for (const end = to + size; to < end; to++) out[to] = out[to - distance] ?? 0
   }
-  if (to !== length) throw new DecodeError(`${to} bytes in place of ${length}`)
+  if (to !== length) throw new DecodeError(`expected ${length} bytes, decompressed ${to}`)
   return out
 }
 
@@ -37,12 +37,12 @@ function lengthOf (bytes: Uint8Array): readonly [number, number] {
   try {
     return varint.decode(bytes)
   } catch (error) {
-    throw new DecodeError('no length', { cause: error })
+    throw new DecodeError('invalid Snappy length header', { cause: error })
   }
 }
 
 function little (bytes: Uint8Array, at: number, count: number): number {
-  if (at + count > bytes.length) throw new DecodeError('a piece is missing')
+  if (at + count > bytes.length) throw new DecodeError('truncated Snappy data')
   let value = 0
   for (let index = count - 1; index >= 0; index--) value = value * 256 + (bytes[at + index] ?? 0)
   return value
@@ -59,6 +59,6 @@ function copy (bytes: Uint8Array, at: number, tag: number): Piece {
   const piece: Piece = kind === 1
     ? [4 + ((tag >>> 2) & 7), ((tag >>> 5) << 8) | little(bytes, at + 1, 1), 2]
     : [1 + (tag >>> 2), little(bytes, at + 1, kind === 2 ? 2 : 4), kind === 2 ? 3 : 5]
-  if (piece[1] === 0) throw new DecodeError('a copy of nothing')
+  if (piece[1] === 0) throw new DecodeError('Snappy copy has offset 0')
   return piece
 }

@@ -1,6 +1,6 @@
 /**
- * Gives new files and folders the owner of their parent folder, so that a service can still use the files that root
- * creates by running a command on the service's folder.
+ * Gives new files and folders the owner of their parent folder. If root runs a command on a service's folder, the
+ * service can then still access the files that the command creates.
  */
 import type { Stats } from 'node:fs'
 import { lchown, lstat, mkdir, stat } from 'node:fs/promises'

@@ -5,7 +5,7 @@ import type { Environment } from '../../src/config/config.ts'
 import { recoveryGuide } from '../../src/consensus/raft/errors.ts'
 
 /** Timeout for `systemd-notify` in ms, so that it cannot block the peer. */
-const patience = 5000
+const notifyTimeout = 5000
 /** Upper bound for the watchdog interval in ms, which keeps it within the range of a timer. */
 const maxWatchdogInterval = 60_000
 
@@ -13,8 +13,8 @@ const maxWatchdogInterval = 60_000
 async function notify (environment: Environment, log: Logger, args: readonly string[]): Promise<void> {
   if ((environment['NOTIFY_SOCKET'] ?? '') === '') return
   await new Promise<void>((resolve) => {
-    execFile('systemd-notify', [...args], { env: { ...environment }, timeout: patience }, (error) => {
-      if (error !== null) log.warn('systemd-notify did not tell how far the service is:', error.message.split('\n')[0])
+    execFile('systemd-notify', [...args], { env: { ...environment }, timeout: notifyTimeout }, (error) => {
+      if (error !== null) log.warn('systemd-notify failed:', error.message.split('\n')[0])
       resolve()
     })
   })
@@ -66,13 +66,13 @@ export interface StartOptions {
 function obstacleOf ({ lacking, ipfs, isRaft }: StartOptions): readonly [status: string, remedy: string] | undefined {
   if (!lacking().includes('consensus')) {
     return [
-      `waits for the IPFS at ${ipfs}, which does not answer; until then nothing can be added or pinned here`,
-      'Start a kubo there or change ipfs_connector.ipfshttp.node_multiaddress; "init --ipfs helia" makes a peer with a store of its own'
+      `waiting for the IPFS node at ${ipfs} to respond; this peer cannot add or pin content until then`,
+      'Start kubo at that address, change ipfs_connector.ipfshttp.node_multiaddress, or use "init --ipfs helia" for the embedded store'
     ]
   }
   if (isRaft !== true) return undefined
   return [
-    'waits for a Raft leader and its log; until then nothing can be added or pinned here',
+    'waiting for a Raft leader and its log; this peer cannot add or pin content until then',
     `\`ipfs-cluster-ctl health raft\` shows which voters respond. If most are lost permanently, ${recoveryGuide}`
   ]
 }

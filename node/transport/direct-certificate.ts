@@ -24,7 +24,7 @@ function decode (text: string, path: string): DirectCertificate {
   try {
     const certificate = new X509Certificate(text)
     const key = createPrivateKey(text)
-    if (!certificate.checkPrivateKey(key)) throw new Error('its key is that of another certificate')
+    if (!certificate.checkPrivateKey(key)) throw new Error('the private key does not match the certificate')
     const hash = create(0x12, createHash('sha256').update(certificate.raw).digest())
     return {
       pem: certificate.toString(),
@@ -32,7 +32,7 @@ function decode (text: string, path: string): DirectCertificate {
       certhash: base64url.encode(hash.bytes)
     }
   } catch (error) {
-    throw new Error(`${path} is damaged: remove it, and invite again who joined through webrtc-direct`, {
+    throw new Error(`${path} is damaged. Delete it, and send new links to members who joined through webrtc-direct`, {
       cause: error
     })
   }

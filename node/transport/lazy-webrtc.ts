@@ -77,9 +77,9 @@ class LazyTransport implements Transport, Startable {
     if (addresses.length === 0) return
     await this.#load().catch((error: unknown) => {
       log.warn(
-        `WebRTC is not available here, so this peer does not listen on ${
+        `WebRTC is unavailable, so this peer does not listen on ${
           addresses.join(', ')
-        } for browsers. Everything else works. The package node-datachannel cannot be loaded:`,
+        } for browsers. Other transports are unaffected. Failed to load node-datachannel:`,
         errorText(error).split('\n', 1)[0]
       )
     })

@@ -30,7 +30,7 @@ function textOf (bytes: Uint8Array, path: string, log: Logger): string {
  */
 export async function readPeerstore (path: string, log: Logger): Promise<readonly Multiaddr[]> {
   const bytes = await bytesIfExists(path) ?? new Uint8Array()
-  if (bytes.length > limit) log.error('%s has more than %d bytes: what is behind them is not read', path, limit)
+  if (bytes.length > limit) log.error('%s exceeds the limit of %d bytes, ignoring the rest', path, limit)
   const text = textOf(bytes.subarray(0, limit), path, log)
   const addresses: Multiaddr[] = []
   for (const [index, line] of text.split(/\r\n|[\r\n]/).entries()) {
@@ -38,10 +38,10 @@ export async function readPeerstore (path: string, log: Logger): Promise<readonl
     if (!entry.startsWith('/')) continue
     try {
       const address = multiaddr(entry)
-      if (peerOf(address) === undefined) throw new Error('no /p2p/<peer id> in it')
+      if (peerOf(address) === undefined) throw new Error('missing /p2p/<peer id>')
       addresses.push(address)
     } catch (error) {
-      log.error('%s line %d is not an address of a peer: %s', path, index + 1, errorText(error))
+      log.error('%s line %d: invalid peer address: %s', path, index + 1, errorText(error))
     }
   }
   return addresses

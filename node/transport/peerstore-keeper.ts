@@ -32,7 +32,8 @@ export interface PeerstoreKeeperComponents {
 export function keepPeerstore ({ path, known, onChange, isReady, log }: PeerstoreKeeperComponents): Startable {
   const abort = new AbortController()
   let running = Promise.resolve()
-  // Starts as the empty list, so that the file is not overwritten until a peer is known.
+  // The address list that was last written, as JSON. It starts as an empty list, so that the file is not overwritten
+  // until a peer is known.
   let written = '[]'
   let checksUntilWrite = 0
   const write = async (): Promise<void> => {
@@ -55,12 +56,12 @@ export function keepPeerstore ({ path, known, onChange, isReady, log }: Peerstor
       running = every(systemClock, interval, check, {
         signal: abort.signal,
         onError: (error) => {
-          log.warn('could not write the peerstore', error)
+          log.warn('failed to write the peerstore', error)
         }
       })
     },
     stop: async () => {
-      abort.abort(new Error('the peer stops'))
+      abort.abort(new Error('the peer is stopping'))
       await running
       await write()
     }

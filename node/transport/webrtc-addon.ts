@@ -11,9 +11,9 @@ const names = ['IceUdpMuxListener', 'PeerConnection', 'RTCIceCandidate', 'RTCPee
 const import_ = async (): Promise<string | undefined> =>
   await import('node-datachannel').then(() => undefined, (error: unknown) => errorText(error).split('\n', 1)[0])
 
-let trying: Promise<string | undefined> | undefined
+let loading: Promise<string | undefined> | undefined
 /** Returns the reason why the addon cannot be loaded, or undefined if it loads. The result is cached. */
-export const addonFailure = async (): Promise<string | undefined> => await (trying ??= import_())
+export const addonFailure = async (): Promise<string | undefined> => await (loading ??= import_())
 
 let isStubbed = false
 /**
@@ -24,7 +24,7 @@ export async function stubMissingAddon (): Promise<boolean> {
   const failure = await addonFailure()
   if (failure === undefined || isStubbed) return failure === undefined
   isStubbed = true
-  const source = `class Absent { constructor () { throw new Error('WebRTC is not available here') } }\nexport { ${
+  const source = `class Absent { constructor () { throw new Error('WebRTC is unavailable') } }\nexport { ${
     names.map((name) => `Absent as ${name}`).join(', ')
   } }`
   registerHooks({
