@@ -230,9 +230,9 @@ async function openDatabases (
   const freeReserve = async (): Promise<boolean> => await (await blocks).freeReserve()
   // If the pinset runs out of space, frees the reserved space or evicts replicated content.
   const makeRoom = async (): Promise<boolean> => await freeReserve() || await copies.evict()
-  return await Promise.all([
-    openIdbStore(names.state, { ...lost, makeRoom }).then(closeAtStop),
-    openIdbStore(names.pins, { ...lost, makeRoom: freeReserve }).then(closeAtStop),
-    blocks
-  ])
+  const state = openIdbStore(names.state, { ...lost, makeRoom }).then(closeAtStop)
+  const pins = openIdbStore(names.pins, { ...lost, makeRoom: freeReserve }).then(closeAtStop)
+  // Wait for all three even if one fails. A database that opened after the stack had stopped would never be closed.
+  await Promise.allSettled([state, pins, blocks])
+  return await Promise.all([state, pins, blocks])
 }
