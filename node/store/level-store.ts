@@ -1,6 +1,6 @@
 /** The on-disk store, backed by LevelDB. Only one process can open it at a time. */
 import { ClassicLevel } from 'classic-level'
-import { setImmediate as nextTick } from 'node:timers/promises'
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import type { AbortOptions } from '../../src/component.ts'
 import type { BatchOptions, Store, StoreOperation, StoreRange } from '../../src/store/store.ts'
 import { rangeAfter } from '../../src/store/store.ts'
@@ -151,7 +151,7 @@ class LevelStore implements Store {
   async #reopen (): Promise<void> {
     try {
       await checkFreeSpace(this.#folder)
-      await nextTick() // lets reads that are already queued run first
+      await yieldToEventLoop() // lets reads that are already queued run first
       await this.#database.close()
       await this.#database.open()
       this.#broken = false
@@ -176,7 +176,7 @@ class LevelStore implements Store {
     if (this.#closed) return
     await this.#reopening?.catch(() => {})
     this.#closed = true
-    await nextTick()
+    await yieldToEventLoop()
     // Sync before removing the marker file, so that the store is never marked as cleanly closed while batches are not
     // yet on disk.
     const isClean = !this.#broken
