@@ -43,7 +43,7 @@ export const processStreams = {
    * Writes to stderr. Escapes control characters except line feeds, tabs and the progress bar's leading clear-line
    * sequence.
    */
-  tell: (text: string): void => {
+  err: (text: string): void => {
     const start = text.startsWith(clearLine) ? clearLine : ''
     process.stderr.write(start + printableLines(text.slice(start.length)))
   },

@@ -82,5 +82,5 @@ export interface Streams {
   /** Writes bulk output to stdout. Resolves when stdout can accept more. */
   readonly write: (bytes: Uint8Array) => Promise<void>
   /** Writes diagnostics to stderr. Never used for results. */
-  readonly tell: (text: string) => void
+  readonly err: (text: string) => void
 }

@@ -25,7 +25,7 @@ export interface Invocation<C> {
 
 interface Streams {
   readonly out: (text: string) => void
-  readonly tell: (text: string) => void
+  readonly err: (text: string) => void
 }
 
 /** Throws UsageError if a required flag is missing, or the number of arguments is wrong. */
@@ -105,7 +105,7 @@ export async function runProgram<C> (
     }
   } catch (error) {
     if (!(error instanceof UsageError)) throw error
-    streams.tell(`Incorrect Usage: ${error.message}\nSee: ${[program.name, ...words].join(' ')} --help\n`)
+    streams.err(`Incorrect Usage: ${error.message}\nSee: ${[program.name, ...words].join(' ')} --help\n`)
     return 1
   }
   const { help: _, ...flags } = parsed.values

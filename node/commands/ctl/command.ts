@@ -12,7 +12,7 @@ export interface CtlContext {
   /** Aborted on Ctrl-C. */
   readonly signal: AbortSignal
   /** Writes to stderr. */
-  readonly tell: (text: string) => void
+  readonly err: (text: string) => void
   /** The program name, for use in suggested commands. */
   readonly program: string
 }

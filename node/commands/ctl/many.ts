@@ -14,7 +14,7 @@ export class PartlyFailedError extends Error {
  * error is printed, and PartlyFailedError is thrown at the end.
  */
 export async function printEach<T extends Json> (
-  { out, tell, signal }: Pick<CommandContext<Flags>, 'out' | 'tell' | 'signal'>,
+  { out, err, signal }: Pick<CommandContext<Flags>, 'out' | 'err' | 'signal'>,
   items: readonly string[],
   call: (item: string) => Promise<T>,
   format: (value: T) => string
@@ -29,7 +29,7 @@ export async function printEach<T extends Json> (
     if ('value' in outcome) await out.value(outcome.value, format)
     else {
       failed++
-      tell(`${outcome.item}: ${errorText(outcome.error)}\n`)
+      err(`${outcome.item}: ${errorText(outcome.error)}\n`)
     }
   }
   if (failed > 0) throw new PartlyFailedError(`${failed} of ${items.length} failed`)

@@ -21,7 +21,7 @@ export interface ProgramStreams {
   readonly environment: Readonly<Record<string, string | undefined>>
   readonly out: (text: string) => void
   readonly write: (bytes: Uint8Array) => Promise<void>
-  readonly tell: (text: string) => void
+  readonly err: (text: string) => void
   readonly onSignal: (listener: (signal: string) => void) => () => void
   readonly exitNow: (code: number) => void
 }
@@ -83,7 +83,7 @@ async function clientOf (
   return new JsonClient({
     url: urlOf(endpoints[0]),
     credentials,
-    transport: flags.debug ? (await import('./debug.ts')).withDebugLog(transport, streams.tell) : transport
+    transport: flags.debug ? (await import('./debug.ts')).withDebugLog(transport, streams.err) : transport
   })
 }
 
@@ -126,15 +126,15 @@ async function reportError (error: unknown, encoding: Encoding, streams: Program
   }
   const reason = printable(errorText(error))
   if (named(error, 'WaitTimeoutError')) {
-    streams.tell(`error waiting for pin status: ${reason}\n`)
+    streams.err(`error waiting for pin status: ${reason}\n`)
     return exitCodes.waitTimeout
   }
   if (named(error, 'DamageError')) {
-    streams.tell(`${reason}\n`)
+    streams.err(`${reason}\n`)
     return exitCodes.damage
   }
-  if (named(error, 'WaitFailedError')) streams.tell(`error waiting for pin status: ${reason}\n`)
-  else streams.tell(reason.startsWith('error ') ? `${reason}\n` : `error : ${reason}\n`)
+  if (named(error, 'WaitFailedError')) streams.err(`error waiting for pin status: ${reason}\n`)
+  else streams.err(reason.startsWith('error ') ? `${reason}\n` : `error : ${reason}\n`)
   return exitCodes.local
 }
 
@@ -159,12 +159,12 @@ async function runCommand (
       }),
       out: new Output(encoding, streams.write),
       signal: controller.signal,
-      tell: streams.tell,
+      err: streams.err,
       program: caller.name
     })
   } catch (error) {
     if (!controller.signal.aborted) return await reportError(error, encoding, streams)
-    streams.tell('cancelled\n')
+    streams.err('cancelled\n')
     return exitCodes.cancelled
   } finally {
     stopListening()
@@ -187,7 +187,7 @@ export async function runCtl (
       const names = [...allCommands(program).slice(1).map(([each]) => each.join(' ')), 'commands', 'help']
       streams.out(names.map((name) => `${program.name} ${name}\n`).join(''))
     } else {
-      streams.tell(`No help topic for '${unknown}'\n`)
+      streams.err(`No help topic for '${unknown}'\n`)
       return exitCodes.unknownCommand
     }
     return exitCodes.ok

@@ -38,7 +38,7 @@ function requestOf ({ after, limit, metadata, ...names }: Values<typeof selectio
 
 /** Prints the selected pins. If the page is full, prints the cursor for the next page to stderr. */
 export async function printSelected (
-  { out, tell }: Pick<CommandContext<{}>, 'out' | 'tell'>,
+  { out, err }: Pick<CommandContext<{}>, 'out' | 'err'>,
   flags: Values<typeof selectionFlags>,
   list: (selection: SelectionRequest) => AsyncIterable<JsonObject>,
   format: (value: JsonObject) => string
@@ -50,5 +50,5 @@ export async function printSelected (
     last = value
     count++
   }
-  if (flags.limit > 0 && count === flags.limit) tell(`next page: --after ${asText(last['cid'], 'cid')}\n`)
+  if (flags.limit > 0 && count === flags.limit) err(`next page: --after ${asText(last['cid'], 'cid')}\n`)
 }

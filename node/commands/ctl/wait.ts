@@ -55,7 +55,7 @@ async function settledStatus (
  * false, which means that several pins are awaited at once. Throws WaitTimeoutError on timeout.
  */
 export async function waitUntil (
-  { client, signal, tell }: Pick<CommandContext<Flags>, 'client' | 'signal' | 'tell'>,
+  { client, signal, err }: Pick<CommandContext<Flags>, 'client' | 'signal' | 'err'>,
   cid: string,
   target: 'pinned' | 'unpinned',
   limit: number,
@@ -64,7 +64,7 @@ export async function waitUntil (
 ): Promise<JsonObject> {
   const deadline = timeout === 0 ? undefined : AbortSignal.timeout(Math.min(timeout, longestTimer))
   const both = anySignal([signal, deadline])
-  const bar = isAlone && isInteractive() ? waitBar(target, limit, tell) : undefined
+  const bar = isAlone && isInteractive() ? waitBar(target, limit, err) : undefined
   try {
     return await waitForStatus(
       async () => {
@@ -105,7 +105,7 @@ export interface Outcome {
 /** Prints the pin or its status, depending on the flags. */
 export async function printOutcome (
   { pin, target }: Outcome,
-  context: Pick<CommandContext<Flags>, 'client' | 'signal' | 'out' | 'tell'>,
+  context: Pick<CommandContext<Flags>, 'client' | 'signal' | 'out' | 'err'>,
   flags: Values<typeof waitFlags>
 ): Promise<void> {
   const { client, signal, out } = context

@@ -15,7 +15,7 @@ export async function runFollow (args: readonly string[], streams: ProcessContex
     return 0
   }).catch((error: unknown) => {
     if (!(error instanceof FollowError)) return reportError(error, streams)
-    streams.tell(`${error.message}\n`)
+    streams.err(`${error.message}\n`)
     return 1
   })
 }

@@ -26,7 +26,7 @@ export function findingLine ({ level, key, text, value, variable }: Finding, fil
 const counted = (count: number, word: string): string => `${count} ${word}${count === 1 ? '' : 's'}`
 
 export async function configCheck (
-  { folder, environment, out, tell }: ServiceContext,
+  { folder, environment, out, err }: ServiceContext,
   { resync }: ConfigCheckFlags
 ): Promise<void> {
   let findings = new Findings()
@@ -39,7 +39,7 @@ export async function configCheck (
     if (inspected.isLegacy) findings.warn('cluster.private_key', ` will be moved to ${folder.identity} at the next start`)
     const isRunning = await inspectStart({ folder, config: inspected.config, findings }, { resync })
     if (isRunning) {
-      tell('Skipped the check for ports in use, because a peer is running in this folder.\n')
+      err('Skipped the check for ports in use, because a peer is running in this folder.\n')
     }
   } catch (error) {
     findings.add(error, folder.config)
@@ -53,5 +53,5 @@ export async function configCheck (
       `${counted(length, 'error')}, ${counted(warnings.length, 'warning')}. \`daemon\` would not start`
     )
   }
-  tell(`No errors in ${folder.path}, ${counted(warnings.length, 'warning')}.\n`)
+  err(`No errors in ${folder.path}, ${counted(warnings.length, 'warning')}.\n`)
 }

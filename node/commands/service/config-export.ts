@@ -17,13 +17,13 @@ export interface ConfigExportFlags {
 }
 
 /** Prints the errors and warnings that startup would report, because users may expect an export to be validated. */
-function reportFindings ({ tell }: ServiceContext, document: JsonObject): void {
+function reportFindings ({ err }: ServiceContext, document: JsonObject): void {
   if (sourceOf(document) !== undefined) return
   const { findings } = readConfig(withoutLegacyIdentity(document).rest, {}, { peername: defaultPeerName() })
   for (const finding of [...findings.errors, ...findings.all.filter(({ level }) => level === 'warning')]) {
-    tell(findingLine(finding, 'service.json'))
+    err(findingLine(finding, 'service.json'))
   }
-  if (findings.errors.length > 0) tell('A pinswarm peer would not start with this configuration.\n')
+  if (findings.errors.length > 0) err('A pinswarm peer would not start with this configuration.\n')
 }
 
 export async function configExport (context: ServiceContext, { for: program, file }: ConfigExportFlags): Promise<void> {

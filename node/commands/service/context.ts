@@ -43,8 +43,8 @@ export class CommandError extends Error {
 }
 
 /** Prints an error that ends the program, and returns the exit code. */
-export function reportError (error: unknown, { tell }: Pick<Streams, 'tell'>): number {
-  tell(error instanceof CommandError ? `${error.message}\n` : `error : ${errorText(error)}\n`)
+export function reportError (error: unknown, { err }: Pick<Streams, 'err'>): number {
+  err(error instanceof CommandError ? `${error.message}\n` : `error : ${errorText(error)}\n`)
   return error instanceof CommandError ? error.exitCode : 1
 }
 

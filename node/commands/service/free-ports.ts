@@ -13,7 +13,7 @@ import type { ServiceContext } from './context.ts'
 import { CommandError, doing } from './context.ts'
 
 /** Rewrites `service.json` if it lists ports that another program is using. */
-export async function takeFreePorts ({ folder, tell }: Pick<ServiceContext, 'folder' | 'tell'>): Promise<void> {
+export async function takeFreePorts ({ folder, err }: Pick<ServiceContext, 'folder' | 'err'>): Promise<void> {
   // Take the lock first. It fails if this folder's peer is running, so that peer's own ports are never replaced.
   const lock = await doing('obtaining execution lock', async () => await lockFolder(folder.path))
   try {
@@ -25,7 +25,7 @@ export async function takeFreePorts ({ folder, tell }: Pick<ServiceContext, 'fol
       if (taken.length === 0) return
       const changed = await withoutTakenPorts(config)
       await saveConfig(folder, changed, document)
-      tell(
+      err(
         `Ports in use by another program: ${
           taken.map(([, address]) => address).join(', ')
         }. Saved free ports in the configuration of this peer (${changed.cluster.peername}).\n`

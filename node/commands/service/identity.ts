@@ -22,7 +22,7 @@ async function backUp (folder: Folder, path: string): Promise<string> {
 }
 
 export async function newIdentity (context: ServiceContext): Promise<void> {
-  const { folder, environment, logger, tell, out } = context
+  const { folder, environment, logger, err, out } = context
   const name = ['CLUSTER_ID', 'CLUSTER_PRIVATEKEY'].find((each) => (environment[each] ?? '') !== '')
   if (name !== undefined) {
     throw new CommandError(
@@ -44,16 +44,16 @@ export async function newIdentity (context: ServiceContext): Promise<void> {
       if (storeIdentity !== undefined && await exists(folder.at(storeIdentity))) await backUp(folder, storeIdentity)
       const backup = await backUp(folder, 'identity.json')
       await saveIdentity(folder.identity, next)
-      tell(`Saved the previous identity (${former.peerId.toString()}) to ${backup}.\n`)
+      err(`Saved the previous identity (${former.peerId.toString()}) to ${backup}.\n`)
     })
     out(`${next.peerId.toString()}\n`)
-    tell(
+    err(
       `At its next start, this peer joins as a new member. Its name is still ${
         JSON.stringify(config.cluster.peername)
       } (cluster.peername). Add its ID on peers that list their trusted_peers.\n`
     )
     if (ipfs.kind === 'ipfshttp') {
-      tell('If the kubo repository was also copied, give it a new identity: ipfs key rotate --oldkey former\n')
+      err('If the kubo repository was also copied, give it a new identity: ipfs key rotate --oldkey former\n')
     }
   } finally {
     await lock.release()

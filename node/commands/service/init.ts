@@ -67,9 +67,9 @@ export async function init (context: ServiceContext, source: string | undefined,
       async () =>
         source === undefined ? await setUpFolder(folder, options) : await setUpFromSource(folder, source, options)
     )
-    context.tell(`configuration written to ${folder.config}.\n`)
-    if (result.newIdentity) context.tell(`new identity written to ${folder.identity}\n`)
-    context.tell(
+    context.err(`configuration written to ${folder.config}.\n`)
+    if (result.newIdentity) context.err(`new identity written to ${folder.identity}\n`)
+    context.err(
       result.peers === 0
         ? `new empty peerstore written to ${folder.at('peerstore')}.\n`
         : `peerstore written to ${folder.at('peerstore')} with ${result.peers} entries.\n`

@@ -16,7 +16,7 @@ export async function runService (args: readonly string[], streams: ProcessConte
     if (command.run === undefined) {
       const help = helpText(serviceProgram.name, words, command)
       if (words.length === 0) streams.out(help)
-      else streams.tell(unknown === undefined ? help : `error: unknown command '${unknown}'\n`)
+      else streams.err(unknown === undefined ? help : `error: unknown command '${unknown}'\n`)
       return 1
     }
     const { environment } = streams

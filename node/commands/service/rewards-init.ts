@@ -25,7 +25,7 @@ export interface RewardsInitFlags {
 const day = 86_400_000
 
 export async function rewardsInit (
-  { folder, environment, logger, tell }: ServiceContext,
+  { folder, environment, logger, err }: ServiceContext,
   flags: RewardsInitFlags
 ): Promise<void> {
   const { config, identity } = await doing(
@@ -63,7 +63,7 @@ export async function rewardsInit (
     await writeAtomic(folder.config, configText(changed), 0o600)
     await writeAtomic(path, `${JSON.stringify(terms, null, 2)}\n`, 0o644)
   })
-  tell(`This peer is the payer and the auditor. The terms are in ${path}.
+  err(`This peer is the payer and the auditor. The terms are in ${path}.
 Start or restart the peer. Rewards accrue from the next midnight (UTC).
 Then send peer owners the output of \`ipfs-cluster-service invite\`.
 `)

@@ -81,7 +81,7 @@ async function runUntilStopped (context: ServiceContext, options: RunOptions): P
     // Ignore a duplicate signal: npm forwards the SIGINT that the terminal has already sent to the whole process group.
     if (first?.signal === signal && performance.now() - first.at < echoTime) return
     if (first !== undefined) {
-      context.tell('\nExiting without waiting for pending work. All acknowledged changes are on disk.\n')
+      context.err('\nExiting without waiting for pending work. All acknowledged changes are on disk.\n')
       context.exitNow(1)
     }
     first = { signal, at: performance.now() }

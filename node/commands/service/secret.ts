@@ -45,12 +45,12 @@ export async function rotate (context: ServiceContext, { customSecret }: RotateF
   const document = await ownDocument(context)
   const next = customSecret === true ? await askSecret(context) : randomBytes(32).toString('hex')
   if (next.toLowerCase() === secretOf(document).toLowerCase()) {
-    context.tell('This peer already has that secret. Nothing was changed.\n')
+    context.err('This peer already has that secret. Nothing was changed.\n')
     return
   }
   await save(context, await doing(changing, () => withNewSecret(document, next)))
   if (customSecret !== true) context.out(`${next}\n`)
-  context.tell(
+  context.err(
     `Saved the new secret in ${context.folder.config}, and kept the old one. Restart this peer${
       customSecret === true
         ? ''
@@ -62,9 +62,9 @@ export async function rotate (context: ServiceContext, { customSecret }: RotateF
 export async function finish (context: ServiceContext): Promise<void> {
   const document = await ownDocument(context)
   if (!isRotating(document)) {
-    context.tell('There is no old secret to remove. Nothing was changed.\n')
+    context.err('There is no old secret to remove. Nothing was changed.\n')
     return
   }
   await save(context, withoutPreviousSecrets(document))
-  context.tell('Removed the old secret. Restart this peer.\n')
+  context.err('Removed the old secret. Restart this peer.\n')
 }

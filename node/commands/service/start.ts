@@ -103,7 +103,7 @@ async function start (context: ServiceContext, flags: StartFlags, onReady?: (pee
           randomPorts: flags.randomports
         })
     )
-    context.tell(`configuration written to ${folder.config}.\n`)
+    context.err(`configuration written to ${folder.config}.\n`)
   }
   // A new peer automatically picks free ports if another peer already uses the default ports.
   if (isNew || flags.randomports) await takeFreePorts(context)
@@ -146,7 +146,7 @@ async function joinAndStart (
     addresses: config.cluster.peerAddresses,
     cluster: () => peer?.cluster,
     clock: systemClock,
-    tell: context.tell
+    err: context.err
   }
   const report = reportJoin(options, { signal: stopped.signal }).catch((error: unknown) => {
     context.logger.forComponent('service').debug('stopped waiting for peer connections:', errorText(error))
@@ -157,7 +157,7 @@ async function joinAndStart (
     })
   } catch (error) {
     // A Raft peer stops if the cluster does not admit it.
-    if (errorText(error).includes('could not join')) context.tell(unreachedText(options))
+    if (errorText(error).includes('could not join')) context.err(unreachedText(options))
     throw error
   } finally {
     stopped.abort()
@@ -210,7 +210,7 @@ The IPFS Cluster programs are available as \`pinswarm service\`, \`pinswarm ctl\
 export async function runStart (args: readonly string[], streams: ProcessContext): Promise<number> {
   return await runProgram(startProgram, args, streams, async ({ words, args: [unknown], globals, run }) => {
     if (words.length === 0 && unknown !== undefined) {
-      streams.tell(`error: unknown command '${unknown}'\nSee: pinswarm --help\n`)
+      streams.err(`error: unknown command '${unknown}'\nSee: pinswarm --help\n`)
       return 1
     }
     const { config, loglevel, debug } = globals as StartFlags

@@ -68,9 +68,9 @@ export async function createToken (
     await changeTokens(folder, (tokens) => [...tokens, record])
   })
   context.out(`${token}\n`)
-  context.tell(`The token is shown only once. To revoke it: ipfs-cluster-service token revoke ${record.id}\n`)
+  context.err(`The token is shown only once. To revoke it: ipfs-cluster-service token revoke ${record.id}\n`)
   for (const section of open) {
-    context.tell(
+    context.err(
       `api.${section} has no basic_auth_credentials: anyone who can reach it has full access.\n`
     )
   }
@@ -91,7 +91,7 @@ export async function listTokens (context: ServiceContext): Promise<void> {
   for (const token of tokens) context.out(`${printable(line(token, Date.now()))}\n`)
 }
 
-export async function revokeToken ({ folder, tell }: ServiceContext, id: string): Promise<void> {
+export async function revokeToken ({ folder, err }: ServiceContext, id: string): Promise<void> {
   const revoking = 'revoking a token'
   await doing(revoking, async () => {
     await changeTokens(folder, (tokens) => {
@@ -100,5 +100,5 @@ export async function revokeToken ({ folder, tell }: ServiceContext, id: string)
       return left
     })
   })
-  tell('Token revoked. This takes effect immediately.\n')
+  err('Token revoked. This takes effect immediately.\n')
 }

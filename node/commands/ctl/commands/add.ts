@@ -96,12 +96,12 @@ A path can be a file, a directory (with -r), an HTTP(S) URL, or \`-\` for stdin.
   ],
   flags,
   run: async (context) => {
-    const { client, args, flags: given, out, signal, tell } = context
+    const { client, args, flags: given, out, signal, err } = context
     if (args.length === 0) throw new UsageError('error : need at least one path')
     const request = requestOf(given, args)
     const sources = await sourcesOf(args, given.name === '' ? 'stdin' : given.name, given)
     const bar = isInteractive() && !given.quiet && !given.quieter
-      ? progressBar(await sizeOf(sources, given), tell)
+      ? progressBar(await sizeOf(sources, given), err)
       : undefined
     const modified: string[] = []
     const added: JsonObject[] = []

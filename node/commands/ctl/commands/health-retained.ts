@@ -15,11 +15,11 @@ Go peers and pinswarm 0.2.0 confirm this only to peers that they trust. In that 
     ['health retained --release bafy…', 'unpin one of them on this peer']
   ],
   flags: { release: toggle('unpin the given copies on this peer, even if no other peer has the content') },
-  run: async ({ client, args, flags, out, signal, tell }) => {
+  run: async ({ client, args, flags, out, signal, err }) => {
     if (flags.release !== args.length > 0) throw new UsageError('--release and a list of CIDs must be given together')
     for (const cid of args) {
       await client.release(cid, { signal })
-      tell(`released ${cid}\n`)
+      err(`released ${cid}\n`)
     }
     if (!flags.release) { for await (const copy of client.retained({ signal })) await out.value(copy, format) }
   }

@@ -60,24 +60,24 @@ whole repository and deletes all corrupt blocks in it.`,
     ['--host /ip4/10.0.0.5/tcp/9094 ipfs verify', 'check another peer']
   ],
   flags: { full: toggle('read and hash the content of every pin'), repair: toggle('restore lost pins and bad blocks') },
-  run: async ({ client, flags, out, signal, tell }) => {
+  run: async ({ client, flags, out, signal, err }) => {
     const isLive = isInteractive()
     let last: JsonObject = {}
     let loggedAt = Date.now()
     for await (const step of client.verify({ ...flags, signal })) {
       if (step['progress'] === undefined) {
-        if (isLive) tell(clearLine)
+        if (isLive) err(clearLine)
         await out.value(step, formatCheck)
         continue
       }
       last = asObject(step['progress'], 'progress')
-      if (isLive) tell(clearLine + progressText(last))
+      if (isLive) err(clearLine + progressText(last))
       else if (Date.now() - loggedAt > interval) {
-        tell(`${progressText(last)}\n`)
+        err(`${progressText(last)}\n`)
         loggedAt = Date.now()
       }
     }
-    if (isLive) tell(clearLine)
+    if (isLive) err(clearLine)
     await out.value(last, (progress) => `${progressText(progress)}\n`)
     const left = count(last, 'damaged') - count(last, 'mended')
     if (left > 0) {

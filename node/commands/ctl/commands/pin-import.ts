@@ -36,7 +36,7 @@ be fetched. Existing pins are not changed, so you can interrupt the command and 
     expireIn: pinFlags.expireIn
   },
   run: async (context) => {
-    const { flags, tell } = context
+    const { flags, err } = context
     const token = flags.token === '' ? process.env[tokenVariable] ?? '' : flags.token
     if (flags.service === '') {
       throw new UsageError('error : --service is required: the API endpoint of the pinning service')
@@ -47,8 +47,8 @@ be fetched. Existing pins are not changed, so you can interrupt the command and 
       )
     }
     const { pins, invalid, warnings, received, count } = await listRemotePins(flags.service, token, context)
-    for (const line of [...warnings, ...invalid]) tell(`${printable(line)}\n`)
-    tell(`${flags.service}: ${plural(pins.length, 'CID')}\n`)
+    for (const line of [...warnings, ...invalid]) err(`${printable(line)}\n`)
+    err(`${flags.service}: ${plural(pins.length, 'CID')}\n`)
     const problems = invalid.length === 0 ? [] : [`${formatCount(invalid.length)} invalid`]
     if (received < count) {
       problems.push(
@@ -73,10 +73,10 @@ be fetched. Existing pins are not changed, so you can interrupt the command and 
     // Even if some pins failed, wait for the content of the successful pins. The user needs that content before closing
     // the account at the old service.
     if (flags.noWait) {
-      tell(`the peers are fetching the content. Run \`${context.program} status --filter error\` to list failed pins\n`)
+      err(`the peers are fetching the content. Run \`${context.program} status --filter error\` to list failed pins\n`)
     } else {
       await untilFetched(new Map(pins.map(({ cid, name }) => [cid, name])), context).catch((error: unknown) => {
-        if (failure !== undefined) tell(`error : ${failure.message}\n`)
+        if (failure !== undefined) err(`error : ${failure.message}\n`)
         throw error
       })
     }
@@ -88,15 +88,15 @@ be fetched. Existing pins are not changed, so you can interrupt the command and 
 async function listRemotePins (
   service: string,
   token: string,
-  { tell, signal }: Pick<CommandContext<Flags>, 'tell' | 'signal'>
+  { err, signal }: Pick<CommandContext<Flags>, 'err' | 'signal'>
 ): Promise<RemotePins> {
-  const line = isInteractive() ? statusLine(tell) : undefined
+  const line = isInteractive() ? statusLine(err) : undefined
   const onPage = (some: number, total: number): void => {
     line?.update(`${formatCount(some)} of ${formatCount(total)} pins listed`)
   }
   const onPause = (reason: string, ms: number): void => {
     line?.clear()
-    tell(`${reason}; retrying in ${Math.ceil(ms / 1000)} s\n`)
+    err(`${reason}; retrying in ${Math.ceil(ms / 1000)} s\n`)
   }
   try {
     return await remotePins({ service, token, signal, onPage, onPause, fetch: proxiedFetch })
@@ -112,9 +112,9 @@ const interval = 3000
  */
 async function untilFetched (
   names: ReadonlyMap<string, string>,
-  { client, out, tell, signal, program }: Omit<CommandContext<Flags>, 'args' | 'flags'>
+  { client, out, err, signal, program }: Omit<CommandContext<Flags>, 'args' | 'flags'>
 ): Promise<void> {
-  const line = isInteractive() ? statusLine(tell) : undefined
+  const line = isInteractive() ? statusLine(err) : undefined
   for (;;) {
     const missing = new Map<string, string>()
     let busy = 0

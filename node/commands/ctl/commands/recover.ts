@@ -15,11 +15,11 @@ those.`,
     ['recover --local', 'retry only on the contacted peer']
   ],
   flags: { local: toggle('retry only on the contacted peer') },
-  run: async ({ client, args, flags, out, signal, tell }) => {
+  run: async ({ client, args, flags, out, signal, err }) => {
     const cids = args.map((each) => parseCid(each))
     if (cids.length > 0) {
       await printEach(
-        { out, tell, signal },
+        { out, err, signal },
         cids,
         async (cid) => await client.recover(cid, { local: flags.local, signal }),
         formatStatus

@@ -30,7 +30,7 @@ export const listFlags = {
 const maxBytes = 128 * 2 ** 20
 const sampleRows = 5
 
-type Terminal = Pick<CommandContext<Flags>, 'tell' | 'signal'>
+type Terminal = Pick<CommandContext<Flags>, 'err' | 'signal'>
 
 /** Reads a file or standard input, and stops as soon as it exceeds `maxBytes`. */
 async function readBytes (file: string, name: string, signal: AbortSignal): Promise<Uint8Array> {
@@ -63,13 +63,13 @@ export const problemsOf = ({ refusedCount, unexplained }: PinList): readonly str
     [unexplained.length, `${plural(unexplained.length, 'CID')} not recognized`]
   )
 
-function report (list: PinList, name: string, isRemoval: boolean, tell: Terminal['tell']): void {
+function report (list: PinList, name: string, isRemoval: boolean, err: Terminal['err']): void {
   const { columns, pins, refused, refusedCount, unexplained, ignored, repeated, paths, leading } = list
   for (const { number, text: row, reason } of refused) {
-    tell(`line ${number}: ${printable(`${reason}${row === '' ? '' : `: ${row}`}`)}\n`)
+    err(`line ${number}: ${printable(`${reason}${row === '' ? '' : `: ${row}`}`)}\n`)
   }
   for (const { number, text: cid, reason } of unexplained) {
-    tell(`line ${number}: CID not recognized (${printable(reason)}): ${cid}\n`)
+    err(`line ${number}: CID not recognized (${printable(reason)}): ${cid}\n`)
   }
   const taken = [
     plural(pins.length, 'CID'),
@@ -84,18 +84,18 @@ function report (list: PinList, name: string, isRemoval: boolean, tell: Terminal
     [refusedCount, `${plural(refusedCount, 'line')} rejected`],
     [unexplained.length, `${plural(unexplained.length, 'CID')} not recognized`]
   )
-  tell(`${printable(`${name}: ${[taken, ...facts].join(', ')}`)}\n`)
+  err(`${printable(`${name}: ${[taken, ...facts].join(', ')}`)}\n`)
   const others = unexplained.flatMap(({ field }) => field ?? [])
   if (others.length === 0) return
   const choices = [...new Set([...list.fields, ...others])].slice(0, 8)
     .map((field) => `--field '${field.replace(/^column (\d+) .*/s, 'column $1').replaceAll("'", `'\\''`)}'`)
-  tell(`choose ${isRemoval ? 'one field' : 'one or more fields'}: ${printable(choices.join(' '))}\n`)
+  err(`choose ${isRemoval ? 'one field' : 'one or more fields'}: ${printable(choices.join(' '))}\n`)
 }
 
 /** Reads the `--from` list and prints a summary of its CIDs. Throws UsageError if it has no usable CID. */
 export async function readList (
   purpose: 'add' | 'remove',
-  { flags: { from, field: fields, dryRun }, tell, signal }: CommandContext<typeof listFlags>
+  { flags: { from, field: fields, dryRun }, err, signal }: CommandContext<typeof listFlags>
 ): Promise<PinList> {
   const [{ decodeText }, { readPinList }] = await Promise.all([
     import('../../../../src/input/text.ts'),
@@ -109,7 +109,7 @@ export async function readList (
       `error : ${name} has no CIDs in field ${JSON.stringify(unknown)}. Omit --field to list its fields`
     )
   }
-  report(list, name, purpose === 'remove', tell)
+  report(list, name, purpose === 'remove', err)
   if (list.pins.length === 0) {
     const syntax = list.refused.find(({ reason }) => reason.startsWith('not valid JSON'))?.reason
     const none = list.unexplained.length + list.ignored.length === 0 ? 'no CID found in' : 'no usable CID found in'
@@ -118,7 +118,7 @@ export async function readList (
   if (dryRun) {
     const rows = list.pins.slice(0, sampleRows).map((pin) => printable(`${pin.cid} | ${pin.name}`).trimEnd())
     const more = list.pins.length - rows.length
-    tell([...rows, ...counted([more, `and ${formatCount(more)} more`])].map((row) => `  ${row}\n`).join(''))
+    err([...rows, ...counted([more, `and ${formatCount(more)} more`])].map((row) => `  ${row}\n`).join(''))
   }
   return list
 }
@@ -147,11 +147,11 @@ export function checkListFlags ({ args, flags }: Pick<CommandContext<Flags>, 'ar
 }
 
 /** Prompts for confirmation. Throws UsageError if there is no terminal. */
-export async function askToConfirm (question: string, { tell, signal }: Terminal): Promise<boolean> {
+export async function askToConfirm (question: string, { err, signal }: Terminal): Promise<boolean> {
   if (!process.stdin.isTTY || !process.stderr.isTTY) {
     throw new UsageError('error : confirmation required, but there is no terminal. Use --yes')
   }
-  tell(`${question} [y/N] `)
+  err(`${question} [y/N] `)
   return isYes(await raceSignal(nextLine(process), signal) ?? '')
 }
 
@@ -164,7 +164,7 @@ export interface WantedPin {
 export async function pinMissing (
   pins: readonly WantedPin[],
   problems: readonly string[],
-  context: Pick<CommandContext<Flags>, 'client' | 'out' | 'tell' | 'signal'>
+  context: Pick<CommandContext<Flags>, 'client' | 'out' | 'err' | 'signal'>
 ): Promise<void> {
   const { client, signal } = context
   await processItems({
@@ -196,9 +196,9 @@ export interface Work<I> {
 /** Processes all items and prints the totals. Throws PartlyFailedError if an item failed or was rejected. */
 export async function processItems<I> (
   { items, change, titleOf, words: [done, before], problems }: Work<I>,
-  { out, tell, signal }: Pick<CommandContext<Flags>, 'out' | 'tell' | 'signal'>
+  { out, err, signal }: Pick<CommandContext<Flags>, 'out' | 'err' | 'signal'>
 ): Promise<void> {
-  const bar = isInteractive() ? countBar(items.length, tell) : undefined
+  const bar = isInteractive() ? countBar(items.length, err) : undefined
   const count = { done: 0, before: 0, failed: 0 }
   const sum = (): string =>
     `${formatCount(count.done)} ${done}${count.before === 0 ? '' : `, ${formatCount(count.before)} ${before}`}`
@@ -207,7 +207,7 @@ export async function processItems<I> (
       if ('error' in outcome) {
         count.failed++
         bar?.clear()
-        tell(`${printable(`${titleOf(outcome.item)}: ${errorText(outcome.error)}`)}\n`)
+        err(`${printable(`${titleOf(outcome.item)}: ${errorText(outcome.error)}`)}\n`)
       } else if (outcome.value === undefined) count.before++
       else {
         count.done++
@@ -217,7 +217,7 @@ export async function processItems<I> (
     }
   } catch (error) {
     bar?.clear()
-    tell(`${sum()}, out of ${formatCount(items.length)}. Run the same command again to resume.\n`)
+    err(`${sum()}, out of ${formatCount(items.length)}. Run the same command again to resume.\n`)
     throw error
   }
   bar?.clear()

@@ -17,7 +17,7 @@ export interface JoinReportOptions {
    */
   readonly cluster: () => Pick<Cluster, 'peerId' | 'peers'> | undefined
   readonly clock: Clock
-  readonly tell: (text: string) => void
+  readonly err: (text: string) => void
 }
 
 interface Responses {
@@ -58,20 +58,20 @@ export const unreachedText = ({ addresses, cluster }: JoinReportOptions, errors:
 
 /** Waits until the peer is connected, and prints the peer count. Rejects if the signal aborts. */
 export async function reportJoin (options: JoinReportOptions, abort: AbortOptions = {}): Promise<void> {
-  const { cluster, clock, tell } = options
+  const { cluster, clock, err } = options
   let warnAt = clock.now() + warnAfter
   // More peers are discovered shortly after the first, so report the count once it stops growing.
   for (let previous = 0;;) {
     await clock.sleep(interval, abort)
     const { count, errors } = await responses(cluster(), abort)
-    if (count > 0 && count <= previous) return tell(`Connected to ${count} ${count === 1 ? 'peer' : 'peers'}.\n`)
+    if (count > 0 && count <= previous) return err(`Connected to ${count} ${count === 1 ? 'peer' : 'peers'}.\n`)
     previous = count
     if (count === 0 && clock.now() >= warnAt) {
       warnAt = Infinity
       // Say that the peer keeps trying only if it is ready. A Raft peer that has not been admitted gives up after
       // `wait_for_leader_timeout`.
       const outlook = cluster() === undefined ? '' : 'Still trying. Press Ctrl-C to stop the peer.\n'
-      tell(unreachedText(options, errors) + outlook)
+      err(unreachedText(options, errors) + outlook)
     }
   }
 }

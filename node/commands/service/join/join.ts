@@ -133,7 +133,7 @@ async function decide (context: ServiceContext, choice: FormerChoice): Promise<v
       await chooseForFormer(store, choice)
     })
   })
-  context.tell(`${nextStart[choice]}, once this peer has reached another member.\n`)
+  context.err(`${nextStart[choice]}, once this peer has reached another member.\n`)
 }
 
 /**
@@ -146,7 +146,7 @@ async function backUp (
   place: string | undefined,
   choice: FormerChoice | undefined
 ): Promise<void> {
-  const { folder, tell } = context
+  const { folder, err } = context
   const aside = folder.at(await freeName(folder, 'before-join', 1))
   const peerstore = peerstoreOf(folder, config)
   await doing('creating a backup', async () => {
@@ -155,9 +155,9 @@ async function backUp (
     if (await exists(peerstore)) await copyFile(peerstore, joinPath(aside, 'peerstore'))
   })
   const pins = place === undefined ? 0 : await saveFormerPins(context, config, { aside, place, choice })
-  tell(`Saved a backup in ${aside}.\n`)
+  err(`Saved a backup in ${aside}.\n`)
   if (pins === 0) return
-  tell(
+  err(
     choice !== undefined
       ? `${nextStart[choice]}.\n`
       : `The content of the previous pins stays pinned here until you stop the peer and run one of:
@@ -176,7 +176,7 @@ async function replace (
   secret: string,
   flags: JoinFlags
 ): Promise<void> {
-  const { folder, environment, tell } = context
+  const { folder, environment, err } = context
   const choice = choiceOf(flags)
   const document = await ownDocument(context)
   const config = await doing('loading configurations', () => decoded(applyEnvironment(document, environment)))
@@ -192,7 +192,7 @@ async function replace (
   const place = isLeaving ? await freeName(folder, 'leveldb', 2) : undefined
   const changed = joined(document, next, place)
   if (configText(changed) === configText(document)) {
-    return tell(`This peer is already a member of ${next.clusterName}. Nothing was changed.\n`)
+    return err(`This peer is already a member of ${next.clusterName}. Nothing was changed.\n`)
   }
   const { raft = config.consensus.raft } = (await doing(joining, () => decoded(changed))).consensus
   const raftLog = context.logger.forComponent('raft')
@@ -203,7 +203,7 @@ async function replace (
       `this peer has data from a Raft cluster${count} that may still need its vote. Before joining, remove it from that cluster with \`peers rm\`, or save its pins with \`${invocation.service} state export\` and then run \`${invocation.service} state cleanup\``
     )
   }
-  tell(changesText(config, next, isLeaving ? await countPins(context, config) : undefined, choice))
+  err(changesText(config, next, isLeaving ? await countPins(context, config) : undefined, choice))
   if (flags.yes !== true && await confirm(context, 'A backup will be saved.') !== true) {
     fail('cancelled: nothing was changed. Confirm with y, or use --yes')
   }
@@ -211,7 +211,7 @@ async function replace (
   await save(context, changed, config)
 }
 
-async function save ({ folder, tell, logger }: ServiceContext, document: JsonObject, config: Config): Promise<void> {
+async function save ({ folder, err, logger }: ServiceContext, document: JsonObject, config: Config): Promise<void> {
   const { cluster: { peerAddresses }, rewards, consensus: { crdt, raft } } = decoded(document)
   await doing('saving configuration', async () => {
     if (raft !== undefined) await new RaftFolder(folder, raft, logger.forComponent('raft')).setStanding('invited')
@@ -222,9 +222,9 @@ async function save ({ folder, tell, logger }: ServiceContext, document: JsonObj
       0o644
     )
   })
-  tell(`Joined ${crdt.clusterName}. Updated ${folder.config}; the peer connects at its next start.\n`)
-  if (rewards?.payTo === '') tell('This cluster pays for storage. To be paid, join again with --pay-to.\n')
-  else if (rewards !== undefined) tell('Once the peer is running, see its earnings with `ipfs-cluster-ctl rewards`.\n')
+  err(`Joined ${crdt.clusterName}. Updated ${folder.config}; the peer connects at its next start.\n`)
+  if (rewards?.payTo === '') err('This cluster pays for storage. To be paid, join again with --pay-to.\n')
+  else if (rewards !== undefined) err('Once the peer is running, see its earnings with `ipfs-cluster-ctl rewards`.\n')
 }
 
 /** Joins from a folder that has no configuration yet. Nothing is replaced, so no confirmation is needed. */
@@ -263,7 +263,7 @@ export async function join (
   text: string | undefined,
   flags: JoinFlags
 ): Promise<readonly string[]> {
-  const { folder, environment, tell } = context
+  const { folder, environment, err } = context
   const choice = choiceOf(flags)
   if (flags.ipfs !== 'kubo' && flags.ipfs !== 'helia') fail("--ipfs must be 'kubo' or 'helia'")
   if (text === undefined && choice !== undefined) {
@@ -284,7 +284,7 @@ export async function join (
   }
   const names = overridingVariables(await readDocument(folder), environment)
   if (names.length > 0) {
-    tell(
+    err(
       `These environment variables will override service.json at the next start: ${
         names.join(', ')
       }. Unset them, including in any service unit or Compose file.\n`

@@ -10,7 +10,7 @@ async function recommendExport (context: ServiceContext): Promise<void> {
   await withState(context, async (state) => {
     const count = await state.count?.() ?? 0
     if (count === 0) return
-    context.tell(`This peer has ${pinsText(count)}. To keep a copy, run \`state export -f pins.json\` first.\n`)
+    context.err(`This peer has ${pinsText(count)}. To keep a copy, run \`state export -f pins.json\` first.\n`)
   }).catch(() => {})
 }
 

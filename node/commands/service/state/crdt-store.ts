@@ -54,7 +54,7 @@ async function replaceFolder (context: ServiceContext, { datastore, consensus }:
   try {
     await replaceState(context, target, namespace, fill)
     if (isGo) {
-      context.tell(`moved the Go peer's LevelDB to ${await setGoLevelAside(path)}\n`)
+      context.err(`moved the Go peer's LevelDB to ${await setGoLevelAside(path)}\n`)
       await rename(target, path)
     }
   } catch (error) {

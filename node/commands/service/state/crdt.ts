@@ -19,7 +19,7 @@ export async function crdtInfo (context: ServiceContext): Promise<void> {
       heads.map(({ cid }) => cid.toString()).join(' ')
     }]`
   )
-  context.tell(`\n${countsText(counts)}\n`)
+  context.err(`\n${countsText(counts)}\n`)
 }
 
 const countsText = ({ pins, blocks, missing }: Pick<CrdtInfo, 'pins' | 'blocks' | 'missing'>): string =>
@@ -64,14 +64,14 @@ export async function crdtMark (context: ServiceContext, dirty: boolean): Promis
   })
   context.out(`Datastore marked '${dirty ? 'dirty' : 'clean'}'\n`)
   if (!dirty && missing > 0) {
-    context.tell(`${missing} blocks are known to be missing, and will still be fetched when the peer runs\n`)
+    context.err(`${missing} blocks are known to be missing, and will still be fetched when the peer runs\n`)
   }
 }
 
 export async function crdtRepair (context: ServiceContext): Promise<void> {
   const { folder, logger } = context
   const onDamage = ({ message }: StoreError): void => {
-    context.tell(`${message}\nrepairing the store files\n`)
+    context.err(`${message}\nrepairing the store files\n`)
   }
   const outcome = await withFolder(context, async ({ config }) => {
     const { ipfsConnector: ipfs, datastore, consensus: { crdt: { datastoreNamespace: namespace }, raft } } = config

@@ -155,7 +155,7 @@ export async function stateImport (
   const overrides = await doing('parsing flags', () => overridesOf(flags))
   if (flags.force !== true && !await confirmImport(context)) return
   if (path !== undefined) await readable(path)
-  else context.tell('reading from stdin, Ctrl-D to finish\n')
+  else context.err('reading from stdin, Ctrl-D to finish\n')
   const log = context.logger.forComponent('service')
   const fill = (importer: Importer): Fill => async (importPins, former) => {
     await doing('importing state', async () => {
