@@ -18,7 +18,6 @@ export interface BalancedOptions {
   readonly random?: (() => number) | undefined
 }
 
-/** The default value of `allocate_by`. */
 export const defaultAllocateBy: readonly string[] = ['tag:group', 'freespace']
 
 /** Creates an allocator that partitions peers by each metric in turn, and picks from the partitions round-robin. */
@@ -56,7 +55,10 @@ interface Classified {
   readonly candidates: readonly RankedPeer[]
 }
 
-/** Splits the eligible, non-blacklisted peers that have every metric into three disjoint classes. */
+/**
+ * Selects the peers that are eligible, not blacklisted and have every metric, and splits them into current holders,
+ * preferred peers and other candidates.
+ */
 function classify (
   { current, priority, blacklist, metrics, eligible }: AllocationRequest,
   metricNames: readonly string[]

@@ -80,9 +80,9 @@ function compareUtf8 (a: string, b: string): number {
 function roundRobin (queues: ReadonlyArray<readonly PeerId[]>): readonly PeerId[] {
   const picked: PeerId[] = []
   const longest = Math.max(0, ...queues.map((queue) => queue.length))
-  for (let turn = 0; turn < longest; turn++) {
+  for (let round = 0; round < longest; round++) {
     for (const queue of queues) {
-      const peer = queue[turn]
+      const peer = queue[round]
       if (peer !== undefined) picked.push(peer)
     }
   }

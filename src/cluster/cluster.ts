@@ -81,8 +81,8 @@ export interface Cluster {
   /** Yields the status of all or selected pins as chunks of JSON lines without newlines. Suited to millions of pins. */
   statusLines: (filter: StatusFilter, options?: PinSelection & LocalOptions) => AsyncIterable<readonly string[]>
   /**
-   * Retries a failed pin or unpin. If the CID is unknown, the call rejects with PinNotFoundError when `local` is set,
-   * and reports `unpinned` for every peer when it is not.
+   * Retries a failed pin or unpin. For a CID that is not in the pinset, a `local` call rejects with PinNotFoundError,
+   * and a cluster-wide call reports `unpinned` for every peer.
    */
   recover: (cid: CID, options?: LocalOptions) => Promise<GlobalPinInfo>
   recoverAll: (options?: LocalOptions) => AsyncIterable<GlobalPinInfo>

@@ -45,8 +45,8 @@ export interface PeerAdderComponents {
   readonly pin: (pin: Pin, options?: AddedPinOptions) => Promise<Pin>
   readonly isPinned: (cid: CID, options?: AbortOptions) => Promise<boolean>
   /**
-   * Unpins a shard or cluster DAG. If `part` is a committed pin that has since been changed in the pinset, does
-   * nothing.
+   * Unpins a shard or a cluster DAG (the block that lists the shards). If `part` is a Pin, the unpin is skipped when
+   * the pinset entry has changed since that pin was committed.
    */
   readonly unpinPart: (part: CID | Pin) => Promise<void>
   readonly logger: ComponentLogger
@@ -94,8 +94,8 @@ export interface PeerComponents {
    */
   readonly services?: ReadonlyArray<Startable | ((peer: PeerContext) => Startable)> | undefined
   /**
-   * Counters of this peer's work, for Prometheus metrics. The peer does not pass them on to the connector or the
-   * consensus, so the caller must. If omitted, no counters are exposed.
+   * Counters for Prometheus metrics. The caller must also pass them to the connector and the consensus, because the
+   * peer does not forward them. If omitted, no counters are exposed.
    */
   readonly measures?: Measures | undefined
   /** Traces this peer's operations and those of its consensus. If omitted, tracing is disabled. */

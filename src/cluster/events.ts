@@ -1,4 +1,3 @@
-/** The event emitter of a peer. */
 import type { ClusterEvents } from './cluster.ts'
 
 type Detail<K extends keyof ClusterEvents> = ClusterEvents[K] extends CustomEvent<infer D> ? D : never
@@ -6,9 +5,9 @@ type Detail<K extends keyof ClusterEvents> = ClusterEvents[K] extends CustomEven
 /** A typed event emitter built on `EventTarget`. */
 export class ClusterEmitter {
   /**
-   * One EventTarget per event type and listener, because Node.js warns of a leak when one target has more than ten
-   * listeners, and each `GET /events` client is a listener. An event object is created only if its type has a listener,
-   * because an initial sync emits very many events.
+   * Holds a separate EventTarget for each event type and listener. A shared target would trigger the Node.js leak
+   * warning at more than ten listeners, and each `GET /events` client is a listener. Events without listeners are never
+   * created, because an initial sync emits very many.
    */
   readonly #targets = new Map<string, Map<unknown, EventTarget>>()
 

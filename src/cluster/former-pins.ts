@@ -1,7 +1,7 @@
 /**
- * Former pins: the pins of a cluster that this peer has left, stored beside the new pinset. Their content stays pinned
- * in the local IPFS node until the user runs `join --keep-pins` or `join --drop-pins`. Without this, the new cluster
- * could unpin or move content that is the old cluster's only copy.
+ * Manages former pins: the pins of a cluster that this peer has left, stored separately from the new pinset. Their
+ * content stays pinned in the local IPFS node until the user runs `join --keep-pins` or `join --drop-pins`. This
+ * prevents the new cluster from unpinning or moving the old cluster's only copy of some content.
  */
 import type { CID } from 'multiformats/cid'
 import { backoffTime } from '../async/backoff.ts'
@@ -89,7 +89,7 @@ export async function openFormerPins (components: FormerPinsComponents): Promise
 export class FormerPins {
   readonly #components: FormerPinsComponents
   readonly #choice: FormerChoice | undefined
-  /** A connector for the peer that never unpins a former pin. */
+  /** The wrapped IPFS connector, which ignores requests to unpin a former pin. */
   readonly connector: IpfsConnector
 
   constructor (components: FormerPinsComponents, choice: FormerChoice | undefined) {
@@ -112,13 +112,13 @@ export class FormerPins {
       start: async () => {
         running = this.#settle(peer, abort.signal).catch((error: unknown) => {
           if (!abort.signal.aborted) {
-            this.#components.log.error('pins of the former cluster stay as they are:', errorText(error))
+            this.#components.log.error('failed to process the pins of the former cluster:', errorText(error))
           }
         })
         await Promise.resolve()
       },
       stop: async () => {
-        abort.abort(new Error('the peer stops'))
+        abort.abort(new Error('the peer is stopping'))
         await running
       }
     }
@@ -128,7 +128,7 @@ export class FormerPins {
     const { log } = this.#components
     if (this.#choice === undefined) {
       log.info(
-        'content of the cluster that this peer was in before stays pinned here: `join --keep-pins` takes its pins into this cluster, `join --drop-pins` gives it up'
+        'the content of the former cluster stays pinned on this peer. Run `join --keep-pins` to add its pins to this cluster, or `join --drop-pins` to unpin it'
       )
       return
     }
@@ -155,9 +155,9 @@ export class FormerPins {
       }
     }
     await forEachConcurrently(formerPins(store, { signal }), concurrency, settle)
-    log.info(`pins of the former cluster ${choice === 'keep' ? 'taken into this one' : 'given up'}: ${settled}`)
+    log.info(`pins of the former cluster ${choice === 'keep' ? 'added to this cluster' : 'unpinned'}: ${settled}`)
     if (failed > 0) {
-      log.warn(`${failed} pins of the former cluster stay as they are for now, and are tried again: ${reason}`)
+      log.warn(`failed to process ${failed} pins of the former cluster, will retry: ${reason}`)
     }
     return failed === 0
   }
@@ -168,13 +168,13 @@ export class FormerPins {
    */
   async #untilSynced (peer: Peer, signal: AbortSignal): Promise<void> {
     const { clock } = this.#components
-    let metAt: number | undefined
+    let connectedAt: number | undefined
     for (;;) {
       const { queue, wanted, dirty } = peer.consensus.progress()
-      if (peer.isReady && (await peer.consensus.peerset.peers()).length > 1) metAt ??= clock.now()
-      const isHeard = peer.consensus.heardAt() !== -Infinity
-        || (metAt !== undefined && timeSince(clock, metAt) > headsTimeout)
-      if (metAt !== undefined && isHeard && queue === 0 && wanted === 0 && !dirty) return
+      if (peer.isReady && (await peer.consensus.peerset.peers()).length > 1) connectedAt ??= clock.now()
+      const hasHeads = peer.consensus.heardAt() !== -Infinity
+        || (connectedAt !== undefined && timeSince(clock, connectedAt) > headsTimeout)
+      if (connectedAt !== undefined && hasHeads && queue === 0 && wanted === 0 && !dirty) return
       await clock.sleep(pollInterval, { signal })
     }
   }

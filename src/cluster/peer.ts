@@ -77,7 +77,7 @@ export class ClusterPeer implements Peer {
   }
 
   async start (options?: AbortOptions): Promise<void> {
-    if (this.#state !== 'new') throw new Error('a peer is started once')
+    if (this.#state !== 'new') throw new Error('a peer can only be started once')
     this.#state = 'started'
     this.#starting = startAll(this.#parts.startables, options)
     await this.#starting

@@ -29,18 +29,18 @@ export class ChangeContexts {
 
   /** Records the current span as the cause of the next IPFS request for this CID. */
   note (cid: CID): void {
-    const place = this.#tracer.current()
-    if (place === undefined && this.#contexts.size === 0) return
+    const span = this.#tracer.current()
+    if (span === undefined && this.#contexts.size === 0) return
     const key = cid.toString()
-    if (place === undefined) this.#contexts.delete(key)
-    else this.#contexts.set(key, place)
+    if (span === undefined) this.#contexts.delete(key)
+    else this.#contexts.set(key, span)
   }
 
   take (cid: CID): readonly TracePlace[] {
     const key = cid.toString()
-    const place = this.#contexts.get(key)
+    const span = this.#contexts.get(key)
     this.#contexts.delete(key)
-    return place === undefined ? [] : [place]
+    return span === undefined ? [] : [span]
   }
 }
 
@@ -55,13 +55,13 @@ export interface PeerTracing {
 }
 
 export function peerTracing (tracer: Tracer): PeerTracing {
-  const places = new ChangeContexts(tracer)
+  const contexts = new ChangeContexts(tracer)
   return {
     tracer,
     changed: (cid) => {
-      places.note(cid)
+      contexts.note(cid)
     },
-    connector: (connector) => tracedConnector(connector, tracer, places),
+    connector: (connector) => tracedConnector(connector, tracer, contexts),
     rpc: (rpc) => tracedRpc(rpc, tracer),
     allocator: (allocator) => tracedAllocator(allocator, tracer)
   }
@@ -95,14 +95,14 @@ function tracedRpc (rpc: RpcClient, tracer: Tracer): RpcClient {
 }
 
 /** Traces pins, unpins and block puts. Frequent polling requests are not traced. */
-export function tracedConnector (connector: IpfsConnector, tracer: Tracer, places: ChangeContexts): IpfsConnector {
+export function tracedConnector (connector: IpfsConnector, tracer: Tracer, contexts: ChangeContexts): IpfsConnector {
   const { pinLocal } = connector
   return replacing(connector, {
     pin: async (pin, progress) => {
       await traced(tracer, 'ipfsconn/Pin', {
         kind: 'client',
         attributes: { 'ipfs.cid': pin.cid.toString() },
-        causes: places.take(pin.cid)
+        causes: contexts.take(pin.cid)
       }, async () => {
         await connector.pin(pin, progress)
       })
@@ -111,7 +111,7 @@ export function tracedConnector (connector: IpfsConnector, tracer: Tracer, place
       await traced(tracer, 'ipfsconn/PinLocal', {
         kind: 'client',
         attributes: { 'ipfs.pins': cids.length },
-        causes: cids.flatMap((cid) => places.take(cid))
+        causes: cids.flatMap((cid) => contexts.take(cid))
       }, async () => {
         await pinLocal.call(connector, cids, abort)
       })
@@ -120,7 +120,7 @@ export function tracedConnector (connector: IpfsConnector, tracer: Tracer, place
       await traced(tracer, 'ipfsconn/Unpin', {
         kind: 'client',
         attributes: { 'ipfs.cid': cid.toString() },
-        causes: places.take(cid)
+        causes: contexts.take(cid)
       }, async () => {
         await connector.unpin(cid, abort)
       })

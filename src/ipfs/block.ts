@@ -18,7 +18,7 @@ export async function matchesCid (cid: CID, bytes: Uint8Array): Promise<boolean>
   const { code, digest } = cid.multihash
   if (code === 0) return equals(bytes, digest)
   const hash = hashOf(code)
-  if (hash === undefined) throw new DecodeError(`${cid} is of an unknown hash function (0x${code.toString(16)})`)
+  if (hash === undefined) throw new DecodeError(`${cid} uses an unknown hash function (0x${code.toString(16)})`)
   const actual = await digestOf(hash, bytes, digest.length)
   return actual !== undefined && equals(actual, digest)
 }
@@ -52,7 +52,7 @@ export function linksOf (cid: CID, bytes: Uint8Array): readonly CID[] {
   try {
     return distinct(linkDecoders.get(cid.code)?.(bytes) ?? [])
   } catch (error) {
-    throw new DecodeError(`block ${cid} does not parse`, { cause: error })
+    throw new DecodeError(`failed to decode block ${cid}`, { cause: error })
   }
 }
 

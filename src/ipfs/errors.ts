@@ -50,7 +50,7 @@ export class StorageFullError extends Error {
   override name = 'StorageFullError'
   /** `used` and `storageMax` are in bytes. */
   constructor (used: bigint, storageMax: bigint) {
-    super(`the IPFS store is full: ${used} of StorageMax ${storageMax} bytes are used`)
+    super(`the IPFS store is full: ${used} of ${storageMax} bytes (StorageMax) used`)
   }
 }
 
@@ -69,6 +69,6 @@ export class UnpinDisabledError extends Error {
 export class BlockMismatchError extends Error {
   override name = 'BlockMismatchError'
   constructor (cid: CID) {
-    super(`the bytes do not match ${cid}`)
+    super(`block data does not match CID ${cid}`)
   }
 }

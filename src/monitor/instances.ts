@@ -22,23 +22,23 @@ const overlap = 15_000
 const silence = 300_000
 
 export class Instances {
-  readonly #heard = new LruMap<string, { readonly peer: PeerId, readonly spans: LruMap<string, Span> }>(maxPeers)
+  readonly #seen = new LruMap<string, { readonly peer: PeerId, readonly spans: LruMap<string, Span> }>(maxPeers)
 
   record (peer: PeerId, instance: string, now: number): void {
     const key = peer.toString()
-    const { spans } = this.#heard.get(key) ?? { spans: new LruMap<string, Span>(maxInstances) }
+    const { spans } = this.#seen.get(key) ?? { spans: new LruMap<string, Span>(maxInstances) }
     spans.set(instance, { first: spans.get(instance)?.first ?? now, last: now })
-    this.#heard.set(key, { peer, spans })
+    this.#seen.set(key, { peer, spans })
   }
 
   /** Clears all observations, after the local clock changed or this process was suspended. */
   restart (): void {
-    this.#heard.clear()
+    this.#seen.clear()
   }
 
   /** Returns the peers whose identity is used by two processes. */
   doubled (now: number): readonly PeerId[] {
-    return this.#heard.values().filter(({ spans }) => {
+    return this.#seen.values().filter(({ spans }) => {
       const running = spans.values().filter(({ last }) => now - last < silence)
       return running.some((one, index) =>
         running.slice(index + 1).some((other) =>

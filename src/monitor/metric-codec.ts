@@ -12,7 +12,7 @@ export const encodeMetric = (metric: Metric): Uint8Array => encode(metricSchema,
 
 /** Decodes a metric, with or without the legacy prefix. Throws DecodeError. */
 export function decodeMetric (bytes: Uint8Array): Metric {
-  if (bytes.length > maxMetricBytes) throw new DecodeError(`metric of ${bytes.length} bytes`)
+  if (bytes.length > maxMetricBytes) throw new DecodeError(`metric is too large (${bytes.length} bytes)`)
   const prefixed = legacyPrefix.every((byte, i) => bytes[i] === byte)
   return decode(metricSchema, prefixed ? bytes.subarray(legacyPrefix.length) : bytes)
 }

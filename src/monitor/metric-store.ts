@@ -64,8 +64,8 @@ export class MetricStore {
   #length = 0
   #names = 0
   /**
-   * The earliest Unix time in ms at which all metrics of some peer may have expired. Until then, a full store does not
-   * search for a peer to evict.
+   * The earliest Unix time in ms at which a peer could become evictable, because all its metrics have expired. Before
+   * this time, a full store skips the search for such a peer.
    */
   #allCurrentUntil = -Infinity
   readonly #connected: () => readonly PeerId[]
@@ -90,21 +90,21 @@ export class MetricStore {
 
     const before = entry.length
     // When the store is full, a peer may only replace its own metrics.
-    const most = Math.min(lengthPerPeer, before + Math.max(0, this.#limits.length - this.#length))
+    const maxLength = Math.min(lengthPerPeer, before + Math.max(0, this.#limits.length - this.#length))
     const namesBefore = entry.byName.size
-    const kept = this.#put(entry, metric, window, most)
+    const kept = this.#put(entry, metric, window, maxLength)
     this.#length += entry.length - before
     this.#names += entry.byName.size - namesBefore
     return kept
   }
 
-  #put (entry: PeerMetrics, metric: Metric, window: number, most: number): boolean {
+  #put (entry: PeerMetrics, metric: Metric, window: number, maxLength: number): boolean {
     const ring = entry.byName.get(metric.name) ?? []
     const size = lengthOf(metric)
-    while (ring.length > 0 && (ring.length >= window || entry.length + size > most)) {
+    while (ring.length > 0 && (ring.length >= window || entry.length + size > maxLength)) {
       entry.length -= lengthOf(ring.shift())
     }
-    if (entry.length + size > most && !this.#thin(entry, metric.name, size, most)) {
+    if (entry.length + size > maxLength && !this.#thin(entry, metric.name, size, maxLength)) {
       if (ring.length === 0) entry.byName.delete(metric.name)
       return false
     }
@@ -241,11 +241,11 @@ export class MetricStore {
   }
 
   /** Drops older values of the peer's other metrics until `size` fits. */
-  #thin (entry: PeerMetrics, except: string, size: number, most: number): boolean {
+  #thin (entry: PeerMetrics, except: string, size: number, maxLength: number): boolean {
     for (const [name, ring] of entry.byName) {
-      while (name !== except && ring.length > 1 && entry.length + size > most) entry.length -= lengthOf(ring.shift())
+      while (name !== except && ring.length > 1 && entry.length + size > maxLength) entry.length -= lengthOf(ring.shift())
     }
-    return entry.length + size <= most
+    return entry.length + size <= maxLength
   }
 }
 

@@ -34,7 +34,7 @@ const longestSilence = 900_000
 const settling = 60_000
 
 export class PeerClocks {
-  readonly #heard = new LruMap<string, { readonly peer: PeerId, readonly samples: readonly Sample[] }>(maxPeers)
+  readonly #byPeer = new LruMap<string, { readonly peer: PeerId, readonly samples: readonly Sample[] }>(maxPeers)
   #since: number
 
   constructor (now: number) {
@@ -43,14 +43,14 @@ export class PeerClocks {
 
   /** Clears all samples, after the local clock changed or this process was suspended. */
   restart (now: number): void {
-    this.#heard.clear()
+    this.#byPeer.clear()
     this.#since = now
   }
 
   record ({ peer, expire }: Pick<Metric, 'peer' | 'expire'>, now: number): void {
     const key = peer.toString()
-    const before = this.#heard.get(key)?.samples ?? []
-    this.#heard.set(key, {
+    const before = this.#byPeer.get(key)?.samples ?? []
+    this.#byPeer.set(key, {
       peer,
       samples: [...before, { expire: Number(expire / 1_000_000n), heard: now }].slice(-samples)
     })
@@ -58,7 +58,7 @@ export class PeerClocks {
 
   /** Returns the offsets of recently seen peers, or undefined if it is too early to know. */
   all (now: number): readonly PeerClock[] | undefined {
-    const clocks = this.#heard.values().filter(({ samples }) => now - (samples.at(-1)?.heard ?? 0) < longestSilence)
+    const clocks = this.#byPeer.values().filter(({ samples }) => now - (samples.at(-1)?.heard ?? 0) < longestSilence)
       .map(({ peer, samples }) => ({ peer, ahead: aheadBy(samples) }))
     return clocks.length === 0 && now - this.#since < settling ? undefined : clocks
   }
@@ -73,6 +73,6 @@ function aheadBy (heard: readonly Sample[]): number {
   const intervals = expiries.slice(1).map((expire, index) => expire - (expiries[index] ?? expire)).filter((interval) =>
     interval > 0
   )
-  const life = intervals.length === 0 ? defaultTtl : 2 * Math.min(...intervals)
-  return Math.max(...heard.map(({ expire, heard }) => expire - heard)) - life
+  const ttl = intervals.length === 0 ? defaultTtl : 2 * Math.min(...intervals)
+  return Math.max(...heard.map(({ expire, heard }) => expire - heard)) - ttl
 }

@@ -28,7 +28,7 @@ export const encodePingValue = ({ peerName, ipfsId, ipfsAddresses, light, instan
  * counts as absent.
  */
 export function decodePingValue (text: string): PingValue {
-  if (text.length > maxPingLength) throw new DecodeError(`ping value of ${text.length} characters`)
+  if (text.length > maxPingLength) throw new DecodeError(`ping value is too long (${text.length} characters)`)
   const value = parse(text)
   if (!isObject(value)) throw new DecodeError('ping value is not a JSON object')
   const { peer_name: peerName, ipfs_id: ipfsId, ipfs_addresses: addresses, light, instance, life } = value

@@ -29,8 +29,8 @@ const lateInterval = 3_600_000
 const maxLate = 256
 
 /**
- * Time in ms by which a periodic check may be late, as on a busy machine, before the delay counts as a suspension or
- * clock jump.
+ * Maximum delay in ms of a periodic check that is attributed to a busy machine. A longer delay counts as a process
+ * suspension or a clock jump.
  */
 const lateness = 5000
 
@@ -101,7 +101,7 @@ class PubsubMonitor implements Monitor {
       this.#receive(decodeMetric(data))
     }, (message) => this.#isMetric(message))
     const onError = (error: unknown): void => {
-      this.#log.error('looking for expired metrics failed', errorText(error))
+      this.#log.error('failed to check for expired metrics:', errorText(error))
     }
     this.#checking = every(this.#clock, this.#checkInterval, () => {
       this.#check()
@@ -118,7 +118,7 @@ class PubsubMonitor implements Monitor {
 
   async publish (metric: Metric, _options?: AbortOptions): Promise<void> {
     if (!metric.valid || isExpired(metric, this.#clock.now())) {
-      this.#log.warn('metric is not valid: not published', metric.name)
+      this.#log.warn('not publishing invalid metric', metric.name)
       return
     }
     this.log(metric)
@@ -129,7 +129,7 @@ class PubsubMonitor implements Monitor {
     const now = this.#wake()
     const stamped = { ...metric, receivedAt: BigInt(Math.trunc(now)) * 1_000_000n }
     if (!this.#store.add(stamped, now)) {
-      this.#log.debug('metric breaks a limit: dropped', metric.name.slice(0, 64), metric.peer.toString())
+      this.#log.debug('dropped a metric that exceeds a limit', metric.name.slice(0, 64), metric.peer.toString())
     }
   }
 
@@ -193,10 +193,10 @@ class PubsubMonitor implements Monitor {
   #isMetric ({ from, data }: PubSubMessage): boolean {
     try {
       if (decodeMetric(data).peer.equals(from)) return true
-      this.#transport.penalize(from, 'metrics in the name of others', 10)
+      this.#transport.penalize(from, 'metrics with another peer ID', 10)
     } catch (error) {
-      this.#log.debug('metric does not decode: dropped', from.toString(), errorText(error))
-      this.#transport.penalize(from, 'metrics that do not decode', 5)
+      this.#log.debug('dropped a malformed metric', from.toString(), errorText(error))
+      this.#transport.penalize(from, 'malformed metrics', 5)
     }
     return false
   }
@@ -240,7 +240,7 @@ class PubsubMonitor implements Monitor {
     if (warnedAt === undefined ? this.#late.size >= maxLate : timeSince(this.#clock, warnedAt) < lateInterval) return
     this.#late.set(key, now)
     this.#limitedLog.warn(
-      'a metric had expired when it came: is the clock of that peer, or ours, wrong?',
+      'received an expired metric (check the clocks of both peers):',
       name,
       key,
       `${(now - Number(expire / 1_000_000n)) / 1000} s ago`
@@ -251,7 +251,7 @@ class PubsubMonitor implements Monitor {
     try {
       return decodePingValue(metric.value)
     } catch (error) {
-      this.#log.debug('ping does not parse', metric.peer.toString(), errorText(error))
+      this.#log.debug('invalid ping value', metric.peer.toString(), errorText(error))
       return undefined
     }
   }

@@ -73,11 +73,11 @@ export interface DecodePinOptions {
 
 /** Decodes a pin. Throws DecodeError. */
 export function decodePin (bytes: Uint8Array, options: DecodePinOptions = {}): Pin {
-  if (bytes.length > maxPinBytes) throw new DecodeError(`pin of ${bytes.length} bytes`)
+  if (bytes.length > maxPinBytes) throw new DecodeError(`pin is too large (${bytes.length} bytes)`)
   const message = parse(bytes)
   const pinOptions = message.Options ?? create(PinOptionsSchema)
   for (const list of [message.Allocations, pinOptions.Origins, pinOptions.SortedMetadata]) {
-    if (list.length > maxEntries) throw new DecodeError(`pin with a list of ${list.length} entries`)
+    if (list.length > maxEntries) throw new DecodeError(`pin has a list with too many entries (${list.length})`)
   }
   return {
     replicationFactorMin: pinOptions.ReplicationFactorMin,
@@ -103,7 +103,7 @@ function parse (bytes: Uint8Array): PinMessage {
   try {
     return fromBinary(PinSchema, bytes, { readUnknownFields: false })
   } catch (error) {
-    throw new DecodeError(`not a pin: ${errorText(error)}`, { cause: error })
+    throw new DecodeError(`failed to decode pin: ${errorText(error)}`, { cause: error })
   }
 }
 
@@ -112,7 +112,7 @@ function cidOf (bytes: Uint8Array): CID {
   try {
     return cidOfBytes(bytes.slice())
   } catch (error) {
-    throw new DecodeError(`pin with an invalid CID: ${errorText(error)}`, { cause: error })
+    throw new DecodeError(`pin has an invalid CID: ${errorText(error)}`, { cause: error })
   }
 }
 
@@ -126,7 +126,7 @@ function cidOrUnset (bytes: Uint8Array): CID | undefined {
 }
 
 function safeNumber (value: bigint, max: number, what: string): number {
-  if (value > BigInt(max)) throw new DecodeError(`pin with a ${what} out of range`)
+  if (value > BigInt(max)) throw new DecodeError(`pin ${what} is out of range`)
   return Number(value)
 }
 

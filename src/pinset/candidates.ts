@@ -36,10 +36,10 @@ export async function candidates (
   indexes: string,
   { types = allPinTypes, name = '', namePrefix: beginning = '', after, signal }: PinsFilter
 ): Promise<Keys | undefined> {
-  const behind = (prefix: string): Keys => store.keys({ ...rangeBehind(prefix, after), signal })
+  const keysAfter = (prefix: string): Keys => store.keys({ ...rangeBehind(prefix, after), signal })
   if (name !== '') {
     return inOrder(
-      distinct(spellings(name).map((text) => indexes + namePrefix(text))).map((prefix) => keysOf(behind(prefix)))
+      distinct(spellings(name).map((text) => indexes + namePrefix(text))).map((prefix) => keysOf(keysAfter(prefix)))
     )
   }
   if (beginning !== '') {
@@ -55,7 +55,7 @@ export async function candidates (
   if ((types & pinTypeFlag('pin')) !== 0) return undefined
   return inOrder(
     pinTypes.flatMap((type, index) =>
-      (types & pinTypeFlag(type)) === 0 ? [] : [keysOf(behind(indexes + typePrefix(index)))]
+      (types & pinTypeFlag(type)) === 0 ? [] : [keysOf(keysAfter(indexes + typePrefix(index)))]
     )
   )
 }
@@ -71,8 +71,8 @@ async function* once (keys: readonly string[]): AsyncGenerator<readonly string[]
 }
 
 /** Merges several sorted streams of keys into one. */
-async function* inOrder (sides: readonly Keys[]): AsyncGenerator<readonly string[]> {
-  const readers = sides.map((side) => ({ chunks: side[Symbol.asyncIterator](), keys: [] as readonly string[] }))
+async function* inOrder (streams: readonly Keys[]): AsyncGenerator<readonly string[]> {
+  const readers = streams.map((stream) => ({ chunks: stream[Symbol.asyncIterator](), keys: [] as readonly string[] }))
   try {
     for (;;) {
       for (const reader of readers) if (reader.keys.length === 0) reader.keys = (await reader.chunks.next()).value ?? []

@@ -27,7 +27,7 @@ export function rpcService ({ context, handlers, logger, tracer }: RpcServiceCom
       try {
         await end?.()
       } catch (error) {
-        log.warn('RPC did not stop cleanly:', errorText(error))
+        log.warn('failed to stop the RPC server:', errorText(error))
       }
       end = undefined
     }

@@ -1,13 +1,13 @@
 import type { AbortOptions, Startable } from '../../component.ts'
 import { stopAll } from '../../component.ts'
 
-/** Gives a resource that needs no start a place in the stop order. */
+/** Wraps a cleanup function as a Startable whose `start` does nothing. */
 export const onStop = (stop: () => Promise<void> | void): Startable => ({
   start: async () => {},
   stop: async () => await stop()
 })
 
-/** Records what a composition has opened or started so far, to stop it in reverse order. */
+/** Tracks the resources opened and the components started while a peer is built, and stops them in reverse order. */
 export class StopStack {
   readonly #parts: Startable[] = []
 

@@ -33,7 +33,7 @@ export class BlockRepair {
     this.#bytes = 0
     await (this.#replacing = this.#replacing.then(async () => {
       if (batch.length === 0) return
-      if (this.#connector.replaceBlocks === undefined) throw new Error('this IPFS cannot replace corrupt blocks')
+      if (this.#connector.replaceBlocks === undefined) throw new Error('this IPFS node cannot replace corrupt blocks')
       await this.#connector.replaceBlocks(batch, { signal: this.#signal })
     }).catch((error: unknown) => {
       for (const { cid } of batch) this.#failures.set(cid.toString(), errorText(error))

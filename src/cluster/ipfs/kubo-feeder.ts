@@ -57,7 +57,7 @@ export class KuboFeeder {
     }, {
       signal,
       onError: (error) => {
-        log.warn('could not see whose kubo needs content from here:', errorText(error))
+        log.warn('failed to update the kubo nodes that this peer serves:', errorText(error))
       }
     })
   }
@@ -86,12 +86,12 @@ export class KuboFeeder {
     const name = peer.toString()
     const known = this.#members.get(name)
     if (known?.ping === ping && (known.kubo !== 'unknown' || timeSince(clock, known.askedAt) < retryInterval)) return
-    const askedAt = clock.now()
+    const queriedAt = clock.now()
     const kubo = await this.#kuboOf(peer, ping, options)
     this.#members.set(name, {
       peer,
       ping,
-      askedAt,
+      askedAt: queriedAt,
       kubo,
       isHolder: known?.isHolder ?? false,
       isSearched: known?.isSearched ?? false
@@ -99,9 +99,9 @@ export class KuboFeeder {
   }
 
   /**
-   * Returns the kubo node of a peer. An ID request is needed because pings omit loopback addresses, which are usable
-   * when both peers run on one machine. Peers whose ping shows that they run pinswarm are not queried, because each
-   * request needs a connection and tabs should not connect to every peer.
+   * Returns the kubo node of a peer. Sends an ID request, because pings omit loopback addresses, which are usable when
+   * both peers run on one machine. Skips the request if the ping shows that the peer runs pinswarm, so that browser
+   * tabs do not connect to every peer.
    */
   async #kuboOf (peer: PeerId, ping: string, options: AbortOptions): Promise<Member['kubo']> {
     const { monitor, rpc, clock, log } = this.#components
@@ -123,7 +123,7 @@ export class KuboFeeder {
         : { id, addresses: addresses.slice(0, maxAddresses).map((address) => withPeer(address, id)), error: '' }
     } catch (error) {
       options.signal?.throwIfAborted()
-      log.debug('%s does not say where its IPFS is: %s', peer, errorText(error))
+      log.debug('failed to get the IPFS addresses of %s: %s', peer, errorText(error))
       return 'unknown'
     }
   }

@@ -62,7 +62,7 @@ export async function* repoGcHere (
   } catch (error) {
     yield part([], errorText(error))
   } finally {
-    closed.abort(new Error('nobody reads the report'))
+    closed.abort(new Error('the report stream was closed'))
     await taking
     either.clear()
   }

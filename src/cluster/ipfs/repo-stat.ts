@@ -15,12 +15,12 @@ export async function repoStat (
   { self, connector, consensus, rpc, clock, log }: Components,
   { signal }: AbortOptions = {}
 ): Promise<RepoStat> {
-  const ask = async (peer: PeerId, options: AbortOptions): Promise<RepoStat> =>
+  const query = async (peer: PeerId, options: AbortOptions): Promise<RepoStat> =>
     peer.equals(self) ? await connector.repoStat(options) : await rpc.call(peer, 'IPFSConnector.RepoStat', {}, options)
   const members = await consensus.peerset.peers()
   const stats = await Promise.all(members.map(async (peer): Promise<readonly RepoStat[]> => {
     try {
-      return [await within(clock, responseTimeout, { signal }, async (options) => await ask(peer, options))]
+      return [await within(clock, responseTimeout, { signal }, async (options) => await query(peer, options))]
     } catch (error) {
       signal?.throwIfAborted()
       if (!isAuthorizationError(error)) log.error(`${peer.toString()} repo/stat errored:`, errorText(error))

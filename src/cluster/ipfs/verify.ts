@@ -105,7 +105,7 @@ export async function* verifyPins (
     signal?.throwIfAborted()
   } finally {
     unlink()
-    closed.abort(new Error('nobody reads what is found'))
+    closed.abort(new Error('the result stream was closed'))
     await running
   }
 }
@@ -119,7 +119,7 @@ class Verification {
   readonly #blocks: BlockRepair
   #checked = 0
   #damaged = 0
-  #mended = 0
+  #repaired = 0
   #bytes = 0
 
   constructor (components: Components, wanted: VerifyOptions, signal: AbortSignal) {
@@ -138,7 +138,7 @@ class Verification {
       await this.#reportProgress()
     }, { signal: done.signal, onError: () => {} })
     try {
-      // Report an unreachable IPFS once, not once per pin.
+      // Fail early if IPFS is unreachable, instead of reporting the same error for every pin.
       await connector.id({ signal: this.#signal })
       await forEachConcurrently(pinset.pins({ signal: this.#signal }), pinConcurrency, async (pin) => {
         this.#signal.throwIfAborted()
@@ -167,7 +167,7 @@ class Verification {
         pins: this.#components.consensus.log.pinset.count(),
         checked: this.#checked,
         damaged: this.#damaged,
-        mended: this.#mended,
+        mended: this.#repaired,
         bytes: this.#bytes
       }
     })
@@ -187,7 +187,7 @@ class Verification {
     const isRecovering = repair && found.status !== 'pinned'
     // Recover immediately: until the content is pinned, garbage collection may remove the remaining blocks.
     if (isRecovering) await tracker.recover(pin.cid, { signal: this.#signal })
-    // Skip reading the blocks if the pin is being recovered and the IPFS node checks blocks by itself when it pins.
+    // Skip reading the blocks of a pin that is being recovered, if the IPFS node checks blocks itself while pinning.
     const damage: Damage = isRecovering && connector.markDamaged === undefined ? { error: '' } : await this.#read(pin)
     if (found.status === 'pinned' && damage.block === undefined) return
     this.#damaged++
@@ -225,7 +225,7 @@ class Verification {
   }
 
   async #report ({ cid, name }: Pin, found: Omit<PinCheck, 'cid' | 'name'>): Promise<void> {
-    if (found.mended === true) this.#mended++
+    if (found.mended === true) this.#repaired++
     await this.steps.push({ pin: { cid, name, ...found } })
   }
 
@@ -245,7 +245,7 @@ class Verification {
     for (let polls = 1;; polls++) {
       const { status, error } = await tracker.status(pin.cid, { signal: this.#signal })
       if (status !== 'pinning' && status !== 'pin_queued') {
-        // The CID may have been unpinned in the meantime.
+        // A status such as `unpinned` also counts as repaired, because the CID may have been unpinned in the meantime.
         await this.#report(pin, { ...counts, status, mended: status === 'pinned' || settled.has(status), error })
         return
       }
@@ -299,13 +299,13 @@ class Verification {
     await walkDag(root, async (cid, options) => {
       const local = await this.#local(cid, options)
       if (local instanceof Uint8Array) return local
-      // Give up on an unreadable block: a block put would not overwrite it, and the stored block may be intact.
+      // Fail on an unreadable block, because a block put would not overwrite it, and the stored block may be intact.
       if (local !== undefined && !isCorrupt(local)) throw local
       const bytes = await within(clock, blockTimeout, options, async (abort) => await connector.blockGet(cid, abort))
         .catch((cause: unknown) => {
           if (!isCorrupt(cause)) throw cause
           throw new Error(
-            `block ${cid} is corrupt, and no peer supplied a copy: repair again when a pinswarm peer that has it is online`,
+            `block ${cid} is corrupt, and no peer supplied a copy. Retry the repair when a pinswarm peer that has the block is online`,
             { cause }
           )
         })

@@ -51,13 +51,13 @@ export class ClockSkewReporter {
       const off = ahead - middle
       const value = `its clock is ${formatDuration(Math.abs(off))} ${
         off > 0 ? 'ahead of' : 'behind'
-      } the clocks of the other members`
+      } the clocks of the other peers`
       monitor.raise({ peer, name: kind, value })
       log.warn(
         `${peer.equals(self) ? 'this peer' : peer.toString()}: ${value}.`,
         off > 0 && peer.equals(self)
-          ? 'It removes no pin before that has expired for the others. Set the clock.'
-          : 'Set the clock there.'
+          ? 'Pins are removed only once they have also expired on the other peers. Correct the system clock.'
+          : 'Correct the system clock of that peer.'
       )
     }
     this.#reported = new Set(wrong.map(({ peer }) => peer.toString()))

@@ -16,7 +16,7 @@ type Components = Pick<PeerContext, 'self' | 'transport' | 'monitor' | 'rpc' | '
 export const duplicateCheckInterval = 60_000
 /** Number of peers queried per check. */
 const sampleSize = 2
-const problem = 'another machine uses the same identity: one configuration folder is a copy of the other'
+const problem = 'another machine uses the same identity, because a configuration folder was copied'
 const remedy = 'Stop the peer on one of the two machines, and run `ipfs-cluster-service identity new` there'
 
 export class DuplicateIdentityDetector {
@@ -60,7 +60,7 @@ export class DuplicateIdentityDetector {
       } catch (error) {
         options.signal?.throwIfAborted()
         this.#versions.forget(peer)
-        log.debug('%s does not tell whether somebody else has our identity: %s', peer, errorText(error))
+        log.debug('duplicate identity query to %s failed: %s', peer, errorText(error))
       }
     }
     return false

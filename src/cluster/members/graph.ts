@@ -67,17 +67,17 @@ export async function connectGraph (components: Components, options: AbortOption
 
 async function viewOf (components: Components, member: PeerId, options: AbortOptions): Promise<View> {
   const { self, peers, connector, rpc, clock, log } = components
-  const here = member.equals(self)
+  const isSelf = member.equals(self)
   let seen: readonly PeerInfo[]
   try {
     seen = await within(
       clock,
       viewTimeout,
       options,
-      async (limited) => await collect(here ? peers.all(limited) : rpc.stream(member, 'Cluster.Peers', [], limited))
+      async (limited) => await collect(isSelf ? peers.all(limited) : rpc.stream(member, 'Cluster.Peers', [], limited))
     )
   } catch (error) {
-    log.debug(`${member.toString()} does not say whom it sees:`, errorText(error))
+    log.debug(`failed to get the peer list of ${member.toString()}:`, errorText(error))
     return { member, seen: undefined, own: undefined, swarm: undefined }
   }
   const own = seen.find(({ id, error }) => error === '' && id.equals(member))
@@ -87,11 +87,11 @@ async function viewOf (components: Components, member: PeerId, options: AbortOpt
       responseTimeout,
       options,
       async (limited) =>
-        here ? await connector.swarmPeers(limited) : await rpc.call(member, 'IPFSConnector.SwarmPeers', {}, limited)
+        isSelf ? await connector.swarmPeers(limited) : await rpc.call(member, 'IPFSConnector.SwarmPeers', {}, limited)
     )
     return { member, seen, own, swarm }
   } catch (error) {
-    log.debug(`the IPFS of ${member.toString()} does not name its peers:`, errorText(error))
+    log.debug(`failed to get the IPFS swarm peers of ${member.toString()}:`, errorText(error))
     return { member, seen, own, swarm: undefined }
   }
 }
@@ -102,7 +102,7 @@ const maxPeers = 10_000
 async function collect (infos: AsyncIterable<PeerInfo>): Promise<readonly PeerInfo[]> {
   const seen: PeerInfo[] = []
   for await (const info of infos) {
-    if (seen.push(info) > maxPeers) throw new Error(`more than ${maxPeers} peers`)
+    if (seen.push(info) > maxPeers) throw new Error(`peer list exceeds the limit of ${maxPeers} peers`)
   }
   return seen
 }

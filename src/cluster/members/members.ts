@@ -18,7 +18,7 @@ import { isAuthorizationError } from '../errors.ts'
 import type { Member } from '../types.ts'
 import { decodeMember, encodeMember, maxName } from './member-records.ts'
 
-interface Known extends Member {
+interface KnownMember extends Member {
   readonly state: 'present' | 'awaited' | 'silent'
   /** Unix time in ms at which the peer entered this state. */
   readonly since: number
@@ -38,11 +38,11 @@ export type MembersComponents =
 const prefix = '/member/'
 /** Interval in ms between checks of the pings. */
 const pollInterval = 1_000
-/** Number of ping intervals to wait for an expected peer before marking it silent. */
+/** Number of ping intervals to wait for a previously known peer before marking it as `silent` (unresponsive). */
 const awaitedPings = 3
 /** Time in ms that a disconnected peer has to reconnect before it is probed. */
 const reconnectGrace = 2_000
-/** Time in ms after which a silent full peer without pins is forgotten. */
+/** Time in ms after which an unresponsive full peer is forgotten, unless pins are allocated to it. */
 const retention = 7 * 24 * 3_600_000
 /** Interval in ms at which a live peer's `lastSeen` is written to the store. */
 const saveInterval = 3_600_000
@@ -53,7 +53,7 @@ const maxMembers = 4096
 
 export class Members {
   readonly #components: MembersComponents
-  readonly #known = new Map<string, Known>()
+  readonly #known = new Map<string, KnownMember>()
   /** Peers that an operator removed and that have not pinged since. */
   readonly #removed = new Set<string>()
   readonly #unsaved = new Map<string, StoreOperation>()
@@ -79,7 +79,7 @@ export class Members {
   async run (signal: AbortSignal): Promise<void> {
     const { clock, log } = this.#components
     const onError = (error: unknown): void => {
-      log.warn('could not see who is in the cluster:', errorText(error))
+      log.warn('failed to update the list of peers:', errorText(error))
     }
     await this.#load({ signal }).catch(onError)
     await every(clock, pollInterval, async (options) => {
@@ -135,14 +135,14 @@ export class Members {
   async refresh (options: AbortOptions = {}): Promise<void> {
     const { self, monitor, clock } = this.#components
     const now = clock.now()
-    const heard = new Set<string>()
+    const pinged = new Set<string>()
     for (const { peer, receivedAt } of monitor.latestValid('ping')) {
       const key = peer.toString()
       const at = Number(receivedAt / 1_000_000n)
       const before = this.#known.get(key)
       // Skip a stale ping: the peer disconnected after sending it, and failed the probe.
       if (peer.equals(self) || (before?.state === 'silent' && before.since >= at && before.since <= now)) continue
-      heard.add(key)
+      pinged.add(key)
       this.#removed.delete(key)
       const ping = monitor.latestPing(peer)
       this.#put(key, {
@@ -156,11 +156,11 @@ export class Members {
         savedSeen: before?.savedSeen ?? 0
       })
     }
-    for (const [key, member] of this.#known) if (!heard.has(key)) await this.#miss(key, member, options)
+    for (const [key, member] of this.#known) if (!pinged.has(key)) await this.#miss(key, member, options)
     await this.#save(options)
   }
 
-  async #miss (key: string, member: Known, options: AbortOptions): Promise<void> {
+  async #miss (key: string, member: KnownMember, options: AbortOptions): Promise<void> {
     const { self, clock, consensus: { peerset: { has } }, options: { monitorPingInterval } } = this.#components
     if (has?.(self) === true && !has(member.id)) {
       this.#components.transport.forget?.(member.id)
@@ -179,7 +179,7 @@ export class Members {
     if (this.#known.get(key)?.isHolder === false) this.#drop(key, member)
   }
 
-  #missed (key: string, member: Known): void {
+  #missed (key: string, member: KnownMember): void {
     if (member.kind === 'tab') this.#drop(key, member)
     else this.#put(key, { ...member, state: 'silent' })
   }
@@ -220,7 +220,7 @@ export class Members {
     }
   }
 
-  #put (key: string, member: Known): void {
+  #put (key: string, member: KnownMember): void {
     const before = this.#known.get(key)
     if (before === undefined && this.#known.size >= maxMembers) return
     const isChanged = before === undefined || before.name !== member.name || before.kind !== member.kind
@@ -235,7 +235,7 @@ export class Members {
     if (isChanged) this.#components.onChange(plain(member))
   }
 
-  #drop (key: string, member: Known): void {
+  #drop (key: string, member: KnownMember): void {
     this.#known.delete(key)
     if (member.kind === 'server') this.#unsaved.set(key, { type: 'del', key: prefix + key })
     this.#components.onChange({ ...plain(member), state: 'gone' })
@@ -275,7 +275,8 @@ export class Members {
         }
       }
     }
-    // Scan the pinset only if the store has no records, as after an upgrade from an older version.
+    // Scan the pinset for peers with allocations only if the store has no member records, as after an upgrade from an
+    // older version.
     if (!isFirst) return
     await this.#search(options)
     // Write a marker record even if there are no other peers, so that a lone peer does not scan all pins at every

@@ -54,7 +54,7 @@ export class PeerDiscovery {
       try {
         await withTimeout(clock, dialTimeout, options, async (limited) => await transport.connect(peer, limited))
       } catch (error) {
-        this.#components.log.debug('could not reach %s: %s', peer, errorText(error))
+        this.#components.log.debug('failed to connect to %s: %s', peer, errorText(error))
       }
     }))
   }
@@ -73,7 +73,7 @@ export class PeerDiscovery {
 
   #due (unconnected: readonly PeerId[]): readonly PeerId[] {
     const { clock } = this.#components
-    // Peers with the fewest attempts come first.
+    // Dial the peers with the fewest attempts first.
     const tried = (peer: PeerId): number => this.#attempts.get(peer.toString())?.count ?? 0
     let slots = maxDials
     return unconnected.toSorted((one, other) => tried(one) - tried(other)).filter((peer) => {
@@ -97,7 +97,7 @@ export class PeerDiscovery {
   ): Promise<readonly Multiaddr[]> {
     const { random, rpc, clock, log } = this.#components
     const ranked = shuffled(connected, random).toSorted((a, b) => Number(this.#isLight(a)) - Number(this.#isLight(b)))
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       ranked.slice(0, maxQueries).map(async (peer) => {
         try {
           return (await within(
@@ -107,12 +107,12 @@ export class PeerDiscovery {
             async (limited) => await rpc.call(peer, 'Cluster.ID', {}, limited)
           )).clusterPeersAddresses
         } catch (error) {
-          log.debug('%s does not say whom it knows: %s', peer, errorText(error))
+          log.debug('failed to get peer addresses from %s: %s', peer, errorText(error))
           return []
         }
       })
     )
-    return answers.flat().filter((address) => {
+    return responses.flat().filter((address) => {
       const named = address.getComponents().findLast(({ name }) => name === 'p2p')?.value
       return named !== undefined && wanted.has(named)
     })

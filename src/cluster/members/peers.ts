@@ -74,7 +74,7 @@ export class PeersService {
       }
     }
     if (members.length < 2) {
-      for (const peer of await this.#components.transport.refusals?.() ?? []) yield silentPeer(peer, otherSecret)
+      for (const peer of await this.#components.transport.refusals?.() ?? []) yield unreachablePeer(peer, otherSecret)
     }
   }
 
@@ -99,7 +99,7 @@ export class PeersService {
   /** Dials a cluster peer and requests to be added. Returns its ID, or undefined if the address is this peer's own. */
   async join (address: Multiaddr, options: AbortOptions = {}): Promise<PeerId | undefined> {
     const { self, transport, consensus, rpc, clock } = this.#components
-    if (consensus.name === 'raft') throw new Error('a peer with Raft joins at its start: use bootstrap')
+    if (consensus.name === 'raft') throw new Error('a Raft peer can only join at startup: use bootstrap')
     const named = address.getComponents().findLast(({ name }) => name === 'p2p')?.value
     if (named === undefined) throw new InvalidValueError('address', 'must end in /p2p/<peer ID>')
     if (named === self.toString()) return undefined
@@ -123,7 +123,7 @@ export class PeersService {
       try {
         await connector.swarmConnect(ipfs.addresses.slice(0, maxIpfsAddresses), options)
       } catch (failure) {
-        log.debug('IPFS could not be connected to that of', id.toString(), errorText(failure))
+        log.debug('failed to connect to the IPFS node of', id.toString(), errorText(failure))
       }
     }
   }
@@ -133,12 +133,12 @@ export class PeersService {
     try {
       if (peer.equals(self)) return await this.id(options)
       const info = await within(clock, responseTimeout, options, async (limited) => {
-        for await (const answer of rpc.stream(peer, 'Cluster.IDStream', [], limited)) return answer
-        throw new Error('the peer did not say who it is')
+        for await (const response of rpc.stream(peer, 'Cluster.IDStream', [], limited)) return response
+        throw new Error('empty response to the ID request')
       })
       return { ...info, id: peer }
     } catch (error) {
-      return isAuthorizationError(error) ? undefined : silentPeer(peer, errorText(error))
+      return isAuthorizationError(error) ? undefined : unreachablePeer(peer, errorText(error))
     }
   }
 
@@ -161,9 +161,9 @@ export class PeersService {
  * output of `peers ls`.
  */
 const otherSecret =
-  'it has another cluster secret than this peer, and they refuse each other. To be a member there, stop this peer and run `ipfs-cluster-service join` with what `ipfs-cluster-service invite` prints there'
+  'the peer uses a different cluster secret. To join its cluster, run `ipfs-cluster-service invite` on that peer, then stop this peer and pass the output to `ipfs-cluster-service join`'
 
-const silentPeer = (id: PeerId, error: string): PeerInfo => ({
+const unreachablePeer = (id: PeerId, error: string): PeerInfo => ({
   id,
   addresses: [],
   clusterPeers: [],

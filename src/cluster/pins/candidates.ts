@@ -13,8 +13,8 @@ interface Components {
 const maxNamed = 20
 
 /**
- * Groups the known peers and the peers named in the request by the reason why they can or cannot take the pin. `unfit`
- * returns the reason why the settings exclude a peer, or undefined if they do not.
+ * Groups peers by the reason why they can or cannot hold the pin. Covers all known peers and the peers named in the
+ * request. `unfit` returns the reason why the settings exclude a peer, if they do.
  */
 export function candidatesFor (
   { monitor, allocator }: Components,
@@ -41,11 +41,11 @@ export function candidatesFor (
   )
 
   const reasonOf = (id: string, peer: PeerId, names: ReadonlySet<string>): string => {
-    if (gone.has(id)) return 'gone, or being removed'
+    if (gone.has(id)) return 'offline or being removed'
     const [missing] = measured.find(([, valid]) => !valid.has(id)) ?? []
-    if (missing === undefined) return unfit(peer) ?? (holding.has(id) ? 'holds it already' : 'can hold it')
-    if (!alive.has(id)) return names.size === 0 ? 'unknown here' : 'not heard of any more'
-    if (missing === 'freespace') return 'no free space, or its IPFS does not answer'
+    if (missing === undefined) return unfit(peer) ?? (holding.has(id) ? 'already allocated' : 'eligible')
+    if (!alive.has(id)) return names.size === 0 ? 'unknown peer' : 'not responding'
+    if (missing === 'freespace') return 'no free space, or IPFS is not responding'
     return names.has(missing) ? `metric ${missing} has expired` : `no metric ${missing}`
   }
   const byReason = Map.groupBy(known, ([id, { peer, names }]) => reasonOf(id, peer, names))

@@ -99,7 +99,8 @@ export class PinPipeline {
       case 'pin':
         break
       case 'meta-pin':
-        // Ignore the abort signal from here on, because a root without its shards would still look pinned.
+        // Ignore the abort signal from here on. Stopping halfway would leave a root that looks pinned but has lost its
+        // shards.
         for (const part of await this.#partsOf(pin, abort)) await log.delete(part)
         await log.delete(cid, { unlessChanged })
         return pin
@@ -152,7 +153,7 @@ export class PinPipeline {
   async #commit (prepared: Pin, existing: Pin | undefined, abort: AbortOptions): Promise<Pin> {
     const { consensus: { log }, clock } = this.#components
     const preset = prepared.type === 'meta-pin' || prepared.allocations.length > 0
-    const allocations = preset ? prepared.allocations : this.#place(prepared, existing)
+    const allocations = preset ? prepared.allocations : this.#allocateOrLog(prepared, existing)
     const pin: Pin = { ...prepared, allocations, timestamp: clock.now() }
     await log.put(pin, abort)
     if (pin.type === 'meta-pin' && existing?.reference !== undefined) await this.#dropParts(existing, pin, abort)
@@ -169,7 +170,7 @@ export class PinPipeline {
   }
 
   #destinations (pin: Pin, existing: Pin | undefined): readonly PeerId[] {
-    if (!isEverywhere(pin)) return this.#place(pin, existing)
+    if (!isEverywhere(pin)) return this.#allocateOrLog(pin, existing)
     // Do not send the blocks to other browser tabs, which fetch content themselves. A tab that adds content does store
     // the blocks itself.
     const { monitor, options, self } = this.#components
@@ -179,13 +180,13 @@ export class PinPipeline {
     if (alive.length === 0) {
       // A tab that has just become the leader has not published a ping yet, but its store is already open.
       if (options.lightPeer !== undefined) return [self]
-      throw new NoDestinationsError(`${this.#nameOf(self)}: it is not ready, since its IPFS has not answered`)
+      throw new NoDestinationsError(`${this.#nameOf(self)}: not ready, because its IPFS node has not responded`)
     }
     return alive
   }
 
   /** Allocates a user's pin. Logs the candidates on failure, because the error refers the user to the log. */
-  #place (pin: Pin, existing: Pin | undefined): readonly PeerId[] {
+  #allocateOrLog (pin: Pin, existing: Pin | undefined): readonly PeerId[] {
     try {
       return this.#allocate(pin, existing, [])
     } catch (error) {
@@ -207,7 +208,7 @@ export class PinPipeline {
       : pin.userAllocations.find((peer) => this.#isLight(peer))
     if (unwanted !== undefined) {
       throw new PinRefusedError(
-        `${unwanted.toString()} is a light peer (a browser tab), which may be gone at any moment: it is given pins only where cluster.allow_light_peers is true`
+        `${unwanted.toString()} is a light peer (a browser tab), which may go offline at any time. Set cluster.allow_light_peers to true to allocate pins to it`
       )
     }
     const request: AllocationRequest = {
@@ -251,7 +252,7 @@ export class PinPipeline {
         if (!kept.some((other) => other.equals(part))) await this.#components.consensus.log.delete(part)
       }
     } catch (error) {
-      this.#components.log.warn(`the former shards of ${now.cid.toString()} stay pinned:`, errorText(error))
+      this.#components.log.warn(`failed to unpin the old shards of ${now.cid.toString()}:`, errorText(error))
     }
   }
 

@@ -75,7 +75,7 @@ function checkType (pin: Pin): void {
       break
     case 'shard-pin':
       if (pin.maxDepth !== 1 && pin.maxDepth !== 2) {
-        refuse('must pin shards go depth 1, or 2 where their links take several nodes')
+        refuse('must pin shards go depth 1 (or 2 if their links span several nodes)')
       }
       break
     case 'clusterdag-pin':

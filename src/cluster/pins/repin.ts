@@ -19,7 +19,7 @@ const concurrency = 64
 const progressInterval = 10_000
 /** Maximum number of lost peers to track. The oldest are evicted first. */
 const maxGone = 4096
-/** Maximum number of pin holders to track. Once this limit is reached, every peer is assumed to hold pins. */
+/** Maximum number of peers tracked as holding pins. Once this limit is reached, every peer is assumed to hold pins. */
 const maxHolders = 4096
 /** Initial and maximum backoff, in ms, for retrying failed re-allocations. */
 const firstRetry = 60_000
@@ -60,7 +60,7 @@ export class Repinner {
   readonly #gone = new LruMap<string, PeerId>(maxGone)
   /** Peers that have or had allocations. Complete only after the first full scan of the pinset. */
   readonly #holders = new Set<string>()
-  #areAllRead = false
+  #isScanned = false
 
   constructor (components: Components) {
     this.#components = components
@@ -79,15 +79,15 @@ export class Repinner {
   async peerLost (peer: PeerId, options: AbortOptions): Promise<void> {
     const { self, options: { disableRepinning, followerMode }, clock, monitor } = this.#components
     if (disableRepinning || followerMode || peer.equals(self)) return
-    // Ignore a tab without pins: tabs come and go often, and losing one does not change the closest peer.
+    // Ignore a browser tab that holds no pins. Tabs disconnect often, and are never responsible for repinning.
     if (monitor.latestPing(peer)?.light === true && !this.#mayHold(peer)) return
     this.#gone.set(peer.toString(), peer)
-    let isLeft = await this.#round(options)
+    let hasPending = await this.#round(options)
     if (this.#isRetrying) return
-    this.#isRetrying = isLeft
-    for (let failures = 1; isLeft; failures++) {
+    this.#isRetrying = hasPending
+    for (let failures = 1; hasPending; failures++) {
       await clock.sleep(backoffTime(failures, firstRetry, longestRetry), options)
-      isLeft = await this.#round(options)
+      hasPending = await this.#round(options)
     }
     this.#isRetrying = false
   }
@@ -99,13 +99,13 @@ export class Repinner {
       options.signal?.throwIfAborted()
       if ((clockLead(this.#components) ?? 0) > 0) {
         this.#components.log.warn(
-          'the clock of this peer is ahead of the others, so that they seem gone: nothing is re-allocated'
+          'repinning skipped: the clock of this peer is ahead, so the other peers appear to be offline'
         )
         return true
       }
       const lost = this.#stillGone()
       if (!lost.some((peer) => this.#mayHold(peer))) return false
-      // A Raft follower retries later, because it may have become the leader by then.
+      // A Raft follower does not repin. It returns true to retry later, because it may have become the leader by then.
       return this.#components.consensus.isInCharge?.() === false
         || await this.#repinFrom(() => this.#stillGone(), await closestFor(this.#components, lost), options)
     }).catch((error: unknown) => {
@@ -118,7 +118,7 @@ export class Repinner {
   /** Moves every pin away from a peer that is to be removed, unless repinning is disabled. */
   async vacate (peer: PeerId, options: AbortOptions = {}): Promise<void> {
     if (this.#components.options.disableRepinning) {
-      this.#components.log.warn('repinning is disabled: the pins of the peer are not re-allocated', peer.toString())
+      this.#components.log.warn('repinning is disabled: not re-allocating the pins of peer', peer.toString())
       return
     }
     await this.#repinFrom(() => [peer], () => true, options)
@@ -134,11 +134,11 @@ export class Repinner {
   }
 
   #mayHold (peer: PeerId): boolean {
-    return !this.#areAllRead || this.#holders.size >= maxHolders || this.#holders.has(peer.toString())
+    return !this.#isScanned || this.#holders.size >= maxHolders || this.#holders.has(peer.toString())
   }
 
   /** Re-allocates the pins of the lost peers. Returns true if any pin could not be re-allocated. */
-  async #repinFrom (lost: Round['lost'], isMine: (cid: CID) => boolean, options: AbortOptions): Promise<boolean> {
+  async #repinFrom (lost: Round['lost'], isResponsible: (cid: CID) => boolean, options: AbortOptions): Promise<boolean> {
     const { consensus: { log: { pinset } }, clock, log } = this.#components
     const names = new Set(lost().map(String))
     const round: Round = { lost, scanned: 0, moved: 0, failed: 0, loggedAt: clock.now() }
@@ -149,7 +149,7 @@ export class Repinner {
       await Promise.all(cids.map((cid) => this.#repin(cid, round, options)))
     }
     log.info(
-      `re-allocating what is lost with ${[...names].slice(0, namedPeers).join(', ')}${
+      `re-allocating the pins of ${[...names].slice(0, namedPeers).join(', ')}${
         names.size > namedPeers ? ` and ${names.size - namedPeers} others` : ''
       }`
     )
@@ -160,13 +160,13 @@ export class Repinner {
         for (const holder of allocations ?? []) this.#holds(holder)
         if (allocations?.some((holder) => names.has(holder)) !== true) continue
         const cid = CID.parse(text)
-        if (isMine(cid) && group.push(cid) >= concurrency) await flush()
+        if (isResponsible(cid) && group.push(cid) >= concurrency) await flush()
       }
       this.#logProgress(round)
     }
-    this.#areAllRead = true
+    this.#isScanned = true
     await flush()
-    log.info(`re-allocated ${round.moved} pins; ${round.failed} could not be`)
+    log.info(`re-allocated ${round.moved} pins, ${round.failed} failed`)
     return round.failed > 0
   }
 
@@ -175,7 +175,7 @@ export class Repinner {
     if (timeSince(clock, round.loggedAt) < progressInterval) return
     round.loggedAt = clock.now()
     log.info(
-      `re-allocating: ${round.scanned} of ${pinset.count()} pins looked at, ${round.moved} re-allocated, ${round.failed} could not be`
+      `re-allocating: ${round.scanned} of ${pinset.count()} pins scanned, ${round.moved} re-allocated, ${round.failed} failed`
     )
   }
 
@@ -190,7 +190,7 @@ export class Repinner {
       // Leave the pin as it is if no copy is reachable. New holders could not fetch the content, and the old holder, if
       // it is a Go peer, would unpin the only copy when it returns.
       if (!await replicas.canReallocate(pin, options)) {
-        throw new Error('no reachable holder confirms that it has the content')
+        throw new Error('no reachable peer has confirmed that it stores the content')
       }
       await consensus.log.put(moved, { ...options, unlessChanged: pin })
       round.moved++
@@ -200,7 +200,7 @@ export class Repinner {
       if (round.failed++ >= loggedFailures) return
       const candidates = candidatesIn(error)
       log.warn(
-        `${cid.toString()} could not be re-allocated:`,
+        `failed to re-allocate ${cid.toString()}:`,
         errorText(error),
         ...candidates === undefined ? [] : [candidatesText(candidates)]
       )

@@ -56,29 +56,29 @@ const ownMetrics: readonly ClusterMetric[] = [
   metric(
     'gauge',
     'pins_pin_queued_oldest_seconds',
-    'How long the pin waits that waits longest',
+    'Age in seconds of the oldest queued pin',
     ({ sync, now }) => sync.oldestQueued === undefined ? 0 : Math.max(0, now - sync.oldestQueued) / 1000
   ),
-  metric('gauge', 'crdt_heads', 'Heads of the pinset here', ({ sync }) => sync.heads),
+  metric('gauge', 'crdt_heads', 'Current number of CRDT heads', ({ sync }) => sync.heads),
   metric(
     'gauge',
     'crdt_height',
-    'Depth of the DAG of the pinset: priority of the highest head',
+    'Height of the CRDT DAG (priority of the highest head)',
     ({ sync }) => sync.height
   ),
-  metric('gauge', 'crdt_blocks_synced', 'Blocks of the pinset merged here', ({ sync }) => sync.synced),
+  metric('gauge', 'crdt_blocks_synced', 'Number of CRDT blocks merged by this peer', ({ sync }) => sync.synced),
   metric(
     'gauge',
     'crdt_blocks_known',
-    'Blocks of the pinset known to exist, merged ones included',
+    'Number of CRDT blocks known to exist, including merged blocks',
     ({ sync }) => sync.known
   ),
-  metric('gauge', 'crdt_blocks_wanted', 'Blocks missing below merged ones', ({ sync }) => sync.wanted),
-  metric('gauge', 'crdt_queue', 'Blocks that are fetched now, or next', ({ sync }) => sync.queue),
+  metric('gauge', 'crdt_blocks_wanted', 'Number of missing CRDT blocks that merged blocks link to', ({ sync }) => sync.wanted),
+  metric('gauge', 'crdt_queue', 'Number of CRDT blocks being fetched or queued', ({ sync }) => sync.queue),
   metric(
     'gauge',
     'crdt_dirty',
-    '1 when blocks are missing, or the store was marked to be looked through',
+    '1 if CRDT blocks are missing or the store is marked for repair',
     ({ sync }) => sync.dirty ? 1 : 0
   ),
   metric('counter', 'crdt_commits', 'Deltas written by this peer', ({ measures }) => measures.commits),
@@ -91,13 +91,13 @@ const ownMetrics: readonly ClusterMetric[] = [
   metric(
     'counter',
     'received_bytes',
-    'Bytes received from members, by protocol',
+    'Bytes received from cluster peers, by protocol',
     (from) => byProtocol(from, ({ totalIn }) => totalIn)
   ),
   metric(
     'counter',
     'sent_bytes',
-    'Bytes sent to members, by protocol',
+    'Bytes sent to cluster peers, by protocol',
     (from) => byProtocol(from, ({ totalOut }) => totalOut)
   )
 ]

@@ -11,16 +11,18 @@ type Monitor = Pick<PeerContext['monitor'], 'latestPing'>
 /** Statuses that do not say whether the reporting peer stores the content. */
 const elsewhere: ReadonlySet<string | undefined> = new Set([undefined, 'remote', 'unpinned', 'cluster_error'])
 
-/** Returns the entries of `failed` that should be reported. `answers` gives the status on each peer that responded. */
+/**
+ * Returns the entries of `failed` that should be reported. `responses` returns the status on each peer that responded.
+ */
 export function reportedFailures<T> (
   monitor: Monitor,
   failed: Iterable<readonly [PeerId, T]>,
-  answers: () => Iterable<readonly [PeerId, string | undefined]>
+  responses: () => Iterable<readonly [PeerId, string | undefined]>
 ): ReadonlyArray<readonly [PeerId, T]> {
   const isTab = (peer: PeerId): boolean => monitor.latestPing(peer)?.light === true
   const all = [...failed]
   const servers = all.filter(([peer]) => !isTab(peer))
   if (servers.length === all.length) return all
-  for (const [peer, status] of answers()) if (!elsewhere.has(status) && !isTab(peer)) return servers
+  for (const [peer, status] of responses()) if (!elsewhere.has(status) && !isTab(peer)) return servers
   return all
 }

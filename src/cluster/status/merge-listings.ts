@@ -21,7 +21,7 @@ export type Answers<T> = ReadonlyArray<readonly [peer: PeerId, item: T]>
 
 export interface MergeOptions<T extends Keyed, R> {
   /** Builds one result from the peers' entries for a CID (at least one) and from the peers whose listings failed. */
-  readonly join: (answers: Answers<T>, failures: ReadonlyMap<PeerId, unknown>) => R
+  readonly join: (entries: Answers<T>, failures: ReadonlyMap<PeerId, unknown>) => R
   /** Called when a peer's listing fails, unless the peer denied authorization. */
   readonly onFailure: (peer: PeerId, error: unknown) => void
 }
@@ -82,7 +82,7 @@ class Cursor<T extends Keyed> {
   }
 
   #check (): void {
-    if (this.head !== undefined && this.head.key <= this.#last) throw new Error('listing is not in order')
+    if (this.head !== undefined && this.head.key <= this.#last) throw new Error('pin listing is not sorted by key')
   }
 }
 
@@ -149,7 +149,7 @@ function lowest<T extends Keyed> (cursors: ReadonlyArray<Cursor<T>>): ReadonlyAr
   return key === undefined ? [] : cursors.filter(({ head }) => head?.key === key)
 }
 
-const tooLong = (limit: number): Error => new Error(`listing of more than ${limit} pins`)
+const tooLong = (limit: number): Error => new Error(`listing exceeds the limit of ${limit} pins`)
 
 /** Buffers all items and yields them sorted by key. The last item for a CID wins. */
 async function* sortedByKey<T extends Keyed> (

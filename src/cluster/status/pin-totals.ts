@@ -1,4 +1,4 @@
-/** Adds the total size to pin progress events, if the root block states it. */
+/** Adds the DAG's total size to pin progress events, if the root block declares that size. */
 import type { CID } from 'multiformats/cid'
 import { LruMap } from '../../collections/bounded-map.ts'
 import type { AbortOptions } from '../../component.ts'
@@ -40,7 +40,7 @@ export class PinTotals {
 
   #readTotal (cid: CID, key: string): void {
     this.#totals.set(key, undefined)
-    this.#components.spawn('reading a root', async (options) => {
+    this.#components.spawn('root block read', async (options) => {
       const root = await this.#components.connector.blockGetLocal(cid, options).catch(() => undefined)
       if (!this.#totals.has(key)) return
       // The root block is not stored yet. Clear the entry so that the next progress event reads it again.

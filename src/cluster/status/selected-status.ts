@@ -1,6 +1,6 @@
 /**
- * Gets the status of selected pins. A full listing makes every peer list its whole IPFS and send all its pins, so a few
- * pins are cheaper to query individually.
+ * Gets the status of selected pins. A small selection is queried pin by pin, because a full listing makes every peer
+ * list and send all its pins.
  */
 import { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../component.ts'

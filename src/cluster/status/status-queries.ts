@@ -49,16 +49,16 @@ export class StatusQueries {
     const members = await this.members()
     const { pin } = query
     const others = pin?.allocations.filter((peer) => !has(members, peer) && this.#isHeldBy(pin, peer, members)) ?? []
-    const answers = await this.#queryAll(method, [query], members, [...members, ...others], options)
-    return this.#join(query, members, answers)
+    const responses = await this.#queryAll(method, [query], members, [...members, ...others], options)
+    return this.#join(query, members, responses)
   }
 
   /** Returns the cluster-wide statuses of several CIDs for a listing. Includes only peers in the peerset. */
   async many (cids: readonly CID[], options: AbortOptions, lost: LostPeers): Promise<readonly GlobalPinInfo[]> {
     const all = await Promise.all(cids.map(async (cid) => await this.#find(cid, options)))
     const members = await this.members()
-    const answers = await this.#queryAll('PinTracker.Status', all, members, members, options, lost)
-    return all.map((query) => this.#join(query, members, answers))
+    const responses = await this.#queryAll('PinTracker.Status', all, members, members, options, lost)
+    return all.map((query) => this.#join(query, members, responses))
   }
 
   async #find (cid: CID, options: AbortOptions): Promise<Query> {
@@ -81,7 +81,7 @@ export class StatusQueries {
     options: AbortOptions,
     lost?: LostPeers
   ): Promise<ReadonlyArray<readonly [PeerId, PeerResponse]>> {
-    const answers = await Promise.all(peers.map(async (peer) => {
+    const responses = await Promise.all(peers.map(async (peer) => {
       const held = all.flatMap(({ cid, pin }) => pin !== undefined && this.#isHeldBy(pin, peer, members) ? [cid] : [])
       return [
         peer,
@@ -89,13 +89,13 @@ export class StatusQueries {
       ] as const
     }))
     options.signal?.throwIfAborted()
-    return answers
+    return responses
   }
 
   #join (
     { cid, pin }: Query,
     members: readonly PeerId[],
-    answers: ReadonlyArray<readonly [PeerId, PeerResponse]>
+    responses: ReadonlyArray<readonly [PeerId, PeerResponse]>
   ): GlobalPinInfo {
     const { monitor, clock } = this.#components
     const now = clock.now()
@@ -105,15 +105,15 @@ export class StatusQueries {
     }
     const wasQueried = ([peer]: readonly [PeerId, PeerResponse]): boolean =>
       pin !== undefined && this.#isHeldBy(pin, peer, members)
-    for (const each of answers) if (!wasQueried(each)) fillIn(each[0], pin === undefined ? 'unpinned' : 'remote')
+    for (const each of responses) if (!wasQueried(each)) fillIn(each[0], pin === undefined ? 'unpinned' : 'remote')
     const infos: Array<readonly [PeerId, PinInfo['status']]> = []
     const failed: Array<readonly [PeerId, unknown]> = []
-    for (const [peer, answer] of answers.filter(wasQueried)) {
-      const info = 'infos' in answer ? answer.infos.get(cid) : undefined
+    for (const [peer, response] of responses.filter(wasQueried)) {
+      const info = 'infos' in response ? response.infos.get(cid) : undefined
       if (info !== undefined) {
         infos.push([peer, info.status])
         builder.add(info)
-      } else if ('error' in answer && !isAuthorizationError(answer.error)) failed.push([peer, answer.error])
+      } else if ('error' in response && !isAuthorizationError(response.error)) failed.push([peer, response.error])
     }
     for (const [peer, error] of reportedFailures(monitor, failed, () => infos)) {
       fillIn(peer, 'cluster_error', errorText(error))
@@ -174,7 +174,7 @@ export class StatusQueries {
       if (cid === undefined) break
       infos.set(cid, { ...info, cid, peer })
     }
-    if (infos.size < cids.length) throw new RpcError(`${infos.size} answers about ${cids.length} pins`, 'client')
+    if (infos.size < cids.length) throw new RpcError(`expected ${cids.length} pin statuses, received ${infos.size}`, 'client')
     return infos
   }
 }

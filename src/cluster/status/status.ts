@@ -25,10 +25,7 @@ import { StatusQueries } from './status-queries.ts'
 
 type Components = Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'tracker' | 'rpc' | 'clock' | 'log'>
 
-/**
- * Lower bound of the limit on entries in another peer's listing. The limit otherwise depends on the size of the local
- * pinset.
- */
+/** A remote peer's listing may always have this many entries. The limit is higher if the local pinset is large. */
 const minListed = 100_000
 
 /** Queries the local tracker and the trackers of other peers. */
@@ -85,11 +82,11 @@ export class StatusService {
       return
     }
     const lost: LostPeers = new Map()
-    const ask = async (cids: readonly CID[]): Promise<readonly GlobalPinInfo[]> =>
+    const query = async (cids: readonly CID[]): Promise<readonly GlobalPinInfo[]> =>
       local
         ? await Promise.all(cids.map(async (cid) => await this.status(cid, { local, signal })))
         : await this.#queries.many(cids, { signal }, lost)
-    yield* selectedLines({ pinset: this.#components.consensus.log.pinset, ask, list }, filter, { ...selection, signal })
+    yield* selectedLines({ pinset: this.#components.consensus.log.pinset, ask: query, list }, filter, { ...selection, signal })
   }
 
   async *#lines (
@@ -98,18 +95,18 @@ export class StatusService {
     { local, signal }: LocalOptions
   ): AsyncGenerator<readonly string[]> {
     const { self, tracker, rpc } = this.#components
-    const here = (abort: AbortOptions): AsyncIterable<readonly StatusText[]> =>
+    const listLocal = (abort: AbortOptions): AsyncIterable<readonly StatusText[]> =>
       tracker.statusTexts(filter, { ...range, ...abort })
     if (local === true) {
       const peer = self.toString()
-      for await (const chunk of here({ signal })) {
+      for await (const chunk of listLocal({ signal })) {
         yield chunk.map(({ summary, short }) => globalText(summary, [[peer, short]]))
       }
       return
     }
-    const there = (peer: PeerId, abort: AbortOptions): AsyncIterable<readonly StatusText[]> =>
+    const listRemote = (peer: PeerId, abort: AbortOptions): AsyncIterable<readonly StatusText[]> =>
       textsOf(rpc.chunks(peer, 'PinTracker.StatusAll', [filter], abort), range)
-    yield* this.#listAll(here, there, joinTexts(this.#components), { signal })
+    yield* this.#listAll(listLocal, listRemote, joinTexts(this.#components), { signal })
   }
 
   async *recoverAll (options: LocalOptions = {}): AsyncGenerator<GlobalPinInfo> {
@@ -122,25 +119,25 @@ export class StatusService {
   }
 
   async *#values (
-    here: (options: AbortOptions) => AsyncIterable<PinInfo>,
-    there: (peer: PeerId, options: AbortOptions) => AsyncIterable<PinInfo>,
+    listLocal: (options: AbortOptions) => AsyncIterable<PinInfo>,
+    listRemote: (peer: PeerId, options: AbortOptions) => AsyncIterable<PinInfo>,
     { local = false, signal }: LocalOptions
   ): AsyncGenerator<GlobalPinInfo> {
     if (local) {
-      for await (const info of here({ signal })) yield globalOf(info)
+      for await (const info of listLocal({ signal })) yield globalOf(info)
       return
     }
     for await (const chunk of this.#listAll(
-      (abort) => singly(here(abort), infoItem),
-      (peer, abort) => singly(there(peer, abort), infoItem),
+      (abort) => singly(listLocal(abort), infoItem),
+      (peer, abort) => singly(listRemote(peer, abort), infoItem),
       joinInfos(this.#components),
       { signal }
     )) yield* chunk
   }
 
   async *#listAll<T extends Keyed, R> (
-    here: (options: AbortOptions) => AsyncIterable<readonly T[]>,
-    there: (peer: PeerId, options: AbortOptions) => AsyncIterable<readonly T[]>,
+    listLocal: (options: AbortOptions) => AsyncIterable<readonly T[]>,
+    listRemote: (peer: PeerId, options: AbortOptions) => AsyncIterable<readonly T[]>,
     join: MergeOptions<T, R>['join'],
     options: AbortOptions
   ): AsyncGenerator<readonly R[]> {
@@ -152,12 +149,12 @@ export class StatusService {
     const lost = new Map(members.map((peer) => [peer.toString(), new AbortController()]))
     // Abort a peer's listing when its ping expires. Otherwise a crashed peer would block the listing forever.
     const unsubscribe = monitor.onAlert((alert) => {
-      if (alert.name === 'ping') lost.get(alert.peer.toString())?.abort(new Error('the peer is gone: its ping expired'))
+      if (alert.name === 'ping') lost.get(alert.peer.toString())?.abort(new Error('the peer is offline: its ping expired'))
     })
     const limit = Math.max(minListed, 4 * consensus.log.pinset.count())
     const { synced, known } = consensus.progress()
     const open = async (peer: PeerId): Promise<Listing<T>> => {
-      if (peer.equals(self)) return { peer, items: here({ signal: given }), sorted: true, limit: Infinity }
+      if (peer.equals(self)) return { peer, items: listLocal({ signal: given }), sorted: true, limit: Infinity }
       const gone = lost.get(peer.toString())?.signal
       const signal = anySignal([given, gone])
       signals.push(signal)
@@ -165,7 +162,7 @@ export class StatusService {
         const sorted = await this.#versions.isPinswarm(peer, { signal })
         // Do not limit a sorted listing while the local pinset is still syncing, because the local pin count is then
         // too low. This is safe because sorted listings are not buffered.
-        return { peer, items: there(peer, { signal }), sorted, limit: sorted && synced < known ? Infinity : limit }
+        return { peer, items: listRemote(peer, { signal }), sorted, limit: sorted && synced < known ? Infinity : limit }
       } catch (error) {
         return { peer, items: failed(error), sorted: true, limit }
       }
@@ -223,9 +220,9 @@ async function* textsOf (
 }
 
 /** Returns the CID that these entries refer to. */
-function cidOf (answers: Answers<Keyed>): CID {
-  const [first] = answers
-  if (first === undefined) throw new Error('nothing to join')
+function cidOf (entries: Answers<Keyed>): CID {
+  const [first] = entries
+  if (first === undefined) throw new Error('no statuses to merge')
   return keyToCid(first[1].key)
 }
 
@@ -245,31 +242,31 @@ const placeholderFor = ({ monitor, clock }: Named, cid: CID, peer: PeerId, error
  * peer ID in the entry.
  */
 const joinInfos =
-  (parts: Named) => (answers: Answers<InfoItem>, failures: ReadonlyMap<PeerId, unknown>): GlobalPinInfo => {
-    const cid = cidOf(answers)
+  (parts: Named) => (entries: Answers<InfoItem>, failures: ReadonlyMap<PeerId, unknown>): GlobalPinInfo => {
+    const cid = cidOf(entries)
     const builder = new GlobalInfoBuilder()
-    for (const [peer, { info }] of answers) builder.add({ ...info, peer })
+    for (const [peer, { info }] of entries) builder.add({ ...info, peer })
     const reported = reportedFailures(
       parts.monitor,
       failures,
-      () => answers.map(([peer, { info }]) => [peer, info.status])
+      () => entries.map(([peer, { info }]) => [peer, info.status])
     )
     for (const [peer, error] of reported) builder.add(placeholderFor(parts, cid, peer, error))
     return builder.build(cid, parts.clock.now())
   }
 
 /** Like `joinInfos`, but builds a JSON line. The last entry that is not an error provides the pin's details. */
-const joinTexts = (parts: Named) => (answers: Answers<StatusText>, failures: ReadonlyMap<PeerId, unknown>): string => {
-  const shorts = answers.map(([peer, { short }]) => [peer.toString(), short] as const)
-  const described = answers.findLast(([, { isError }]) => isError !== true) ?? answers[0]
-  if (described === undefined) throw new Error('nothing to join')
+const joinTexts = (parts: Named) => (entries: Answers<StatusText>, failures: ReadonlyMap<PeerId, unknown>): string => {
+  const shorts = entries.map(([peer, { short }]) => [peer.toString(), short] as const)
+  const described = entries.findLast(([, { isError }]) => isError !== true) ?? entries[0]
+  if (described === undefined) throw new Error('no statuses to merge')
   const reported = reportedFailures(
     parts.monitor,
     failures,
-    () => answers.map(([peer, { short }]) => [peer, /"status":"(\w+)"/.exec(short)?.[1]])
+    () => entries.map(([peer, { short }]) => [peer, /"status":"(\w+)"/.exec(short)?.[1]])
   )
   const placeholders = reported.map(([peer, error]) =>
-    [peer.toString(), shortText(placeholderFor(parts, cidOf(answers), peer, error))] as const
+    [peer.toString(), shortText(placeholderFor(parts, cidOf(entries), peer, error))] as const
   )
   return globalText(described[1].summary, [...shorts, ...placeholders])
 }

@@ -18,7 +18,7 @@ import { waitForIpfs } from './readiness.ts'
  * Delay in ms between a new connection and the extra ping that it triggers. Connections made within this delay share
  * one ping.
  */
-const greetingDelay = 1_000
+const connectPingDelay = 1_000
 
 export interface BackgroundComponents {
   readonly context: PeerContext
@@ -48,7 +48,7 @@ export class Background implements Startable {
   readonly #undo: Array<() => void> = []
   #isReady = false
   #isConsensusReady = false
-  #greeting = false
+  #isPingScheduled = false
   #triggers = 0
   #isPublishing = false
 
@@ -83,10 +83,10 @@ export class Background implements Startable {
         }
       }),
       transport.onConnect(() => {
-        this.#greet()
+        this.#schedulePing()
       }),
       transport.onDisconnect((peer) => {
-        this.spawn('looking for a member', async (abort) => {
+        this.spawn('peer liveness check', async (abort) => {
           await members.left(peer, abort)
         })
       }),
@@ -95,7 +95,7 @@ export class Background implements Startable {
       })
     )
     metrics.onIpfsBack(() => {
-      this.#ipfsIsBack()
+      this.#onIpfsRestored()
     })
     this.spawn('members', async ({ signal }) => {
       await members.run(signal)
@@ -108,12 +108,12 @@ export class Background implements Startable {
     this.spawn('start', async ({ signal }) => {
       await this.#becomeReady(signal)
     })
-    if (options.followerMode) this.#components.context.log.info('this peer follows: it changes nothing in the cluster')
+    if (options.followerMode) this.#components.context.log.info('follower mode: this peer does not change the pinset')
   }
 
   async stop (): Promise<void> {
     for (const undo of this.#undo.splice(0)) undo()
-    const reason = new Error('the peer stops')
+    const reason = new Error('the peer is stopping')
     this.#abort.abort(reason)
     this.#ready.reject(reason)
     while (this.#tasks.size > 0) await Promise.all(this.#tasks)
@@ -168,11 +168,11 @@ export class Background implements Startable {
 
   /** Announces this peer after it has joined a cluster, then connects its IPFS and recovers pins. */
   async joined (options: AbortOptions): Promise<void> {
-    // Nothing to do yet: the peer runs the same steps when it becomes ready.
+    // A peer that is not ready yet performs these steps when it becomes ready.
     if (!this.#isReady) return
     const { maintenance: upkeep, peers, context: { clock, options: { monitorPingInterval } } } = this.#components
     await this.announce(options)
-    this.spawn('connecting swarms', async (abort) => {
+    this.spawn('swarm connect', async (abort) => {
       await clock.sleep(monitorPingInterval, abort)
       await peers.connectSwarms(abort)
     })
@@ -185,16 +185,16 @@ export class Background implements Startable {
    * Recovers pins and reconnects the swarm after an IPFS restart. The restart closed the node's connections, and pins
    * attempted during the downtime have failed.
    */
-  #ipfsIsBack (): void {
-    // Nothing to do yet: the peer runs the same steps when it becomes ready.
+  #onIpfsRestored (): void {
+    // A peer that is not ready yet performs these steps when it becomes ready.
     if (!this.#isReady) return
     const { context: { log, options }, peers, maintenance: upkeep } = this.#components
-    log.info('IPFS answers again')
+    log.info('IPFS is responding again')
     this.spawn('recovery', async (abort) => {
       await upkeep.recover(abort)
     })
     if (options.connectSwarmsDelay > 0) {
-      this.spawn('connecting swarms', async (abort) => {
+      this.spawn('swarm connect', async (abort) => {
         await peers.connectSwarms(abort)
       })
     }
@@ -214,8 +214,8 @@ export class Background implements Startable {
     const { consensus, tracker, log } = context
     // Wait for the consensus and for IPFS in parallel, so that the state of IPFS is known even while the consensus is
     // not ready.
-    const agreeing = consensus.ready({ signal }).then(() => this.#isConsensusReady = true)
-    await Promise.all([agreeing, waitForIpfs(context, metrics, signal)])
+    const consensusReady = consensus.ready({ signal }).then(() => this.#isConsensusReady = true)
+    await Promise.all([consensusReady, waitForIpfs(context, metrics, signal)])
     await tracker.start()
     this.#isReady = true
     this.#startLoops()
@@ -257,7 +257,7 @@ export class Background implements Startable {
       })
     }
     if (kuboFeeder !== undefined) {
-      this.spawn('feeding kubos', async ({ signal }) => {
+      this.spawn('kubo feeder', async ({ signal }) => {
         await kuboFeeder.run(signal)
       })
     }
@@ -265,11 +265,11 @@ export class Background implements Startable {
       await metrics.publishPing(abort)
     })
     const duplicates = new DuplicateIdentityDetector(this.#components.context)
-    repeat('looking for a copy of this peer', duplicateCheckInterval, false, async (abort) => {
+    repeat('duplicate identity check', duplicateCheckInterval, false, async (abort) => {
       await duplicates.check(abort)
     })
     if (introductions !== undefined) {
-      repeat('meeting members', discoveryInterval, false, async (abort) => {
+      repeat('peer discovery', discoveryInterval, false, async (abort) => {
         await introductions.round(abort)
       })
     }
@@ -280,7 +280,7 @@ export class Background implements Startable {
       await upkeep.syncState(abort)
     })
     if (options.connectSwarmsDelay > 0) {
-      this.spawn('connecting swarms', async (abort) => {
+      this.spawn('swarm connect', async (abort) => {
         // Wait for other peers, because the machine may start before its network is up.
         do await clock.sleep(options.connectSwarmsDelay, abort)
         while ((await consensus.peerset.peers()).length === 1)
@@ -290,12 +290,12 @@ export class Background implements Startable {
   }
 
   /** Publishes an extra ping, so that a newly connected peer need not wait for the next regular one. */
-  #greet (): void {
-    if (this.#greeting || !this.#isReady) return
-    this.#greeting = true
-    this.spawn('greeting', async (abort) => {
-      await this.#components.context.clock.sleep(greetingDelay, abort)
-      this.#greeting = false
+  #schedulePing (): void {
+    if (this.#isPingScheduled || !this.#isReady) return
+    this.#isPingScheduled = true
+    this.spawn('ping after connect', async (abort) => {
+      await this.#components.context.clock.sleep(connectPingDelay, abort)
+      this.#isPingScheduled = false
       await this.#components.metrics.publishPing(abort)
     })
   }

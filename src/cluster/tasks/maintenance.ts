@@ -28,7 +28,7 @@ export class Maintenance {
   readonly #components: Components
   readonly #recoveredAtOnce: number
   readonly #clocks: ClockSkewReporter
-  #turn: Promise<unknown> = Promise.resolve()
+  #lastTask: Promise<unknown> = Promise.resolve()
   /**
    * `#recovery` is the most recently scheduled recovery, and `#nextRecovery` is set while a recovery waits to start.
    * Recoveries run one at a time.
@@ -61,15 +61,15 @@ export class Maintenance {
 
   async #recoverAll (options: AbortOptions): Promise<void> {
     const { clock, tracker } = this.#components
-    let begun = Infinity
-    for (let isLeft = true; isLeft;) {
-      isLeft = await this.#exclusive(options, async () => {
+    let startedAt = Infinity
+    for (let hasMore = true; hasMore;) {
+      hasMore = await this.#exclusive(options, async () => {
         this.#nextRecovery = undefined
-        const before = begun
-        begun = Math.min(begun, clock.now())
+        const before = startedAt
+        startedAt = Math.min(startedAt, clock.now())
         return await this.#recoverSome(before, options)
       })
-      while (isLeft && tracker.pinQueueSize() > this.#recoveredAtOnce / 50) await clock.sleep(pollInterval, options)
+      while (hasMore && tracker.pinQueueSize() > this.#recoveredAtOnce / 50) await clock.sleep(pollInterval, options)
     }
   }
 
@@ -97,13 +97,13 @@ export class Maintenance {
     const ahead = clockLead(this.#components)
     if (followerMode || ahead === undefined) return
     await this.#exclusive(options, async () => {
-      const isMine = await closestFor(this.#components)
+      const isResponsible = await closestFor(this.#components)
       const { pinset } = consensus.log
       for await (const { cid } of pinset.expired(clock.now() - ahead, options)) {
         options.signal?.throwIfAborted()
-        if (!isMine(cid)) continue
+        if (!isResponsible(cid)) continue
         try {
-          // Read the pin again, because it may have been renewed while others were unpinned.
+          // Read the pin again, because its expiry may have been extended while earlier pins were being unpinned.
           const pin = await pinset.get(cid, options)
           if (pin?.expireAt === undefined || pin.expireAt > clock.now() - ahead) continue
           await within(
@@ -112,21 +112,21 @@ export class Maintenance {
             options,
             async (limited) => await pipeline.unpin(cid, { ...limited, unlessChanged: pin })
           )
-          log.info('unpinned: the pin expired', cid.toString())
+          log.info('unpinned expired pin', cid.toString())
         } catch (error) {
           options.signal?.throwIfAborted()
-          log.error(`expired pin ${cid.toString()} could not be unpinned:`, errorText(error))
+          log.error(`failed to unpin expired pin ${cid.toString()}:`, errorText(error))
         }
       }
     })
   }
 
   async #exclusive<T> ({ signal }: AbortOptions, work: () => Promise<T>): Promise<T> {
-    const turn = this.#turn.then(async () => {
+    const task = this.#lastTask.then(async () => {
       signal?.throwIfAborted()
       return await work()
     })
-    this.#turn = turn.catch(() => {})
-    return await turn
+    this.#lastTask = task.catch(() => {})
+    return await task
   }
 }

@@ -15,7 +15,7 @@ const defaultInformerInterval = 30_000
  * TTL in ms of the last ping before shutdown. It is long enough for the ping to arrive unexpired despite a small clock
  * skew.
  */
-const farewellTtl = 10_000
+const finalPingTtl = 10_000
 /** Timeout in ms of the ID request to the local IPFS node. On timeout, the last known IPFS identity is used. */
 const ipfsIdTimeout = 5_000
 
@@ -26,7 +26,7 @@ export class MetricsPublisher {
   readonly #components: Components
   readonly #instance = crypto.getRandomValues(new Uint32Array(2)).reduce((text, part) => text + part.toString(36), '')
   #identity: PingValue
-  #ipfsAnswers = false
+  #isIpfsUp = false
   #onIpfsBack: (() => void) | undefined
 
   constructor (components: Components) {
@@ -41,7 +41,7 @@ export class MetricsPublisher {
 
   /** True if the last IPFS ID request succeeded. */
   get ipfsAnswers (): boolean {
-    return this.#ipfsAnswers
+    return this.#isIpfsUp
   }
 
   /** Sets the listener that is called when IPFS responds again after a failed request. */
@@ -60,18 +60,18 @@ export class MetricsPublisher {
       )
       if (error !== '') throw new Error(error)
       this.#identity = { ...this.#self(), ipfsId: id, ipfsAddresses: addresses.filter(isReachable) }
-      if (this.#ipfsAnswers) return
-      this.#ipfsAnswers = true
+      if (this.#isIpfsUp) return
+      this.#isIpfsUp = true
       this.#onIpfsBack?.()
     } catch (error) {
-      this.#ipfsAnswers = false
+      this.#isIpfsUp = false
       throw error
     }
   }
 
   async publishPing (options: AbortOptions = {}): Promise<void> {
     await this.refreshIdentity(options).catch((error: unknown) => {
-      this.#components.log.debug('IPFS does not tell its ID', errorText(error))
+      this.#components.log.debug('IPFS ID request failed:', errorText(error))
     })
     options.signal?.throwIfAborted()
     await this.#publishPing(Math.max(this.#defaultTtl, this.#components.options.leastMetricTtl()), options)
@@ -82,7 +82,7 @@ export class MetricsPublisher {
    * because a closing page has no time for it.
    */
   async publishFarewell (options: AbortOptions = {}): Promise<void> {
-    await this.#publishPing(farewellTtl, options)
+    await this.#publishPing(finalPingTtl, options)
   }
 
   /** Stores a placeholder ping for a peer, so that the peer counts as live until its real ping arrives. */
@@ -108,7 +108,7 @@ export class MetricsPublisher {
           expire,
           receivedAt: 0n
         }, options)
-      } else this.#components.log.warn('metric is not valid: not published', name)
+      } else this.#components.log.warn('not publishing invalid metric', name)
     }
   }
 

@@ -22,7 +22,7 @@ export async function waitForIpfs (
       return
     } catch (error) {
       signal.throwIfAborted()
-      if (attempt % logEvery === 0) log.warn('waiting for IPFS, which does not answer:', errorText(error))
+      if (attempt % logEvery === 0) log.warn('waiting for IPFS to respond:', errorText(error))
     }
     await clock.sleep(retryInterval, { signal })
   }

@@ -51,7 +51,7 @@ export async function* fileContent (
     }
   } finally {
     detach()
-    abort.abort(new Error('the file is not read any further'))
+    abort.abort(new Error('the file stream was closed'))
   }
 }
 
@@ -69,7 +69,7 @@ function contentOf (
   const node = unixFsNode(cid, block)
   if (node.kind !== 'raw' && node.kind !== 'file') throw new DecodeError(`block ${cid} is not part of a file`)
   if (size !== (node.kind === 'raw' ? BigInt(node.bytes.length) : node.size)) {
-    throw new DecodeError(`block ${cid} is not as long as the file says`)
+    throw new DecodeError(`the size of block ${cid} differs from the size that its parent declares`)
   }
   const children: Step[] = []
   let next = at + BigInt(node.bytes.length)

@@ -24,7 +24,7 @@ export async function followIpldLink (
     }
   }
   try {
-    // The first entry is the block itself.
+    // Skip the first entry of the walk, which is the starting block itself.
     for await (const entry of walkPath(`${cid}/${segments.join('/')}`, blocks)) if (entry.roots.length > 1) return entry
   } catch (error) {
     if (!(error instanceof Error && absent.has(error.name))) throw error

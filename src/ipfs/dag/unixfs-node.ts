@@ -92,7 +92,7 @@ function decodeUnixFs (
   try {
     node = dagPb.decode(bytes)
   } catch (error) {
-    throw new DecodeError(`block ${cid} does not parse`, { cause: error })
+    throw new DecodeError(`failed to decode block ${cid}`, { cause: error })
   }
   if (node.Data === undefined) return undefined
   try {
@@ -112,7 +112,7 @@ export function unixFsNode (cid: CID, bytes: Uint8Array): UnixFsNode {
     try {
       return linksIn(node, bytes)
     } catch (error) {
-      throw new DecodeError(`block ${cid} does not parse`, { cause: error })
+      throw new DecodeError(`failed to decode block ${cid}`, { cause: error })
     }
   }
   switch (unixfs.type) {
@@ -133,7 +133,7 @@ export function unixFsNode (cid: CID, bytes: Uint8Array): UnixFsNode {
 
 function file (cid: CID, node: dagPb.PBNode, unixfs: UnixFS): UnixFsNode {
   if (node.Links.length !== unixfs.blockSizes.length) {
-    throw new DecodeError(`block ${cid}: sizes and links do not agree`)
+    throw new DecodeError(`block ${cid} has different numbers of links and block sizes`)
   }
   const parts = node.Links.map(({ Hash }, index) => ({ cid: Hash, size: unixfs.blockSizes[index] ?? 0n }))
   const bytes = unixfs.data ?? new Uint8Array()

@@ -60,7 +60,10 @@ export class BlockFetcher {
     return await this.forPin(pin, cid, wanted)
   }
 
-  /** Aborts the fetches of these block keys after an upload. The waiting pins then read the blocks from the store. */
+  /**
+   * Aborts the running fetches of blocks that were just uploaded. The waiting pins then read these blocks from the
+   * store.
+   */
   uploaded (keys: ReadonlySet<string>): void {
     for (const [fetch, key] of this.#fetching) if (keys.has(key)) fetch.abort(new Error('the block was uploaded'))
   }

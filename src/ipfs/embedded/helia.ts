@@ -151,7 +151,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
   }
 
   async #close (): Promise<void> {
-    this.#stopped.abort(new Error('the IPFS has stopped'))
+    this.#stopped.abort(new Error('the IPFS node has stopped'))
     await this.#collecting
     await this.#check.idle()
     try {
@@ -351,9 +351,9 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
   async #collect (): Promise<void> {
     try {
       const removed = await evictUnpinned(this, { signal: this.#stopped.signal })
-      this.#log.info('the store was full: %d blocks that no pin reaches were removed', removed)
+      this.#log.info('the store was full: removed %d unpinned blocks', removed)
     } catch (error) {
-      if (!this.#stopped.signal.aborted) this.#log.warn('the store is full and could not be tidied: %s', error)
+      if (!this.#stopped.signal.aborted) this.#log.warn('the store is full, and garbage collection failed: %s', error)
     }
   }
 

@@ -78,7 +78,7 @@ class Search implements LostPinSearch {
   }
 
   async stop (): Promise<void> {
-    this.#abort.abort(new Error('the search is stopped'))
+    this.#abort.abort(new Error('the search was stopped'))
     await this.#running
   }
 
@@ -93,9 +93,9 @@ class Search implements LostPinSearch {
       const roots = await this.#checkRoots(signal)
       await this.#clock.sleep(this.#options.delay, { signal })
       const whole = await this.#readBack(signal)
-      this.#log.info('%d pins are here, %d of them read back, %d were lost', roots, whole, this.#lost)
+      this.#log.info('pin check finished: %d roots found, %d pins fully verified, %d incomplete', roots, whole, this.#lost)
     } catch (error) {
-      if (!signal.aborted) this.#log.warn('what is here could not be checked: %s', errorText(error))
+      if (!signal.aborted) this.#log.warn('failed to check the stored pins: %s', errorText(error))
     }
   }
 
@@ -126,7 +126,7 @@ class Search implements LostPinSearch {
 
   async #isWanted (cid: CID): Promise<boolean> {
     if (await this.#components.isWanted?.(cid) !== false) return true
-    this.#log.info('%s is held and in no pinset: it is given up', cid)
+    this.#log.info('unpinning %s, which is no longer in the pinset', cid)
     await this.#records.delete(cid)
     return false
   }
@@ -141,14 +141,14 @@ class Search implements LostPinSearch {
       after: cursor === undefined ? undefined : new TextDecoder().decode(cursor)
     })) {
       if (record.isIncomplete) continue
-      const begun = this.#clock.now()
+      const startedAt = this.#clock.now()
       const { bytes, missing } = await this.#read(record, signal)
       if (missing === undefined || !await this.#markLost(record.cid, missing)) whole++
       await store.batch([{ type: 'put', key: cursorKey, value: new TextEncoder().encode(record.cid.toString()) }], {
         signal
       })
-      const pause = bytes * 1000 / this.#options.rate - timeSince(this.#clock, begun)
-      if (pause > 0) await this.#clock.sleep(pause, { signal })
+      const delay = bytes * 1000 / this.#options.rate - timeSince(this.#clock, startedAt)
+      if (delay > 0) await this.#clock.sleep(delay, { signal })
     }
     await store.batch([{ type: 'del', key: cursorKey }], { signal })
     return whole
@@ -187,11 +187,11 @@ class Search implements LostPinSearch {
     if ((await this.#records.get(cid)).maxDepth === undefined || await this.#components.storage.has(missing)) {
       return false
     }
-    this.#log.warn('%s is not whole any more: %s is missing', cid, missing)
+    this.#log.warn('pin %s is incomplete: block %s is missing', cid, missing)
     await this.#records.markIncomplete(cid, new BlockNotFoundError(missing).message)
     this.#lost++
     await this.#components.onLost(cid).catch((error: unknown) => {
-      this.#log.warn('%s is not seen to: %s', cid, errorText(error))
+      this.#log.warn('failed to recover %s: %s', cid, errorText(error))
     })
     return true
   }

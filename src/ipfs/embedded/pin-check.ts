@@ -72,7 +72,7 @@ export class PinCheck {
     try {
       await remove?.()
     } finally {
-      // Invalidate the progress again, because a pass that started before the block was removed may have found it
+      // Reset the saved progress again, because a pass that started before the removal may have seen the block as
       // present.
       if (remove !== undefined) await this.#invalidate()
       this.#requests++

@@ -71,6 +71,6 @@ export async function fetchRemote (
     throw full ?? new BlockNotFoundError(cid, { cause: error })
   } finally {
     detach()
-    either.abort(new Error('another source had the block'))
+    either.abort(new Error('the block fetch has ended'))
   }
 }

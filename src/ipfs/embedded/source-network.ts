@@ -116,7 +116,7 @@ export class SourceNetwork implements ContentNetwork {
       signal?.throwIfAborted()
       throw error
     } finally {
-      either.abort(new Error('the block is there'))
+      either.abort(new Error('the block fetch has ended'))
       for (const detach of detachers) detach()
       await dialling
     }
@@ -161,10 +161,10 @@ export class SourceNetwork implements ContentNetwork {
           await link.dial(addresses, options)
         })
         this.#unreachable.delete(peer)
-        this.#log.debug('connected to the IPFS of %s', peer)
+        this.#log.debug('connected to IPFS node %s', peer)
       } catch (error) {
         this.#failed.set(peer, this.#clock.now())
-        this.#log.debug('could not connect to the IPFS %s: %s', peer, error)
+        this.#log.debug('failed to connect to IPFS node %s: %s', peer, error)
         this.#warnUnreachable(peer, error)
       } finally {
         this.#dialling.delete(peer)
@@ -194,7 +194,7 @@ export class SourceNetwork implements ContentNetwork {
       const dialable = addresses.filter(this.#components.isDialable)
       if (name === undefined) continue
       if (dialable.length > 0) void this.#dial(name, dialable)
-      else this.#warnUnreachable(name, 'it has no address that can be dialled from here')
+      else this.#warnUnreachable(name, 'no dialable address')
     }
   }
 
@@ -203,7 +203,7 @@ export class SourceNetwork implements ContentNetwork {
     if (!this.#fed.has(name) || this.#unreachable.has(name) || this.#stopped.signal.aborted) return
     this.#unreachable.add(name)
     this.#log.warn(
-      'the kubo %s of a member cannot be reached, and gets nothing that only this peer has: %s',
+      'kubo node %s of a cluster peer is unreachable, so it cannot fetch content that only this peer has: %s',
       name,
       errorText(reason)
     )

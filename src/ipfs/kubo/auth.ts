@@ -24,4 +24,4 @@ export function kuboAuthHeader (secret: string): string | undefined {
 export const authSecretError = (secret: string): string | undefined =>
   secret === '' || kuboAuthHeader(secret) !== undefined
     ? undefined
-    : 'must be what AuthSecret is in API.Authorizations of kubo: basic:USER:PASSWORD or bearer:TOKEN'
+    : 'must be an AuthSecret from API.Authorizations in kubo: basic:USER:PASSWORD or bearer:TOKEN'

@@ -63,7 +63,7 @@ export class KuboBlockWriter {
       // Stop using CAR imports if the failure would repeat: the credentials may not allow the call, a proxy may not
       // know it, or a kubo from 2022 may require roots.
       this.#canImport = error.code === 500 && !error.reason.includes('root')
-      log.debug('kubo does not import blocks: %s', error.reason)
+      log.debug('CAR import failed, falling back to block/put: %s', error.reason)
       return false
     }
     measures.blockPuts++
@@ -88,7 +88,7 @@ export class KuboBlockWriter {
         measures.bytesAdded += sent.bytes.length
         yield sent.cid
       }
-      if (stored < blocks.length) throw new IpfsUnreachableError(`IPFS stored ${stored} of ${blocks.length} blocks`)
+      if (stored < blocks.length) throw new IpfsUnreachableError(`IPFS stored only ${stored} of ${blocks.length} blocks`)
     } catch (error) {
       measures.blockPutErrors++
       throw error

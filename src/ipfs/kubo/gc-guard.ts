@@ -155,8 +155,8 @@ export class KuboGcGuard {
     const examined = new Map<string, boolean>()
     for (let attempt = 1;; attempt++) {
       const isLast = timeSince(clock, startedAt) >= maxWait
-      // List the uploads before the pins. An upload that is no longer listed has either been pinned or is among the
-      // pending pins.
+      // Check the uploads before the pending pins, so that none is missed: an upload that has just left the list is
+      // either pinned or pending.
       const adds = [...this.#uploads(), ...await this.#pins(examined, options)]
       if (adds.length === 0) return
       if (isLast) {
@@ -200,9 +200,9 @@ export class KuboGcGuard {
   }
 
   /**
-   * Returns true if the CID is unpinned content that was added here, as opposed to a partial download, which can be
-   * fetched again. Any complete DAG counts as added, because its upload may have happened before a restart. A shard is
-   * not a complete DAG, so it is recognized only by its upload.
+   * Returns true if the CID is content that was added on this peer and is not pinned yet. A partial download does not
+   * count, because it can be fetched again. Any complete DAG counts, because it may have been uploaded before a
+   * restart. A shard is not a complete DAG, so it counts only if its upload was recorded.
    */
   async #isAdded (cid: CID, options: AbortOptions): Promise<boolean> {
     const { isPinned, isWhole } = this.#components

@@ -78,7 +78,7 @@ export class IpfsTimeoutError extends Error {
   override name = 'IpfsTimeoutError'
   /** @param timeout in milliseconds */
   constructor (path: string, timeout: number) {
-    super(`IPFS request (${path}) timed out: no answer within ${timeout / 1000} s`)
+    super(`IPFS request (${path}) timed out: no response within ${timeout / 1000} s`)
   }
 }
 
@@ -108,12 +108,12 @@ export const fetchPost: KuboPost = async (url, request) => {
 const batchConcurrency = 4
 
 const batchWith = (post: KuboPost): KuboPostAll => async (urls, request) => {
-  const answers: KuboReply[] = []
+  const responses: KuboReply[] = []
   await forEachConcurrently(urls.entries(), batchConcurrency, async ([index, url]) => {
     const { status, body } = await post(url, request)
-    answers[index] = { status, body: await collect(body, maxLine) }
+    responses[index] = { status, body: await collect(body, maxLine) }
   })
-  return answers
+  return responses
 }
 
 export interface KuboHttpOptions {
@@ -142,7 +142,7 @@ const throttleInterval = 1000
 export class KuboHttp {
   readonly #base: string
   readonly #post: KuboPost
-  readonly #ask: KuboPostAll
+  readonly #postAll: KuboPostAll
   readonly #authorization: string | undefined
   readonly #clock: Clock
   readonly #failuresBeforeBrake: number
@@ -153,7 +153,7 @@ export class KuboHttp {
   constructor (base: string, options: KuboHttpOptions = {}) {
     this.#base = `${base}/api/v0/`
     this.#post = options.post ?? fetchPost
-    this.#ask = options.ask ?? batchWith(this.#post)
+    this.#postAll = options.ask ?? batchWith(this.#post)
     this.#authorization = options.authorization
     this.#clock = options.clock ?? systemClock
     this.#failuresBeforeBrake = options.failuresBeforeBrake ?? 10
@@ -225,14 +225,14 @@ export class KuboHttp {
     const deadline = new Deadline(first, call)
     try {
       await this.#throttle(deadline.signal)
-      const answers = await this.#counted(
-        this.#ask(paths.map((path) => this.#base + path), {
+      const responses = await this.#counted(
+        this.#postAll(paths.map((path) => this.#base + path), {
           authorization: this.#authorization,
           signal: deadline.signal
         }),
         deadline
       )
-      return answers.map(({ status, body }) => {
+      return responses.map(({ status, body }) => {
         if (status !== 200) return { status, refused: this.#withAuthHint(status, reasonIn(body)) }
         const text = new TextDecoder().decode(body)
         return { value: text.trim() === '' ? undefined : parse(text) }
@@ -254,9 +254,9 @@ export class KuboHttp {
   /** Awaits a response, counting consecutive connection failures for throttling. */
   async #counted<Answer> (pending: Promise<Answer>, deadline: Deadline): Promise<Answer> {
     try {
-      const answer = await pending
+      const response = await pending
       this.#failures = 0
-      return answer
+      return response
     } catch (error) {
       if (deadline.reason === undefined) this.#failures++
       throw error
@@ -269,8 +269,8 @@ export class KuboHttp {
     const key = 'ipfs_connector.ipfshttp.node_authorization'
     return `${reason.replace(/\.$/, '')}. `
       + (this.#authorization === undefined
-        ? `Set ${key} to a login of its API.Authorizations`
-        : `The login in ${key} is not one of them, or its AllowedPaths lack this call`)
+        ? `Set ${key} to credentials from kubo's API.Authorizations`
+        : `The credentials in ${key} are not in API.Authorizations, or their AllowedPaths exclude this call`)
   }
 
   #unreachable (path: string, error: unknown): IpfsUnreachableError {
@@ -352,7 +352,7 @@ async function collect (source: AsyncIterable<Uint8Array>, limit: number): Promi
   let length = 0
   for await (const chunk of source) {
     length += chunk.length
-    if (length > limit) throw new DecodeError(`IPFS answered more than ${limit} bytes`)
+    if (length > limit) throw new DecodeError(`IPFS response exceeds the limit of ${limit} bytes`)
     chunks.push(chunk)
   }
   return concat(chunks)
@@ -365,7 +365,7 @@ export async function* lineChunks (source: AsyncIterable<Uint8Array>): AsyncGene
   for await (const chunk of source) {
     const lines = (rest + decoder.decode(chunk, { stream: true })).split('\n')
     rest = lines.pop() ?? ''
-    if (rest.length > maxLine) throw new DecodeError(`IPFS sent a line of more than ${maxLine} characters`)
+    if (rest.length > maxLine) throw new DecodeError(`IPFS response line exceeds the limit of ${maxLine} characters`)
     const whole = lines.filter((line) => line !== '')
     if (whole.length > 0) yield whole
   }
@@ -377,7 +377,7 @@ function parse (text: string): unknown {
   try {
     return JSON.parse(text) as unknown
   } catch (error) {
-    throw new DecodeError(`IPFS answered what is not JSON: ${text.slice(0, 100)}`, { cause: error })
+    throw new DecodeError(`IPFS response is not valid JSON: ${text.slice(0, 100)}`, { cause: error })
   }
 }
 

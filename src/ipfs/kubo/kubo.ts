@@ -119,7 +119,7 @@ export class KuboConnector implements IpfsConnector {
     const clock = components.clock ?? systemClock
     const origin = originOf(node)
     if (options.post === undefined && origin.startsWith(unixProtocol)) {
-      throw new InvalidConfigError(addressKey, '`fetch` reaches no Unix sockets: give the connector a `post` that does')
+      throw new InvalidConfigError(addressKey, '`fetch` does not support Unix sockets: pass a custom `post` to the connector')
     }
     this.#http = new KuboHttp(origin, {
       post: options.post,
@@ -190,7 +190,7 @@ export class KuboConnector implements IpfsConnector {
   }
 
   async pinLocal (cids: readonly CID[], options: AbortOptions = {}): Promise<void> {
-    if (cids.some((cid) => this.#damaged.has(cid))) throw new Error('a damaged pin must be checked by itself')
+    if (cids.some((cid) => this.#damaged.has(cid))) throw new Error('damaged pins cannot be pinned in a batch')
     await this.#pins.pinLocal(cids, options)
     for (const cid of cids) this.#guard.pinned(cid)
   }

@@ -83,12 +83,13 @@ class Feeder {
 
   /** Copies missing blocks from cluster peers into IPFS until the pin ends. Never rejects. */
   async #feed (pin: Pin, progressAt: () => number, signal: AbortSignal): Promise<void> {
-    for (let pause = this.#options.patience ?? 200; !signal.aborted; pause = this.#options.retryInterval ?? 2000) {
+    for (let delay = this.#options.patience ?? 200; !signal.aborted; delay = this.#options.retryInterval ?? 2000) {
       try {
-        await this.#clock.sleep(pause, { signal })
+        await this.#clock.sleep(delay, { signal })
         await this.#waitForStall(pin, progressAt, signal)
         await walkDag(pin.cid, async (cid) => await this.#ensureBlock(cid, pin.allocations, signal), {
-          // kubo has no depth limit: it pins a shard with everything below it, including blocks of other shards.
+          // Walk the whole DAG even for a shard, because kubo ignores depth limits and pins everything below the shard,
+          // including blocks of other shards.
           maxDepth: pin.maxDepth === 0 ? 0 : -1,
           signal,
           concurrency: this.#options.concurrency ?? 16
@@ -96,7 +97,7 @@ class Feeder {
         return
       } catch (error) {
         if (!signal.aborted) {
-          this.#log.debug('members could not help with the pin of %s for now: %s', pin.cid, errorText(error))
+          this.#log.debug('failed to fetch blocks of %s from cluster peers, will retry: %s', pin.cid, errorText(error))
         }
       }
     }
@@ -171,7 +172,7 @@ class Feeder {
       throw error instanceof AggregateError ? error.errors[0] : error
     } finally {
       detach()
-      other.abort(new Error('the block is there'))
+      other.abort(new Error('the block fetch has ended'))
     }
   }
 

@@ -87,14 +87,14 @@ export class KuboPins {
     const call = { signal, timeout: Math.min(localPinTimeout, this.#options.pinTimeout) }
     if (this.#hadAll && await this.#hasAll(cids, call)) return
     const paths = cids.map((cid) => pinLsPath(cid, 'recursive'))
-    const answers = await this.#components.http.batch(paths, call)
-    const missing = cids.filter((cid, index) => statusIn(answers[index], cid, 'recursive', paths[index]) === 'unpinned')
+    const results = await this.#components.http.batch(paths, call)
+    const missing = cids.filter((cid, index) => statusIn(results[index], cid, 'recursive', paths[index]) === 'unpinned')
     this.#hadAll = missing.length === 0
     if (this.#hadAll) return
     try {
       const path = `pin/add?${argumentsOf(missing)}&recursive=true&offline=true`
       const pinned = decodePinCount(await this.#components.http.value(path, call))
-      if (pinned !== missing.length) throw new IpfsUnreachableError(`IPFS pinned ${pinned} of ${missing.length} pins`)
+      if (pinned !== missing.length) throw new IpfsUnreachableError(`IPFS pinned only ${pinned} of ${missing.length} CIDs`)
     } catch (error) {
       for (const cid of missing) this.#uncounted.add(cid.toString())
       throw error
@@ -120,8 +120,8 @@ export class KuboPins {
 
   async #query (cid: CID, type: PinType, call: KuboCall): Promise<IpfsPinStatus> {
     const path = pinLsPath(cid, type)
-    const [answer] = await this.#components.http.batch([path], call)
-    return statusIn(answer, cid, type, path)
+    const [result] = await this.#components.http.batch([path], call)
+    return statusIn(result, cid, type, path)
   }
 
   /**
@@ -151,7 +151,7 @@ export class KuboPins {
       return true
     } catch (error) {
       signal?.throwIfAborted()
-      this.#components.log.warn('updating the pin %s to %s failed, pinning it anew: %s', from, cid, errorText(error))
+      this.#components.log.warn('failed to update pin %s to %s, falling back to a full pin: %s', from, cid, errorText(error))
       return false
     }
   }
@@ -172,7 +172,7 @@ export class KuboPins {
     } finally {
       progress.clear()
     }
-    if (!done) throw new IpfsUnreachableError(`IPFS ended the pin of ${cid} without an answer`)
+    if (!done) throw new IpfsUnreachableError(`IPFS response ended before the pin of ${cid} was confirmed`)
   }
 
   #count (pinned: number): void {
@@ -185,13 +185,13 @@ const pinLsPath = (cid: CID, type: PinType): string => `pin/ls?stream=true&arg=$
 const notPinned = /not pinned$/
 
 /** Returns 'unpinned' only if kubo reports it explicitly. A missing or truncated response is an error. */
-function statusIn (answer: KuboResult | undefined, cid: CID, type: PinType, path = ''): IpfsPinStatus {
-  if (answer?.refused !== undefined) {
-    if (notPinned.test(answer.refused)) return 'unpinned'
-    throw new IpfsError(path, answer.status, answer.refused)
+function statusIn (result: KuboResult | undefined, cid: CID, type: PinType, path = ''): IpfsPinStatus {
+  if (result?.refused !== undefined) {
+    if (notPinned.test(result.refused)) return 'unpinned'
+    throw new IpfsError(path, result.status, result.refused)
   }
-  if (answer?.value === undefined) throw new IpfsUnreachableError(`IPFS did not say whether ${cid} is pinned`)
-  return decodePinLine(answer.value).type === type ? type : 'unpinned'
+  if (result?.value === undefined) throw new IpfsUnreachableError(`empty IPFS response to the pin status request for ${cid}`)
+  return decodePinLine(result.value).type === type ? type : 'unpinned'
 }
 
 const argumentsOf = (cids: readonly CID[]): string => cids.map((cid) => `arg=${cid}`).join('&')

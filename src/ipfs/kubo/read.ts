@@ -26,6 +26,6 @@ export async function readBlock (
 
 /** Returns the blocks that kubo does not report as missing. */
 export async function storedBlocks (http: KuboHttp, cids: readonly CID[], call: KuboCall): Promise<readonly CID[]> {
-  const answers = await http.batch(cids.map((cid) => `block/stat?arg=${cid}&offline=true`), call)
-  return cids.filter((_, index) => !isNotFound(answers[index]?.refused ?? ''))
+  const results = await http.batch(cids.map((cid) => `block/stat?arg=${cid}&offline=true`), call)
+  return cids.filter((_, index) => !isNotFound(results[index]?.refused ?? ''))
 }

@@ -15,7 +15,7 @@ const field = (value: unknown, name: string): unknown =>
 
 function text (value: unknown, name: string): string {
   const found = field(value, name)
-  if (typeof found !== 'string') throw new DecodeError(`IPFS answered without ${name}`)
+  if (typeof found !== 'string') throw new DecodeError(`IPFS response has no valid ${name} field`)
   return found
 }
 
@@ -28,7 +28,7 @@ function named<T> (what: string, read: () => T): T {
   try {
     return read()
   } catch (error) {
-    throw new DecodeError(`IPFS answered a ${what} that does not parse`, { cause: error })
+    throw new DecodeError(`IPFS response contains an invalid ${what}`, { cause: error })
   }
 }
 
@@ -44,7 +44,7 @@ export const decodeId = (value: unknown): IpfsId => ({
 
 const bytesOf = (value: unknown, name: string): bigint => {
   const found = field(value, name)
-  if (!isAmount(found)) throw new DecodeError(`IPFS answered without ${name}`)
+  if (!isAmount(found)) throw new DecodeError(`IPFS response has no valid ${name} field`)
   const count = BigInt(Math.floor(found))
   return count > maxUint64 ? maxUint64 : count
 }
@@ -112,7 +112,7 @@ export const decodePinCount = (value: unknown): number => list(value, 'Pins').le
 /** Decodes `bitswap/stat`: the number of blocks received since kubo started, and the wantlist. */
 export function decodeExchange (value: unknown): { readonly received: number, readonly wanted: readonly string[] } {
   const received = field(value, 'BlocksReceived')
-  if (!isAmount(received)) throw new DecodeError('IPFS answered without BlocksReceived')
+  if (!isAmount(received)) throw new DecodeError('IPFS response has no valid BlocksReceived field')
   return { received, wanted: list(value, 'Wantlist').map((link) => JSON.stringify(link)) }
 }
 
@@ -133,7 +133,7 @@ export const decodeSwarmPeers = (value: unknown): readonly PeerId[] =>
 export function decodeResolved (value: unknown): CID {
   const path = text(value, 'Path')
   const cid = path.split('/')[2]
-  if (cid === undefined) throw new InvalidValueError('path', `IPFS resolved to ${path}`)
+  if (cid === undefined) throw new InvalidValueError('path', `IPFS resolved it to an invalid path: ${path}`)
   return cidFrom(cid)
 }
 

@@ -60,7 +60,7 @@ async function waitForStall (
     await clock.sleep(pinTimeout, { signal })
     const now = await http.value('bitswap/stat', { signal, timeout: requestTimeout }).then(decodeExchange).catch(
       (error: unknown) => {
-        log.debug('what kubo waits for is not known: %s', errorText(error))
+        log.debug('bitswap/stat request failed: %s', errorText(error))
         return undefined
       }
     )
