@@ -17,7 +17,7 @@ export interface PeerClock {
 
 interface Sample {
   readonly expire: number
-  readonly heard: number
+  readonly receivedAt: number
 }
 
 /** Number of pings kept per peer. The estimate uses the ping with the lowest latency. */
@@ -52,13 +52,13 @@ export class PeerClocks {
     const before = this.#byPeer.get(key)?.samples ?? []
     this.#byPeer.set(key, {
       peer,
-      samples: [...before, { expire: Number(expire / 1_000_000n), heard: now }].slice(-samples)
+      samples: [...before, { expire: Number(expire / 1_000_000n), receivedAt: now }].slice(-samples)
     })
   }
 
   /** Returns the offsets of recently seen peers, or undefined if it is too early to know. */
   all (now: number): readonly PeerClock[] | undefined {
-    const clocks = this.#byPeer.values().filter(({ samples }) => now - (samples.at(-1)?.heard ?? 0) < longestSilence)
+    const clocks = this.#byPeer.values().filter(({ samples }) => now - (samples.at(-1)?.receivedAt ?? 0) < longestSilence)
       .map(({ peer, samples }) => ({ peer, ahead: aheadBy(samples) }))
     return clocks.length === 0 && now - this.#since < settling ? undefined : clocks
   }
@@ -68,11 +68,11 @@ export class PeerClocks {
  * Estimates how many ms a peer's clock is ahead. A peer sends extra pings for new connections, which can make its ping
  * interval look too short. The estimate then understates how far its clock is behind.
  */
-function aheadBy (heard: readonly Sample[]): number {
-  const expiries = heard.map(({ expire }) => expire).toSorted((one, other) => one - other)
+function aheadBy (pings: readonly Sample[]): number {
+  const expiries = pings.map(({ expire }) => expire).toSorted((one, other) => one - other)
   const intervals = expiries.slice(1).map((expire, index) => expire - (expiries[index] ?? expire)).filter((interval) =>
     interval > 0
   )
   const ttl = intervals.length === 0 ? defaultTtl : 2 * Math.min(...intervals)
-  return Math.max(...heard.map(({ expire, heard }) => expire - heard)) - ttl
+  return Math.max(...pings.map(({ expire, receivedAt }) => expire - receivedAt)) - ttl
 }

@@ -52,7 +52,7 @@ export class StoredPinset implements PinsetReader {
     const line = record === undefined ? undefined : partOf(record)
     if (line === undefined || isLine(line)) return line
     this.#records.onDamage()
-    throw new DecodeError('the store holds a damaged record')
+    throw new DecodeError('corrupt record in the datastore')
   }
 
   async *pins (filter: PinsFilter = {}): AsyncGenerator<Pin> {

@@ -18,7 +18,7 @@ export interface ItemChange<T> {
   readonly key: string
   /** Undefined if the item was removed. */
   readonly item: T | undefined
-  /** True if the value changed. False if another writer wrote the same value again. */
+  /** True if the value changed, and false if another writer only rewrote the same value. */
   readonly isOther: boolean
 }
 

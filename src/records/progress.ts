@@ -9,8 +9,8 @@ export interface LogProgress {
   readonly known: number
   /** Number of blocks or entries being fetched or queued for fetching. */
   readonly queue: number
-  /** Number of missing blocks that merged ones link to. Persisted across restarts. */
+  /** Number of missing blocks that merged blocks link to. Persisted across restarts. */
   readonly wanted: number
-  /** True if something is missing, or the store is marked for a full scan. */
+  /** True if blocks or entries are missing, or the store is marked for a full scan. */
   readonly dirty: boolean
 }

@@ -1,4 +1,4 @@
-/** Reads items from any log. The pinset has its own reader, which uses indexes. */
+/** Reads items from the records of a replicated log. The pinset has its own reader, which uses indexes. */
 import type { AbortOptions } from '../component.ts'
 import { prefixRange } from '../store/store.ts'
 import { partOf, readRecord } from './record.ts'

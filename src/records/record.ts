@@ -22,9 +22,9 @@ export interface Stored {
 
 export interface KeyRecord {
   readonly winner: Stored
-  /** Number of live elements that did not win. */
+  /** Number of other live CRDT elements for this key, whose values lost to `winner`. */
   readonly others: number
-  /** Undefined if the view does not list the value. */
+  /** The precomputed listing data. Undefined if the value is left out of listings. */
   readonly part: Part | undefined
 }
 
@@ -75,7 +75,7 @@ export function decodeRecord (record: Uint8Array): KeyRecord {
   const value = reader.bytes()
   const greatest = (flags & hasGreatest) === 0 ? undefined : reader.bytes()
   if (record.length < headerLength || new DataView(record.buffer, record.byteOffset).getUint32(2) !== reader.at) {
-    throw new DecodeError('the store holds a damaged record')
+    throw new DecodeError('corrupt record in the datastore')
   }
   const bytes = partOf(record)
   return {
@@ -113,13 +113,13 @@ class Reader {
       this.#at += length
       return value
     } catch (error) {
-      throw new DecodeError('the store holds a damaged record', { cause: error })
+      throw new DecodeError('corrupt record in the datastore', { cause: error })
     }
   }
 
   bytes (): Uint8Array {
     const length = this.number()
-    if (this.#at + length > this.#bytes.length) throw new DecodeError('the store holds a damaged record')
+    if (this.#at + length > this.#bytes.length) throw new DecodeError('corrupt record in the datastore')
     return this.#bytes.slice(this.#at, this.#at += length)
   }
 }

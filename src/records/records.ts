@@ -1,4 +1,6 @@
-/** The stored records of a log, on which item readers are built. */
+/**
+ * Access to the stored key-value records of a replicated log (CRDT or Raft). Readers such as the pinset build on it.
+ */
 import type { Store } from '../store/store.ts'
 import type { RecordLayout } from './layout.ts'
 

@@ -9,7 +9,10 @@ export interface Part {
 
 /** Decodes values. Must be pure and synchronous: reading the store would cost one lookup per record in a bulk merge. */
 export interface View<T extends object> {
-  /** Increment this when parts or index entries change. The next start then rebuilds them from the stored values. */
+  /**
+   * The version of the listing data and index entries. Increment it when their format changes, so that the next start
+   * rebuilds them from the stored values.
+   */
   readonly version: number
   /** Decodes a value. If this returns undefined, the value is stored but not listed. */
   readonly read: (key: string, value: Uint8Array) => T | undefined
@@ -32,7 +35,7 @@ export class CachingView<T extends object> implements View<T> {
     this.entries = view.entries
   }
 
-  /** Caches the item of a value that the caller encoded, so that it is never decoded. */
+  /** Caches the decoded item for a value that the caller has just encoded, so that the value never needs decoding. */
   remember (value: Uint8Array, item: T): void {
     this.#items.set(value, item)
   }

@@ -120,6 +120,7 @@ export class ArgumentSender<M extends RpcStreamName> {
   }
 
   #closeSource (): void {
+    // Ignore errors from closing the source, because the call has already ended.
     void (async () => {
       await this.#iterator.return?.()
     })().catch(() => {})

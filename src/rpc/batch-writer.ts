@@ -38,6 +38,7 @@ export class BatchWriter {
     if (this.#bytes >= flushBytes) await this.#flush()
     else {
       this.#timer ??= setTimeout(() => {
+        // A write error is recorded, and thrown by the next `write` or `end`.
         void this.#flush().catch(() => {})
       }, 0)
     }

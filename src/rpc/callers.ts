@@ -42,7 +42,7 @@ const heavyMethods: ReadonlySet<RpcMethodName> = new Set<RpcMethodName>([
   'Cluster.PeerRemove'
 ])
 
-/** How long a call may wait for the remote caller before it temporarily releases its permit, in ms. */
+/** Time in ms that a call may wait for the remote caller before it temporarily releases its concurrency permit. */
 const lendAfter = 10_000
 
 /** A semaphore permit held by one call. Other calls may use it while that call waits for the remote caller. */
@@ -145,8 +145,8 @@ export class Callers {
   }
 
   /**
-   * Runs a method. An expensive method also needs a `heavy` permit, which is the only permit that it releases while
-   * waiting. Releasing both could leave two calls deadlocked, each holding one permit.
+   * Runs a method. An expensive method also acquires a `heavy` permit. While it waits for the caller, it releases only
+   * the `heavy` permit, because releasing both could deadlock two calls that each hold one.
    */
   async runMethod (
     caller: Caller,

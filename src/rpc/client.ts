@@ -54,7 +54,7 @@ class Client implements RpcClient {
     }
     const parts = this.stream(peer, name, [argument as RpcMethods[typeof name]['argument']], options)
     const [report] = (await wholeReports(parts, peer)).values()
-    if (report === undefined) throw new Error('a report without parts')
+    if (report === undefined) throw new Error('empty garbage collection report')
     return report
   }
 
@@ -112,12 +112,12 @@ class Client implements RpcClient {
   ): AsyncGenerator<RpcMethods[M]['reply'], void> {
     signal?.throwIfAborted()
     const handler = required(this.#local[method] as StreamHandler<M> | undefined, method)
-    const left = new AbortController()
-    const either = anySignal([signal, left.signal])
+    const canceled = new AbortController()
+    const either = anySignal([signal, canceled.signal])
     try {
       yield* handler(asyncOf(args), { caller: this.#transport.peerId, signal: either })
     } finally {
-      left.abort()
+      canceled.abort()
       either.clear()
     }
   }
@@ -151,7 +151,7 @@ class Client implements RpcClient {
     } finally {
       unsubscribe()
       if (complete) await finish(this.#clock, closeTimeout, stream, reader)
-      else stream.abort(new Error('rpc: the caller left'))
+      else stream.abort(new Error('rpc: call canceled'))
     }
   }
 
@@ -187,7 +187,7 @@ class Client implements RpcClient {
     } finally {
       unsubscribe()
       if (!complete) {
-        stream.abort(new Error('rpc: the caller left'))
+        stream.abort(new Error('rpc: call canceled'))
         sending.stop()
       }
     }
@@ -254,9 +254,9 @@ function required<T> (handler: T | undefined, method: RpcMethodName): T {
 }
 
 const noReply = (method: RpcMethodName): RpcError =>
-  new RpcError(`rpc: ${method}: the peer closed the stream without an answer`, 'client')
+  new RpcError(`rpc: ${method}: the peer closed the stream without a response`, 'client')
 const truncated = (): never => {
-  throw new DecodeError('rpc: the stream ended between a reply and its header')
+  throw new DecodeError('rpc: the stream ended after a reply header')
 }
 
 async function* each<T> (chunks: AsyncIterable<readonly T[]>): AsyncGenerator<T, void> {

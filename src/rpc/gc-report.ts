@@ -62,7 +62,7 @@ const packedReport = reportWith<PackedKeys>({
     for (const each of bytes) to.raw(each)
   },
   read: () => {
-    throw new DecodeError('packed keys are only written')
+    throw new DecodeError('decoding packed keys is not supported')
   }
 })
 
@@ -79,21 +79,24 @@ export async function encodeReport (parts: AsyncIterable<RepoGc>): Promise<reado
     count += part.keys.length
     last = part
   }
-  if (last === undefined) throw new Error('a report without parts')
+  if (last === undefined) throw new Error('empty garbage collection report')
   return encodeParts(packedReport, { ...last, keys: { count, bytes } })
 }
 
 /** Maximum number of keys per peer in a non-streamed report. This many keys use about 8 GB of memory. */
 const maxWholeKeys = 1 << 24
 
-/** Merges report parts into one report per peer ID string. If `from` is given, all parts count as its report. */
+/**
+ * Merges report parts into one report per peer, keyed by peer ID string. If `from` is given, all parts are attributed
+ * to that peer.
+ */
 export async function wholeReports (parts: AsyncIterable<RepoGc>, from?: PeerId): Promise<ReadonlyMap<string, RepoGc>> {
   const whole = new Map<string, RepoGc & { readonly keys: RepoGcKey[] }>()
   for await (const part of parts) {
     const id = (from ?? part.peer).toString()
     const keys = whole.get(id)?.keys ?? []
     if (keys.length + part.keys.length > maxWholeKeys) {
-      throw new InvalidValueError('keys', `${id} freed more than ${maxWholeKeys}: the report can only be read in parts`)
+      throw new InvalidValueError('keys', `${id} freed more than ${maxWholeKeys} blocks: stream the report instead`)
     }
     for (const key of part.keys) keys.push(key)
     whole.set(id, { ...part, keys })
@@ -112,7 +115,7 @@ export async function* readReport (reader: ValueReader): AsyncGenerator<RepoGc, 
   const fields: Uint8Array[] = []
   const reportOf = (): RepoGc => decode(repoGc, concat([Uint8Array.of(0xde, 0, fields.length / 2), ...fields]))
   const count = await reader.open('map')
-  if (count > maxFields) throw new DecodeError(`msgpack: a report with ${count} fields`)
+  if (count > maxFields) throw new DecodeError(`msgpack: report has too many fields (${count})`)
   for (let left = count; left > 0; left--) {
     const key = await value(reader)
     if (decode(str, key) === 'k') yield* readKeys(reader, reportOf())

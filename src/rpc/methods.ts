@@ -8,7 +8,7 @@ import type { PinInfo } from '../pin/pin-info.ts'
 import type { Pin } from '../pin/pin.ts'
 import type { StatusFilter } from '../pin/status.ts'
 
-/** `struct{}` on the wire. */
+/** An empty argument or reply, encoded like Go's `struct{}`. */
 export type Empty = Record<string, never>
 /**
  * Argument of a garbage collection call. The Go implementation and pinswarm 0.2.0 read it as an empty struct and ignore

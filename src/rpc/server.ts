@@ -95,7 +95,7 @@ class Call implements CallContext {
   }
 
   end (): void {
-    if (!this.signal.aborted) this.#abort.abort(new RpcError('rpc: the caller is gone', 'client'))
+    if (!this.signal.aborted) this.#abort.abort(new RpcError('rpc: the caller disconnected', 'client'))
   }
 
   /** Encodes the header of a successful reply. */
@@ -157,8 +157,8 @@ class Server {
       await this.#serve(call, caller, permit)
     }).then((accepted) => {
       if (accepted) return
-      stream.abort(new Error('rpc: too many calls wait'))
-      this.#penalize(stream.remotePeer, 'more calls than may wait', 5)
+      stream.abort(new Error('rpc: too many queued calls'))
+      this.#penalize(stream.remotePeer, 'too many queued RPC calls', 5)
     })
     this.#running.set(
       call,
@@ -171,7 +171,7 @@ class Server {
   async stop (): Promise<void> {
     const running = [...this.#running]
     for (const [call] of running) {
-      call.stream.abort(new Error('rpc: the peer stops'))
+      call.stream.abort(new Error('rpc: the peer is stopping'))
       call.end()
     }
     await Promise.all(running.map(async ([, served]) => {
@@ -199,6 +199,7 @@ class Server {
           5
         )
       }
+      // Ignore a write error: the call has already failed, and its error is logged above.
       if (!call.stream.closed.aborted) await call.stream.write(call.failure(error)).catch(() => {})
     }
     await finish(this.#clock, closeTimeout, call.stream, call.reader)

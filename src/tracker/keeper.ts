@@ -14,7 +14,10 @@ import type { Store } from '../store/store.ts'
 import type { SpaceReclaimer } from './space-reclaimer.ts'
 import type { PinProgress } from './tracker.ts'
 
-/** `remote` means that other peers store the pin, so any local copy is unpinned. */
+/**
+ * The action that the tracker takes for a pin: `pin` stores it locally, and `remote` unpins any local copy because
+ * other peers store it.
+ */
 export type Task = 'pin' | 'remote'
 
 export interface Keeper {

@@ -17,11 +17,12 @@ export interface LeftoversComponents {
 }
 
 /** Minimum number of queued operations for which one listing of the IPFS pins is cheaper than individual requests. */
-const many = 1000
+const minQueued = 1000
 /**
- * `share` is the maximum fraction of time spent on listings. `failureDelay` is the delay in ms after a failed listing.
+ * `maxListingShare` is the maximum fraction of time spent listing IPFS pins. `failureDelay` is the delay in ms after a
+ * failed listing.
  */
-const share = 0.1
+const maxListingShare = 0.1
 const failureDelay = 60_000
 
 export class Leftovers {
@@ -57,7 +58,7 @@ export class Leftovers {
    * it.
    */
   async hasNothing ({ cid, after }: Operation, waiting: number, options: AbortOptions): Promise<boolean> {
-    if (waiting >= many && this.#added >= many) await this.#list(options)
+    if (waiting >= minQueued && this.#added >= minQueued) await this.#list(options)
     const held = this.#held
     if (waiting === 0) this.#held = undefined
     const key = cidKey(cid)
@@ -69,18 +70,18 @@ export class Leftovers {
   async #list (options: AbortOptions): Promise<void> {
     const { connector, clock, log } = this.#components
     if (timeSince(clock, this.#listedAt) < this.#delay) return
-    const begun = clock.now()
+    const startedAt = clock.now()
     const held = new IpfsPins()
     this.#held = held
     this.#added = 0
     try {
       await listIpfs(connector, options, held)
-      this.#delay = timeSince(clock, begun) / share
+      this.#delay = timeSince(clock, startedAt) / maxListingShare
     } catch (error) {
       options.signal?.throwIfAborted()
       this.#held = undefined
       this.#delay = failureDelay
-      log.debug('what the IPFS holds is not known: %s', errorText(error))
+      log.debug('failed to list IPFS pins: %s', errorText(error))
     }
     this.#listedAt = clock.now()
   }

@@ -20,7 +20,7 @@ export const isOperation = (state: OperationState | Derived): state is Operation
 
 export const sharded: Derived = { status: 'sharded', error: '' }
 export const remote: Derived = { status: 'remote', error: '' }
-/** The status of a pin whose size a peer with a storage budget has not determined yet. */
+/** The status of a pin on a peer with a storage budget, until that peer has determined the pin's size. */
 export const unsized: Derived = { status: 'pin_queued', error: '' }
 export const pinned: Derived = { status: 'pinned', error: '' }
 export const lost: Derived = { status: 'unexpectedly_unpinned', error: 'the item should be pinned but it is not' }

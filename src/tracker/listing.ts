@@ -131,7 +131,7 @@ export class StatusListing {
       return await listIpfs(this.#components.connector, options)
     } catch (error) {
       options.signal?.throwIfAborted()
-      this.#components.log.debug('what the IPFS holds is not known: %s', errorText(error))
+      this.#components.log.debug('failed to list IPFS pins: %s', errorText(error))
       return new IpfsPins()
     }
   }

@@ -22,7 +22,7 @@ export interface OperationListingComponents {
 }
 
 /** Maximum number of operations whose pins are looked up individually. */
-const few = 5000
+const maxLookups = 5000
 const chunkSize = 256
 const pinStatuses = ['pin_queued', 'pinning', 'pin_error'] as const
 
@@ -42,7 +42,7 @@ export async function* listOperations (
     const state = operations.get(cid)
     return state !== undefined && matches(state) && meets(options, pin) ? [{ pin: pinToJson(pin), key, state }] : []
   }
-  const isMany = operations.size > few
+  const isMany = operations.size > maxLookups
   const from = options.after === undefined ? '' : cidKey(options.after)
   const keys = operations.keys((state) => matches(state) && !(isMany && state.type === 'pin')).filter((key) =>
     key > from

@@ -30,7 +30,10 @@ export interface Enqueued {
 const queueFull = 'pin/unpin operation queue is full. Try increasing max_pin_queue_size'
 /** Maximum number of pins cached for queued operations, to avoid reading them again. */
 const maxPins = 1000
-/** Replaces the CID in stored error messages. Most messages are then identical, so they can share one string. */
+/**
+ * Placeholder for the CID in stored error messages. It makes most messages identical, so that they can share one
+ * string.
+ */
 const cidMark = '\u0000'
 
 export class Operations {
@@ -174,13 +177,13 @@ export class Operations {
   /** Returns an operation to the front of its queue. With `alone`, it will not be batched again. */
   putBack (operation: Operation, alone: boolean): void {
     const { type, cid, key, priority, attempts, timestamp, pin, after } = operation
-    const begun = operation.phase === 'running'
+    const isStarted = operation.phase === 'running'
     if (!this.finish(operation)) return
     const state: OperationState = {
       type,
       phase: 'queued',
       priority,
-      attempts: begun ? attempts - 1 : attempts,
+      attempts: isStarted ? attempts - 1 : attempts,
       timestamp,
       error: ''
     }
@@ -189,7 +192,7 @@ export class Operations {
     if (pin !== undefined) this.#pins.set(key, pin)
     if (after !== undefined) this.#after.set(key, after)
     this.#wake(type)
-    if (begun && pin !== undefined) this.#options.onChange(pin, state)
+    if (isStarted && pin !== undefined) this.#options.onChange(pin, state)
   }
 
   /** Starts an operation and returns its cancellation signal. Returns undefined if the operation was replaced. */

@@ -60,10 +60,10 @@ export class PinBatcher {
     for (const operation of group) operation.running = ended.promise
     const abort = new AbortController()
     try {
-      const begun = await this.#begin(group, abort)
-      if (begun.length > 0) await pinLocal(begun.map(({ cid }) => cid), { signal: abort.signal })
-      if (begun.length > 1) this.#size.succeeded()
-      for (const operation of begun) {
+      const started = await this.#begin(group, abort)
+      if (started.length > 0) await pinLocal(started.map(({ cid }) => cid), { signal: abort.signal })
+      if (started.length > 1) this.#size.succeeded()
+      for (const operation of started) {
         // The pin's options may have changed during the call.
         if (operation.pin === undefined || !isPlain(operation.pin)) operations.putBack(operation, true)
         else if (!operation.cancelled) pinned(operation)
@@ -71,7 +71,7 @@ export class PinBatcher {
     } catch (error) {
       if (!abort.signal.aborted) {
         this.#size.failed()
-        log.debug('pinning several in one call failed, each is tried alone: %s', errorText(error))
+        log.debug('batch pin failed, retrying each pin individually: %s', errorText(error))
       }
       for (const operation of group.toReversed()) operations.putBack(operation, !abort.signal.aborted)
     } finally {

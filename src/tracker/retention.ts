@@ -121,7 +121,7 @@ export class Retention {
       this.#timer = undefined
       if (this.#unchangedRounds++ > 0 && this.#copies.size > 0) {
         log.warn(
-          'retaining %d pins that were moved to other peers, because too few of those confirm a replica. `ipfs-cluster-ctl health retained` lists them',
+          'retaining %d pins that were moved to other peers, because too few replicas are confirmed. Run `ipfs-cluster-ctl health retained` to list them',
           this.#copies.size
         )
       }

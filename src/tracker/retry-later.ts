@@ -12,7 +12,7 @@ interface Failed {
   readonly pin: Pin
   readonly attempts: number
   readonly at: number
-  readonly lacksRoom: boolean
+  readonly lacksSpace: boolean
 }
 
 export class RetryLater {
@@ -35,8 +35,8 @@ export class RetryLater {
     this.#overflowed = false
   }
 
-  /** Schedules a retry. `lacksRoom` marks a pin that may fit as soon as space is freed. */
-  add (pin: Pin, lacksRoom = false): void {
+  /** Schedules a retry. `lacksSpace` marks a pin that may fit as soon as space is freed. */
+  add (pin: Pin, lacksSpace = false): void {
     const key = pin.cid.toString()
     const attempts = (this.#failed.get(key)?.attempts ?? 0) + 1
     if (this.#failed.size >= this.#limit && !this.#failed.has(key)) {
@@ -47,7 +47,7 @@ export class RetryLater {
       pin,
       attempts,
       at: this.#clock.now() + backoffTime(attempts, firstDelay, longestDelay),
-      lacksRoom
+      lacksSpace
     })
   }
 
@@ -62,7 +62,7 @@ export class RetryLater {
   spaceFreed (): void {
     for (const [key, failed] of this.#failed) {
       const at = this.#clock.now() + firstDelay * (failed.attempts - 1)
-      if (failed.lacksRoom && at < failed.at) this.#failed.set(key, { ...failed, at })
+      if (failed.lacksSpace && at < failed.at) this.#failed.set(key, { ...failed, at })
     }
   }
 

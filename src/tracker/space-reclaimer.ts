@@ -84,24 +84,24 @@ export class SpaceReclaimer {
 
   async #reclaim (signal: AbortSignal): Promise<void> {
     this.#isFreed = false
-    const removed = await this.#tidy(signal)
+    const removed = await this.#collectGarbage(signal)
     // If blocks of failed attempts were removed, retry once without a delay. Later retries wait for the backoff or for
     // an unpin.
     if (removed > 0 && !this.#triedAgain) this.#triedAgain = true
     else if (!this.#isFreed) {
       const pause = backoffTime(++this.#failures, this.#pause, 128 * this.#pause)
-      this.#components.log.info('no room for more of what is to be pinned: next look in %d s', pause / 1000)
+      this.#components.log.info('not enough free space to pin, retrying in %d s', pause / 1000)
       await this.#waiting.sleep(pause, signal)
     }
-    if (this.#isFreed) await this.#tidy(signal)
+    if (this.#isFreed) await this.#collectGarbage(signal)
   }
 
   /** Collects garbage, and returns the number of removed blocks. Never rejects. */
-  async #tidy (signal: AbortSignal): Promise<number> {
+  async #collectGarbage (signal: AbortSignal): Promise<number> {
     try {
       return await evictUnpinned(this.#components.connector, { signal })
     } catch (error) {
-      if (!signal.aborted) this.#components.log.warn('could not make room: %s', errorText(error))
+      if (!signal.aborted) this.#components.log.warn('failed to free space: %s', errorText(error))
       return 0
     }
   }

@@ -244,10 +244,10 @@ class StatelessTracker implements PinTracker {
     try {
       const held = await this.#components.connector.pinStatus(pin, options)
       // An operation may have started during the IPFS request.
-      const begun = this.#operations.get(cid)
-      return begun === undefined
+      const started = this.#operations.get(cid)
+      return started === undefined
         ? this.#settled(pin, isPinned(held, pin.maxDepth))
-        : this.#reports.ofOperation(pin, begun)
+        : this.#reports.ofOperation(pin, started)
     } catch (error) {
       if (this.#mayLack(pin)) return this.#reports.settled(pin, { status: 'remote', timestamp })
       return this.#reports.settled(pin, {
@@ -299,7 +299,7 @@ class StatelessTracker implements PinTracker {
         const operation = pin === undefined ? undefined : this.#workers.enqueue('pin', pin)
         if (pin === undefined || operation === undefined) continue
         if (operation.phase === 'failed') {
-          this.#log.warn('recovering stops early: ' + operation.error)
+          this.#log.warn('recovery stopped early: ' + operation.error)
           return
         }
         recovered++

@@ -131,7 +131,7 @@ export class WaitingOperations {
 
   #queue (flags: number): Queue {
     const queue = this.#queues[(flags & typeMask) * 2 + ((flags & priorityFlag) === 0 ? 0 : 1)]
-    if (queue === undefined) throw new RangeError('there is no such queue')
+    if (queue === undefined) throw new RangeError('invalid queue')
     return queue
   }
 

@@ -113,10 +113,10 @@ export class Workers {
 
   /** Unpins a retained copy without checking its replicas. */
   async release (cid: CID, options?: AbortOptions): Promise<void> {
-    const { connector, operations, pinset, retention, reclaimer: room } = this.#components
+    const { connector, operations, pinset, retention, reclaimer } = this.#components
     await connector.unpin(cid, options)
     retention.forget(cid)
-    room.freed(cid.toString())
+    reclaimer.freed(cid.toString())
     if (operations.get(cid)?.type === 'remote') await operations.drop(cid)
     // The pin may have been allocated to this peer again in the meantime.
     const pin = await pinset.get(cid)
@@ -212,7 +212,7 @@ export class Workers {
   async #pin (operation: Operation, signal: AbortSignal): Promise<'pinned'> {
     for (;;) {
       const { pin } = operation
-      if (pin === undefined) throw new TypeError('a pin that is not known cannot be pinned')
+      if (pin === undefined) throw new TypeError('the operation has no pin')
       const { keeper } = this.#components
       if (keeper.refusal !== undefined && !keeper.has(operation.key)) throw new Error(keeper.refusal(pin.cid))
       await this.#components.reclaimer.fit(operation.key, async () => {
@@ -261,7 +261,7 @@ export class Workers {
     void this.#components.reclaimer.ready().then(async () => {
       if (!signal.aborted) await this.#components.onSpace(operation.cid, { signal })
     }).catch((error: unknown) => {
-      if (!signal.aborted) this.#components.log.warn('%s is not tried again: %s', operation.cid, errorText(error))
+      if (!signal.aborted) this.#components.log.warn('failed to retry pin %s: %s', operation.cid, errorText(error))
     })
   }
 

@@ -16,11 +16,11 @@ const kind = 'clock'
  */
 function clocksOf (
   { self, consensus: { trust }, monitor }: Components
-): { readonly clocks: readonly PeerClock[], readonly middle: number } | undefined {
+): { readonly clocks: readonly PeerClock[], readonly median: number } | undefined {
   const others = monitor.clocks()?.filter(({ peer }) => trust.isTrusted(peer))
   if (others === undefined) return undefined
   const clocks = [...others, { peer: self, ahead: 0 }].toSorted((one, other) => one.ahead - other.ahead)
-  return { clocks, middle: clocks[(clocks.length - 1) >> 1]?.ahead ?? 0 }
+  return { clocks, median: clocks[(clocks.length - 1) >> 1]?.ahead ?? 0 }
 }
 
 /**
@@ -30,7 +30,7 @@ function clocksOf (
 export function clockLead (components: Components): number | undefined {
   const known = clocksOf(components)
   if (known === undefined) return undefined
-  return -known.middle > tolerance ? -known.middle : 0
+  return -known.median > tolerance ? -known.median : 0
 }
 
 /** Reports each peer with a skewed clock once. A peer is reported again only if its clock was correct in between. */
@@ -44,11 +44,11 @@ export class ClockSkewReporter {
 
   report (): void {
     const { self, monitor, log } = this.#components
-    const { clocks, middle } = clocksOf(this.#components) ?? { clocks: [], middle: 0 }
-    const wrong = clocks.filter(({ ahead }) => Math.abs(ahead - middle) > tolerance)
+    const { clocks, median } = clocksOf(this.#components) ?? { clocks: [], median: 0 }
+    const wrong = clocks.filter(({ ahead }) => Math.abs(ahead - median) > tolerance)
     for (const { peer, ahead } of wrong) {
       if (this.#reported.has(peer.toString())) continue
-      const off = ahead - middle
+      const off = ahead - median
       const value = `its clock is ${formatDuration(Math.abs(off))} ${
         off > 0 ? 'ahead of' : 'behind'
       } the clocks of the other peers`

@@ -41,6 +41,7 @@ export class PinTotals {
   #readTotal (cid: CID, key: string): void {
     this.#totals.set(key, undefined)
     this.#components.spawn('root block read', async (options) => {
+      // Ignore read errors, because the total is optional in progress events.
       const root = await this.#components.connector.blockGetLocal(cid, options).catch(() => undefined)
       if (!this.#totals.has(key)) return
       // The root block is not stored yet. Clear the entry so that the next progress event reads it again.

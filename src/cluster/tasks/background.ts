@@ -54,6 +54,7 @@ export class Background implements Startable {
 
   constructor (components: BackgroundComponents) {
     this.#components = components
+    // Prevents an unhandled rejection if the peer stops and `ready()` was never called.
     this.#ready.promise.catch(() => {})
   }
 
@@ -170,14 +171,14 @@ export class Background implements Startable {
   async joined (options: AbortOptions): Promise<void> {
     // A peer that is not ready yet performs these steps when it becomes ready.
     if (!this.#isReady) return
-    const { maintenance: upkeep, peers, context: { clock, options: { monitorPingInterval } } } = this.#components
+    const { maintenance, peers, context: { clock, options: { monitorPingInterval } } } = this.#components
     await this.announce(options)
     this.spawn('swarm connect', async (abort) => {
       await clock.sleep(monitorPingInterval, abort)
       await peers.connectSwarms(abort)
     })
     this.spawn('recovery', async (abort) => {
-      await upkeep.recover(abort)
+      await maintenance.recover(abort)
     })
   }
 
@@ -188,10 +189,10 @@ export class Background implements Startable {
   #onIpfsRestored (): void {
     // A peer that is not ready yet performs these steps when it becomes ready.
     if (!this.#isReady) return
-    const { context: { log, options }, peers, maintenance: upkeep } = this.#components
+    const { context: { log, options }, peers, maintenance } = this.#components
     log.info('IPFS is responding again')
     this.spawn('recovery', async (abort) => {
-      await upkeep.recover(abort)
+      await maintenance.recover(abort)
     })
     if (options.connectSwarmsDelay > 0) {
       this.spawn('swarm connect', async (abort) => {
@@ -226,12 +227,12 @@ export class Background implements Startable {
   #startLoops (): void {
     const {
       context: { clock, consensus, log, options },
-      discovery: introductions,
+      discovery,
       informers,
       kuboFeeder,
       metrics,
       peers,
-      maintenance: upkeep
+      maintenance
     } = this.#components
     const repeat = (
       name: string,
@@ -268,16 +269,16 @@ export class Background implements Startable {
     repeat('duplicate identity check', duplicateCheckInterval, false, async (abort) => {
       await duplicates.check(abort)
     })
-    if (introductions !== undefined) {
+    if (discovery !== undefined) {
       repeat('peer discovery', discoveryInterval, false, async (abort) => {
-        await introductions.round(abort)
+        await discovery.round(abort)
       })
     }
     repeat('recovery', options.pinRecoverInterval, true, async (abort) => {
-      await upkeep.recover(abort)
+      await maintenance.recover(abort)
     })
     repeat('state sync', options.stateSyncInterval, false, async (abort) => {
-      await upkeep.syncState(abort)
+      await maintenance.syncState(abort)
     })
     if (options.connectSwarmsDelay > 0) {
       this.spawn('swarm connect', async (abort) => {

@@ -126,6 +126,7 @@ export class Maintenance {
       signal?.throwIfAborted()
       return await work()
     })
+    // The caller receives the error below. The next task must run regardless.
     this.#lastTask = task.catch(() => {})
     return await task
   }

@@ -43,6 +43,7 @@ export class GcGuard {
 
   /** Resolves when any deletion of this block that is in progress has finished. */
   async deleted (key: string): Promise<void> {
+    // Ignore a failed deletion here, because the garbage collection reports it.
     await this.#removing.get(key)?.catch(() => {})
   }
 

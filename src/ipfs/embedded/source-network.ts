@@ -237,6 +237,7 @@ export class SourceNetwork implements ContentNetwork {
   async stop (): Promise<void> {
     this.#stopped.abort(new Error('the content node has stopped'))
     await Promise.all(this.#dialling.values())
+    // A node that failed to start does not need to be stopped.
     await (await this.#starting?.catch(() => undefined))?.stop()
   }
 }

@@ -252,7 +252,7 @@ export class KuboHttp {
   }
 
   /** Awaits a response, counting consecutive connection failures for throttling. */
-  async #counted<Answer> (pending: Promise<Answer>, deadline: Deadline): Promise<Answer> {
+  async #counted<T> (pending: Promise<T>, deadline: Deadline): Promise<T> {
     try {
       const response = await pending
       this.#failures = 0

@@ -266,10 +266,10 @@ export class KuboConnector implements IpfsConnector {
   }
 
   async repoStat (options?: AbortOptions): Promise<RepoStat> {
-    const ask = async (path: string): Promise<unknown> => await this.#http.value(path, this.#call(options))
+    const getJson = async (path: string): Promise<unknown> => await this.#http.value(path, this.#call(options))
     const [stat, free] = await Promise.all([
-      ask('repo/stat?size-only=true'),
-      kuboDiskFree(ask, this.#options.freeAt ?? unknownFreeSpace, {
+      getJson('repo/stat?size-only=true'),
+      kuboDiskFree(getJson, this.#options.freeAt ?? unknownFreeSpace, {
         signal: options?.signal,
         isLoopback: this.#isLoopback
       })

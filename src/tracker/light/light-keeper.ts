@@ -24,7 +24,7 @@ export interface LightOptions {
   readonly keepEverywhere: boolean
   /** Pins fetched at the same time. @default 4 */
   readonly concurrency?: number | undefined
-  /** An attempt is abandoned if it receives no block for this long. @default 20_000 */
+  /** Time in ms without a new block after which a pin attempt is abandoned. @default 20_000 */
   readonly patience?: number | undefined
   /**
    * Called before each block is fetched, to throttle fetching. The function should wait while the machine is needed for
@@ -55,7 +55,7 @@ const quickTimeout = 1000
  */
 const maxDelay = 10_000
 /** Number of consecutive oversized pins after which storage counts as full. */
-const maxMisfits = 16
+const maxOversized = 16
 /** Minimum time in ms between two progress events for one pin. */
 const progressInterval = 250
 
@@ -84,7 +84,7 @@ export class LightKeeper implements Keeper {
   readonly #reclaimer: SpaceReclaimer
   readonly #reservations: Reservations
   /** Number of consecutive pins that were too large. */
-  #misfits = 0
+  #oversized = 0
 
   constructor (
     components: KeeperComponents,
@@ -192,20 +192,21 @@ export class LightKeeper implements Keeper {
     const { connector, clock } = this.#components
     while (!signal.aborted) {
       if (this.#fresh.size === 0) await this.#waitingForFresh.sleep(Infinity, signal)
-      let looking = 0
+      let checkTime = 0
       const batch = this.#fresh.size
-      for (let looks = 0; looks < batch; looks++) {
+      for (let checks = 0; checks < batch; checks++) {
         const cid = this.#fresh.pop()
         if (cid === undefined) break
-        const begun = clock.now()
-        const isHere = looks < maxQuickChecks
+        const startedAt = clock.now()
+        // A read error counts as "not stored", so the pin joins the normal queue.
+        const isLocal = checks < maxQuickChecks
           && await connector.blockGetLocal(cid, { signal }).catch(() => undefined) !== undefined
-        const pin = isHere ? await this.#missing.current(cid) : undefined
-        looking += clock.now() - begun
+        const pin = isLocal ? await this.#missing.current(cid) : undefined
+        checkTime += clock.now() - startedAt
         if (pin === undefined || !await this.#try(pin, quickTimeout, signal)) this.#missing.add(cid)
       }
-      // Back off while many pins arrive, as in a pinset sync, because other work needs the store more.
-      if (looking > 0) await pauseFor(clock, Math.min(4 * looking, maxDelay), signal)
+      // Back off while many pins arrive, as during a pinset sync, to leave datastore capacity for other work.
+      if (checkTime > 0) await pauseFor(clock, Math.min(4 * checkTime, maxDelay), signal)
     }
   }
 
@@ -250,18 +251,18 @@ export class LightKeeper implements Keeper {
         }
       })
       this.#missing.pinned(pin)
-      this.#misfits = 0
+      this.#oversized = 0
       this.#reclaimer.fitted()
       if (!abort.signal.aborted) this.#components.onKept(pin)
       return true
     } catch (error) {
       if (abort.signal.aborted) return false
-      this.#components.log.debug('%s is not kept here: %s', pin.cid, errorText(error))
+      this.#components.log.debug('failed to pin %s: %s', pin.cid, errorText(error))
       const isTooLarge = error instanceof TooLargeError
       const lacksSpace = isTooLarge || isStorageFull(error)
       if (patience !== quickTimeout) this.#missing.failed(pin, lacksSpace)
       // One oversized pin does not mean that storage is full, because a smaller one may fit.
-      if (lacksSpace && !(isTooLarge && ++this.#misfits < maxMisfits)) this.#reclaimer.full(signal)
+      if (lacksSpace && !(isTooLarge && ++this.#oversized < maxOversized)) this.#reclaimer.full(signal)
       return false
     } finally {
       this.#reservations.end(key)
@@ -286,7 +287,7 @@ export class LightKeeper implements Keeper {
         if (pin !== undefined && isVoluntary(pin)) await connector.unpin(cid, { signal })
       }
     } catch (error) {
-      if (!signal.aborted) log.warn('what is pinned everywhere could not be given up: %s', errorText(error))
+      if (!signal.aborted) log.warn('failed to unpin the content that is pinned everywhere: %s', errorText(error))
     }
   }
 }

@@ -114,7 +114,7 @@ export class MissingPins {
           yield* this.#scan(signal)
         } catch (error) {
           failed = true
-          if (!signal.aborted) log.warn('what is missing here could not be found out: %s', errorText(error))
+          if (!signal.aborted) log.warn('failed to scan for missing pins: %s', errorText(error))
         }
       } else if (this.#recent.size === 0 && this.#later.wait() !== 0) {
         await this.#waiting.sleep(Math.min(this.#later.wait() ?? Infinity, rescanIn), signal)
@@ -149,7 +149,7 @@ export class MissingPins {
       if (pin !== undefined && isVoluntary(pin)) return pin
       this.#later.delete(cid.toString())
     } catch (error) {
-      this.#components.log.debug('%s is not looked at: %s', cid, errorText(error))
+      this.#components.log.debug('failed to read pin %s: %s', cid, errorText(error))
       this.#later.add(pinWith(cid))
       this.#waiting.wake()
     }

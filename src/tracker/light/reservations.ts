@@ -1,6 +1,6 @@
 /**
- * Reserves storage for downloads in progress. Otherwise concurrent downloads could fill the store, and none would
- * complete.
+ * Reserves storage for downloads in progress, so that concurrent downloads cannot fill the store before any of them
+ * completes.
  */
 import type { CID } from 'multiformats/cid'
 import { dagSize } from '../../ipfs/dag/dag-size.ts'
@@ -8,15 +8,15 @@ import { dagSize } from '../../ipfs/dag/dag-size.ts'
 /** The size stated in the root block exceeds the free space. */
 export class TooLargeError extends Error {
   override name = 'TooLargeError'
-  constructor (cid: CID, size: number, room: number) {
-    super(`${cid} has ${size} bytes, and there is room for ${Math.max(0, room)}`)
+  constructor (cid: CID, size: number, free: number) {
+    super(`${cid} needs ${size} bytes, but only ${Math.max(0, free)} are free`)
   }
 }
 
 export class Reservations {
   readonly #freeSpace: () => Promise<number>
   /** The total and remaining bytes of each download, by CID string. */
-  readonly #coming = new Map<string, { readonly size: number, left: number }>()
+  readonly #downloads = new Map<string, { readonly size: number, left: number }>()
 
   /** `freeSpace` returns the bytes available for more copies. */
   constructor (freeSpace: () => Promise<number>) {
@@ -24,26 +24,26 @@ export class Reservations {
   }
 
   has (key: string): boolean {
-    return this.#coming.has(key)
+    return this.#downloads.has(key)
   }
 
   /** Reserves space for a DAG. Throws TooLargeError if it does not fit beside the downloads in progress. */
   async begin (cid: CID, root: Uint8Array): Promise<void> {
     const size = dagSize(cid, root) ?? root.length
-    let room = await this.#freeSpace()
-    for (const { left } of this.#coming.values()) room -= left
+    let free = await this.#freeSpace()
+    for (const { left } of this.#downloads.values()) free -= left
     const left = size - root.length
-    if (left > room) throw new TooLargeError(cid, size, room)
-    this.#coming.set(cid.toString(), { size, left })
+    if (left > free) throw new TooLargeError(cid, size, free)
+    this.#downloads.set(cid.toString(), { size, left })
   }
 
   /** Records how many bytes of a download have arrived. */
   progress (key: string, bytes: number): void {
-    const coming = this.#coming.get(key)
-    if (coming !== undefined) coming.left = Math.max(0, coming.size - bytes)
+    const download = this.#downloads.get(key)
+    if (download !== undefined) download.left = Math.max(0, download.size - bytes)
   }
 
   end (key: string): void {
-    this.#coming.delete(key)
+    this.#downloads.delete(key)
   }
 }

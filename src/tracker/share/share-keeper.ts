@@ -28,14 +28,14 @@ const concurrency = 8
 /** Timeout in ms for fetching a root block. */
 const rootTimeout = 30_000
 /** The budget counts as used up after this many consecutive pins do not fit. */
-const maxMisfits = 32
+const maxOversized = 32
 /** If more than this fraction of the budget is free after an eviction, the pinset is scanned again. */
-const worthwhile = 0.05
+const rescanThreshold = 0.05
 /**
  * Time in ms to collect new pins before handling them. Without this delay, the first pins of a burst would be fetched
  * and then evicted by later pins with a better rank (see `rankFor`).
  */
-const gathering = 500
+const batchDelay = 500
 /** Minimum time in ms between two full pinset scans. */
 const scanDelay = 1000
 /**
@@ -105,12 +105,12 @@ class ShareKeeper implements Keeper {
 
   refusal (cid: CID): string {
     return this.#later.has(cid.toString())
-      ? 'its size is unknown, because no reachable peer supplied its root block'
-      : `it does not fit into this peer's storage budget of ${this.#share.budget} bytes. Raise pin_tracker.stateless.max_storage (--max-storage), or allocate the pin to another peer`
+      ? "the pin's size is unknown, because no reachable peer supplied its root block"
+      : `the pin does not fit in this peer's storage budget of ${this.#share.budget} bytes. Raise pin_tracker.stateless.max_storage (--max-storage), or allocate the pin to another peer`
   }
 
   async load (): Promise<void> {
-    for (const key of await this.#share.load()) this.#leave(CID.parse(key))
+    for (const key of await this.#share.load()) this.#queueUnpin(CID.parse(key))
   }
 
   async run (signal: AbortSignal): Promise<void> {
@@ -120,8 +120,8 @@ class ShareKeeper implements Keeper {
       this.#later.overflowed ? Math.max(0, overflowDelay - timeSince(clock, scannedAt)) : never
     while (!signal.aborted) {
       try {
-        if (this.#fresh.size > 0) await clock.sleep(gathering, { signal })
-        await this.#newcomers(signal)
+        if (this.#fresh.size > 0) await clock.sleep(batchDelay, { signal })
+        await this.#considerNew(signal)
         if (this.#rescan || rescanIn() === 0) {
           this.#rescan = false
           this.#later.forgetOverflow()
@@ -131,7 +131,7 @@ class ShareKeeper implements Keeper {
         }
       } catch (error) {
         if (signal.aborted) return
-        log.warn('what is to be kept could not be found out: %s', errorText(error))
+        log.warn('failed to select the pins to store: %s', errorText(error))
         this.#rescan = true
         await pauseFor(clock, 10 * scanDelay, signal)
       }
@@ -180,13 +180,13 @@ class ShareKeeper implements Keeper {
     if (!this.#share.has(key)) return true
     const gone = this.#share.inTheWayOf(key, bytes)
     for (const each of gone) this.#write(this.#share.remove(each))
-    this.#giveUp(gone)
+    this.#unpinEvicted(gone)
     if (this.#share.grows(key, bytes)) return true
     if (this.#larger.size < batchSize) this.#larger.set(key, bytes + 1)
-    this.#components.log.info('%s is larger than its root says, and does not fit', cid)
+    this.#components.log.info('%s is larger than its root block declares, and exceeds the storage budget', cid)
     this.#release(key)
     this.#hasMissed = true
-    this.#leave(cid)
+    this.#queueUnpin(cid)
     return false
   }
 
@@ -212,7 +212,7 @@ class ShareKeeper implements Keeper {
   }
 
   /** Queues an unpin for a CID that this peer no longer stores. */
-  #leave (cid: CID): void {
+  #queueUnpin (cid: CID): void {
     this.#components.enqueue('remote', pinWith(cid))
   }
 
@@ -222,9 +222,9 @@ class ShareKeeper implements Keeper {
   }
 
   /** Queues unpins for evicted CIDs. They may be pinned again once space is freed. */
-  #giveUp (keys: readonly string[]): void {
+  #unpinEvicted (keys: readonly string[]): void {
     if (keys.length > 0) this.#hasMissed = true
-    for (const key of keys) this.#leave(CID.parse(key))
+    for (const key of keys) this.#queueUnpin(CID.parse(key))
   }
 
   /** Schedules a rescan, because pins that did not fit may fit now. */
@@ -238,12 +238,12 @@ class ShareKeeper implements Keeper {
 
   #write (writing: Promise<unknown>): void {
     writing.catch((error: unknown) => {
-      this.#components.log.error('the share could not be stored:', errorText(error))
+      this.#components.log.error('failed to save the list of stored pins:', errorText(error))
     })
   }
 
   /** Considers new pins and pins that are due for a retry. */
-  async #newcomers (signal: AbortSignal): Promise<void> {
+  async #considerNew (signal: AbortSignal): Promise<void> {
     const rank = (cid: CID): number => this.#share.rankOf(cid, false)
     const missed = await this.#consider([
       ...this.#fresh.take().toSorted((a, b) => rank(a) - rank(b)),
@@ -251,16 +251,16 @@ class ShareKeeper implements Keeper {
     ], signal)
     // `#consider` stopped early, so scan the pinset again: a skipped pin may be allocated to this peer, and would take
     // precedence.
-    if (missed >= maxMisfits) this.#rescan = true
+    if (missed >= maxOversized) this.#rescan = true
   }
 
   /**
-   * Determines the size of each pin in order, and adds the pins that fit to the share. Returns how many pins in a row
-   * have failed to fit at the end, starting the count at `before`.
+   * Determines the size of each pin in order, and adds the pins that fit to this peer's share. Returns the number of
+   * consecutive pins that did not fit, counted on from `before`.
    */
   async #consider (cids: readonly CID[], signal: AbortSignal, before = 0): Promise<number> {
     let missed = before
-    for (let at = 0; at < cids.length && missed < maxMisfits; at += concurrency) {
+    for (let at = 0; at < cids.length && missed < maxOversized; at += concurrency) {
       signal.throwIfAborted()
       const next = cids.slice(at, at + concurrency)
       for (const cid of next) this.#considered.add(cid.toString())
@@ -279,9 +279,9 @@ class ShareKeeper implements Keeper {
           continue
         }
         missed = 0
-        this.#giveUp(gone)
+        this.#unpinEvicted(gone)
         // The eviction freed much more space than the new pin needs, so scan for other pins that fit now.
-        if (gone.length > 0 && this.#share.budget - this.#share.used > this.#share.budget * worthwhile) {
+        if (gone.length > 0 && this.#share.budget - this.#share.used > this.#share.budget * rescanThreshold) {
           this.#rescan = true
         }
         // The pin may have been evicted again during the store write.
@@ -317,7 +317,7 @@ class ShareKeeper implements Keeper {
       return { pin, size: Math.max(stated, this.#larger.get(key) ?? 0) }
     } catch (error) {
       signal.throwIfAborted()
-      this.#components.log.debug('the size of %s is not known: %s', cid, errorText(error))
+      this.#components.log.debug('failed to get the size of %s: %s', cid, errorText(error))
       this.#later.add(pin)
       if (isOwed(pin) && this.#considered.has(key)) this.#components.refuse(pin)
       return undefined
@@ -337,13 +337,13 @@ class ShareKeeper implements Keeper {
     let missed = 0
     for (let last = -1;;) {
       const batch = await this.#best(last, { signal })
-      for (let at = 0; at < batch.length && missed < maxMisfits; at += concurrency) {
+      for (let at = 0; at < batch.length && missed < maxOversized; at += concurrency) {
         // Handle new pins during the scan, which can take hours if many roots are unreachable.
-        if (this.#fresh.size > 0) await this.#newcomers(signal)
+        if (this.#fresh.size > 0) await this.#considerNew(signal)
         missed = await this.#consider(batch.slice(at, at + concurrency).map(({ cid }) => cid), signal, missed)
       }
       last = batch.at(-1)?.rank ?? Infinity
-      if (missed >= maxMisfits) {
+      if (missed >= maxOversized) {
         this.#closedAt = this.#share.worstRank() ?? Infinity
         break
       }
@@ -354,10 +354,10 @@ class ShareKeeper implements Keeper {
       if (this.#share.has(key) || !this.#isWanted(pin)) continue
       if (isOwed(pin)) {
         // Report the pin as refused, because the budget was used up before the scan reached it.
-        if (missed >= maxMisfits && this.#owesMore && !this.#fresh.has(key)) this.#components.refuse(pin)
-      } else if (held.includes(cidKey(pin.cid))) this.#leave(pin.cid)
+        if (missed >= maxOversized && this.#owesMore && !this.#fresh.has(key)) this.#components.refuse(pin)
+      } else if (held.includes(cidKey(pin.cid))) this.#queueUnpin(pin.cid)
     }
-    this.#components.log.info('this peer keeps %d of %d bytes', this.#share.used, this.#share.budget)
+    this.#components.log.info('storage budget: %d of %d bytes used', this.#share.used, this.#share.budget)
   }
 
   /**

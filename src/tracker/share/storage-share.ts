@@ -34,13 +34,13 @@ export function rankFor (peer: PeerId): (cid: CID) => number {
 }
 
 /** Offset added to the rank of pins that are not explicitly allocated to this peer, so that they sort last. */
-const last = 2 ** 48
+const unallocatedOffset = 2 ** 48
 
 interface Kept {
   size: number
   readonly rank: number
 }
-const isOwed = ({ rank }: Pick<Kept, 'rank'>): boolean => rank < last
+const isOwed = ({ rank }: Pick<Kept, 'rank'>): boolean => rank < unallocatedOffset
 const recordOf = (kept: Kept): Uint8Array => encoder.encode(`${kept.size}${isOwed(kept) ? ' owed' : ''}`)
 
 export class StorageShare {
@@ -83,7 +83,7 @@ export class StorageShare {
   }
 
   rankOf (cid: CID, owed: boolean): number {
-    return this.#rankOf(cid) + (owed ? 0 : last)
+    return this.#rankOf(cid) + (owed ? 0 : unallocatedOffset)
   }
   has (key: string): boolean {
     return this.#kept.has(key)
@@ -116,14 +116,14 @@ export class StorageShare {
         }
       }
     }
-    const gone: string[] = []
+    const evicted: string[] = []
     while (this.#used > this.#budget) {
       const worst = this.#worst.pop()
       if (worst === undefined) break
-      if (this.#forget(worst.key)) gone.push(worst.key)
+      if (this.#forget(worst.key)) evicted.push(worst.key)
     }
-    await this.#write(gone.map((key) => ({ type: 'del', key: prefix + key })))
-    return gone
+    await this.#write(evicted.map((key) => ({ type: 'del', key: prefix + key })))
+    return evicted
   }
 
   /**
@@ -134,16 +134,16 @@ export class StorageShare {
     const key = cid.toString()
     const rank = this.rankOf(cid, owed)
     if (this.#kept.has(key)) return []
-    const gone = this.#after(rank, size)
-    if (gone === undefined) return undefined
-    for (const each of gone) this.#forget(each)
+    const evicted = this.#after(rank, size)
+    if (evicted === undefined) return undefined
+    for (const each of evicted) this.#forget(each)
     this.#add(key, size, rank)
-    await this.#write([...gone.map((each): StoreOperation => ({ type: 'del', key: prefix + each })), {
+    await this.#write([...evicted.map((each): StoreOperation => ({ type: 'del', key: prefix + each })), {
       type: 'put',
       key: prefix + key,
       value: recordOf({ size, rank })
     }])
-    return gone
+    return evicted
   }
 
   /**
@@ -162,21 +162,21 @@ export class StorageShare {
    */
   #after (rank: number, size: number): readonly string[] | undefined {
     if (size > this.#budget) return undefined
-    const gone: Ranked[] = []
+    const evicted: Ranked[] = []
     let free = this.#budget - this.#used
     while (free < size) {
       const worst = this.#worst.peek()
       if (worst === undefined || ((worst.rank <= rank || isOwed(worst)) && this.#isCurrent(worst))) {
-        for (const each of gone) this.#worst.push(each)
+        for (const each of evicted) this.#worst.push(each)
         return undefined
       }
       this.#worst.pop()
       const kept = this.#kept.get(worst.key)
-      if (kept === undefined || !this.#isCurrent(worst) || gone.some((each) => each.key === worst.key)) continue
-      gone.push(worst)
+      if (kept === undefined || !this.#isCurrent(worst) || evicted.some((each) => each.key === worst.key)) continue
+      evicted.push(worst)
       free += kept.size
     }
-    return gone.map((each) => each.key)
+    return evicted.map((each) => each.key)
   }
 
   /** Sets whether a pin in the share is explicitly allocated to this peer. */
