@@ -23,7 +23,7 @@ export interface Metric {
  */
 export const troubles: ReadonlySet<string> = new Set(['clock', 'identity'])
 
-/** An alert for a metric that expired without a new value, or for a clock or identity problem (see `troubles`). */
+/** An alert for a metric that expired without a new value, or for a clock or identity problem. */
 export interface Alert extends Metric {
   /** Unix time in ms. */
   readonly triggeredAt: number

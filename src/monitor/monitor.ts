@@ -31,7 +31,7 @@ export interface Monitor extends Startable {
   /** Returns the peers whose identity is used by two processes. */
   doubled: () => readonly PeerId[]
   /**
-   * Raises an alert that is not caused by an expired metric. `name` is one of `troubles`, and `value` describes the
+   * Raises an alert that is not caused by an expired metric. `name` is `clock` or `identity`, and `value` describes the
    * problem.
    */
   raise: (trouble: Pick<Alert, 'peer' | 'name' | 'value'>) => void
