@@ -68,25 +68,25 @@ export function encodeBlock (delta: Delta, heads: readonly CID[]): DeltaBlock {
  * limit.
  */
 export function decodeBlock (cid: CID, bytes: Uint8Array): DeltaBlock {
-  if (bytes.length > maxBlockBytes) throw new DecodeError(`block ${cid} of ${bytes.length} bytes`)
+  if (bytes.length > maxBlockBytes) throw new DecodeError(`block ${cid} is too large: ${bytes.length} bytes`)
   if (cid.code !== dagPb.code || cid.multihash.code !== sha256Code) {
     throw new DecodeError(`block ${cid} is not dag-pb with sha2-256`)
   }
-  if (!equals(cid.multihash.digest, sha256(bytes))) throw new DecodeError(`block ${cid} has other bytes`)
+  if (!equals(cid.multihash.digest, sha256(bytes))) throw new DecodeError(`block ${cid} does not match its hash`)
   return readVerified(cid, bytes)
 }
 
 /** Decodes a block and computes its CID. Throws DecodeError if it is malformed or exceeds a limit. */
 export function readBlock (bytes: Uint8Array): DeltaBlock {
-  if (bytes.length > maxBlockBytes) throw new DecodeError(`block of ${bytes.length} bytes`)
+  if (bytes.length > maxBlockBytes) throw new DecodeError(`block is too large: ${bytes.length} bytes`)
   return readVerified(CID.createV1(dagPb.code, createDigest(sha256Code, sha256(bytes))), bytes)
 }
 
 function readVerified (cid: CID, bytes: Uint8Array): DeltaBlock {
   try {
     const node = dagPb.decode(bytes)
-    if (node.Links.length > maxLinks) throw new DecodeError(`${node.Links.length} links`)
-    // Copies the links. A CID that is kept would otherwise keep the whole block in memory.
+    if (node.Links.length > maxLinks) throw new DecodeError(`too many links: ${node.Links.length}`)
+    // Copy each link's bytes, so that a retained CID does not keep the whole block in memory.
     const links = node.Links.map((link) => CID.decode(link.Hash.bytes.slice()))
     return { cid, id: multihashKey(cid), links, delta: decodeDelta(node.Data ?? new Uint8Array(0)), bytes }
   } catch (error) {
@@ -105,9 +105,9 @@ export function blockPriority (bytes: Uint8Array): number | undefined {
 
 /** Decodes a delta. Drops entries with an empty key or an invalid block ID, because they could never affect the set. */
 export function decodeDelta (bytes: Uint8Array): Delta {
-  if (countFields(bytes, [1, 2], maxDeltaEntries) > maxDeltaEntries) throw new DecodeError('delta of too many entries')
+  if (countFields(bytes, [1, 2], maxDeltaEntries) > maxDeltaEntries) throw new DecodeError('delta has too many entries')
   const message = parse(bytes)
-  if (message.priority > BigInt(maxPriority)) throw new DecodeError('delta with a priority out of range')
+  if (message.priority > BigInt(maxPriority)) throw new DecodeError('delta priority is out of range')
   const elements: Element[] = []
   for (const element of message.elements) {
     const key = cleanKey(element.key)
@@ -125,6 +125,6 @@ function parse (bytes: Uint8Array): DeltaMessage {
   try {
     return fromBinary(DeltaSchema, bytes, { readUnknownFields: false })
   } catch (error) {
-    throw new DecodeError(`not a delta: ${errorText(error)}`, { cause: error })
+    throw new DecodeError(`invalid delta: ${errorText(error)}`, { cause: error })
   }
 }

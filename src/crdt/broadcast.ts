@@ -16,14 +16,14 @@ export const encodeBroadcast = (heads: readonly CID[]): Uint8Array =>
 
 /** Returns the announced heads, or throws DecodeError. Very old peers send a bare CID, which counts as one head. */
 export function decodeBroadcast (bytes: Uint8Array): readonly CID[] {
-  if (bytes.length > maxBroadcastBytes) throw new DecodeError(`broadcast of ${bytes.length} bytes`)
+  if (bytes.length > maxBroadcastBytes) throw new DecodeError(`broadcast is too large: ${bytes.length} bytes`)
   const known = countFields(bytes, [1], maxLinks)
-  if (known > maxLinks) throw new DecodeError('broadcast of too many heads')
+  if (known > maxLinks) throw new DecodeError('broadcast has too many heads')
   const encoded = countFields(bytes, undefined, known) > known ? [bytes] : parse(bytes).Heads.map((head) => head.Cid)
   try {
     return encoded.map((cid) => cidOfBytes(cid.slice()))
   } catch (error) {
-    throw new DecodeError(`broadcast with an invalid CID: ${errorText(error)}`, { cause: error })
+    throw new DecodeError(`broadcast has an invalid CID: ${errorText(error)}`, { cause: error })
   }
 }
 
@@ -31,6 +31,6 @@ function parse (bytes: Uint8Array): CRDTBroadcast {
   try {
     return fromBinary(CRDTBroadcastSchema, bytes, { readUnknownFields: false })
   } catch (error) {
-    throw new DecodeError(`not a broadcast: ${errorText(error)}`, { cause: error })
+    throw new DecodeError(`invalid broadcast: ${errorText(error)}`, { cause: error })
   }
 }

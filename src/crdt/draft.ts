@@ -4,7 +4,7 @@ import type { Delta, Element, Tombstone } from './block.ts'
 /** Maximum protobuf overhead of one key and value, in bytes. */
 const overhead = 16
 
-/** Collects changes in order. A later change of a key replaces an earlier element of it. */
+/** Collects changes in order. A later change to a key replaces the element added earlier for that key. */
 export class DeltaDraft {
   readonly #elements = new Map<string, Element>()
   readonly #tombstones = new Map<string, Tombstone>()

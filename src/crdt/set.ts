@@ -80,7 +80,7 @@ const settled = ({ id, priority, value, greatest }: Winner): LiveElement => ({ i
 
 function removeElements (state: KeyState, tombstones: readonly string[], isMerged: (id: string) => boolean): KeyState {
   if (tombstones.length === 0) return state
-  if (state.unread > 0) throw new RangeError('tombstones need every live element of their key')
+  if (state.unread > 0) throw new RangeError('cannot merge tombstones before all live elements of the key are loaded')
   const live = new Map(state.others.map((element) => [element.id, element]))
   if (state.winner !== undefined) live.set(state.winner.id, settled(state.winner))
   const early = new Set(state.early)

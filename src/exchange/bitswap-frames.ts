@@ -75,5 +75,5 @@ async function* messages (
       length = lengthBytes = 0
     }
   }
-  if (lengthBytes > 0) throw new DecodeError('bitswap message: cut off')
+  if (lengthBytes > 0) throw new DecodeError('bitswap message: truncated')
 }

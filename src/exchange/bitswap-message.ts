@@ -158,17 +158,17 @@ function parse (bytes: Uint8Array): Message {
   try {
     return fromBinary(MessageSchema, bytes, { readUnknownFields: false })
   } catch (error) {
-    throw new DecodeError('bitswap message: not a message', { cause: error })
+    throw new DecodeError('bitswap message: invalid protobuf', { cause: error })
   }
 }
 
 function decodeCid (bytes: Uint8Array): CID {
-  if (bytes.byteLength > maxCidBytes) throw new DecodeError('bitswap message: a CID that is too long')
+  if (bytes.byteLength > maxCidBytes) throw new DecodeError('bitswap message: CID is too long')
   try {
     // Copy the bytes so that a stored CID does not retain the whole message.
     return cidOfBytes(bytes.slice())
   } catch (error) {
-    throw new DecodeError('bitswap message: not a CID', { cause: error })
+    throw new DecodeError('bitswap message: invalid CID', { cause: error })
   }
 }
 

@@ -28,8 +28,8 @@ const burstTime = 10
 /** How long entries are batched during a burst, in ms. */
 const batchDelay = 3
 /**
- * Batching is reduced after this many delays during which no new entry arrived. From then on, only one of every
- * `probeEvery` messages is delayed, until an entry arrives during a delay.
+ * After this many batching delays that collected no new entry, only one of every `probeEvery` messages is delayed.
+ * Normal batching resumes when an entry arrives during a delay.
  */
 const maxEmptyWaits = 3
 const probeEvery = 32
@@ -61,7 +61,7 @@ export class BitswapPeer {
   #stream: ByteStream | undefined
   #idleTimer: ReturnType<typeof setTimeout> | undefined
   #sending: Promise<void> | undefined
-  #gone = false
+  #closed = false
 
   constructor (peerId: PeerId, components: BitswapPeerComponents) {
     this.peerId = peerId
@@ -109,7 +109,7 @@ export class BitswapPeer {
 
   /** Clears all state and closes the stream after the peer disconnects. */
   close (): void {
-    this.#gone = true
+    this.#closed = true
     this.#outgoing.clear()
     this.#ledger.clear()
     this.#due.clear()
@@ -122,14 +122,14 @@ export class BitswapPeer {
   }
 
   #wake (): void {
-    if (this.#gone) return
+    if (this.#closed) return
     this.#sending ??= this.#send()
       .catch((error: unknown) => {
-        this.#components.log.debug('bitswap to %s: %s', this.peerId, errorText(error))
+        this.#components.log.debug('failed to send a bitswap message to %s: %s', this.peerId, errorText(error))
       })
       .finally(() => {
         this.#sending = undefined
-        if (this.#gone) this.close()
+        if (this.#closed) this.close()
         if (this.#outgoing.size > 0 || this.#due.size > 0) this.#wake()
       })
   }
@@ -139,7 +139,7 @@ export class BitswapPeer {
     // Yield so that other wants from this turn join the message.
     await Promise.resolve()
     try {
-      while ((this.#outgoing.size > 0 || this.#due.size > 0) && !this.#gone) {
+      while ((this.#outgoing.size > 0 || this.#due.size > 0) && !this.#closed) {
         await this.#pace()
         const message = await this.#compose()
         if (message !== emptyMessage) await this.#write(message)
@@ -224,8 +224,8 @@ export class BitswapPeer {
     for (const key of this.#due) {
       if (size >= messageSize || haves.length + dontHaves.length >= maxWants) break
       this.#due.delete(key)
-      const asked = this.#ledger.get(key)
-      const data = asked && await this.#components.blocks.get(asked.cid, { signal: this.#components.signal })
+      const wanted = this.#ledger.get(key)
+      const data = wanted && await this.#components.blocks.get(wanted.cid, { signal: this.#components.signal })
       // Read the want again, because it may have changed from `have` to `block` during the lookup. Kubo does not repeat
       // a want once it has received any response.
       const entry = this.#ledger.get(key)
@@ -257,7 +257,7 @@ export class BitswapPeer {
         if (!(error instanceof Error) || error.name !== 'UnsupportedProtocolError') throw error
       }
     }
-    // The next want tries again, because a starting peer connects shortly before it registers its protocols.
-    throw new Error(`${this.peerId.toString()} does not speak bitswap`)
+    // Do not cache this failure: a starting peer connects shortly before it registers its protocols.
+    throw new Error(`${this.peerId.toString()} does not support bitswap`)
   }
 }

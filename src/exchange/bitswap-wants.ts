@@ -71,7 +71,7 @@ const queueCheck = 32
 class BlockNotFoundError extends Error {
   override name = 'BlockNotFoundError'
   constructor (cid: CID) {
-    super(`no connected member has the block ${cid.toString()}`)
+    super(`no connected peer has block ${cid.toString()}`)
   }
 }
 
@@ -99,7 +99,7 @@ export class BitswapWants {
       misses: 0,
       missedAt: -Infinity
     })
-    for (const want of this.#wants.values()) if (!this.#isAsked(want)) this.#request(want)
+    for (const want of this.#wants.values()) if (!this.#isRequested(want)) this.#request(want)
   }
 
   removePeer (peerId: PeerId): void {
@@ -139,7 +139,7 @@ export class BitswapWants {
         broadcast: false
       }
     const waiter = Promise.withResolvers<Uint8Array>()
-    if (onlyNow && this.#isNowhere(want)) throw new BlockNotFoundError(cid)
+    if (onlyNow && this.#isUnavailable(want)) throw new BlockNotFoundError(cid)
     want.waiters.add(waiter)
     if (onlyNow) want.failFast.add(waiter)
     for (const peer of from) want.likely.add(peer.toString())
@@ -185,7 +185,7 @@ export class BitswapWants {
       if (want === undefined) continue
       want.likely.add(name)
       want.tried.delete(name)
-      if (!this.#isAsked(want)) this.#request(want)
+      if (!this.#isRequested(want)) this.#request(want)
     }
     for (const cid of dontHaves) {
       const want = this.#wants.get(keyOf(cid.multihash.bytes))
@@ -194,20 +194,20 @@ export class BitswapWants {
       want.tried.add(name)
       want.refused.add(name)
       this.#peers.get(name)?.asked.delete(want)
-      if (want.failFast.size > 0 && this.#isNowhere(want)) {
+      if (want.failFast.size > 0 && this.#isUnavailable(want)) {
         for (const waiter of want.failFast) waiter.reject(new BlockNotFoundError(want.cid))
       }
-      if (!this.#isAsked(want)) this.#request(want)
+      if (!this.#isRequested(want)) this.#request(want)
     }
     if (dontHaves.length > 0) this.#advance(queueCheck)
   }
 
   /** Returns true if at least one peer sent DONT_HAVE in the current round and all connected peers have sent it. */
-  #isNowhere ({ refused }: Want): boolean {
+  #isUnavailable ({ refused }: Want): boolean {
     return refused.size > 0 && [...this.#peers.keys()].every((name) => refused.has(name))
   }
 
-  #isAsked (want: Want): boolean {
+  #isRequested (want: Want): boolean {
     return [...this.#peers.values()].some(({ asked }) => asked.has(want))
   }
 
@@ -215,10 +215,10 @@ export class BitswapWants {
   #request (want: Want): void {
     const now = this.#options.clock.now()
     const open = [...this.#peers.entries()].filter(([name, { asked }]) => !want.tried.has(name) && !asked.has(want))
-    const awake = open.filter(([, state]) => !this.#inBackoff(state))
-    const guesses = awake.filter(([name, { good }]) => good || want.likely.has(name))
+    const available = open.filter(([, state]) => !this.#inBackoff(state))
+    const guesses = available.filter(([name, { good }]) => good || want.likely.has(name))
     if (guesses.length === 0) this.#broadcast(want)
-    const able = [guesses, awake, open].find(({ length }) => length > 0) ?? []
+    const able = [guesses, available, open].find(({ length }) => length > 0) ?? []
     const free = able.filter(([, { asked }]) => asked.size < this.#options.inFlight)
     const [best] = free.map((entry) => ({ entry, rank: this.#rank(want, ...entry) })).toSorted((one, other) =>
       one.rank - other.rank
@@ -282,13 +282,13 @@ export class BitswapWants {
       for (const want of this.#wants.values()) {
         if (this.#queue.has(want)) continue
         if (timeSince(clock, want.roundAt) >= retryInterval) this.#startRound(want)
-        else if (timeSince(clock, want.askedAt) >= patience) this.#askAnother(want)
+        else if (timeSince(clock, want.askedAt) >= patience) this.#tryNextPeer(want)
       }
     }
     this.#watching = false
   }
 
-  #askAnother (want: Want): void {
+  #tryNextPeer (want: Want): void {
     for (const [name, state] of this.#peers) {
       if (!state.asked.delete(want)) continue
       want.tried.add(name)

@@ -154,7 +154,7 @@ class Bitswap implements BitswapExchange {
     })
     const reading = this.#read(stream)
       .catch((error: unknown) => {
-        this.#log.debug('bitswap from %s: %s', stream.remotePeer, errorText(error))
+        this.#log.debug('failed to read a bitswap message from %s: %s', stream.remotePeer, errorText(error))
         if (error instanceof DecodeError) this.#transport.penalize(stream.remotePeer, error.message, 10)
         stream.abort(error instanceof Error ? error : new Error(errorText(error)))
       })
@@ -178,7 +178,7 @@ class Bitswap implements BitswapExchange {
     for (const block of message.blocks) {
       const hash = await hashBlock(block)
       if ((hash === undefined || !this.#wants.deliver(from, hash, block.data)) && ++unwanted > maxUnwanted) {
-        throw new DecodeError('too many blocks that nobody asked for')
+        throw new DecodeError('too many unrequested blocks')
       }
     }
     this.#wants.inform(from, message.haves, message.dontHaves)

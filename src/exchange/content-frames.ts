@@ -44,7 +44,7 @@ export function decodeRequest (body: Uint8Array): ContentRequest {
   for (let offset = 1; offset < body.length;) {
     const length = body[offset] ?? 0
     const bytes = body.subarray(offset + 1, offset + 1 + length)
-    if (bytes.length !== length || cids.length === maxCids) throw new DecodeError('content request: wrong length')
+    if (bytes.length !== length || cids.length === maxCids) throw new DecodeError('content request: invalid length')
     cids.push(decodeCid(bytes))
     offset += 1 + length
   }
@@ -55,7 +55,7 @@ function decodeCid (bytes: Uint8Array): CID {
   try {
     return cidOfBytes(bytes)
   } catch (error) {
-    throw new DecodeError('content request: not a CID', { cause: error })
+    throw new DecodeError('content request: invalid CID', { cause: error })
   }
 }
 
@@ -63,13 +63,13 @@ const absent = Uint8Array.of(0)
 const present = Uint8Array.of(1)
 const blockFollows = Uint8Array.of(2)
 
-export const encodeResponse = (answer: ContentResponse): Uint8Array =>
-  answer.here ? frame(answer.bytes === undefined ? [present] : [blockFollows, answer.bytes]) : frame([absent])
+export const encodeResponse = (response: ContentResponse): Uint8Array =>
+  response.here ? frame(response.bytes === undefined ? [present] : [blockFollows, response.bytes]) : frame([absent])
 
 export function decodeResponse (body: Uint8Array): ContentResponse {
   if (body[0] === blockFollows[0]) return { here: true, bytes: body.subarray(1) }
   if (body.length !== 1 || (body[0] !== present[0] && body[0] !== absent[0])) {
-    throw new DecodeError('content answer: unknown kind')
+    throw new DecodeError('content response: unknown kind')
   }
   return { here: body[0] === present[0] }
 }

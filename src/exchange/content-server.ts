@@ -69,7 +69,7 @@ export async function serveContent (stream: ByteStream, components: ServeCompone
   try {
     if (signal.aborted) throw stopping
     for await (const body of framesOf(stream.source, maxRequestLength)) {
-      await answer(stream, decodeRequest(body), components)
+      await respond(stream, decodeRequest(body), components)
     }
     await stream.closeWrite()
   } catch (error) {
@@ -83,10 +83,10 @@ export async function serveContent (stream: ByteStream, components: ServeCompone
   }
 }
 
-const tooSlow = new Error('content that is asked for is not read')
+const tooSlow = new Error('the peer is not reading the content it requested')
 const stopping = new Error('this peer is stopping')
 
-async function answer (stream: ByteStream, { want, cids }: ContentRequest, components: ServeComponents): Promise<void> {
+async function respond (stream: ByteStream, { want, cids }: ContentRequest, components: ServeComponents): Promise<void> {
   const reading: Array<Promise<PendingResponse>> = []
   try {
     for (let index = 0; index < cids.length; index++) {
@@ -96,7 +96,7 @@ async function answer (stream: ByteStream, { want, cids }: ContentRequest, compo
       const next = await reading.shift()
       if (next === undefined) continue
       try {
-        await send(stream, next.answer, components)
+        await send(stream, next.response, components)
       } finally {
         next.leave()
       }
@@ -111,8 +111,8 @@ async function answer (stream: ByteStream, { want, cids }: ContentRequest, compo
   }
 }
 
-async function send (stream: ByteStream, answer: ContentResponse, { clock }: ServeComponents): Promise<void> {
-  const bytes = encodeResponse(answer)
+async function send (stream: ByteStream, response: ContentResponse, { clock }: ServeComponents): Promise<void> {
+  const bytes = encodeResponse(response)
   for (let start = 0; start < bytes.length; start += partSize) {
     await sendPart(stream, bytes.subarray(start, start + partSize), clock)
   }
@@ -134,7 +134,7 @@ async function sendPart (stream: ByteStream, bytes: Uint8Array, clock: Clock): P
 }
 
 interface PendingResponse {
-  readonly answer: ContentResponse
+  readonly response: ContentResponse
   readonly leave: () => void
 }
 
@@ -143,18 +143,18 @@ async function read (
   stream: ByteStream,
   cid: CID,
   want: Want,
-  { blocks, slots: rooms, log }: ServeComponents
+  { blocks, slots, log }: ServeComponents
 ): Promise<PendingResponse> {
   const signal = stream.closed
-  const leave = await rooms.acquire(stream.remotePeer, signal)
-  const absent: PendingResponse = { answer: { here: false }, leave: leave ?? (() => {}) }
+  const leave = await slots.acquire(stream.remotePeer, signal)
+  const absent: PendingResponse = { response: { here: false }, leave: leave ?? (() => {}) }
   if (leave === undefined) return absent
   try {
     const bytes = await blocks.get(cid, { signal })
     if (bytes === undefined || bytes.length > maxBlockSize) return absent
-    return { answer: want === 'have' ? { here: true } : { here: true, bytes }, leave }
+    return { response: want === 'have' ? { here: true } : { here: true, bytes }, leave }
   } catch (error) {
-    log.debug('could not read block %s for a member: %s', cid, error)
+    log.debug('failed to read block %s requested by a peer: %s', cid, error)
     return absent
   }
 }

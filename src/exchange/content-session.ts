@@ -112,7 +112,7 @@ export class ContentSession {
   /** Opens a stream and reads responses until it ends. The next request opens a new stream. */
   async #run (): Promise<void> {
     let stream: ByteStream | undefined
-    let reason = new Error('the member ended the content stream')
+    let reason = new Error('the remote peer closed the content stream')
     try {
       stream = await withTimeout(
         this.#clock,
@@ -126,7 +126,8 @@ export class ContentSession {
     } catch (error) {
       reason = asError(error)
     }
-    // If this stream was already closed for being idle, fail nothing: any pending requests belong to the next stream.
+    // If this stream was already closed for being idle, leave the pending requests alone: they belong to the next
+    // stream.
     if (this.#stream !== stream) return
     this.#running = undefined
     this.#fail(reason)
@@ -162,13 +163,13 @@ export class ContentSession {
     const idle = this.#outstanding.length === 0
     this.#timer = setTimeout(() => {
       if (idle) this.#closeIdle()
-      else this.#stream?.abort(new Error(`no answer within ${this.#options.answerTimeout} ms`))
+      else this.#stream?.abort(new Error(`no response within ${this.#options.answerTimeout} ms`))
     }, idle ? this.#options.idleTimeout : this.#options.answerTimeout)
   }
 
   async #take (body: Uint8Array): Promise<void> {
     const request = this.#outstanding.shift()
-    if (request === undefined) throw new Error('the member answered what was not asked')
+    if (request === undefined) throw new Error('received a response without a pending request')
     try {
       const response = decodeResponse(body)
       const isValid = !response.here || request.want === 'have'
@@ -189,7 +190,7 @@ export class ContentSession {
    */
   #refuse ({ cid, answered }: PendingRequest): void {
     this.#damaged.failed(cid.toString())
-    if (!this.#damageLimit.take(1)) throw new Error('the member sends many damaged blocks')
+    if (!this.#damageLimit.take(1)) throw new Error('the peer sent too many corrupt blocks')
     answered.reject(new BlockMismatchError(cid))
   }
 

@@ -166,10 +166,10 @@ export class ContentExchange implements BlockExchange {
     const pending = new Map(
       peers.map((
         peer
-      ) => [peer, this.#request(peer, cid, 'have', options).then((answer) => ({ peer, here: answer?.here === true }))])
+      ) => [peer, this.#request(peer, cid, 'have', options).then((response) => ({ peer, here: response?.here === true }))])
     )
     // Prevent unhandled rejections: a request may be aborted after the caller has stopped waiting for it.
-    for (const asking of pending.values()) asking.catch(() => {})
+    for (const request of pending.values()) request.catch(() => {})
     while (pending.size > 0) {
       const { peer, here } = await Promise.race(pending.values())
       pending.delete(peer)
@@ -178,11 +178,11 @@ export class ContentExchange implements BlockExchange {
   }
 
   async #block (peer: PeerId, cid: CID, options: FetchOptions): Promise<Uint8Array | undefined> {
-    const answer = await this.#request(peer, cid, 'block', options)
-    if (answer?.here !== true) return undefined
+    const response = await this.#request(peer, cid, 'block', options)
+    if (response?.here !== true) return undefined
     this.#providers.delete(peer.toString())
     this.#providers.set(peer.toString(), peer)
-    return answer.bytes
+    return response.bytes
   }
 
   /**
@@ -199,10 +199,10 @@ export class ContentExchange implements BlockExchange {
     } catch (error) {
       options.signal?.throwIfAborted()
       if (error instanceof BlockMismatchError) {
-        this.#log.debug('%s sent a damaged block: %s', name, error)
+        this.#log.debug('%s sent a corrupt block: %s', name, error)
         return undefined
       }
-      this.#log.debug('%s could not be asked for content: %s', name, error)
+      this.#log.debug('content request to %s failed: %s', name, error)
       this.#refused.set(name, this.#clock.now())
       this.#providers.delete(name)
       return undefined

@@ -110,7 +110,7 @@ export class Replica<T extends object> implements Startable {
   readonly #ignored = new IgnoredHeads()
   readonly #listeners = new Set<() => void>()
   #running: Running<T> | undefined
-  #heardAt = -Infinity
+  #lastContact = -Infinity
 
   constructor (components: ReplicaComponents, options: ReplicaOptions<T>) {
     const { exchange, pubsub, isTrusted, clock, logger, streams, random = Math.random } = components
@@ -201,16 +201,16 @@ export class Replica<T extends object> implements Startable {
   async write (change: Change<T>): Promise<void> {
     const { key, value } = change
     if (value !== undefined && value.length > maxValueBytes) {
-      throw new ChangeRefusedError(`the value takes ${value.length} bytes, more than fits into one change`)
+      throw new ChangeRefusedError(`the value is too large for one change: ${value.length} bytes`)
     }
     // Refuse a key that is not normalized. Other peers normalize the keys of each block that they read, so they would
     // store the value under a different key than this peer.
     if (cleanKey(key) !== key) {
-      throw new ChangeRefusedError(`${key} is no key: its clean form is ${cleanKey(key) ?? 'none'}`)
+      throw new ChangeRefusedError(`${key} is not a normalized key: its normalized form is ${cleanKey(key) ?? 'none'}`)
     }
     const { writer } = this.#started()
-    const answer = this.#options.rules?.refusal(key, value)
-    const refusal = answer instanceof Promise ? await answer : answer
+    const result = this.#options.rules?.refusal(key, value)
+    const refusal = result instanceof Promise ? await result : result
     if (refusal !== undefined) throw new ChangeRefusedError(refusal)
     await writer.write(change)
   }
@@ -257,7 +257,7 @@ export class Replica<T extends object> implements Startable {
 
   /** Returns when another peer last announced its heads, as Unix time in ms, or -Infinity if none has. */
   heardAt (): number {
-    return this.#heardAt
+    return this.#lastContact
   }
 
   /**
@@ -282,12 +282,12 @@ export class Replica<T extends object> implements Startable {
 
   /** Deletes all data. Only allowed while stopped. */
   async clear (): Promise<void> {
-    if (this.#running !== undefined) throw new Error('the state can only be cleaned while the consensus is stopped')
+    if (this.#running !== undefined) throw new Error('the state can only be cleaned while consensus is stopped')
     await this.#stored.clear()
   }
 
   #started (): Running<T> {
-    if (this.#running === undefined) throw new Error('the consensus is not started')
+    if (this.#running === undefined) throw new Error('consensus has not been started')
     return this.#running
   }
 
@@ -302,15 +302,15 @@ export class Replica<T extends object> implements Startable {
       decodeBroadcast(data)
       return true
     } catch (error) {
-      logger.debug('ignored a broadcast', from, errorText(error))
-      streams?.penalize(from, 'broadcasts that do not decode', 5)
+      logger.debug('ignored an invalid broadcast from', from, errorText(error))
+      streams?.penalize(from, 'malformed broadcast', 5)
       return false
     }
   }
 
   #receive ({ from, data }: PubSubMessage): void {
     const heads = decodeBroadcast(data)
-    this.#heardAt = this.#components.clock.now()
+    this.#lastContact = this.#components.clock.now()
     for (const cid of heads) this.#broadcaster.saw(cid)
     this.#sync.announce(heads, from)
   }
@@ -320,7 +320,7 @@ export class Replica<T extends object> implements Startable {
     const { clock, logger } = this.#components
     const interval = this.#options.repairInterval ?? 3_600_000
     const onError = (error: unknown): void => {
-      if (!signal.aborted) logger.error('repair', errorText(error))
+      if (!signal.aborted) logger.error('DAG repair failed:', errorText(error))
     }
     const repair = async (): Promise<void> => {
       if (this.#stored.dirty) await this.#sync.repair()

@@ -25,11 +25,11 @@ export const anyChange: Rules = { refusal: () => undefined }
  */
 export function applyRules (rules: Rules, block: DeltaBlock): DeltaBlock | Promise<DeltaBlock> {
   const { elements, tombstones } = block.delta
-  const answers = [
+  const results = [
     ...elements.map(({ key, value }) => rules.refusal(key, value)),
     ...tombstones.map(({ key }) => rules.refusal(key))
   ]
-  if (answers.every((answer) => answer === undefined)) return block
+  if (results.every((result) => result === undefined)) return block
   const without = (refusals: ReadonlyArray<string | undefined>): DeltaBlock => {
     const delta: Delta = {
       ...block.delta,
@@ -38,7 +38,7 @@ export function applyRules (rules: Rules, block: DeltaBlock): DeltaBlock | Promi
     }
     return { ...block, delta }
   }
-  return answers.some((answer) => answer instanceof Promise)
-    ? Promise.all(answers.map(async (answer) => await answer)).then(without)
-    : without(answers as ReadonlyArray<string | undefined>)
+  return results.some((result) => result instanceof Promise)
+    ? Promise.all(results.map(async (result) => await result)).then(without)
+    : without(results as ReadonlyArray<string | undefined>)
 }

@@ -20,7 +20,7 @@ export function readAddress (text: string): string {
     throw new RewardsError(
       `${
         JSON.stringify(text.slice(0, 150))
-      } is no payout address. Write scheme:address, as in eth:0x…, iban:DE… or mailto:…`
+      } is not a valid payout address. Use scheme:address, such as eth:0x…, iban:DE… or mailto:…`
     )
   }
   if (address.startsWith('iban:')) return `iban:${checkedIban(address.slice(5).toUpperCase())}`
@@ -30,13 +30,13 @@ export function readAddress (text: string): string {
 /** Validates an Ethereum address and returns its digits in lowercase. Mixed case encodes a checksum (EIP-55). */
 function checkedEthereum (text: string): string {
   if (!/^0x[\da-f]{40}$/i.test(text)) {
-    throw new RewardsError(`${text} is no Ethereum address: that is 0x and 40 hexadecimal digits`)
+    throw new RewardsError(`${text} is not a valid Ethereum address: expected 0x and 40 hexadecimal digits`)
   }
   const [digits, lower] = [text.slice(2), text.slice(2).toLowerCase()]
   const hash = toHex(keccak(new TextEncoder().encode(lower)))
   const marked = lower.replaceAll(
     /[a-f]/g,
-    (letter, place: number) => hash.charAt(place) >= '8' ? letter.toUpperCase() : letter
+    (letter, index: number) => hash.charAt(index) >= '8' ? letter.toUpperCase() : letter
   )
   if (![lower, lower.toUpperCase(), marked].includes(digits)) throw mistyped(text)
   return lower
@@ -49,4 +49,4 @@ function checkedIban (text: string): string {
   return text
 }
 
-const mistyped = (text: string): RewardsError => new RewardsError(`${text} fails its checksum: copy it again`)
+const mistyped = (text: string): RewardsError => new RewardsError(`${text} has an invalid checksum: check it for typos`)

@@ -14,7 +14,7 @@ export const amountText = (amount: bigint | string | number): string =>
 export function readAmount (text: string): number {
   const [, whole, part = ''] = /^(\d{1,9})(?:\.(\d{1,6}))?$/.exec(text.trim()) ?? []
   if (whole === undefined) {
-    throw new RewardsError(`${JSON.stringify(text)} is no amount: write it as 10 or 0.08, with up to six decimals`)
+    throw new RewardsError(`${JSON.stringify(text)} is not a valid amount: use a number such as 10 or 0.08, with up to six decimals`)
   }
   return Number(whole + part.padEnd(6, '0'))
 }
@@ -38,5 +38,5 @@ export function apportion (total: bigint, weights: ReadonlyMap<string, bigint>):
   }))
     .sort((one, other) => ascending(other.rest, one.rest) || ascending(one.name, other.name))
   const left = total - sum(shares.map(({ share }) => share))
-  return new Map(shares.map(({ name, share }, place) => [name, place < left ? share + 1n : share]))
+  return new Map(shares.map(({ name, share }, index) => [name, index < left ? share + 1n : share]))
 }

@@ -53,7 +53,7 @@ export class ClaimIntake {
         failure = error
       }
     }
-    throw new RewardsError(`neither the payer nor an auditor answers: ${errorText(failure)}`)
+    throw new RewardsError(`failed to reach the payer or any auditor: ${errorText(failure)}`)
   }
 
   /** Validates a record and writes it to the ledger. Rejects with the reason if it is not accepted. */
@@ -61,18 +61,18 @@ export class ClaimIntake {
     const { self, ledger, community } = this.#context
     const { policy } = ledger
     if (policy === undefined || !ledger.writers.includes(self)) {
-      throw new RewardsError('this peer does not write the ledger')
+      throw new RewardsError('this peer is neither the payer nor an auditor, so it cannot write to the ledger')
     }
     const record = await verifyRecord(bytes, community)
-    if (record.signer !== from) throw new RewardsError('a record is taken from its signer only')
+    if (record.signer !== from) throw new RewardsError('a record must be submitted by the peer that signed it')
     await this.#mutex.run(async () => {
       const before = (await ledger.list(record.type, subjectOf(record))).filter(({ signer }) => signer === from)
       if (before.some(({ cid }) => cid.equals(record.cid))) return
-      if (before.length > 1) throw new RewardsError('two other versions of this record are in the ledger')
+      if (before.length > 1) throw new RewardsError('the ledger already has two other versions of this record')
       if (record.type === 'claim') await this.#checkClaim(record, policy)
       else if (record.type === 'vouch') await this.#checkVouch(record)
       else if (record.type === 'slice') await this.#checkSlice(record)
-      else throw new RewardsError(`a record of type ${record.type} is not taken from others`)
+      else throw new RewardsError(`records of type ${record.type} cannot be submitted by other peers`)
       await ledger.put(record)
     })
   }
@@ -81,9 +81,9 @@ export class ClaimIntake {
     const { ledger, clock } = this.#context
     adapters[policy.adapter].validateAddress(operator)
     const newest = newestByPeer(await ledger.list('claim', peer)).get(peer)
-    if (seq <= (newest?.body.seq ?? -1)) throw new RewardsError('a newer claim of this peer is in the ledger')
+    if (seq <= (newest?.body.seq ?? -1)) throw new RewardsError('the ledger already has a newer claim from this peer')
     if (timeSince(clock, this.#claimedAt.get(peer) ?? -Infinity) < policy.slots * policy.slotSeconds * 1000) {
-      throw new RewardsError('a peer may claim once in an epoch: it is sent again by itself')
+      throw new RewardsError('a peer may submit only one claim per epoch: it is resent automatically')
     }
     if (!(await ledger.roster()).admitted.has(peer)) this.#spend()
     this.#claimedAt.set(peer, clock.now())
@@ -99,14 +99,14 @@ export class ClaimIntake {
 
   async #checkSlice ({ signer, body }: LedgerRecord<'slice'>): Promise<void> {
     const { trust, log: { pinset } } = this.#context.consensus
-    if (!trust.isTrusted(peerIdOfText(signer))) throw new RewardsError('only trusted peers sign the root of a tree')
+    if (!trust.isTrusted(peerIdOfText(signer))) throw new RewardsError('only trusted peers may sign a Merkle tree root')
     if (!await pinset.has(decodeCid(body.cid))) throw new RewardsError(`${body.cid} is not pinned`)
   }
 
   #spend (): void {
     if (this.#newcomers.take(1)) return
     throw new RewardsError(
-      `more than ${claimsPerDay} newcomers have claimed today. The payer can admit a peer without a claim`
+      `the limit of ${claimsPerDay} new claims per day has been reached. The payer can admit a peer without a claim`
     )
   }
 }

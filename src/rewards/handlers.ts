@@ -22,7 +22,7 @@ export interface HandlerComponents extends RewardsContext {
 export function rewardsHandlers (
   { self, ledger, tracker, clock, auditor, desk, trees, isReady }: HandlerComponents
 ): Handlers {
-  const asked = new Backoff(clock, auditPause, auditPause)
+  const cooldown = new Backoff(clock, auditPause, auditPause)
   /**
    * Throws unless the caller is the payer or an auditor. Every policy version is accepted, so that the check does not
    * depend on this peer's clock.
@@ -54,11 +54,11 @@ export function rewardsHandlers (
     AuditMe: async (_, caller, options) => {
       const { admitted } = await ledger.roster()
       if (ledger.policy === undefined || !ledger.writers.includes(self)) {
-        throw new RewardsError('this peer is no auditor')
+        throw new RewardsError('this peer is not an auditor')
       }
-      if (!admitted.has(caller)) throw new RewardsError('a peer is audited once it is admitted')
-      if (asked.isWaiting(caller)) throw new RewardsError(`wait ${auditPause / 1000} s between two audits`)
-      asked.failed(caller)
+      if (!admitted.has(caller)) throw new RewardsError('a peer must be admitted before it can be audited')
+      if (cooldown.isWaiting(caller)) throw new RewardsError(`wait ${auditPause / 1000} s between audits`)
+      cooldown.failed(caller)
       return await auditor.auditNow(caller, ledger.policy, options)
     },
     TreeRoot: async (cid) => (await trees.get(cid))?.root ?? null,

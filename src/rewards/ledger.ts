@@ -30,9 +30,9 @@ const view: View<object> = {
 const maxVersions = 2
 
 export async function refusalOf (community: Community, key: string, value?: Uint8Array): Promise<string | undefined> {
-  if (value === undefined) return 'nothing is deleted from the ledger'
+  if (value === undefined) return 'ledger records cannot be deleted'
   try {
-    return keyOf(await verifyRecord(value, community)) === key ? undefined : 'the key is that of another record'
+    return keyOf(await verifyRecord(value, community)) === key ? undefined : 'the key does not match the record'
   } catch (error) {
     return errorText(error)
   }
@@ -68,7 +68,7 @@ export class Ledger implements Startable {
           refusal: async (key, value) => {
             const refusal = await refusalOf(community, key, value)
             if (refusal !== undefined) {
-              rateLimited.warn(`the ledger refuses ${JSON.stringify(key.slice(0, 200))}:`, refusal)
+              rateLimited.warn(`rejected the ledger record ${JSON.stringify(key.slice(0, 200))}:`, refusal)
             }
             return refusal
           }

@@ -32,7 +32,7 @@ export async function publishTerms ({ ledger, clock, log }: RewardsContext, term
     if (!sameCalendar(newest.body, terms)) {
       const { start, slots, slotSeconds } = newest.body
       throw new RewardsError(
-        `start, slots and slotSeconds never change in a ledger. They are ${start}, ${slots} and ${slotSeconds}`
+        `start, slots and slotSeconds cannot be changed in an existing ledger. Their values are ${start}, ${slots} and ${slotSeconds}`
       )
     }
   }
@@ -42,7 +42,7 @@ export async function publishTerms ({ ledger, clock, log }: RewardsContext, term
   await ledger.put(
     await ledger.sign('policy', { ...terms, version: nextNumber(newest?.body.version, clock.now()), fromEpoch })
   )
-  log.info(`signed a new policy, which counts from epoch ${fromEpoch}`)
+  log.info(`signed a new policy, effective from epoch ${fromEpoch}`)
 }
 
 /**
@@ -56,12 +56,12 @@ export async function admit (
   payTo: string | undefined
 ): Promise<Body<'admission'>> {
   const { self, community: { payer }, ledger, clock } = context
-  if (self !== payer) throw new RewardsError(`only the payer admits: ask at ${payer}`)
+  if (self !== payer) throw new RewardsError(`only the payer can admit peers: send the request to ${payer}`)
   const operator = payTo === undefined
     ? newestByPeer(await ledger.list('claim', peer)).get(peer)?.body.operator
     : readAddress(payTo)
   if (operator === undefined) {
-    throw new RewardsError(`${peer} has sent no claim. If it is a Go peer, give its address by --pay-to`)
+    throw new RewardsError(`${peer} has not submitted a claim. If it is a Go peer, pass its payout address with --pay-to`)
   }
   adapters[policy.adapter].validateAddress(operator)
   const { admitted } = await ledger.roster()
@@ -69,7 +69,7 @@ export async function admit (
   const fromEpoch = nextEpoch(policy, clock.now())
   if (before?.operator === operator && before.fromEpoch <= fromEpoch) return before
   if (before === undefined && admitted.size >= maxAdmitted) {
-    throw new RewardsError(`a ledger has room for ${maxAdmitted} peers`)
+    throw new RewardsError(`the ledger has reached the limit of ${maxAdmitted} peers`)
   }
   const siblings = [...admitted.values()].flatMap(({ body }) =>
     body.operator === operator && body.peer !== peer ? body.peer : []
@@ -81,11 +81,11 @@ export async function admit (
   )
   if (payTo === undefined && siblings.length > 0 && !isVouched) {
     throw new RewardsError(
-      `${operator} is the address of ${siblings[0]}. Its owner must run there: ipfs-cluster-ctl rewards vouch ${peer}`
+      `${operator} is already the payout address of ${siblings[0]}. Its owner must confirm on that peer: ipfs-cluster-ctl rewards vouch ${peer}`
     )
   }
   if (auditorsOf(policy, fromEpoch, operator, [peer, ...siblings]).length === 0) {
-    throw new RewardsError('nobody audits himself, and there is no other auditor: name one in the policy first')
+    throw new RewardsError('an operator cannot audit its own peers, and there is no other auditor: add one to the policy first')
   }
   const body = { peer, operator, seq: nextNumber(before?.seq, clock.now()), fromEpoch }
   await ledger.put(await ledger.sign('admission', body))
@@ -117,5 +117,5 @@ export async function closeEpoch ({ ledger, community, clock, log }: RewardsCont
     reportSha256
   }
   await ledger.put(await ledger.sign('close', body))
-  log.info(`closed epoch ${epoch} with ${days.length} of ${policy.body.auditors.length} Days`)
+  log.info(`closed epoch ${epoch} with ${days.length} of ${policy.body.auditors.length} audit summaries`)
 }

@@ -61,9 +61,9 @@ export function readTerms (file: unknown, payer: string): Terms {
   const auditors = [...new Set(given.auditors)]
   const terms = { ...given, auditors, closes: 'closes' in file ? given.closes : Math.min(2, auditors.length) }
   const signers = new Set([payer, ...auditors]).size
-  if (terms.closes > signers) throw new DecodeError(`closes: only ${signers} can sign, the payer and the auditors`)
+  if (terms.closes > signers) throw new DecodeError(`closes: must not exceed the number of signers, ${signers} (the payer and the auditors)`)
   if (terms.closeAfterMs <= Math.max(0, ...terms.retryAfterMs) + terms.deadlineMs) {
-    throw new DecodeError('closeAfterMs: must be more than the last of retryAfterMs and deadlineMs together')
+    throw new DecodeError('closeAfterMs: must be greater than the largest retryAfterMs plus deadlineMs')
   }
   const unread = terms.unpaid.find((text) => !v.is(peerText, text) && contentOf(text) === undefined)
   if (unread !== undefined) throw new DecodeError(`unpaid: ${unread} is neither a CID nor a peer ID`)
@@ -97,4 +97,4 @@ export const beginOf = ({ start, slots, slotSeconds }: Calendar, epoch: number, 
 
 /** Returns the last 30 finished epochs, oldest first. Older epochs are no longer processed or listed. */
 export const recentEpochs = (calendar: Calendar, time: number): readonly number[] =>
-  Array.from({ length: 30 }, (_, place) => epochAt(calendar, time) - 30 + place).filter((epoch) => epoch >= 0)
+  Array.from({ length: 30 }, (_, index) => epochAt(calendar, time) - 30 + index).filter((epoch) => epoch >= 0)

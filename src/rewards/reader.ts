@@ -61,7 +61,7 @@ export class RewardsReader {
   async policy (): Promise<Policy> {
     const [newest] = (await this.#context.ledger.roster()).policies
     if (newest === undefined) {
-      throw new RewardsError(`the policy of the payer ${this.#context.community.payer} is not here yet`)
+      throw new RewardsError(`the policy of the payer ${this.#context.community.payer} has not been received yet`)
     }
     return newest.body
   }
@@ -114,7 +114,7 @@ export class RewardsReader {
   /** Returns the most recent closed epoch. */
   async lastEpoch (): Promise<number> {
     const [last] = await this.#recent()
-    if (last === undefined) throw new RewardsError('none of the last epochs is closed yet')
+    if (last === undefined) throw new RewardsError('no recent epoch has been closed yet')
     return last.epoch
   }
 
@@ -143,7 +143,7 @@ export class RewardsReader {
     if (state !== 'agreed') {
       throw new RewardsError(
         [
-          `epoch ${epoch} has ${signers.length} of ${report.policy.closes} signatures, and may not be paid yet.`,
+          `epoch ${epoch} has ${signers.length} of ${report.policy.closes} required signatures, so it cannot be paid yet.`,
           ...remarks
         ].join(' ')
       )
@@ -174,13 +174,13 @@ export class RewardsReader {
     const auditors = (await ledger.roster()).policyOf(epoch)?.body.auditors ?? []
     const lists = await Promise.all(auditors.map(async (auditor) => {
       if (auditor === self) return await this.#journal.auditsOf(epoch, peer)
-      const asking = within(
+      const request = within(
         clock,
         auditsTimeout,
         options,
         async (limited) => await client.call(auditor, 'Audits', { peer, epoch }, limited)
       )
-      return (await asking.catch(() => [])).map((audit) => ({ ...audit, auditor }))
+      return (await request.catch(() => [])).map((audit) => ({ ...audit, auditor }))
     }))
     return lists.flat()
   }

@@ -229,18 +229,18 @@ class MerkleCrdtConsensus implements CrdtConsensus {
     const value = encodePin(pin)
     if (value.length > maxValueBytes) {
       throw new PinRefusedError(
-        `the pin's options take ${value.length} bytes, more than fits into one change of the pinset: the limit is ${maxValueBytes} bytes`
+        `the pin is too large: its options take ${value.length} bytes, and the limit is ${maxValueBytes} bytes`
       )
     }
-    await this.#replica.write({ key: cidKey(pin.cid), value, item: asStored(pin), when: isStill(unlessChanged) })
+    await this.#replica.write({ key: cidKey(pin.cid), value, item: asStored(pin), when: ifUnchanged(unlessChanged) })
   }
 
   async #delete (cid: CID, { signal, unlessChanged }: ChangeOptions = {}): Promise<void> {
     signal?.throwIfAborted()
-    await this.#replica.write({ key: cidKey(cid), when: isStill(unlessChanged) })
+    await this.#replica.write({ key: cidKey(cid), when: ifUnchanged(unlessChanged) })
   }
 }
 
 /** Returns a condition that holds while the stored pin equals `pin`. */
-const isStill = (pin: Pin | undefined): ((now: Pin | undefined) => boolean) | undefined =>
+const ifUnchanged = (pin: Pin | undefined): ((now: Pin | undefined) => boolean) | undefined =>
   pin && ((now) => now !== undefined && equals(encodePin(now), encodePin(pin)))

@@ -70,7 +70,7 @@ export class HeadsRequester implements Startable {
   readonly #bucket: TokenBucket
   readonly #tasks = new Set<Promise<void>>()
   #stopped = new AbortController()
-  #undo: ReadonlyArray<() => void> = []
+  #unsubscribers: ReadonlyArray<() => void> = []
   #isAlone = true
 
   constructor (components: Components) {
@@ -81,7 +81,7 @@ export class HeadsRequester implements Startable {
   async start (): Promise<void> {
     const { transport } = this.#components
     this.#stopped = new AbortController()
-    this.#undo = [
+    this.#unsubscribers = [
       transport.onConnect(() => {
         this.#listen()
       }),
@@ -93,7 +93,7 @@ export class HeadsRequester implements Startable {
   }
 
   async stop (): Promise<void> {
-    for (const undo of this.#undo) undo()
+    for (const unsubscribe of this.#unsubscribers) unsubscribe()
     this.#stopped.abort(new Error('stopped'))
     await Promise.all(this.#tasks)
   }
@@ -102,7 +102,7 @@ export class HeadsRequester implements Startable {
   #listen (): void {
     const { signal } = this.#stopped
     const task = this.#onConnected({ signal }).catch((error: unknown) => {
-      if (!signal.aborted) this.#components.log.error('asking for the pinset: %s', errorText(error))
+      if (!signal.aborted) this.#components.log.error('failed to request the pinset: %s', errorText(error))
     }).finally(() => this.#tasks.delete(task))
     this.#tasks.add(task)
   }
@@ -124,15 +124,15 @@ export class HeadsRequester implements Startable {
   async #prompt (isQuiet: () => boolean, options: AbortOptions): Promise<void> {
     const { transport, isTrusted, random, log } = this.#components
     // Prompt only trusted peers, because announcements from untrusted peers are ignored.
-    const near = shuffled(transport.connectedPeers().filter(isTrusted), random)
+    const candidates = shuffled(transport.connectedPeers().filter(isTrusted), random)
     let refusals = 0
-    for (const peer of near) {
+    for (const peer of candidates) {
       if (refusals === maxRefusals || !isQuiet()) return
       try {
         if (await this.#makeWrite(peer, isQuiet, options)) return
       } catch (error) {
         options.signal?.throwIfAborted()
-        log.debug('%s does not tell its heads: %s', peer, errorText(error))
+        log.debug('failed to prompt %s to announce its heads: %s', peer, errorText(error))
         refusals++
       }
     }
@@ -147,11 +147,11 @@ export class HeadsRequester implements Startable {
     const pin = dummyPin(clock.now())
     const isGo = await within(clock, responseTimeout, options, async (limited) => {
       if (isOwnVersion(await rpc.call(peer, 'Cluster.Version', {}, limited))) return false
-      // Wait until the Go peer has opened its state, which is when this call returns. According to the Go source, an
-      // earlier write would make it panic.
+      // This call returns only after the Go peer has opened its state. According to the Go source, a write before that
+      // would make it panic.
       const { status } = await rpc.call(peer, 'PinTracker.Status', dummyCid, limited)
-      if (status === 'cluster_error') throw new Error('its state is not open')
-      log.info('nobody tells of the pinset: asking %s', peer)
+      if (status === 'cluster_error') throw new Error('the peer has not loaded its pinset yet')
+      log.info('no peer has announced the pinset, requesting it from %s', peer)
       await rpc.call(peer, 'Consensus.LogPin', pin, limited)
       return true
     })

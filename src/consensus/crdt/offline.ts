@@ -87,9 +87,9 @@ export async function openOfflineCrdtState (
 }
 
 async function* storedBlocks (replica: StoredReplica<Pin>, options: AbortOptions = {}): AsyncGenerator<DeltaBlock> {
-  for await (const places of replica.order(options)) {
-    for (let from = 0; from < places.length; from += blocksAtOnce) {
-      for (const bytes of await replica.blocksAt(places.slice(from, from + blocksAtOnce))) {
+  for await (const positions of replica.order(options)) {
+    for (let from = 0; from < positions.length; from += blocksAtOnce) {
+      for (const bytes of await replica.blocksAt(positions.slice(from, from + blocksAtOnce))) {
         if (bytes === undefined) continue
         try {
           yield readBlock(bytes)
@@ -113,8 +113,7 @@ async function importPins (
   let count = 0
   const commit = async (): Promise<void> => {
     const { done } = await replica.commit(() => queue)
-    // Keep counting the bytes of operations that did not fit into this delta, so that the queue does not grow with
-    // every delta.
+    // Subtract only the committed operations. Those that did not fit into this delta still count towards the next one.
     for (const operation of queue.splice(0, done)) bytes -= sizeOf(operation)
   }
   for await (const pin of pins) {
@@ -122,7 +121,7 @@ async function importPins (
     const value = encodePin(pin)
     if (value.length > maxValueBytes) {
       throw new PinRefusedError(
-        `the options of ${pin.cid} take ${value.length} bytes, more than fits into one change of the pinset: the limit is ${maxValueBytes} bytes`
+        `the pin ${pin.cid} is too large: its options take ${value.length} bytes, and the limit is ${maxValueBytes} bytes`
       )
     }
     const key = cidKey(pin.cid)

@@ -21,8 +21,8 @@ export class RaftBootstrap {
   /** True if there is existing data that must be backed up before joining. */
   #hasData: boolean
   /**
-   * True if the data may hold acknowledged pins. Such data may be replaced by a join only after this peer has been
-   * removed from its cluster.
+   * True if the stored data may hold acknowledged pins. A join may replace such data only after this peer has been
+   * removed from its current cluster.
    */
   #isProtected: boolean
   /** The readable part of a damaged log. */
@@ -64,7 +64,7 @@ export class RaftBootstrap {
         if (voter.running?.node.raft.leader !== undefined) return
         if (error instanceof FoundersMissingError) begin = clock.now()
         if (timeSince(clock, begin) > options.waitForLeaderTimeout) throw error
-        limitedLog.warn('this peer is no member yet:', errorText(error))
+        limitedLog.warn('this peer is not a cluster member yet:', errorText(error))
       }
     }
   }
@@ -93,7 +93,7 @@ export class RaftBootstrap {
   }
 
   #otherCluster ({ peer }: PeerReport): string {
-    return `${peer.toString()} is in a cluster without this peer, and a majority of this peer's voters has not confirmed a removal. If that peer has lost its data, make it rejoin. If this peer is to move there, it must give up its log. ${
+    return `${peer.toString()} is in a cluster that does not include this peer, and no majority of voters has confirmed this peer's removal. If that peer has lost its data, make it rejoin. To move this peer to that cluster, discard its Raft log. ${
       moveAdvice(this.#components.voter.machine.count())
     }`
   }
@@ -123,21 +123,21 @@ export class RaftBootstrap {
    */
   async #joinOrFound (abort: AbortOptions): Promise<void> {
     const { self, transport, storage, options, voter, log } = this.#components
-    const standing = voter.running === undefined ? await storage.standing() : 'invited'
+    const membership = voter.running === undefined ? await storage.standing() : 'invited'
     const others = await survey(this.#components, [
       ...options.knownAddresses,
       ...options.initPeerset,
       ...transport.connectedPeers()
     ], abort)
     const expecting = others.filter(({ voters }) => voters.includes(self))
-    const member = standing === 'invited'
+    const member = membership === 'invited'
       ? others.find(({ voters }) => voters.length > 0)
       : expecting.find(({ term }) => term > 1)
     if (member !== undefined) return await this.#join(member, abort)
-    if (standing === 'invited') throw new MembershipError('could not join: no member of the cluster answers')
-    if (standing === 'voter') {
+    if (membership === 'invited') throw new MembershipError('could not join: no cluster member responded')
+    if (membership === 'voter') {
       throw new MembershipError(
-        `this peer was a member of a Raft cluster, and has no log now. To have it join again, ${rejoinAdvice}. If no other member is left, see "Restore raft.old.N" in docs/raft.md. To found an empty cluster, run \`state cleanup\` first`
+        `this peer was a member of a Raft cluster, but its log is missing. To rejoin, ${rejoinAdvice}. If no other member is left, see "Restore raft.old.N" in docs/raft.md. To create an empty cluster, run \`state cleanup\` first`
       )
     }
     const founders = [...new Set([...options.initPeerset.map(String), self])]
@@ -147,19 +147,19 @@ export class RaftBootstrap {
     )
     if (other !== undefined) {
       throw new MembershipError(
-        `${other.peer.toString()} has the voters ${other.voters.join(', ')}, and this peer would begin with ${
+        `${other.peer.toString()} has the voters ${other.voters.join(', ')}, but this peer would start with ${
           founders.join(', ')
-        }: consensus.raft.init_peerset must name the same peers everywhere. If this peer is to join there, ${rejoinAdvice}`
+        }: consensus.raft.init_peerset must be the same on all peers. To join that cluster instead, ${rejoinAdvice}`
       )
     }
-    // Wait until a majority of the founders responds. With fewer, no leader can be elected, and this peer cannot tell
-    // whether it has voted in that cluster before.
-    const silent = founders.filter((id) => id !== self && !others.some(({ peer }) => peer.toString() === id))
-    if (founders.length - silent.length < majorityOf(founders)) throw new FoundersMissingError(silent)
-    log.info(`founding a Raft cluster with the voters ${founders.join(', ')}`)
+    // Wait until a majority of the founders responds. Without a majority, no leader can be elected, and this peer
+    // cannot determine whether it has voted in that cluster before.
+    const unresponsive = founders.filter((id) => id !== self && !others.some(({ peer }) => peer.toString() === id))
+    if (founders.length - unresponsive.length < majorityOf(founders)) throw new FoundersMissingError(unresponsive)
+    log.info(`creating a Raft cluster with the voters ${founders.join(', ')}`)
     if (founders.length === 1 && options.knownAddresses.length > 0) {
       log.warn(
-        `this peer is a cluster of its own: with Raft, peer_addresses and peerstore do not make it join other peers. To join them, ${rejoinAdvice}`
+        `this peer forms a single-peer cluster: with Raft, peer_addresses and peerstore do not make it join other peers. To join them, ${rejoinAdvice}`
       )
     }
     await voter.begin(foundingState(founders))
@@ -168,7 +168,7 @@ export class RaftBootstrap {
   async #join (member: PeerReport, abort: AbortOptions): Promise<void> {
     const { peer, voters, addresses } = member
     const { self, transport, rpc, storage, clock, options, voter, log } = this.#components
-    if (voters.length === 0) throw new MembershipError(`${peer.toString()} is in no cluster yet`)
+    if (voters.length === 0) throw new MembershipError(`${peer.toString()} is not a cluster member yet`)
     if (voters.includes(self) && voter.running !== undefined) return
     const call = async (method: 'Consensus.RmPeer' | 'Cluster.PeerAdd'): Promise<unknown> =>
       await within(
@@ -184,14 +184,14 @@ export class RaftBootstrap {
       if (poll?.isRemoved !== true) throw new MembershipError(this.#otherCluster(member))
     }
     if (voters.includes(self)) {
-      log.warn('the cluster counts on a log that this peer lacks: it is removed, and joins anew')
+      log.warn('this peer is still listed as a voter but has lost its Raft log: removing it from the cluster and rejoining')
     }
     // Remove this peer from the cluster before discarding its log, because a voter must never lose its log. Do so even
     // if the contacted member does not list this peer, since its list may be stale.
     await call('Consensus.RmPeer')
     this.#isProtected = false
     if (this.#hasData) {
-      log.warn(`setting aside the former Raft log, which has ${pinsText(voter.machine.count())}`)
+      log.warn(`moving the previous Raft log (${pinsText(voter.machine.count())}) to a backup`)
       await voter.close()
       await storage.backUp()
       await voter.open()

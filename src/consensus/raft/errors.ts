@@ -4,7 +4,7 @@ export class NoLeaderError extends Error {
   override name = 'NoLeaderError'
   constructor (reason = 'context deadline exceeded') {
     super(
-      `timed out waiting for leader: ${reason}. Nothing was changed. More than half of the members must run and reach each other: \`health raft\` shows which do not. If they are lost permanently, ${recoveryGuide}`
+      `timed out waiting for leader: ${reason}. Nothing was changed. A majority of the members must be running and connected: \`health raft\` shows the unreachable ones. If they are lost permanently, ${recoveryGuide}`
     )
   }
 }
@@ -19,7 +19,7 @@ export class OutcomeUnknownError extends Error {
     super(
       reason.includes(unknown)
         ? reason
-        : `${reason}: ${unknown}, the change may still be committed. Look before you repeat it`
+        : `${reason}: ${unknown}, the change may still be committed. Check its result before retrying`
     )
   }
 }
@@ -37,8 +37,8 @@ export class MembershipError extends Error {
 
 export class FoundersMissingError extends Error {
   override name = 'FoundersMissingError'
-  constructor (silent: readonly string[]) {
-    super(`it waits for more than half of consensus.raft.init_peerset. These do not answer: ${silent.join(', ')}`)
+  constructor (unresponsive: readonly string[]) {
+    super(`waiting for a majority of consensus.raft.init_peerset. No response from: ${unresponsive.join(', ')}`)
   }
 }
 
@@ -54,7 +54,7 @@ export class RemovedError extends Error {
 export class LostLogError extends MembershipError {
   constructor (member: string) {
     super(
-      `this peer has lost its Raft data: it founded an empty cluster, but it is a voter in the cluster of ${member}. Start it again to rejoin that cluster`
+      `this peer has lost its Raft data: it created an empty cluster, but it is a voter in the cluster of ${member}. Restart it to rejoin that cluster`
     )
   }
 }

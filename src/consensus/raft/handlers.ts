@@ -5,7 +5,7 @@ import type { RaftNode } from './node.ts'
 import type { Voter } from './voter.ts'
 import type { RaftHandlers } from './wire/server.ts'
 
-export function raftHandlers (voter: Voter, onHeard: () => void): RaftHandlers {
+export function raftHandlers (voter: Voter, onContact: () => void): RaftHandlers {
   const node = (): RaftNode => {
     if (voter.running !== undefined) return voter.running.node
     throw new MembershipError(errorText(voter.failure ?? 'this peer has no Raft log, and does not vote'))
@@ -23,7 +23,7 @@ export function raftHandlers (voter: Voter, onHeard: () => void): RaftHandlers {
           lastTerm: raft?.log.last.term
         }
       }
-      onHeard()
+      onContact()
       return await node().receive(from, request)
     },
     snapshot: async (from, request, chunks) => await node().storeSnapshot(from, request, chunks),

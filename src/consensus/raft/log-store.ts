@@ -36,12 +36,12 @@ export class LogStore {
     await this.#store.mend?.()
     const bytes = await this.#store.get(stateKey)
     if (bytes === undefined) return { state: undefined, damage: undefined }
-    if (!isIntact(bytes)) return { state: undefined, damage: 'term and vote cannot be read' }
+    if (!isIntact(bytes)) return { state: undefined, damage: 'the stored term and vote are unreadable' }
     const { version, ...stored } = JSON.parse(new TextDecoder().decode(bytes.subarray(4))) as
       & Omit<DurableState, 'entries'>
       & { readonly version: number }
     if (version !== format) {
-      throw new StoreError('unavailable', `a newer program wrote this Raft log (format ${version}): update this one`)
+      throw new StoreError('unavailable', `unsupported Raft log format ${version}, written by a newer version: upgrade pinswarm`)
     }
     this.#kept = { after: stored.base.index, last: stored.lastIndex }
     let { base } = stored
@@ -68,7 +68,7 @@ export class LogStore {
     remove(state.lastIndex, this.#kept.last)
     for (const entry of entries) operations.push({ type: 'put', key: entryKey(entry.index), value: encodeEntry(entry) })
     const text = `....${JSON.stringify({ version: format, ...state })}`
-    operations.push({ type: 'put', key: stateKey, value: sealed(new TextEncoder().encode(text)) })
+    operations.push({ type: 'put', key: stateKey, value: withChecksum(new TextEncoder().encode(text)) })
     await this.#store.batch(operations, { sync: true })
     this.#kept = { after: state.base.index, last: state.lastIndex }
   }
@@ -96,7 +96,7 @@ function encodeEntry (entry: Entry): Uint8Array {
   bytes[4] = Type
   viewOf(bytes).setFloat64(5, Term)
   bytes.set(Data, entryHeader)
-  return sealed(bytes)
+  return withChecksum(bytes)
 }
 
 const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
@@ -109,7 +109,7 @@ function checksum (bytes: Uint8Array): number {
 }
 
 /** Writes the checksum over the first four bytes. */
-function sealed (bytes: Uint8Array): Uint8Array {
+function withChecksum (bytes: Uint8Array): Uint8Array {
   viewOf(bytes).setUint32(0, checksum(bytes))
   return bytes
 }

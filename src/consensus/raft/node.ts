@@ -109,7 +109,7 @@ export class RaftNode {
     const response = await caller.promise
     if (response !== undefined) return response
     this.#components.limitedLog.warn(
-      `${from} wants to lead this peer, but is no voter here. To move this peer to that cluster, it must give up its log. ${
+      `${from} claims to be the leader, but is not a voter in this peer's cluster. To move this peer to that cluster, discard its Raft log. ${
         moveAdvice(this.machine.count())
       }`
     )
@@ -126,7 +126,7 @@ export class RaftNode {
     chunks: AsyncIterable<Uint8Array>
   ): Promise<void> {
     if (from !== this.raft.leader || term !== this.raft.term) {
-      throw new MembershipError('a snapshot, but not from the leader')
+      throw new MembershipError('rejected a snapshot that is not from the current leader')
     }
     if (isImport(snapshot) && isImport(this.raft.log.last)) {
       await this.until(() => this.machine.applied >= snapshot.index)
@@ -164,10 +164,10 @@ export class RaftNode {
 
   #endInConflict (leader: string, index: number): void {
     const cause = isImport(this.raft.log.base)
-      ? '`state import` was run only at this peer, or with another file than at the other voters'
-      : 'They were founded apart, with different init_peerset, or `state import` was not run at all voters'
+      ? '`state import` was run only on this peer, or with a different file than on the other voters'
+      : 'The peers were initialized with different init_peerset values, or `state import` was not run on all voters'
     this.#ended.abort(new MembershipError(
-      `entry ${index} of the Raft log here is not that of the leader ${leader}. ${cause}. To rejoin, this peer must give up its log. ${
+      `entry ${index} of the local Raft log conflicts with the log of the leader ${leader}. ${cause}. To rejoin, discard this peer's Raft log. ${
         moveAdvice(this.machine.count())
       }`
     ))
@@ -193,7 +193,7 @@ export class RaftNode {
         : await client.call(to, request, onProgress)
     } catch (error) {
       if (error instanceof StoreError && error.reason === 'damaged') this.#isSnapshotDamaged = true
-      if (!this.hasEnded && this.raft.leading === leader) limitedLog.warn(`${to} does not take part:`, errorText(error))
+      if (!this.hasEnded && this.raft.leading === leader) limitedLog.warn(`Raft request to ${to} failed:`, errorText(error))
     }
     this.raft.answered(call, response)
     this.wake()
@@ -242,10 +242,10 @@ export class RaftNode {
       const snapshot = raft.log.snapshotAt(machine.applied) ?? raft.log.snapshot
       await machine.saveSnapshot(snapshot, this.#ended)
       raft.compact(snapshot)
-      log.info(`wrote the snapshot of entry ${snapshot.index}: ${machine.count()} pins`)
+      log.info(`saved a snapshot at log entry ${snapshot.index}: ${machine.count()} pins`)
     } catch (error) {
       if (!this.hasEnded) {
-        log.error('no snapshot could be written, so the log stays as long as it is:', errorText(error))
+        log.error('failed to write a snapshot, so the Raft log was not compacted:', errorText(error))
       }
     } finally {
       this.#isSnapshotDamaged = this.#isCheckWanted = false

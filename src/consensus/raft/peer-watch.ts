@@ -37,8 +37,8 @@ export async function watchPeers (components: BootstrapComponents, abort: AbortO
   for (let leaderless = 0;;) {
     await clock.sleep(options.peerWatchInterval, abort)
     connecting ??= connectToVoters(components, abort).finally(() => connecting = undefined)
-    const home = await formerCluster(components, abort)
-    if (home !== undefined) return new LostLogError(home)
+    const formerMember = await formerCluster(components, abort)
+    if (formerMember !== undefined) return new LostLogError(formerMember)
     const raft = voter.running?.node.raft
     leaderless = raft === undefined || raft.leader !== undefined ? 0 : leaderless + options.peerWatchInterval
     const isListed = voter.voters.includes(self)
@@ -51,16 +51,16 @@ export async function watchPeers (components: BootstrapComponents, abort: AbortO
     const advice = exportFirst(voter.machine.count())
     if (isRemoved) {
       return new MembershipError(
-        `the other voters do not count this peer: it was removed while it was away, or they began without it. ${advice}. To rejoin, ${rejoinAdvice}`
+        `the other voters do not list this peer: it was removed while offline, or the cluster was created without it. ${advice}. To rejoin, ${rejoinAdvice}`
       )
     }
     if (!isListed) continue
     limitedLog.error(
-      `there is no leader. It takes ${
+      `there is no leader. An election needs ${
         majorityOf(voter.voters)
-      } of the ${voter.voters.length} voters, and these do not take part: ${
+      } of the ${voter.voters.length} voters, and these are unavailable: ${
         missing.join(', ') || 'none'
-      }. Check that they run, can be reached, and have the same secret. If they or their data are lost permanently, ${recoveryGuide}. ${advice}`
+      }. Check that they are running, reachable and use the same secret. If they or their data are lost permanently, ${recoveryGuide}. ${advice}`
     )
   }
 }

@@ -116,7 +116,7 @@ export class Proposer {
 export async function stillWanted (machine: StateMachine, changes: readonly Change[]): Promise<readonly Change[]> {
   const keys = changes.flatMap(({ command, ifStill }) => ifStill === undefined ? [] : command.key)
   const stored = await machine.values(keys)
-  const values = new Map(keys.map((key, place) => [key, stored[place]]))
+  const values = new Map(keys.map((key, index) => [key, stored[index]]))
   return changes.filter(({ command: { key, value }, ifStill }) => {
     if (ifStill !== undefined) {
       const now = values.get(key)

@@ -70,7 +70,7 @@ export class RaftConsensus implements Consensus {
   constructor ({ logger, tracer, random = Math.random, ...components }: RaftConsensusComponents, options: RaftOptions) {
     const { transport, storage, clock } = components
     const log = logger.forComponent('raft')
-    const parts = {
+    const shared = {
       ...components,
       self: transport.peerId.toString(),
       options,
@@ -84,8 +84,8 @@ export class RaftConsensus implements Consensus {
       rpc: createRpcClient({ transport, clock, local: {} }),
       onEnd: this.#end.resolve
     }
-    const voter = new Voter(parts)
-    this.#components = { ...parts, voter }
+    const voter = new Voter(shared)
+    this.#components = { ...shared, voter }
     this.#tracer = tracer
     this.#redirect = new Redirect({ ...this.#components, stopped: this.#stopped.signal })
     this.#server = raftServer(transport, raftHandlers(voter, () => this.#heardAt = clock.now()))
@@ -144,7 +144,7 @@ export class RaftConsensus implements Consensus {
 
   async clean (): Promise<void> {
     const { voter, storage } = this.#components
-    if (voter.isOpen) throw new Error('the state can be cleaned only while the consensus is stopped')
+    if (voter.isOpen) throw new Error('the state can only be cleaned while consensus is stopped')
     await storage.backUp()
     await storage.setStanding('new')
   }
@@ -238,7 +238,7 @@ export class RaftConsensus implements Consensus {
       for (const other of others) transport.protect(peerIdOfText(other))
       if (others.length === 0) return
       log.info(`the voters are ${voters.join(', ')}`)
-      await storage.setStanding('voter').catch((error: unknown) => log.warn('membership not noted:', errorText(error)))
+      await storage.setStanding('voter').catch((error: unknown) => log.warn('failed to save the membership state:', errorText(error)))
     })
   }
 
@@ -246,8 +246,8 @@ export class RaftConsensus implements Consensus {
     const { self, voter, log } = this.#components
     await this.#follow(() => voter.running?.node.raft.leader, (leader) => {
       if (leader === undefined) return log.info('there is no leader')
-      log.info(`${leader === self ? 'this peer' : leader} leads term ${voter.running?.node.raft.term}`)
-      // Detects whether the leader is a Go peer.
+      log.info(`${leader === self ? 'this peer' : leader} is the leader for term ${voter.running?.node.raft.term}`)
+      // Send a read request to detect whether the new leader is a Go peer. If it fails, the next request detects that.
       this.#redirect.confirm(this.#stopped).catch(() => {})
     })
   }
@@ -269,11 +269,11 @@ export class RaftConsensus implements Consensus {
   async #stop (): Promise<void> {
     const { voter, client, storage, conditions, clock, log } = this.#components
     await this.#handOverAndLeave().catch((error: unknown) =>
-      log.warn('this peer stays a voter, since it could not leave:', errorText(error))
+      log.warn('failed to leave the cluster, so this peer remains a voter:', errorText(error))
     )
     await within(clock, lastSnapshotTime, {}, async (limited) => await voter.running?.node.shortenLog(limited))
       .catch(() => {})
-    this.#stopped.abort(new Error('the peer stops'))
+    this.#stopped.abort(new Error('the peer is stopping'))
     this.#ready.reject(this.#stopped.signal.reason)
     conditions.check()
     await this.#server.stop()

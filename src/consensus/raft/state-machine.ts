@@ -71,7 +71,7 @@ export class StateMachine implements Records {
     if (this.#isDamaged) return
     this.#isDamaged = true
     this.#components.log.error(
-      'a record of the pinset is damaged: restart this peer, and it is made anew from the Raft log'
+      'a pinset record is corrupt: restart this peer to rebuild the pinset from the Raft log'
     )
     this.markForRedo().catch(() => {
       this.#isDamaged = false
@@ -89,7 +89,7 @@ export class StateMachine implements Records {
     }
   }
 
-  /** Marks all records to be rebuilt by the next `mend`. */
+  /** Marks all records to be rebuilt by the next call to `repair`. */
   async markForRedo (committed = this.applied): Promise<void> {
     await this.store.batch([{ type: 'put', key: redoKey, value: encode(uint, committed) }], { sync: true })
   }
@@ -101,7 +101,7 @@ export class StateMachine implements Records {
     const mark = await this.store.get(redoKey)
     if (mark === undefined && this.store.mayHaveGaps !== true && this.#progress.view === pinView.version) return
     const committed = mark === undefined ? this.applied : decode(uint, mark)
-    this.#components.log.info('making the pinset anew from the snapshot and the Raft log')
+    this.#components.log.info('rebuilding the pinset from the snapshot and the Raft log')
     // Check that the snapshot is readable before deleting anything.
     if (log.base.index > 0) await this.#components.snapshots.read(log.snapshot, async () => {})
     await this.markForRedo(committed)
@@ -152,8 +152,8 @@ export class StateMachine implements Records {
     const operations: StoreOperation[] = []
     const notifications: Array<readonly [string, Pin | undefined]> = []
     let { count } = this.#progress
-    for (const [place, { key, value, pin }] of changes.entries()) {
-      const record = records[place]
+    for (const [index, { key, value, pin }] of changes.entries()) {
+      const record = records[index]
       const before = record && readRecord(record)
       if (record !== undefined && before === undefined) this.onDamage()
       const item = value && pin && asStored(pin)
@@ -179,7 +179,7 @@ export class StateMachine implements Records {
     try {
       return entry.kind === 'command' ? readCommand(entry.data) : []
     } catch (error) {
-      this.#components.log.error(`entry ${entry.index} of the Raft log is skipped:`, errorText(error))
+      this.#components.log.error(`skipping invalid Raft log entry ${entry.index}:`, errorText(error))
       return []
     }
   }
@@ -204,7 +204,7 @@ export class StateMachine implements Records {
       }
     }
     await this.write([], snapshot.index)
-    this.#components.log.info(`took the snapshot of entry ${snapshot.index}: ${this.count()} pins`)
+    this.#components.log.info(`restored the snapshot at log entry ${snapshot.index}: ${this.count()} pins`)
   }
 
   async *#items ({ signal }: AbortOptions): AsyncGenerator<readonly SnapshotItem[]> {

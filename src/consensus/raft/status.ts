@@ -13,7 +13,7 @@ export function progressOf (voter: Voter): LogProgress {
   const synced = voter.isOpen ? voter.machine.applied : 0
   const known = Math.max(synced, raft?.log.commit ?? 0, raft?.leaderCommit ?? 0)
   const height = raft?.log.last.index ?? synced
-  // Without a leader, there is no way to know what is missing, so the log counts as dirty.
+  // Without a leader, this peer cannot know which entries it is missing, so the log is reported as dirty.
   return {
     heads: Math.min(height, 1),
     height,
@@ -58,12 +58,12 @@ export async function requireMajorityWithout (
   const remaining = (await statusOf(components, abort)).voters.filter(({ id }) => id !== removed)
   abort.signal?.throwIfAborted()
   // Count a peer in term 0 as not responding, because it has no log.
-  const silent = remaining.filter(({ position }) => (position?.term ?? 0) === 0).map(({ id }) => id)
-  const [responding, needed] = [remaining.length - silent.length, majorityOf(remaining.map(({ id }) => id))]
+  const unresponsive = remaining.filter(({ position }) => (position?.term ?? 0) === 0).map(({ id }) => id)
+  const [responding, needed] = [remaining.length - unresponsive.length, majorityOf(remaining.map(({ id }) => id))]
   if (responding >= needed) return
   throw new MembershipError(
     `removing ${removed} would stop the cluster: ${responding} of the ${remaining.length} remaining voters would respond, and a change needs ${needed}. Start or remove these first: ${
-      silent.join(', ')
+      unresponsive.join(', ')
     }. To remove it anyway, use \`peers rm --force\``
   )
 }

@@ -46,7 +46,7 @@ export async function queryPeer (
     abort.signal?.throwIfAborted()
     const reason = isUnsupported(cause)
       ? 'does not run Raft: it is a browser tab, or a peer with CRDT consensus'
-      : `does not answer: ${errorText(cause)}`
+      : `did not respond: ${errorText(cause)}`
     throw new MembershipError(`${target.toString()} ${reason}`, { cause })
   }
 }
@@ -58,11 +58,11 @@ export async function survey (
   abort: AbortOptions
 ): Promise<readonly PeerReport[]> {
   const others = targets.filter((target) => target.toString() !== components.transport.peerId.toString())
-  const answers = await Promise.all(
+  const reports = await Promise.all(
     others.map(async (target) => await queryPeer(components, target, abort).catch(() => []))
   )
   abort.signal?.throwIfAborted()
-  return answers.flat()
+  return reports.flat()
 }
 
 export interface VoterPoll {
@@ -76,13 +76,13 @@ export interface VoterPoll {
 export async function pollVoters (components: SurveyComponents, log: RaftLog, abort: AbortOptions): Promise<VoterPoll> {
   const self = components.transport.peerId.toString()
   const { voters } = log.configuration
-  const answers = await survey(components, voters.map(peerIdOfText), abort)
-  const present = answers.filter((answer) => answer.voters.includes(self)).map(({ peer }) => peer.toString())
+  const reports = await survey(components, voters.map(peerIdOfText), abort)
+  const present = reports.filter((report) => report.voters.includes(self)).map(({ peer }) => peer.toString())
   // Count only voters whose log is up to date. A voter that lost its data and started over would not list this peer
   // either.
-  const confirming = answers.filter((answer) =>
-    answer.voters.length > 0 && !answer.voters.includes(self) && answer.term >= log.last.term
-    && answer.lastIndex >= log.commit
+  const confirming = reports.filter((report) =>
+    report.voters.length > 0 && !report.voters.includes(self) && report.term >= log.last.term
+    && report.lastIndex >= log.commit
   )
   return {
     isRemoved: confirming.length >= majorityOf(voters),

@@ -81,7 +81,7 @@ export class Voter {
   }
 
   async halt (): Promise<void> {
-    this.#life?.stop.abort(new Error('the peer stops'))
+    this.#life?.stop.abort(new Error('the peer is stopping'))
     await this.#life?.done
     this.#last = this.#failure = undefined
   }
@@ -117,7 +117,7 @@ export class Voter {
       const failure = this.#failure
       if (failure instanceof MembershipError) return onEnd(failure)
       if (failure instanceof StoreError && failure.reason === 'damaged') return onEnd(this.damagedLog(failure.message))
-      if (!signal.aborted) log.error('this peer takes no part in Raft until it can write again:', errorText(failure))
+      if (!signal.aborted) log.error('Raft is paused on this peer until it can write to disk again:', errorText(failure))
       await pauseFor(clock, backoffTime(failures, heartbeatTimeout, 4 * heartbeatTimeout), signal)
     }
   }
@@ -125,7 +125,7 @@ export class Voter {
   async #reload (): Promise<DurableState> {
     await this.#open.machine.load()
     const { state, damage } = await this.#open.logStore.load()
-    if (state === undefined || damage !== undefined) throw this.damagedLog(damage ?? 'it is gone')
+    if (state === undefined || damage !== undefined) throw this.damagedLog(damage ?? 'it is missing')
     return state
   }
 }

@@ -62,10 +62,10 @@ export class BulkSync {
   /** Number of requests from each peer since `since`. */
   #requests = { since: -Infinity, times: new Map<string, number>() }
   /** Peers already tried in this run, and the stream of the current sender. */
-  readonly #asked = new Set<string>()
+  readonly #tried = new Set<string>()
   #sending: ByteStream | undefined
   #stopped = new AbortController()
-  #forget: ReadonlyArray<() => void> = []
+  #unsubscribers: ReadonlyArray<() => void> = []
   #incoming: BulkReceiver | undefined
   #received = 0
 
@@ -93,7 +93,7 @@ export class BulkSync {
   async start (onPeer: (peer: PeerId) => void): Promise<void> {
     const { streams, replica, logger } = this.#components
     this.#stopped = new AbortController()
-    this.#forget = [
+    this.#unsubscribers = [
       streams.onConnect((peer) => {
         this.forgive(peer)
         onPeer(peer)
@@ -120,7 +120,7 @@ export class BulkSync {
   async stop (): Promise<void> {
     const reason = new Error('stopped')
     this.#stopped.abort(reason)
-    for (const forget of this.#forget) forget()
+    for (const unsubscribe of this.#unsubscribers) unsubscribe()
     await this.#components.streams.unhandle(this.#protocol)
     for (const stream of this.#serving.keys()) stream.abort(reason)
     await Promise.all(this.#serving.values())
@@ -151,11 +151,11 @@ export class BulkSync {
 
   /** Switches from the current sender to another peer, if an untried one exists. */
   skip (): void {
-    if (this.#others([]).length > 0) this.#sending?.abort(new Error('others may be quicker'))
+    if (this.#others([]).length > 0) this.#sending?.abort(new Error('bulk sync is slow, switching to another peer'))
   }
 
   #others (first: readonly PeerId[]): readonly PeerId[] {
-    return this.candidates(first).filter((candidate) => !this.#asked.has(candidate.toString()))
+    return this.candidates(first).filter((candidate) => !this.#tried.has(candidate.toString()))
   }
 
   #isOverLimit (peer: PeerId): boolean {
@@ -163,7 +163,7 @@ export class BulkSync {
     if (timeSince(clock, this.#requests.since) >= quota.time) this.#requests = { since: clock.now(), times: new Map() }
     const times = (this.#requests.times.get(peer.toString()) ?? 0) + 1
     this.#requests.times.set(peer.toString(), times)
-    if (times === 2 * quota.times) this.#components.streams.penalize(peer, 'asks for the pinset again and again', 10)
+    if (times === 2 * quota.times) this.#components.streams.penalize(peer, 'too many bulk sync requests', 10)
     return times > quota.times
   }
 
@@ -172,23 +172,23 @@ export class BulkSync {
    */
   async run (first: readonly PeerId[]): Promise<boolean> {
     const { logger, streams } = this.#components
-    this.#asked.clear()
+    this.#tried.clear()
     while (!this.#stopped.signal.aborted) {
       const [peer] = this.#others(first)
       if (peer === undefined) return false
-      this.#asked.add(peer.toString())
+      this.#tried.add(peer.toString())
       try {
         const merged = await this.#syncFrom(peer)
         if (merged !== undefined) {
-          logger[merged > 0 ? 'info' : 'debug']('synced with', peer, 'blocks', merged)
+          logger[merged > 0 ? 'info' : 'debug']('finished bulk sync with', peer, 'blocks', merged)
           return true
         }
         this.#refuse(peer, this.#options.answerTimeout)
       } catch (error) {
         if (this.#stopped.signal.aborted) return false
         const unknown = error instanceof Error && error.name === 'UnsupportedProtocolError'
-        if (unknown) logger.debug('does not speak', this.#protocol, peer)
-        else logger.warn('could not sync with', peer, errorText(error))
+        if (unknown) logger.debug('peer does not support', this.#protocol, peer)
+        else logger.warn('bulk sync failed with', peer, errorText(error))
         if (error instanceof DecodeError) streams.penalize(peer, `bulk sync: ${error.message}`, 10)
         this.#refuse(peer, unknown ? Infinity : this.#options.refusalTime)
       } finally {
@@ -210,7 +210,7 @@ export class BulkSync {
       { signal },
       async (options) => await streams.openStream(peer, this.#protocol, options)
     )
-    const forget = onAbort(signal, () => {
+    const unsubscribe = onAbort(signal, () => {
       stream.abort(new Error('stopped'))
     })
     const incoming = new BulkReceiver(replica, this.#options.groupBlocks)
@@ -222,18 +222,18 @@ export class BulkSync {
       const source = timed(stream, this.#options.answerTimeout, clock)
       for await (const body of framesOf(source, maxSyncResponse)) {
         this.#received += body.length
-        const answer = decodeSyncResponse(body)
-        if (answer.kind === 'refusal') return undefined
-        if (answer.kind !== 'end') await incoming.take(answer)
+        const response = decodeSyncResponse(body)
+        if (response.kind === 'refusal') return undefined
+        if (response.kind !== 'end') await incoming.take(response)
         else return await incoming.end()
       }
-      throw new Error('the stream was cut')
+      throw new Error('the stream ended before the sync was complete')
     } catch (error) {
       await incoming.settle(error)
       throw error
     } finally {
       this.#sending = undefined
-      forget()
+      unsubscribe()
       stream.abort(new Error('done'))
     }
   }
@@ -245,7 +245,7 @@ export class BulkSync {
  * the whole budget.
  */
 async function* timed (stream: ByteStream, patience: number, clock: Clock): AsyncGenerator<Uint8Array> {
-  const tooSlow = new Error('the member is too slow')
+  const tooSlow = new Error('the remote peer is sending too slowly')
   const iterator = stream.source[Symbol.asyncIterator]()
   let left = patience
   while (true) {

@@ -64,7 +64,7 @@ export function encodeSyncRequest (ranges: readonly RangeSummary[]): Uint8Array 
 /** Decodes a request. Throws DecodeError if it is malformed or its ranges are not ascending. */
 export function decodeSyncRequest (body: Uint8Array): readonly RangeSummary[] {
   if (body[0] !== version || (body.length - 1) % rangeLength !== 0 || body.length > maxSyncRequest) {
-    throw new DecodeError('sync request: wrong length')
+    throw new DecodeError('sync request: invalid version or length')
   }
   const view = new DataView(body.buffer, body.byteOffset, body.length)
   const ranges: RangeSummary[] = []
@@ -78,11 +78,11 @@ export function decodeSyncRequest (body: Uint8Array): readonly RangeSummary[] {
   return ranges
 }
 
-export function encodeSyncResponse (answer: SyncResponse): Uint8Array {
-  const kind = Uint8Array.of(kinds.indexOf(answer.kind))
-  if (answer.kind === 'plan') return frame([kind, uint32(Math.min(maxPlan, answer.blocks))])
-  if (answer.kind === 'end' || answer.kind === 'refusal') return frame([kind])
-  return frame([kind, concat(answer.blocks.flatMap((bytes) => [uint32(bytes.length), bytes]))])
+export function encodeSyncResponse (response: SyncResponse): Uint8Array {
+  const kind = Uint8Array.of(kinds.indexOf(response.kind))
+  if (response.kind === 'plan') return frame([kind, uint32(Math.min(maxPlan, response.blocks))])
+  if (response.kind === 'end' || response.kind === 'refusal') return frame([kind])
+  return frame([kind, concat(response.blocks.flatMap((bytes) => [uint32(bytes.length), bytes]))])
 }
 
 /** Decodes a response frame, or throws DecodeError. The returned blocks are views into `body`. */
@@ -92,7 +92,7 @@ export function decodeSyncResponse (body: Uint8Array): SyncResponse {
   if (kind === 'heads' || kind === 'blocks') return { kind, blocks: decodeBlocks(body, view) }
   if (kind === 'plan' && body.length === 5) return { kind, blocks: view.getUint32(1) }
   if ((kind === 'end' || kind === 'refusal') && body.length === 1) return { kind }
-  throw new DecodeError('sync answer: unknown kind')
+  throw new DecodeError('sync response: unknown kind')
 }
 
 function decodeBlocks (body: Uint8Array, view: DataView): readonly Uint8Array[] {
@@ -100,12 +100,12 @@ function decodeBlocks (body: Uint8Array, view: DataView): readonly Uint8Array[] 
   for (let at = 1; at < body.length;) {
     const length = at + 4 <= body.length ? view.getUint32(at) : 0
     if (length === 0 || length > maxBlockBytes || at + 4 + length > body.length) {
-      throw new DecodeError('sync answer: wrong length of a block')
+      throw new DecodeError('sync response: invalid block length')
     }
     blocks.push(body.subarray(at + 4, at + 4 + length))
     at += 4 + length
   }
-  if (blocks.length === 0) throw new DecodeError('sync answer: no blocks')
+  if (blocks.length === 0) throw new DecodeError('sync response: no blocks')
   return blocks
 }
 

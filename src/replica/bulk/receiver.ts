@@ -17,13 +17,13 @@ const maxGroupBytes = 4 * 1024 * 1024
  * Maximum number of received blocks that no later block links to yet. A legitimate stream has one per concurrent
  * writer.
  */
-const maxLoose = 512
-const maxLooseBytes = 16 * 1024 * 1024
+const maxUnlinked = 512
+const maxUnlinkedBytes = 16 * 1024 * 1024
 /**
  * Maximum number of blocks, besides the heads sent first, that nothing links to when the stream ends. Such blocks occur
  * when the sender receives new blocks during the sync.
  */
-const maxLooseEnds = 64
+const maxUnlinkedAtEnd = 64
 /**
  * Number of blocks by which a stream may exceed the count announced in its `plan` frame. The sender may receive new
  * blocks during the sync.
@@ -48,8 +48,8 @@ export class BulkReceiver {
    */
   readonly #promised: string[] = []
   /** Blocks that nothing links to yet, by id. */
-  readonly #loose = new Map<string, DeltaBlock>()
-  #looseBytes = 0
+  readonly #unlinked = new Map<string, DeltaBlock>()
+  #unlinkedBytes = 0
   #heads = 0
   #headLinks = 0
   #openLinks = 0
@@ -71,17 +71,17 @@ export class BulkReceiver {
     return Math.max(0, (this.#plan ?? 0) - (this.#replica.blocks - this.#blocksBefore))
   }
 
-  async take (answer: Exclude<SyncResponse, { readonly kind: 'end' | 'refusal' }>): Promise<void> {
-    if (answer.kind === 'plan') {
-      if (this.#plan !== undefined) throw new DecodeError('a second plan')
-      if (answer.blocks > maxPlan) throw new DecodeError(`a plan of ${answer.blocks} blocks`)
-      this.#plan = answer.blocks
-      await this.#replica.expectMany(answer.blocks)
+  async take (response: Exclude<SyncResponse, { readonly kind: 'end' | 'refusal' }>): Promise<void> {
+    if (response.kind === 'plan') {
+      if (this.#plan !== undefined) throw new DecodeError('duplicate plan frame')
+      if (response.blocks > maxPlan) throw new DecodeError(`plan frame announces too many blocks: ${response.blocks}`)
+      this.#plan = response.blocks
+      await this.#replica.expectMany(response.blocks)
       return
     }
-    if (this.#plan === undefined) throw new DecodeError('blocks without a plan')
-    const blocks = answer.blocks.map(readBlock)
-    if (answer.kind === 'heads') await this.#takeHeads(blocks)
+    if (this.#plan === undefined) throw new DecodeError('received blocks before the plan frame')
+    const blocks = response.blocks.map(readBlock)
+    if (response.kind === 'heads') await this.#takeHeads(blocks)
     else for (const block of blocks) await this.#takeBlock(block, this.#plan)
   }
 
@@ -90,7 +90,7 @@ export class BulkReceiver {
    * that blocks are missing.
    */
   async #takeHeads (blocks: readonly DeltaBlock[]): Promise<void> {
-    if (this.#received > 0) throw new DecodeError('heads after blocks')
+    if (this.#received > 0) throw new DecodeError('received heads after other blocks')
     this.#heads += blocks.length
     this.#headLinks += blocks.reduce((sum, { links }) => sum + links.length, 0)
     if (this.#heads > maxHeads || this.#headLinks > maxLinks) throw new DecodeError('too many heads')
@@ -104,13 +104,13 @@ export class BulkReceiver {
 
   async #takeBlock (block: DeltaBlock, plan: number): Promise<void> {
     if (block.delta.priority < this.#height) throw new DecodeError('blocks out of order')
-    if (++this.#received > plan + maxUnplanned) throw new DecodeError('more blocks than planned')
+    if (++this.#received > plan + maxUnplanned) throw new DecodeError('received more blocks than announced')
     this.#height = block.delta.priority
     for (const link of block.links) this.#accept(multihashKey(link))
-    this.#loose.set(block.id, block)
-    this.#looseBytes += block.bytes.length
-    if (this.#loose.size > maxLoose || this.#looseBytes > maxLooseBytes) {
-      throw new DecodeError('blocks that belong to no head')
+    this.#unlinked.set(block.id, block)
+    this.#unlinkedBytes += block.bytes.length
+    if (this.#unlinked.size > maxUnlinked || this.#unlinkedBytes > maxUnlinkedBytes) {
+      throw new DecodeError('too many blocks are unreachable from any head')
     }
     if (this.#group.length >= this.#groupBlocks || this.#bytes >= maxGroupBytes) await this.#merge()
   }
@@ -120,10 +120,10 @@ export class BulkReceiver {
    * in this batch or an earlier one.
    */
   #accept (id: string): void {
-    const block = this.#loose.get(id)
+    const block = this.#unlinked.get(id)
     if (block === undefined) return
-    this.#loose.delete(id)
-    this.#looseBytes -= block.bytes.length
+    this.#unlinked.delete(id)
+    this.#unlinkedBytes -= block.bytes.length
     this.#replica.prepare(block)
     this.#group.push(block)
     this.#bytes += block.bytes.length
@@ -135,7 +135,7 @@ export class BulkReceiver {
     this.#bytes = 0
     await this.#merging
     this.#openLinks += await this.#replica.openLinks(group)
-    if (this.#openLinks > maxOpenLinks) throw new DecodeError('blocks without what is below them')
+    if (this.#openLinks > maxOpenLinks) throw new DecodeError('too many blocks link to missing ancestors')
     this.#merging = this.#replica.merge(group)
     // Prevent an unhandled rejection if the merge fails before it is awaited with the next batch.
     this.#merging.catch(() => {})
@@ -143,9 +143,9 @@ export class BulkReceiver {
 
   /** Merges the queued blocks after the stream ended early. Drops them if the sender violated the protocol. */
   async settle (error: unknown): Promise<void> {
-    const honest = !(error instanceof Error && error.name === 'DecodeError')
+    const isValid = !(error instanceof Error && error.name === 'DecodeError')
     try {
-      if (honest && this.#group.length > 0) await this.#merge()
+      if (isValid && this.#group.length > 0) await this.#merge()
       await this.#merging
     } catch (failed) {
       if (failed !== error) throw failed
@@ -154,13 +154,13 @@ export class BulkReceiver {
 
   /** Merges the blocks that are still held back when the stream ends. Resolves with the number of blocks received. */
   async end (): Promise<number> {
-    if (this.#plan === undefined) throw new DecodeError('an end without a plan')
-    if (this.#loose.size > this.#heads + maxLooseEnds) throw new DecodeError('blocks that belong to no head')
-    for (const id of this.#loose.keys()) this.#accept(id)
+    if (this.#plan === undefined) throw new DecodeError('the stream ended without a plan frame')
+    if (this.#unlinked.size > this.#heads + maxUnlinkedAtEnd) throw new DecodeError('too many blocks are unreachable from any head')
+    for (const id of this.#unlinked.keys()) this.#accept(id)
     await this.#merge()
     await this.#merging
     if (this.#promised.some((id) => this.#replica.wanted.has(id))) {
-      throw new DecodeError('heads without what is below them')
+      throw new DecodeError('the stream is missing ancestors of its heads')
     }
     return this.#received
   }

@@ -80,7 +80,7 @@ export class BulkSyncScheduler {
       if (isSlow && this.#state === 'slow') bulk.skip()
       if (isSlow === (this.#state === 'slow')) continue
       this.#state = isSlow ? 'slow' : 'quick'
-      if (isSlow) logger.debug('bulk sync is slow, blocks are fetched one by one, too')
+      if (isSlow) logger.debug('bulk sync is slow, also fetching blocks individually')
       onChange()
     }
   }

@@ -41,7 +41,7 @@ export async function serveSync (
   let timer: ReturnType<typeof setTimeout> | undefined
   const within = async <T>(work: Promise<T>): Promise<T> => {
     timer = setTimeout(() => {
-      stream.abort(new Error(`the asker did nothing for ${patience} ms`))
+      stream.abort(new Error(`the requesting peer was idle for ${patience} ms`))
     }, patience)
     try {
       return await work
@@ -68,7 +68,7 @@ export async function serveSync (
 
 async function readRequest (stream: ByteStream): Promise<readonly RangeSummary[]> {
   for await (const body of framesOf(stream.source, maxSyncRequest)) return decodeSyncRequest(body)
-  throw new DecodeError('sync stream without a request')
+  throw new DecodeError('the sync stream ended without a request')
 }
 
 async function answer (
@@ -111,8 +111,8 @@ async function sendBlocks (
     frame = []
     bytes = 0
   }
-  for await (const places of replica.order({ signal })) {
-    const chosen = within(places, ranges)
+  for await (const sortKeys of replica.order({ signal })) {
+    const chosen = within(sortKeys, ranges)
     for (let from = 0; from < chosen.length; from += readAtOnce) {
       for (const block of await replica.blocksAt(chosen.slice(from, from + readAtOnce))) {
         if (block === undefined || block.length === 0) continue
@@ -125,9 +125,9 @@ async function sendBlocks (
   await flush()
 }
 
-function within (places: readonly Place[], ranges: readonly PriorityRange[]): readonly Place[] {
-  return places.filter((place) => {
-    const priority = placePriority(place)
+function within (sortKeys: readonly Place[], ranges: readonly PriorityRange[]): readonly Place[] {
+  return sortKeys.filter((sortKey) => {
+    const priority = placePriority(sortKey)
     return ranges.some(({ from, upTo }) => priority >= from && priority <= upTo)
   })
 }

@@ -10,8 +10,8 @@ interface Sum {
 
 const newSum = (): Sum => ({ blocks: 0, hash: new Uint8Array(hashLength) })
 
-function add (sum: Sum, place: Place): void {
-  const hash = placeHash(place)
+function add (sum: Sum, sortKey: Place): void {
+  const hash = placeHash(sortKey)
   for (let at = 0; at < hashLength; at++) sum.hash[at] = (sum.hash[at] ?? 0) ^ (hash[at] ?? 0)
   sum.blocks++
 }
@@ -25,15 +25,15 @@ export async function summarize (
   const ranges: RangeSummary[] = []
   let sum = newSum()
   let upTo = -1
-  for await (const places of order) {
-    for (const place of places) {
-      const priority = placePriority(place)
+  for await (const sortKeys of order) {
+    for (const sortKey of sortKeys) {
+      const priority = placePriority(sortKey)
       if (priority !== upTo && sum.blocks >= most && ranges.length < maxRanges - 1) {
         ranges.push({ upTo, ...sum })
         sum = newSum()
       }
       upTo = priority
-      add(sum, place)
+      add(sum, sortKey)
     }
   }
   return sum.blocks === 0 ? ranges : [...ranges, { upTo, ...sum }]
@@ -55,29 +55,29 @@ export interface Difference {
  */
 export async function difference (
   order: AsyncIterable<readonly Place[]>,
-  theirs: readonly RangeSummary[]
+  remoteRanges: readonly RangeSummary[]
 ): Promise<Difference> {
-  const all = [...theirs, { upTo: Number.MAX_SAFE_INTEGER, ...newSum() }]
+  const all = [...remoteRanges, { upTo: Number.MAX_SAFE_INTEGER, ...newSum() }]
   const sums = all.map(newSum)
   let at = 0
-  for await (const places of order) {
-    for (const place of places) {
-      const priority = placePriority(place)
+  for await (const sortKeys of order) {
+    for (const sortKey of sortKeys) {
+      const priority = placePriority(sortKey)
       while (at < all.length - 1 && priority > (all[at]?.upTo ?? 0)) at++
       const sum = sums[at]
-      if (sum !== undefined) add(sum, place)
+      if (sum !== undefined) add(sum, sortKey)
     }
   }
   const ranges: PriorityRange[] = []
   let blocks = 0
-  for (const [index, { upTo, ...their }] of all.entries()) {
-    const ours = sums[index] ?? newSum()
+  for (const [index, { upTo, ...remote }] of all.entries()) {
+    const local = sums[index] ?? newSum()
     if (
-      ours.blocks === 0
-      || (ours.blocks === their.blocks && ours.hash.every((byte, position) => byte === their.hash[position]))
+      local.blocks === 0
+      || (local.blocks === remote.blocks && local.hash.every((byte, position) => byte === remote.hash[position]))
     ) continue
     ranges.push({ from: (all[index - 1]?.upTo ?? -1) + 1, upTo })
-    blocks += ours.blocks
+    blocks += local.blocks
   }
   return { ranges, blocks }
 }

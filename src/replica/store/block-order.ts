@@ -17,7 +17,7 @@ import type { Layout } from './layout.ts'
 export type Place = Uint8Array
 
 const priorityLength = 8
-const placeLength = priorityLength + 32
+const sortKeyLength = priorityLength + 32
 /**
  * Maximum number of sort keys per run, which makes a run at most 40 KB. Chromium stores values above 64 KiB in separate
  * files.
@@ -34,7 +34,7 @@ export const placeId = (place: Place): string =>
   '/' + base32upper.baseEncode(concat([multihashPrefix, placeHash(place)]))
 
 export function placeOf (priority: number, hash: Uint8Array): Place {
-  const place = new Uint8Array(placeLength)
+  const place = new Uint8Array(sortKeyLength)
   new DataView(place.buffer).setBigUint64(0, BigInt(priority))
   place.set(hash, priorityLength)
   return place
@@ -44,11 +44,11 @@ export function placeOf (priority: number, hash: Uint8Array): Place {
 export const orderOperations = (layout: Layout, blocks: readonly DeltaBlock[]): StoreOperation[] =>
   runs(layout, blocks.map(({ cid, delta }) => placeOf(delta.priority, cid.multihash.digest)))
 
-function runs (layout: Layout, places: Place[]): StoreOperation[] {
-  places.sort(compareBytes)
+function runs (layout: Layout, sortKeys: Place[]): StoreOperation[] {
+  sortKeys.sort(compareBytes)
   const operations: StoreOperation[] = []
-  for (let from = 0; from < places.length; from += maxRun) {
-    const run = places.slice(from, from + maxRun)
+  for (let from = 0; from < sortKeys.length; from += maxRun) {
+    const run = sortKeys.slice(from, from + maxRun)
     operations.push({
       type: 'put',
       key: layout.order + base16.baseEncode(run[0] ?? new Uint8Array(0)),
@@ -63,15 +63,15 @@ export async function rebuildOrder (store: Store, layout: Layout): Promise<void>
   for await (const keys of store.keys(prefixRange(layout.order))) {
     await store.batch(keys.map((key) => ({ type: 'del', key })))
   }
-  const places: Place[] = []
+  const sortKeys: Place[] = []
   for await (const chunk of store.entries(prefixRange(layout.blocks))) {
     for (const [key, bytes] of chunk) {
       const priority = blockPriority(bytes)
       const hash = base32upper.baseDecode(key.slice(layout.blocks.length)).subarray(multihashPrefix.length)
-      if (priority !== undefined && hash.length === placeLength - priorityLength) places.push(placeOf(priority, hash))
+      if (priority !== undefined && hash.length === sortKeyLength - priorityLength) sortKeys.push(placeOf(priority, hash))
     }
   }
-  const operations = runs(layout, places)
+  const operations = runs(layout, sortKeys)
   for (let from = 0; from < operations.length; from += 100) await store.batch(operations.slice(from, from + 100))
 }
 
@@ -83,14 +83,14 @@ export async function* blockOrder (
 ): AsyncGenerator<readonly Place[]> {
   const merger = new RunMerger()
   for await (const chunk of store.values({ ...prefixRange(layout.order), signal: options.signal })) {
-    const places: Place[] = []
+    const sortKeys: Place[] = []
     for (const run of chunk) {
       // Emit every sort key below this run's first key. Runs are ordered by their first key, so no later run has a
       // smaller one.
-      merger.take(places, run.subarray(0, placeLength))
+      merger.take(sortKeys, run.subarray(0, sortKeyLength))
       merger.add(run)
     }
-    if (places.length > 0) yield places
+    if (sortKeys.length > 0) yield sortKeys
   }
   const rest: Place[] = []
   merger.take(rest)
@@ -108,19 +108,19 @@ class RunMerger {
   readonly #open: Cursor[] = []
 
   add (run: Uint8Array): void {
-    if (run.length >= placeLength) this.#insert({ run, at: 0, place: run.subarray(0, placeLength) })
+    if (run.length >= sortKeyLength) this.#insert({ run, at: 0, place: run.subarray(0, sortKeyLength) })
   }
 
   /** Appends to `places` all remaining sort keys that are smaller than `before`. */
-  take (places: Place[], before?: Place): void {
+  take (sortKeys: Place[], before?: Place): void {
     for (let cursor = this.#open.at(-1); cursor !== undefined; cursor = this.#open.at(-1)) {
       if (before !== undefined && compareBytes(cursor.place, before) >= 0) return
-      const last = places.at(-1)
-      if (last === undefined || compareBytes(last, cursor.place) !== 0) places.push(cursor.place)
+      const last = sortKeys.at(-1)
+      if (last === undefined || compareBytes(last, cursor.place) !== 0) sortKeys.push(cursor.place)
       this.#open.pop()
-      cursor.at += placeLength
-      if (cursor.at + placeLength > cursor.run.length) continue
-      cursor.place = cursor.run.subarray(cursor.at, cursor.at + placeLength)
+      cursor.at += sortKeyLength
+      if (cursor.at + sortKeyLength > cursor.run.length) continue
+      cursor.place = cursor.run.subarray(cursor.at, cursor.at + sortKeyLength)
       this.#insert(cursor)
     }
   }

@@ -32,8 +32,8 @@ export class BloomFilter {
   static async of (store: Store, layout: Layout, has: number, more: number): Promise<BloomFilter> {
     const filter = new BloomFilter(layout, 2 * (has + more))
     for await (const keys of store.keys(prefixRange(layout.records))) for (const key of keys) filter.add(key)
-    for await (const places of blockOrder(store, layout)) {
-      for (const place of places) filter.add(layout.block(placeId(place)))
+    for await (const sortKeys of blockOrder(store, layout)) {
+      for (const sortKey of sortKeys) filter.add(layout.block(placeId(sortKey)))
     }
     return filter
   }
@@ -62,21 +62,21 @@ export class BloomFilter {
   reading (store: Store): Pick<Store, 'getMany' | 'hasMany' | 'entries'> {
     return {
       getMany: async (keys, options) =>
-        await this.#sift(keys, undefined, async (asked) => await store.getMany(asked, options)),
+        await this.#readFiltered(keys, undefined, async (candidates) => await store.getMany(candidates, options)),
       hasMany: async (keys, options) =>
-        await this.#sift(keys, false, async (asked) => await store.hasMany(asked, options)),
+        await this.#readFiltered(keys, false, async (candidates) => await store.hasMany(candidates, options)),
       entries: (range) => store.entries(range)
     }
   }
 
-  async #sift<T> (
+  async #readFiltered<T> (
     keys: readonly string[],
     absent: T,
     read: (keys: readonly string[]) => Promise<readonly T[]>
   ): Promise<readonly T[]> {
     const may = keys.map((key) => this.mayHave(key))
-    const asked = keys.filter((_, index) => may[index])
-    const found = asked.length === 0 ? [] : await read(asked)
+    const candidates = keys.filter((_, index) => may[index])
+    const found = candidates.length === 0 ? [] : await read(candidates)
     let next = 0
     return may.map((here) => here ? found[next++] as T : absent)
   }

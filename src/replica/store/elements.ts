@@ -12,6 +12,6 @@ export function decodeElement (id: string, bytes: Uint8Array): LiveElement {
     const [priority, length] = readVarint(bytes)
     return { id, priority, value: bytes.slice(length) }
   } catch (error) {
-    throw new DecodeError('the store holds a damaged element', { cause: error })
+    throw new DecodeError('a stored CRDT element is corrupt', { cause: error })
   }
 }

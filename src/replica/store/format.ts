@@ -54,7 +54,7 @@ export interface LoadedReplica {
 export class RulesChangedError extends Error {
   override name = 'RulesChangedError'
   constructor () {
-    super('other changes count now')
+    super('the validation rules have changed')
   }
 }
 
@@ -84,7 +84,7 @@ async function checkOwner (store: Store, layout: Layout): Promise<void> {
   if (await store.has(layout.foreign)) {
     throw new StoreError(
       'unavailable',
-      `the store holds the CRDT state of another IPFS Cluster program below ${layout.all}: take the pinset over by \`state export\` there and \`state import\` here, or start empty with \`daemon --resync\`; both move that store aside`
+      `the store holds the CRDT state of another IPFS Cluster program under ${layout.all}: migrate the pinset with \`state export\` in that program and \`state import\` in this one, or start empty with \`daemon --resync\`; both move the old store to a backup`
     )
   }
 }
@@ -96,7 +96,7 @@ async function migrate<T extends object> (storage: ReplicaStorage<T>, found: For
   if (found.store > version || found.store < 1) {
     throw new StoreError(
       'unavailable',
-      `the store was written by another version of this program: it has format ${found.store}, this version reads ${version}. Use that version, or export the state there and import it here`
+      `the store was written by another version of this program: its format is ${found.store}, but this version supports ${version}. Use that version, or export the state with it and import it with this one`
     )
   }
   let format = found
@@ -123,9 +123,9 @@ export async function loadReplica<T extends object> (storage: ReplicaStorage<T>)
     await clearReplica(storage)
     format = current(storage)
   }
-  if (format?.rebuilding === true) throw new DecodeError('merging the stored blocks anew was cut off')
+  if (format?.rebuilding === true) throw new DecodeError('a previous rebuild of the CRDT state was interrupted')
   if (format === undefined) {
-    if (await hasAny(store, layout.all)) throw new DecodeError('the store holds no format record, but others')
+    if (await hasAny(store, layout.all)) throw new DecodeError('the store has data but no format record')
     format = current(storage)
     await store.batch([formatOperation(layout, format)])
   }
@@ -133,7 +133,7 @@ export async function loadReplica<T extends object> (storage: ReplicaStorage<T>)
   if ((format.rules ?? 1) !== (storage.rules.version ?? 1)) throw new RulesChangedError()
   let state = await readState(store, layout)
   if (state === undefined && await hasAny(store, layout.blocks)) {
-    throw new DecodeError('the store holds blocks and no CRDT state')
+    throw new DecodeError('the store has blocks but no CRDT state')
   }
   state ??= emptyState
   if (store.mayHaveGaps === true) await checkCount(store, layout, state)
@@ -153,7 +153,7 @@ const readCid = (bytes: Uint8Array): CID => {
   try {
     return cidOfBytes(bytes)
   } catch (error) {
-    throw new DecodeError(`the store holds a damaged record: ${errorText(error)}`, { cause: error })
+    throw new DecodeError(`a stored record is corrupt: ${errorText(error)}`, { cause: error })
   }
 }
 
@@ -167,10 +167,10 @@ async function hasAny (store: Store, prefix: string): Promise<boolean> {
  * updates both.
  */
 async function checkCount (store: Store, layout: Layout, state: ReplicaState): Promise<void> {
-  if (!await isOrdered(store, layout)) throw new DecodeError('the order of the blocks is missing after a crash')
+  if (!await isOrdered(store, layout)) throw new DecodeError('the block order index is missing after a crash')
   let blocks = 0
-  for await (const places of blockOrder(store, layout)) blocks += places.length
-  if (blocks !== state.blocks) throw new DecodeError(`${state.blocks} blocks were merged, and ${blocks} are here`)
+  for await (const sortKeys of blockOrder(store, layout)) blocks += sortKeys.length
+  if (blocks !== state.blocks) throw new DecodeError(`${state.blocks} blocks were merged, but the index lists ${blocks}`)
 }
 
 /**

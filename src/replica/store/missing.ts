@@ -61,7 +61,7 @@ export async function missingOrDamaged (
       cid = CID.createV1(dagPbCode, decodeDigest(base32upper.baseDecode(key.slice(known.layout.blocks.length))))
       blocks.push(decodeBlock(cid, bytes))
     } catch (error) {
-      logger.error('a stored block is damaged and will be fetched again', key, errorText(error))
+      logger.error('a stored block is corrupt and will be fetched again', key, errorText(error))
       if (cid !== undefined && !known.wanted.has(multihashKey(cid))) missing.set(multihashKey(cid), cid)
     }
   }

@@ -17,7 +17,7 @@ export type Reads = Pick<Store, 'getMany' | 'hasMany' | 'entries'>
 export class DamagedRecordsError extends DecodeError {
   readonly keys: readonly string[]
   constructor (keys: readonly string[], options?: ErrorOptions) {
-    super(`the store holds damaged records of ${keys.length} keys, the first one of ${keys[0] ?? ''}`, options)
+    super(`the store has corrupt records for ${keys.length} keys, starting with ${keys[0] ?? ''}`, options)
     this.keys = keys
   }
 }

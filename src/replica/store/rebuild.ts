@@ -24,8 +24,8 @@ export async function setAside (store: Store, layout: Layout, logger: Logger): P
   for await (const chunk of store.entries(prefixRange(layout.blocks))) {
     const operations: StoreOperation[] = []
     for (const [key, bytes] of chunk) {
-      const place = placeIn(key, bytes, layout, logger)
-      if (place !== undefined) operations.push({ type: 'put', key: layout.aside + place, value: bytes })
+      const sortKey = sortKeyIn(key, bytes, layout, logger)
+      if (sortKey !== undefined) operations.push({ type: 'put', key: layout.aside + sortKey, value: bytes })
       operations.push({ type: 'del', key })
     }
     await store.batch(operations)
@@ -40,13 +40,13 @@ export async function setAside (store: Store, layout: Layout, logger: Logger): P
   return count
 }
 
-function placeIn (key: string, bytes: Uint8Array, layout: Layout, logger: Logger): string | undefined {
+function sortKeyIn (key: string, bytes: Uint8Array, layout: Layout, logger: Logger): string | undefined {
   try {
     const { cid, id, delta } = readBlock(bytes)
     if (layout.block(id) === key) return base16.baseEncode(placeOf(delta.priority, cid.multihash.digest))
-    logger.error('a stored block is damaged and left out', key)
+    logger.error('dropping a corrupt stored block', key)
   } catch (error) {
-    logger.error('a stored block is damaged and left out', key, errorText(error))
+    logger.error('dropping a corrupt stored block', key, errorText(error))
   }
   return undefined
 }

@@ -94,8 +94,8 @@ async function blocksOf (
 ): Promise<{ readonly blocks: readonly DeltaBlock[], readonly incomplete: boolean }> {
   const blocks: DeltaBlock[] = []
   let incomplete = false
-  for await (const places of blockOrder(store, layout)) {
-    for (const bytes of await store.getMany(places.map((place) => layout.block(placeId(place))))) {
+  for await (const sortKeys of blockOrder(store, layout)) {
+    for (const bytes of await store.getMany(sortKeys.map((sortKey) => layout.block(placeId(sortKey))))) {
       const block = bytes === undefined ? undefined : blockIn(bytes)
       if (block === undefined) {
         incomplete = true

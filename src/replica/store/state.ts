@@ -41,10 +41,10 @@ export async function readState (store: Store, layout: Layout): Promise<ReplicaS
   const fields = await readJson(store, layout.state)
   if (fields === undefined) return undefined
   const list: unknown = fields['heads']
-  if (!Array.isArray(list)) throw new DecodeError('the store holds a damaged CRDT state')
+  if (!Array.isArray(list)) throw new DecodeError('the stored CRDT state is corrupt')
   const heads = new Map(list.map((item: unknown) => {
     if (!Array.isArray(item) || typeof item[0] !== 'string' || !isAmount(item[1])) {
-      throw new DecodeError('the store holds a damaged CRDT state')
+      throw new DecodeError('the stored CRDT state is corrupt')
     }
     const cid = parseCid(item[0])
     return [multihashKey(cid), { cid, height: item[1] }] as const
@@ -70,7 +70,7 @@ function parseCid (text: string): CID {
   try {
     return CID.parse(text)
   } catch (error) {
-    throw new DecodeError('the store holds a damaged CRDT state', { cause: error })
+    throw new DecodeError('the stored CRDT state is corrupt', { cause: error })
   }
 }
 
@@ -82,12 +82,12 @@ export async function readJson (store: Store, key: string): Promise<Readonly<Rec
     if (!isObject(value)) throw new Error('not an object')
     return value
   } catch (error) {
-    throw new DecodeError(`the store holds a damaged record: ${errorText(error)}`, { cause: error })
+    throw new DecodeError(`a stored record is corrupt: ${errorText(error)}`, { cause: error })
   }
 }
 
 export function numberField (fields: Readonly<Record<string, unknown>>, name: string): number {
   const value = fields[name]
-  if (!isAmount(value)) throw new DecodeError('the store holds a damaged CRDT state')
+  if (!isAmount(value)) throw new DecodeError('the stored CRDT state is corrupt')
   return value
 }

@@ -86,7 +86,7 @@ export class StoredReplica<T extends object> {
   #stale = false
   #rebuilding = false
   /** The background repair of damaged records, if one is running. */
-  #healing: Promise<void> | undefined
+  #repairing: Promise<void> | undefined
 
   constructor (
     { store, logger }: { readonly store: Store, readonly logger: Logger },
@@ -104,7 +104,7 @@ export class StoredReplica<T extends object> {
       layout,
       count: () => this.#state.items,
       onDamage: () => {
-        this.#healLater()
+        this.#repairLater()
       }
     }
   }
@@ -139,10 +139,10 @@ export class StoredReplica<T extends object> {
       })
     } catch (error) {
       const name = error instanceof Error ? error.name : ''
-      if (name === 'RulesChangedError') this.#logger.info('merging the stored blocks anew:', errorText(error))
+      if (name === 'RulesChangedError') this.#logger.info('rebuilding the CRDT state from the stored blocks:', errorText(error))
       else if (name !== 'DecodeError') throw error
       else {
-        this.#logger.error('the CRDT state is damaged and is being made anew of the stored blocks:', errorText(error))
+        this.#logger.error('the CRDT state is corrupt, rebuilding it from the stored blocks:', errorText(error))
       }
       await this.rebuild()
     }
@@ -177,7 +177,7 @@ export class StoredReplica<T extends object> {
         await this.#load()
       })
       this.#logger.info(
-        'made the CRDT state anew: blocks',
+        'rebuilt the CRDT state: blocks',
         this.blocks,
         'items',
         this.#state.items,
@@ -205,8 +205,8 @@ export class StoredReplica<T extends object> {
   }
 
   /** Returns the blocks with these sort keys. */
-  async blocksAt (places: readonly Place[]): Promise<ReadonlyArray<Uint8Array | undefined>> {
-    return await this.#store.getMany(places.map((place) => this.#layout.block(placeId(place))))
+  async blocksAt (sortKeys: readonly Place[]): Promise<ReadonlyArray<Uint8Array | undefined>> {
+    return await this.#store.getMany(sortKeys.map((sortKey) => this.#layout.block(placeId(sortKey))))
   }
 
   /** Returns the block's links to blocks that are not merged. */
@@ -282,7 +282,7 @@ export class StoredReplica<T extends object> {
       // At the maximum priority, a new value cannot win by priority, so it must remove the old elements.
       const replaces = (key: string): boolean => priority === maxPriority && rules.refusal(key) === undefined
       const losing = operations.filter(({ key, value }) => value === undefined || replaces(key)).map(({ key }) => key)
-      const reads = await this.#healed(async () =>
+      const reads = await this.#withRepair(async () =>
         await readKeys(this.#reads, this.#layout, operations.map(({ key }) => key), losing)
       )
       const { draft, done } = draftOf(operations, reads.states, view.read, replaces)
@@ -299,7 +299,7 @@ export class StoredReplica<T extends object> {
     const read = async (): Promise<KeyReads> => await readKeys(this.#reads, this.#layout, [key], [key])
     const { states } = await read().catch(async (error: unknown) => {
       if (!(error instanceof DamagedRecordsError)) throw error
-      return await this.#mutex.run(async () => await this.#healed(read))
+      return await this.#mutex.run(async () => await this.#withRepair(read))
     })
     return liveIdsOf(states.get(key) ?? unknownKey)
   }
@@ -351,7 +351,7 @@ export class StoredReplica<T extends object> {
       const elements = fresh.flatMap(({ id, delta }) => delta.elements.map(({ key }) => ({ key, id })))
       const tombstones = fresh.flatMap(({ delta }) => delta.tombstones)
       const losing = tombstones.map(({ key }) => key)
-      const reads = await this.#healed(async () =>
+      const reads = await this.#withRepair(async () =>
         await readKeys(this.#reads, this.#layout, [...elements.map(({ key }) => key), ...losing], losing)
       )
       if (this.#state.early > 0) {
@@ -363,36 +363,36 @@ export class StoredReplica<T extends object> {
 
   /** Resolves once the repair that runs in the background is done. */
   async settled (): Promise<void> {
-    await this.#healing
+    await this.#repairing
   }
 
   /** Starts a background scan that repairs all damaged records, unless a scan is already running. */
-  #healLater (): void {
-    this.#healing ??= this.#mutex.run(async () => {
+  #repairLater (): void {
+    this.#repairing ??= this.#mutex.run(async () => {
       await this.#refresh()
-      await this.#heal(await damagedKeys(this.#storage))
+      await this.#repair(await damagedKeys(this.#storage))
     }).catch((error: unknown) => {
-      this.#logger.error('damaged records could not be made anew', errorText(error))
+      this.#logger.error('failed to repair corrupt records', errorText(error))
     }).finally(() => {
-      this.#healing = undefined
+      this.#repairing = undefined
     })
   }
 
   /** Runs `read`. If it finds damaged records, rebuilds them and retries. */
-  async #healed<T> (read: () => Promise<T>): Promise<T> {
+  async #withRepair<T> (read: () => Promise<T>): Promise<T> {
     try {
       return await read()
     } catch (error) {
       if (!(error instanceof DamagedRecordsError)) throw error
-      await this.#heal(new Set(error.keys))
+      await this.#repair(new Set(error.keys))
       return await read()
     }
   }
 
-  async #heal (keys: ReadonlySet<string>): Promise<void> {
+  async #repair (keys: ReadonlySet<string>): Promise<void> {
     if (keys.size === 0) return
     this.#logger.error(
-      'damaged records in the store are being made anew of its blocks:',
+      'rebuilding corrupt records from the stored blocks:',
       keys.size,
       [...keys].slice(0, 3).join(' ')
     )
@@ -456,7 +456,7 @@ export class StoredReplica<T extends object> {
     try {
       this.#options.onChange?.(key, item)
     } catch (error) {
-      this.#logger.error('the hook of a change failed', errorText(error))
+      this.#logger.error('the change listener threw an error', errorText(error))
     }
   }
 

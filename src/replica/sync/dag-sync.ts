@@ -169,7 +169,7 @@ export class DagSync {
         continue
       }
       if (!this.#jobs.makeRoom(owner, (other) => this.#waiting.isNeeded(other))) {
-        this.#limitedLog.warn('too many heads under way, ignored one', cid, from.toString())
+        this.#limitedLog.warn('too many heads are being fetched, ignoring head', cid, from.toString())
         break
       }
       this.#jobs.add({ cid, from: [from], owner, isHead: !this.#replica.wanted.has(id), foundIn: this.#bulkRuns() })
@@ -189,7 +189,7 @@ export class DagSync {
   /** Fetches missing blocks. If the store is marked dirty, first scans all blocks for missing links. */
   async repair (): Promise<void> {
     if (this.#replica.markedDirty) {
-      this.#logger.info('looking through the DAG for missing blocks')
+      this.#logger.info('scanning the DAG for missing blocks')
       await this.#replica.findMissing({ signal: this.#abort.signal })
       await this.#replica.setDirty(false)
     }
@@ -213,7 +213,7 @@ export class DagSync {
     const scheduler = this.#scheduler
     if (scheduler === undefined || this.#abort.signal.aborted || !scheduler.mayRun(first)) return
     this.#run(scheduler.run(first, () => {
-      // Bulk sync calls `expectFew` itself when it ends.
+      // A bulk sync drops the Bloom filter (`expectFew`) when it ends, so only the flag needs to be reset.
       if (!scheduler.isRunning) this.#expectsMany = false
       // Resume the queued jobs. Those whose blocks arrived in bulk will find them merged.
       this.#pump()
@@ -251,7 +251,7 @@ export class DagSync {
 
   #run (work: Promise<void>): void {
     const run = work.catch((error: unknown) => {
-      if (!this.#abort.signal.aborted) this.#logger.error('DAG sync', errorText(error))
+      if (!this.#abort.signal.aborted) this.#logger.error('DAG sync failed:', errorText(error))
     }).finally(() => this.#running.delete(run))
     this.#running.add(run)
   }
@@ -264,7 +264,7 @@ export class DagSync {
       await pauseFor(this.#clock, tick, signal)
       for (const job of this.#jobs.fetching) {
         const time = this.#options.fetchTimeout * 2 ** job.attempts
-        if (timeSince(this.#clock, job.since) >= time) job.abort?.abort(new Error(`no answer within ${time} ms`))
+        if (timeSince(this.#clock, job.since) >= time) job.abort?.abort(new Error(`no response within ${time} ms`))
       }
       if (this.#waiting.size > 0 && timeSince(this.#clock, this.#waiting.since) >= longestWait) {
         this.#waiting.releaseAll()
@@ -279,10 +279,10 @@ export class DagSync {
     job.abort = abort
     job.since = this.#clock.now()
     // Check the store only if the block may have been merged since it was found missing, because lookups are expensive.
-    const mayBeHere = job.isHead || job.attempts > 0 || this.#scheduler?.isRunning === true
+    const mayBeMerged = job.isHead || job.attempts > 0 || this.#scheduler?.isRunning === true
       || job.foundIn !== this.#bulkRuns()
     try {
-      if (mayBeHere && await this.#replica.isMerged(job.cid)) {
+      if (mayBeMerged && await this.#replica.isMerged(job.cid)) {
         this.#forget(job)
         this.#waiting.release(job.id)
       } else {
@@ -398,8 +398,8 @@ export class DagSync {
     this.#waiting.forget(job.id)
     this.#limitedLog.warn(
       isHead
-        ? 'a head cannot be fetched, waiting until it is announced again'
-        : 'a block cannot be fetched, trying again later',
+        ? 'failed to fetch a head, waiting until it is announced again'
+        : 'failed to fetch a block, will retry later',
       job.cid,
       errorText(error)
     )

@@ -53,7 +53,7 @@ export class HeadBroadcaster {
   #publishedAt = -Infinity
   /** The newest head, if its announcement is pending. */
   #newest: CID | undefined
-  #turn: Promise<void> = Promise.resolve()
+  #pending: Promise<void> = Promise.resolve()
 
   constructor (components: Components, topic: string) {
     this.#components = components
@@ -77,12 +77,12 @@ export class HeadBroadcaster {
     if (waited) return
     const since = timeSince(clock, this.#publishedAt)
     if (since >= betweenHeads) await this.#announceNewest()
-    else this.#turn = this.#turn.then(async () => await this.#announceLater(betweenHeads - since, signal))
+    else this.#pending = this.#pending.then(async () => await this.#announceLater(betweenHeads - since, signal))
   }
 
   /** Resolves when the newest head is announced. */
   async settled (): Promise<void> {
-    await this.#turn
+    await this.#pending
   }
 
   async #announceLater (ms: number, signal: AbortSignal): Promise<void> {
@@ -112,7 +112,7 @@ export class HeadBroadcaster {
       await this.#components.pubsub.publish(this.#topic, encodeBroadcast(cids))
       for (const cid of cids) this.saw(cid)
     } catch (error) {
-      this.#components.logger.warn('could not broadcast heads', errorText(error))
+      this.#components.logger.warn('failed to broadcast heads', errorText(error))
     }
   }
 

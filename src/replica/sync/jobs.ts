@@ -41,7 +41,7 @@ const maxJobs = 10_000
  */
 const maxHeadsOfOwner = 2048
 /** Number of parallel fetches that each announcing peer is allowed even when the overall limit is reached. */
-const sureShare = 4
+const minShare = 4
 /** Maximum number of parallel fetches for one announcing peer while jobs of other peers are waiting. */
 const fairShare = 16
 /** Fraction of all parallel fetches that one peer's heads may use while no jobs of other peers are waiting. */
@@ -122,7 +122,7 @@ export class SyncJobs {
    * until `done` is called.
    */
   next (headsOnly: boolean): Job | undefined {
-    const share = Math.max(sureShare, Math.min(fairShare, Math.floor(this.#parallel / this.#queues.size)))
+    const share = Math.max(minShare, Math.min(fairShare, Math.floor(this.#parallel / this.#queues.size)))
     for (const isAlone of [false, true]) {
       for (const [owner, queue] of this.#queues) {
         const mayHead = this.#mayFetch(owner, isAlone ? this.#parallel * loneShare : share)
@@ -179,7 +179,7 @@ export class SyncJobs {
 
   #mayFetch (owner: string, share: number): boolean {
     const own = this.#fetches.of(owner)
-    return own < sureShare
+    return own < minShare
       ? this.#fetching.size < 2 * this.#parallel
       : own < share && this.#fetching.size < this.#parallel
   }

@@ -33,7 +33,7 @@ export async function logProgress ({ clock, logger, progress }: Components, sign
     last = now
     if (missing === 0) {
       if (hasLogged && began !== undefined) {
-        logger.info(`in sync: ${now.synced} blocks, after ${Math.round((clock.now() - began) / 1000)} s`)
+        logger.info(`in sync: ${now.synced} blocks in ${Math.round((clock.now() - began) / 1000)} s`)
       }
       began = undefined
       hasLogged = false
@@ -48,9 +48,9 @@ export async function logProgress ({ clock, logger, progress }: Components, sign
     stalledChecks = arrived === 0 ? stalledChecks + 1 : 0
     if (arrived === 0 ? stalledChecks % stallLogPeriod !== 2 : missing < few) continue
     hasLogged = true
-    const line = `synced ${now.synced} of ${now.known} blocks, ${Math.round(arrived * 1000 / interval)} a second`
+    const line = `synced ${now.synced} of ${now.known} blocks, ${Math.round(arrived * 1000 / interval)} blocks/s`
     logger[arrived === 0 ? 'warn' : 'info'](
-      arrived === 0 ? `${line}: nothing comes` : line,
+      arrived === 0 ? `${line}: sync is stalled` : line,
       'heads',
       now.heads,
       'queue',

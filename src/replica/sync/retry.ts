@@ -8,14 +8,14 @@ const maxFactor = 32
 
 export class SyncRetry {
   readonly #clock: Clock
-  readonly #pause: number
+  readonly #backoff: number
   #factor = 1
   #planned: AbortController | undefined
 
   /** @param pause the initial backoff in ms, which doubles up to 32 times this value */
   constructor (clock: Clock, pause: number) {
     this.#clock = clock
-    this.#pause = pause
+    this.#backoff = pause
   }
 
   /**
@@ -26,7 +26,7 @@ export class SyncRetry {
     if (this.#planned !== undefined) return false
     const planned = new AbortController()
     this.#planned = planned
-    const pause = this.#pause * this.#factor
+    const pause = this.#backoff * this.#factor
     this.#factor = Math.min(maxFactor, this.#factor * 2)
     await withAnySignal([planned.signal, signal], async (either) => {
       await this.#clock.sleep(pause, { signal: either })
@@ -38,7 +38,7 @@ export class SyncRetry {
   /** Runs the planned retry now, if there is one, and resets the backoff. */
   retryNow (): void {
     this.#factor = 1
-    this.#planned?.abort(new Error('now'))
+    this.#planned?.abort(new Error('retrying now'))
   }
 
   /** Resets the backoff. */

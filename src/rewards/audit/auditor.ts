@@ -52,7 +52,7 @@ export class Auditor {
     this.#begun = beginOf(newest, epoch, slot)
     const running = this.#runSlot(newest, epoch, slot, options).catch((error: unknown) => {
       if (options.signal?.aborted !== true) {
-        log.error(`the audits of slot ${slot} in epoch ${epoch} have failed:`, errorText(error))
+        log.error(`the audits of slot ${slot} in epoch ${epoch} failed:`, errorText(error))
       }
     }).finally(() => this.#running.delete(running))
     this.#running.set(running, epoch)

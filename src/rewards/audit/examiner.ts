@@ -70,16 +70,16 @@ export class Examiner {
       const subject = { peer, prover, pin, policy }
       if (await this.#isStillPaid(subject)) {
         const question = await this.#challenges.draw(subject, options)
-        const asked = { ...blank, bytes: Math.min(totalOf(shares), Number.MAX_SAFE_INTEGER), question: question.text }
+        const details = { ...blank, bytes: Math.min(totalOf(shares), Number.MAX_SAFE_INTEGER), question: question.text }
         const reason = await this.#failureOf(question, pin, round, options)
         if (reason !== undefined) {
-          const audit = { ...asked, reason, verdict: 'open' } as const
+          const audit = { ...details, reason, verdict: 'open' } as const
           return {
             audit,
             retry: async (later) => ({ ...audit, verdict: await this.#retry(question, subject, round, later) })
           }
         }
-        if (pin.size !== 0) return { audit: { ...asked, verdict: 'pass' } }
+        if (pin.size !== 0) return { audit: { ...details, verdict: 'pass' } }
       }
       shares = shares.filter((share) => share.pin !== pin)
     }

@@ -75,11 +75,11 @@ export class Provers {
         })
         try {
           return await use(async (cid) => {
-            const answer = await session.request(cid, 'block', options)
-            if (!answer.here || answer.bytes === undefined) {
+            const response = await session.request(cid, 'block', options)
+            if (!response.here || response.bytes === undefined) {
               throw new RewardsError(`it does not have block ${cid.toString()}`)
             }
-            return answer.bytes
+            return response.bytes
           })
         } finally {
           await session.stop()

@@ -13,7 +13,7 @@ export async function writeDay ({ self, ledger, log }: RewardsContext, journal: 
   const day = await journal.dayOf(epoch)
   if (day.slots === 0) return
   await ledger.put(await ledger.sign('day', day))
-  log.info(`wrote the Day of epoch ${epoch}: ${day.slots} slots, ${Object.keys(day.rows).length} peers`)
+  log.info(`wrote the audit summary for epoch ${epoch}: ${day.slots} slots, ${Object.keys(day.rows).length} peers`)
 }
 
 /**
@@ -32,7 +32,7 @@ export async function checkCloses ({ self, ledger, community, log }: RewardsCont
     const differs = state === 'wrong' ? remarks.join(' ') : omissionOf(close, await ledger.roster(), days)
     await ledger.put(await ledger.sign('check', { epoch, close: close.cid, differs }))
     if (differs === '') return
-    log.warn(`this auditor does not sign epoch ${epoch}:`, differs)
+    log.warn(`refusing to sign the result of epoch ${epoch}:`, differs)
   }
 }
 

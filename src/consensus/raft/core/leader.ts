@@ -20,7 +20,7 @@ export class Leader {
   readonly #first: number
   #reads = 0
   /** A removed voter that keeps receiving the log for a short time, so that it learns of its removal. */
-  #parting: { readonly voter: string, readonly until: number } | undefined
+  #removed: { readonly voter: string, readonly until: number } | undefined
   #transfer: { readonly until: number, isAsked: boolean } | undefined
 
   constructor (context: LeaderContext) {
@@ -72,7 +72,7 @@ export class Leader {
   removeVoter (voter: string): Position {
     const { log, settings, now } = this.#context
     const position = this.#setVoters(log.configuration.voters.filter((each) => each !== voter))
-    this.#parting = { voter, until: now() + settings.heartbeatTimeout }
+    this.#removed = { voter, until: now() + settings.heartbeatTimeout }
     return position
   }
 
@@ -117,7 +117,7 @@ export class Leader {
 
   /** Sends the heartbeats and entries that are due. */
   send (): void {
-    if (this.#parting !== undefined && this.#context.now() > this.#parting.until) this.#endParting()
+    if (this.#removed !== undefined && this.#context.now() > this.#removed.until) this.#dropRemoved()
     for (const follower of this.#followers.values()) follower.send(this.#reads)
     this.#handOver()
   }
@@ -127,7 +127,7 @@ export class Leader {
     if (this.#transfer !== undefined && now() > this.#transfer.until) this.#transfer = undefined
     if (this.#transfer?.isAsked !== false || log.commit < log.last.index) return
     const [successor] = [...this.#followers]
-      .filter(([voter, { match }]) => match === log.last.index && voter !== this.#parting?.voter)
+      .filter(([voter, { match }]) => match === log.last.index && voter !== this.#removed?.voter)
       .sort(([, one], [, other]) => other.heardAt - one.heardAt)
     if (successor === undefined) return
     this.#transfer.isAsked = true
@@ -135,13 +135,13 @@ export class Leader {
   }
 
   #setVoters (voters: readonly string[]): Position {
-    this.#endParting()
+    this.#dropRemoved()
     return this.#append({ kind: 'configuration', voters })
   }
 
-  #endParting (): void {
-    if (this.#parting !== undefined) this.#followers.delete(this.#parting.voter)
-    this.#parting = undefined
+  #dropRemoved (): void {
+    if (this.#removed !== undefined) this.#followers.delete(this.#removed.voter)
+    this.#removed = undefined
   }
 
   #append (content: EntryContent): Position {

@@ -28,7 +28,7 @@ export class RaftLog {
   /** The last index that is on disk. */
   #durable: number
   /** The last index that will be on disk when the write in progress completes. */
-  #handedOut: number
+  #pendingDurable: number
   #isChanged: boolean
 
   /** Restores the log from its stored state. `commit` is an index that is known to be committed. */
@@ -37,7 +37,7 @@ export class RaftLog {
     this.#base = base
     for (const entry of entries) this.append(entry)
     this.#commit = Math.max(commit, snapshot.index)
-    this.#durable = this.#handedOut = lastIndex
+    this.#durable = this.#pendingDurable = lastIndex
     this.#isChanged = false
   }
 
@@ -177,21 +177,21 @@ export class RaftLog {
   /** Returns the changes that are not yet on disk. Call `written` before calling this method again. */
   takeChanges (): LogState {
     const lastIndex = this.last.index
-    const entries = this.slice(Math.max(this.#handedOut, this.#base.index) + 1, lastIndex)
-    this.#handedOut = lastIndex
+    const entries = this.slice(Math.max(this.#pendingDurable, this.#base.index) + 1, lastIndex)
+    this.#pendingDurable = lastIndex
     this.#isChanged = false
     return { snapshot: this.#snapshot, base: this.#base, lastIndex, entries }
   }
 
   written (): void {
-    this.#durable = this.#handedOut
+    this.#durable = this.#pendingDurable
   }
 
   #truncateAfter (index: number): void {
     this.#entries.length = index - this.#base.index
     this.#configurations = this.#configurations.filter((each) => each.index <= index)
     this.#durable = Math.min(this.#durable, index)
-    this.#handedOut = Math.min(this.#handedOut, index)
+    this.#pendingDurable = Math.min(this.#pendingDurable, index)
     this.#isChanged = true
   }
 }

@@ -19,19 +19,22 @@ import type {
 import { isHeartbeat, isImport, majorityOf } from './messages.ts'
 import { heartbeatInterval, type RaftSettings } from './settings.ts'
 
-/** A leader steps down if one write takes this many heartbeat timeouts, since it cannot apply anything meanwhile. */
+/**
+ * A leader steps down if one disk write takes this many heartbeat timeouts, because it cannot apply entries while the
+ * write is pending.
+ */
 const stalledDisk = 10
 /**
  * Number of heartbeat timeouts without a leader after which messages from non-voters are accepted. This gives the known
  * voters time to elect a leader.
  */
-const strangersWait = 3
+const nonVoterDelay = 3
 
 export type Role = 'follower' | 'candidate' | 'leader'
 
 /** An action for the host to perform. `Token` is an opaque value that identifies the caller to the host. */
 export type Output<Token> =
-  /** The host must report the outcome with `answered`, even if the call fails or times out. */
+  /** A request to send. The host must report its outcome to `Raft.onResponse`, even if the call fails or times out. */
   | { readonly kind: 'call', readonly call: Call }
   /**
    * A reply to a request. `response` is undefined if the caller leads another cluster, and the host then replies with
@@ -39,7 +42,8 @@ export type Output<Token> =
    */
   | { readonly kind: 'reply', readonly token: Token, readonly response: Response | undefined }
   /**
-   * The host calls `written` once the state is fsynced. If the write fails, the host restarts from the state on disk.
+   * State to persist. The host calls `written` once it is fsynced. If the write fails, the host restarts from the state
+   * on disk.
    */
   | { readonly kind: 'write', readonly state: DurableState }
   | { readonly kind: 'warning', readonly message: string }
@@ -77,7 +81,7 @@ export class Raft<Token> {
   /** Milliseconds since the start. Monotonic, and never jumps. */
   #now = 0
   #clock: number | undefined
-  #heardAt = 0
+  #lastContact = 0
   #electionAt = 0
   #outputs: Array<Output<Token>> = []
   /** Callbacks waiting for the next write, and for the write in progress. */
@@ -131,7 +135,7 @@ export class Raft<Token> {
       if (isStalled || this.#leading.mustStepDown) this.#follow(this.term, undefined)
       return
     }
-    if (this.#now - this.#heardAt >= settings.heartbeatTimeout) this.#leader = undefined
+    if (this.#now - this.#lastContact >= settings.heartbeatTimeout) this.#leader = undefined
     if (this.#now >= this.#electionAt && this.#writing === undefined) this.#campaign('pre-vote')
   }
 
@@ -143,7 +147,7 @@ export class Raft<Token> {
       return
     }
     const response = request.kind === 'append' || request.kind === 'snapshot'
-      ? this.#obey(from, request)
+      ? this.#onLeaderRequest(from, request)
       : this.#vote(from, request)
     const reply = (): void => {
       this.#outputs.push({ kind: 'reply', token, response })
@@ -225,14 +229,14 @@ export class Raft<Token> {
    * offline and be the only possible leader. A sole voter always refuses it, since no peer can join without that
    * voter's knowledge.
    */
-  #isStranger (member: string): boolean {
+  #isUnknownPeer (member: string): boolean {
     if (this.isJoining || member === this.#leader || this.log.configuration.voters.includes(member)) return false
     return this.#isAlone || this.#leader !== undefined
-      || this.#now - this.#heardAt < strangersWait * this.#settings.heartbeatTimeout
+      || this.#now - this.#lastContact < nonVoterDelay * this.#settings.heartbeatTimeout
   }
 
-  #obey (from: string, request: AppendRequest | SnapshotRequest): Response | undefined {
-    if (this.#isStranger(from)) return undefined
+  #onLeaderRequest (from: string, request: AppendRequest | SnapshotRequest): Response | undefined {
+    if (this.#isUnknownPeer(from)) return undefined
     if (request.term < this.term) return this.#response(false)
     this.#follow(request.term, from)
     if (request.kind === 'append') return this.#response(isHeartbeat(request) || this.#append(from, request))
@@ -260,19 +264,19 @@ export class Raft<Token> {
     const end = entries.at(-1) ?? previous
     log.commitTo(Math.min(commit, end.index))
     const hasAllCommitted = end.term === term && (commit < end.index || entries.length === 0)
-    if (this.isJoining && hasAllCommitted) this.#keep({ isJoining: false })
+    if (this.isJoining && hasAllCommitted) this.#setHardState({ isJoining: false })
     return true
   }
 
   #vote (from: string, { kind, term, last, isTransfer }: VoteRequest): Response {
     const hasOtherLeader = this.#leader !== undefined && this.#leader !== from && !isTransfer
-    if (this.#isStranger(from) || hasOtherLeader || term < this.term) return this.#response(false)
+    if (this.#isUnknownPeer(from) || hasOtherLeader || term < this.term) return this.#response(false)
     const own = this.log.last
     const isUpToDate = last.term > own.term || (last.term === own.term && last.index >= own.index)
     if (kind === 'pre-vote') return { ...this.#response(isUpToDate), term }
     if (term > this.term) this.#follow(term, undefined)
     if (!isUpToDate || (this.#hard.votedFor ?? from) !== from) return this.#response(false)
-    this.#keep({ votedFor: from })
+    this.#setHardState({ votedFor: from })
     this.#election = undefined
     this.#postponeElection(this.#settings.heartbeatTimeout)
     return this.#response(true)
@@ -289,16 +293,16 @@ export class Raft<Token> {
     if (this.isJoining || !isVoter) return
     const request = { kind, term: this.term + 1, last: { index: log.last.index, term: log.last.term }, isTransfer }
     this.#leader = undefined
-    if (kind === 'vote') this.#keep({ term: request.term, votedFor: this.#self })
-    // Keep the election when a pre-vote is retried, so that late responses still count. On a slow network, the pre-vote
-    // would never succeed without them.
+    if (kind === 'vote') this.#setHardState({ term: request.term, votedFor: this.#self })
+    // Keep the granted votes when a pre-vote is retried, so that late responses still count. On a slow network, the
+    // pre-vote would never succeed without them.
     if (kind === 'vote' || this.#election?.request.kind !== kind) this.#election = { request, granted: new Set() }
-    const asked = this.#election.request
+    const voteRequest = this.#election.request
     this.#whenDurable(() => {
       for (const to of log.configuration.voters) {
-        if (to !== this.#self) this.#outputs.push({ kind: 'call', call: { to, request: asked } })
+        if (to !== this.#self) this.#outputs.push({ kind: 'call', call: { to, request: voteRequest } })
       }
-      this.#count(asked, this.#self)
+      this.#count(voteRequest, this.#self)
     })
   }
 
@@ -325,10 +329,10 @@ export class Raft<Token> {
   }
 
   #follow (term: number, leader: string | undefined): void {
-    if (term > this.term) this.#keep({ term, votedFor: undefined })
-    // A new term alone does not count as leader contact. If it did, this member would vote for a non-voter and then
-    // refuse that peer's appends.
-    if (leader !== undefined || this.#leading !== undefined) this.#heardAt = this.#now
+    if (term > this.term) this.#setHardState({ term, votedFor: undefined })
+    // A higher term alone does not count as contact with a leader. If it did, this member could vote for a peer that it
+    // does not know as a voter, and then refuse that peer's appends.
+    if (leader !== undefined || this.#leading !== undefined) this.#lastContact = this.#now
     this.#leading = this.#election = undefined
     this.#leader = leader
     this.#postponeElection(this.#settings.heartbeatTimeout)
@@ -338,7 +342,7 @@ export class Raft<Token> {
     this.#electionAt = this.#now + least * (1 + this.#random())
   }
 
-  #keep (change: Partial<HardState>): void {
+  #setHardState (change: Partial<HardState>): void {
     this.#hard = { ...this.#hard, ...change }
     this.#isHardChanged = true
   }

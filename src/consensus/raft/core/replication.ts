@@ -48,9 +48,9 @@ export class Replication {
   #failures = 0
   #resumeAt = 0
   #appendedAt = -Infinity
-  #toldCommit = 0
+  #sentCommit = 0
   #heartbeatAt = 0
-  #askedRead = 0
+  #sentRead = 0
 
   constructor (context: LeaderContext, to: string) {
     this.#context = context
@@ -63,18 +63,19 @@ export class Replication {
   send (read: number): void {
     const { log, settings, term, send } = this.#context
     const now = this.#context.now()
-    const isResting = now < this.#resumeAt
-    if (now >= this.#heartbeatAt || (read > this.#askedRead && !isResting)) {
+    const inBackoff = now < this.#resumeAt
+    if (now >= this.#heartbeatAt || (read > this.#sentRead && !inBackoff)) {
       this.#heartbeatAt = Math.max(now + heartbeatInterval(settings), this.#resumeAt)
-      this.#askedRead = read
+      this.#sentRead = read
       send({ to: this.#to, read, request: { kind: 'append', term, previous: origin, entries: [], commit: 0 } })
     }
-    if (isResting) return
+    if (inBackoff) return
     while (this.#next <= log.last.index && this.#flights.length < (this.#isProbing ? 1 : pipelineDepth)) {
       this.#sendNext()
     }
-    // Heartbeats carry no commit index, and a restarted follower has forgotten it, so send an empty append.
-    const pause = this.#toldCommit < log.commit ? settings.commitTimeout : settings.heartbeatTimeout / 4
+    // Periodically send an empty append to deliver the commit index. Heartbeats do not carry it, and a restarted
+    // follower has lost it.
+    const pause = this.#sentCommit < log.commit ? settings.commitTimeout : settings.heartbeatTimeout / 4
     if (this.#flights.length === 0 && now - this.#appendedAt >= pause) this.#sendNext()
   }
 
@@ -87,7 +88,7 @@ export class Replication {
     const flight = this.#flights.find((each) => each.call === call)
     if (flight === undefined) return
     const { request } = call
-    if (response?.success === true) this.#taken(flight)
+    if (response?.success === true) this.#accepted(flight)
     else if (response !== undefined && request.kind === 'append') this.#rejected(flight, response)
     else {
       const { now, settings } = this.#context
@@ -101,7 +102,7 @@ export class Replication {
     this.#flights.push({ call, next: this.#next, match: this.match })
     this.#next = endOf(call.request) + 1
     this.#appendedAt = this.#context.now()
-    if (call.request.kind === 'append') this.#toldCommit = call.request.commit
+    if (call.request.kind === 'append') this.#sentCommit = call.request.commit
     else this.#isProbing = true
     this.#context.send(call)
   }
@@ -118,7 +119,7 @@ export class Replication {
     return { kind: 'append', term, previous: { index, term: previousTerm }, entries, commit }
   }
 
-  #taken (flight: Flight): void {
+  #accepted (flight: Flight): void {
     this.#flights = this.#flights.slice(this.#flights.indexOf(flight) + 1)
     this.match = Math.max(this.match, endOf(flight.call.request))
     this.#failures = this.#rejections = 0
@@ -128,7 +129,7 @@ export class Replication {
   #rejected ({ next, match }: Flight, { lastIndex }: Response): void {
     const { log, warn } = this.#context
     if (lastIndex < match) {
-      warn(`${this.#to} had the log up to entry ${match}, and now has it up to ${lastIndex}: its folder is an old copy`)
+      warn(`${this.#to} has lost Raft log entries (last index ${lastIndex}, previously ${match}): its data directory is an outdated copy`)
       this.match = 0
     }
     const step = 2 ** this.#rejections++

@@ -37,12 +37,12 @@ export class RaftClient {
    * its leader.
    */
   async probe (to: string): Promise<Response> {
-    const ask = async (frame: Frame): Promise<Response> =>
+    const send = async (frame: Frame): Promise<Response> =>
       decodeResponse(
         await this.#pipeline(to, 'probe', raftProtocol).call([encodeRequest(this.#self, frame)])
       )
-    const first = await ask({ kind: 'pre-vote', term: 0, last: origin, isTransfer: false })
-    return first.term === 0 ? first : await ask({ kind: 'append', term: 0, previous: origin, entries: [], commit: 0 })
+    const first = await send({ kind: 'pre-vote', term: 0, last: origin, isTransfer: false })
+    return first.term === 0 ? first : await send({ kind: 'append', term: 0, previous: origin, entries: [], commit: 0 })
   }
 
   async install (
@@ -74,7 +74,7 @@ export class RaftClient {
 
   /** Aborts all calls. */
   reset (): void {
-    for (const pipeline of this.#pipelines.values()) pipeline.end(new Error('the peer stops'))
+    for (const pipeline of this.#pipelines.values()) pipeline.end(new Error('the peer is stopping'))
     this.#pipelines.clear()
   }
 

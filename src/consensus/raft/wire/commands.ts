@@ -60,7 +60,7 @@ export function makeCommand (pin: Pin, action: 'pin' | 'unpin'): Command {
   const value = action === 'pin' ? encodePin(pin) : undefined
   if (value !== undefined && value.length > maxValueBytes) {
     throw new PinRefusedError(
-      `the pin's options take ${value.length} bytes, more than fits into one change of the pinset: the limit is ${maxValueBytes} bytes`
+      `the pin is too large: its options take ${value.length} bytes, and the limit is ${maxValueBytes} bytes`
     )
   }
   const data = encode(logOp, { pin, type: action === 'pin' ? pinning : unpinning })
@@ -80,11 +80,11 @@ export function readCommand (data: Uint8Array): Command {
     return known
   }
   const { pin, type } = decode(logOp, data)
-  if (type !== pinning && type !== unpinning) throw new DecodeError(`raft: a command of type ${type}`)
+  if (type !== pinning && type !== unpinning) throw new DecodeError(`raft: unknown command type ${type}`)
   try {
     return { pin, key: cidKey(pin.cid), value: type === pinning ? encodePin(pin) : undefined, data }
   } catch (cause) {
-    throw new DecodeError(`raft: a pin that cannot be stored: ${errorText(cause)}`, { cause })
+    throw new DecodeError(`raft: failed to encode the pin: ${errorText(cause)}`, { cause })
   }
 }
 

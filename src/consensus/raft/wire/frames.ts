@@ -56,11 +56,11 @@ export const votersSchema: Schema<readonly string[]> = mapped(
 )
 
 function voterOf ({ ID, Suffrage }: { readonly ID: string, readonly Suffrage: number }): string {
-  if (Suffrage !== 0) throw new DecodeError('raft: a member without a vote, which no IPFS Cluster has')
+  if (Suffrage !== 0) throw new DecodeError('raft: non-voting members are not supported')
   try {
     return peerIdOfText(ID).toString()
   } catch (cause) {
-    throw new DecodeError('raft: a voter that is no peer ID', { cause })
+    throw new DecodeError('raft: voter ID is not a valid peer ID', { cause })
   }
 }
 
@@ -74,7 +74,7 @@ export interface LogFields {
 
 export function entryOf ({ Index: index, Term: term, Type, Data: data = new Uint8Array(0) }: LogFields): Entry {
   const kind = entryKinds[Type]
-  if (kind === undefined) throw new DecodeError(`raft: an entry of type ${Type}`)
+  if (kind === undefined) throw new DecodeError(`raft: unknown entry type ${Type}`)
   if (kind === 'configuration') return { index, term, kind, voters: decode(votersSchema, data) }
   return kind === 'command' ? { index, term, kind, data } : { index, term, kind }
 }
@@ -161,7 +161,7 @@ export function encodeRequest (self: string, frame: Frame): Uint8Array {
 
 export function kindOf (type: number | undefined): Request['kind'] {
   const kind = kinds[type ?? -1]
-  if (kind === undefined) throw new DecodeError(`raft: a frame of type ${type}`)
+  if (kind === undefined) throw new DecodeError(`raft: unknown frame type ${type}`)
   return kind
 }
 
@@ -178,7 +178,7 @@ export function decodeRequest (kind: Request['kind'], body: Uint8Array): Frame {
     return { kind, term: Term, last: { index: LastLogIndex, term: LastLogTerm }, isTransfer }
   }
   const fields = decode(install, body)
-  if (fields.SnapshotVersion !== 1) throw new DecodeError(`raft: a snapshot of version ${fields.SnapshotVersion}`)
+  if (fields.SnapshotVersion !== 1) throw new DecodeError(`raft: unsupported snapshot version ${fields.SnapshotVersion}`)
   const configuration = { index: fields.ConfigurationIndex, voters: decode(votersSchema, fields.Configuration) }
   const snapshot = { index: fields.LastLogIndex, term: fields.LastLogTerm, configuration }
   return { kind, term: fields.Term, snapshot, size: fields.Size }
@@ -188,10 +188,10 @@ function decodeAppend (body: Uint8Array): AppendRequest {
   const { Term: term, Entries, PrevLogEntry, PrevLogTerm, LeaderCommitIndex: commit } = decode(append, body)
   const previous = { index: PrevLogEntry, term: PrevLogTerm }
   const entries = Entries.map(entryOf)
-  for (const [place, entry] of entries.entries()) {
-    const before = entries[place - 1] ?? previous
+  for (const [offset, entry] of entries.entries()) {
+    const before = entries[offset - 1] ?? previous
     if (entry.index !== before.index + 1 || entry.term < before.term || entry.term > term) {
-      throw new DecodeError('raft: entries that do not follow each other')
+      throw new DecodeError('raft: log entries are out of sequence')
     }
   }
   return { kind: 'append', term, previous, entries, commit }
@@ -199,14 +199,14 @@ function decodeAppend (body: Uint8Array): AppendRequest {
 
 const appendResponse = { ...header, LastLog: uint, NoRetryBackoff: bool, Success: bool, Term: uint }
 const responses = {
-  append: goStruct('answer', appendResponse),
-  vote: goStruct('answer', { ...header, Granted: bool, Peers: nilable, Term: uint }),
-  'pre-vote': goStruct('answer', { ...header, Granted: bool, Term: uint }),
-  snapshot: goStruct('answer', { ...header, Success: bool, Term: uint }),
+  append: goStruct('response', appendResponse),
+  vote: goStruct('response', { ...header, Granted: bool, Peers: nilable, Term: uint }),
+  'pre-vote': goStruct('response', { ...header, Granted: bool, Term: uint }),
+  snapshot: goStruct('response', { ...header, Success: bool, Term: uint }),
   'timeout-now': timeoutNow
 }
-const probeResponse = goStruct('answer', { ...appendResponse, LastLogTerm: uint })
-const anyResponse = goStruct('answer', { LastLog: uint, LastLogTerm: uint, Granted: bool, Success: bool, Term: uint })
+const probeResponse = goStruct('response', { ...appendResponse, LastLogTerm: uint })
+const anyResponse = goStruct('response', { LastLog: uint, LastLogTerm: uint, Granted: bool, Success: bool, Term: uint })
 
 /** Encodes the body of a response. */
 export function encodeResponse (

@@ -15,12 +15,14 @@ import { NotAcceptedError } from '../errors.ts'
 
 const maxResponseBytes = 64 << 10
 /** Maximum number of calls handled concurrently per stream. Further calls are not read until one finishes. */
-const maxUnanswered = 64
+const maxPending = 64
 const [noError, noBody] = [encode(str, ''), Uint8Array.of(0xc0)]
 
 /** Requests are written in slices of this many bytes, so that progress can be reported after each slice. */
 const sliceBytes = 32 << 10
-/** A request is allowed one network timeout for every this many bytes, as in the Go implementation. */
+/**
+ * The timeout of a request grows with its size: one network timeout per this many bytes, as in the Go implementation.
+ */
 const timeoutScale = 256 << 10
 /**
  * Upper estimate of the bytes still in network buffers while a write is blocked. Caps the timeout of a partly sent
@@ -121,10 +123,10 @@ export class RpcPipeline {
     const reader = new ValueReader(stream.source)
     for (;;) {
       const [error, body] = [await reader.next(maxResponseBytes), await reader.next(maxResponseBytes)]
-      if (error === undefined || body === undefined) throw new Error('the member has closed the stream')
+      if (error === undefined || body === undefined) throw new Error('the remote peer closed the stream')
       const text = decode(str, error)
       const waiting = this.#waiting.shift()
-      if (waiting === undefined) throw new Error('the member answers what nobody has asked')
+      if (waiting === undefined) throw new Error('received a response without a pending request')
       this.#restartTimer()
       if (text === '') waiting.resolve(body)
       else waiting.reject(new RpcError(text, 'application'))
@@ -133,7 +135,7 @@ export class RpcPipeline {
 }
 
 /** Reads one call and starts handling it. Returns undefined at the end of the stream. */
-export type CallReader = (reader: ValueReader) => Promise<{ readonly answer: Promise<Uint8Array> } | undefined>
+export type CallReader = (reader: ValueReader) => Promise<{ readonly response: Promise<Uint8Array> } | undefined>
 
 /** Serves a pipeline. Keeps reading while responses are pending, so that many appends share one disk write. */
 export async function servePipeline (stream: ByteStream, reader: ValueReader, next: CallReader): Promise<void> {
@@ -142,12 +144,12 @@ export async function servePipeline (stream: ByteStream, reader: ValueReader, ne
   const pending: Array<Promise<void>> = []
   try {
     for (let call = await next(reader); call !== undefined; call = await next(reader)) {
-      const parts = call.answer.then(
+      const parts = call.response.then(
         (body) => [noError, body],
         (error: unknown) => [encode(str, errorText(error)), noBody]
       )
       pending.push(writes.run(async () => await stream.write(concat(await parts))).catch(reset))
-      if (pending.length >= maxUnanswered) await pending.shift()
+      if (pending.length >= maxPending) await pending.shift()
     }
     await pending.at(-1)
     await stream.closeWrite()

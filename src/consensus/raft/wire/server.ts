@@ -24,7 +24,7 @@ export function raftServer (transport: Transport, handlers: RaftHandlers): Start
   let held = 0
   const onHeld = (bytes: number): void => {
     held += bytes
-    if (bytes > 0 && held > 2 * maxFrameBytes) throw new DecodeError('raft: too many bytes of unfinished frames')
+    if (bytes > 0 && held > 2 * maxFrameBytes) throw new DecodeError('raft: incomplete frames exceed the buffer limit')
   }
   const serve = (stream: ByteStream, next: CallReader): void => {
     streams.add(stream)
@@ -41,11 +41,11 @@ export function raftServer (transport: Transport, handlers: RaftHandlers): Start
     })
     const frame = decodeRequest(kind, body ?? new Uint8Array(0))
     if (frame.kind === 'snapshot') await handlers.snapshot(from, frame, rawBytes(reader, frame.size, progress))
-    return { answer: handlers.request(from, frame).then((response) => encodeResponse(self, frame.kind, response)) }
+    return { response: handlers.request(from, frame).then((response) => encodeResponse(self, frame.kind, response)) }
   }
   const forwarded: CallReader = async (reader) => {
     const body = await reader.next(maxFrameBytes)
-    return body && { answer: handlers.forwarded(decode(changesSchema, body)).then((at) => encode(outcomeSchema, at)) }
+    return body && { response: handlers.forwarded(decode(changesSchema, body)).then((at) => encode(outcomeSchema, at)) }
   }
   return {
     start: async () => {
@@ -54,7 +54,7 @@ export function raftServer (transport: Transport, handlers: RaftHandlers): Start
     },
     stop: async () => {
       for (const protocol of [raftProtocol, forwardProtocol]) await transport.unhandle(protocol)
-      for (const stream of streams) stream.abort(new Error('the peer stops'))
+      for (const stream of streams) stream.abort(new Error('the peer is stopping'))
     }
   }
 }
