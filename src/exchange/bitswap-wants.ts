@@ -21,7 +21,7 @@ export interface BitswapWantsOptions {
 interface PeerState {
   readonly peer: BitswapPeer
   /** Wants for which the block was requested from this peer. */
-  readonly asked: Set<Want>
+  readonly requested: Set<Want>
   /** Whether this peer has delivered a block before. Such peers are preferred. */
   good: boolean
   /** Smoothed time from request to delivery, in ms. */
@@ -48,7 +48,7 @@ interface Want {
   /** Peers that received this want and therefore need a cancel. */
   readonly sentTo: Set<string>
   /** Timestamps of the last block request and of the start of this round, in ms. */
-  askedAt: number
+  requestedAt: number
   roundAt: number
   /** Whether the want was broadcast in this round. */
   broadcast: boolean
@@ -93,7 +93,7 @@ export class BitswapWants {
   addPeer (peer: BitswapPeer): void {
     this.#peers.set(peer.peerId.toString(), {
       peer,
-      asked: new Set(),
+      requested: new Set(),
       good: false,
       latency: 0,
       misses: 0,
@@ -106,7 +106,7 @@ export class BitswapWants {
     const name = peerId.toString()
     const state = this.#peers.get(name)
     this.#peers.delete(name)
-    for (const want of state?.asked ?? []) {
+    for (const want of state?.requested ?? []) {
       want.sentTo.delete(name)
       this.#request(want)
     }
@@ -134,7 +134,7 @@ export class BitswapWants {
         tried: new Set(),
         refused: new Set(),
         sentTo: new Set(),
-        askedAt: this.#options.clock.now(),
+        requestedAt: this.#options.clock.now(),
         roundAt: this.#options.clock.now(),
         broadcast: false
       }
@@ -167,8 +167,8 @@ export class BitswapWants {
     if (state !== undefined) {
       state.good = true
       state.misses = 0
-      if (state.asked.has(want)) {
-        state.latency += (this.#options.clock.now() - want.askedAt - state.latency) * smoothing
+      if (state.requested.has(want)) {
+        state.latency += (this.#options.clock.now() - want.requestedAt - state.latency) * smoothing
       }
     }
     want.sentTo.delete(name)
@@ -193,7 +193,7 @@ export class BitswapWants {
       want.likely.delete(name)
       want.tried.add(name)
       want.refused.add(name)
-      this.#peers.get(name)?.asked.delete(want)
+      this.#peers.get(name)?.requested.delete(want)
       if (want.failFast.size > 0 && this.#isUnavailable(want)) {
         for (const waiter of want.failFast) waiter.reject(new BlockNotFoundError(want.cid))
       }
@@ -208,18 +208,18 @@ export class BitswapWants {
   }
 
   #isRequested (want: Want): boolean {
-    return [...this.#peers.values()].some(({ asked }) => asked.has(want))
+    return [...this.#peers.values()].some(({ requested }) => requested.has(want))
   }
 
   /** Requests the block from the best peer. If no peer is likely to have it, also broadcasts a `have` want. */
   #request (want: Want): void {
     const now = this.#options.clock.now()
-    const open = [...this.#peers.entries()].filter(([name, { asked }]) => !want.tried.has(name) && !asked.has(want))
+    const open = [...this.#peers.entries()].filter(([name, { requested }]) => !want.tried.has(name) && !requested.has(want))
     const available = open.filter(([, state]) => !this.#inBackoff(state))
     const guesses = available.filter(([name, { good }]) => good || want.likely.has(name))
     if (guesses.length === 0) this.#broadcast(want)
     const able = [guesses, available, open].find(({ length }) => length > 0) ?? []
-    const free = able.filter(([, { asked }]) => asked.size < this.#options.inFlight)
+    const free = able.filter(([, { requested }]) => requested.size < this.#options.inFlight)
     const [best] = free.map((entry) => ({ entry, rank: this.#rank(want, ...entry) })).toSorted((one, other) =>
       one.rank - other.rank
     )
@@ -229,9 +229,9 @@ export class BitswapWants {
     }
     this.#queue.delete(want)
     const [name, state] = best.entry
-    state.asked.add(want)
+    state.requested.add(want)
     want.sentTo.add(name)
-    want.askedAt = now
+    want.requestedAt = now
     state.peer.want({ cid: want.cid, want: 'block', sendDontHave: true })
   }
 
@@ -239,9 +239,9 @@ export class BitswapWants {
    * Returns a score for choosing a peer; the lowest score wins. Favors peers that are idle, likely to have the block,
    * and fast.
    */
-  #rank (want: Want, name: string, { asked, latency }: PeerState): number {
+  #rank (want: Want, name: string, { requested, latency }: PeerState): number {
     const { inFlight, random } = this.#options
-    return asked.size - (want.likely.has(name) ? inFlight / 2 : 0) + Math.min(inFlight, latency / queueWeight)
+    return requested.size - (want.likely.has(name) ? inFlight / 2 : 0) + Math.min(inFlight, latency / queueWeight)
       + random() / 2
   }
 
@@ -249,8 +249,8 @@ export class BitswapWants {
   #broadcast (want: Want): void {
     if (want.broadcast) return
     want.broadcast = true
-    for (const [name, { peer, asked }] of [...this.#peers].slice(0, broadcastLimit)) {
-      if (asked.has(want)) continue
+    for (const [name, { peer, requested }] of [...this.#peers].slice(0, broadcastLimit)) {
+      if (requested.has(want)) continue
       want.sentTo.add(name)
       peer.want({ cid: want.cid, want: 'have', sendDontHave: true })
     }
@@ -259,7 +259,7 @@ export class BitswapWants {
   #end (key: string, want: Want): void {
     this.#wants.delete(key)
     this.#queue.delete(want)
-    for (const { asked } of this.#peers.values()) asked.delete(want)
+    for (const { requested } of this.#peers.values()) requested.delete(want)
     for (const name of want.sentTo) this.#peers.get(name)?.peer.want({ cid: want.cid, want: 'cancel' })
     this.#advance(1)
   }
@@ -282,7 +282,7 @@ export class BitswapWants {
       for (const want of this.#wants.values()) {
         if (this.#queue.has(want)) continue
         if (timeSince(clock, want.roundAt) >= retryInterval) this.#startRound(want)
-        else if (timeSince(clock, want.askedAt) >= patience) this.#tryNextPeer(want)
+        else if (timeSince(clock, want.requestedAt) >= patience) this.#tryNextPeer(want)
       }
     }
     this.#watching = false
@@ -290,11 +290,11 @@ export class BitswapWants {
 
   #tryNextPeer (want: Want): void {
     for (const [name, state] of this.#peers) {
-      if (!state.asked.delete(want)) continue
+      if (!state.requested.delete(want)) continue
       want.tried.add(name)
       this.#missed(state, want)
     }
-    want.askedAt = this.#options.clock.now()
+    want.requestedAt = this.#options.clock.now()
     this.#request(want)
   }
 
@@ -303,7 +303,7 @@ export class BitswapWants {
    */
   #missed (state: PeerState, want: Want): void {
     const { clock } = this.#options
-    const waited = timeSince(clock, want.askedAt)
+    const waited = timeSince(clock, want.requestedAt)
     state.latency = Math.max(state.latency, waited)
     if (waited > timeSince(clock, state.missedAt)) return
     state.missedAt = clock.now()
@@ -319,8 +319,8 @@ export class BitswapWants {
     want.tried.clear()
     want.refused.clear()
     want.broadcast = false
-    want.roundAt = want.askedAt = this.#options.clock.now()
-    for (const { asked } of this.#peers.values()) asked.delete(want)
+    want.roundAt = want.requestedAt = this.#options.clock.now()
+    for (const { requested } of this.#peers.values()) requested.delete(want)
     this.#request(want)
     this.#broadcast(want)
   }

@@ -17,7 +17,7 @@ import { contentProtocol, decodeResponse, encodeRequest, maxCids, maxResponseLen
 interface PendingRequest {
   readonly cid: CID
   readonly want: Want
-  readonly answered: PromiseWithResolvers<ContentResponse>
+  readonly result: PromiseWithResolvers<ContentResponse>
   readonly onBytes: FetchOptions['onBytes']
   abandoned: boolean
 }
@@ -85,19 +85,19 @@ export class ContentSession {
     const request: PendingRequest = {
       cid,
       want,
-      answered: Promise.withResolvers<ContentResponse>(),
+      result: Promise.withResolvers<ContentResponse>(),
       onBytes,
       abandoned: false
     }
     const leave = onAbort(signal, (reason) => {
       request.abandoned = true
-      request.answered.reject(reason)
+      request.result.reject(reason)
     })
     this.#queue.push(request)
     this.#running ??= this.#run()
     this.#send()
     try {
-      return await request.answered.promise
+      return await request.result.promise
     } finally {
       leave()
     }
@@ -137,7 +137,7 @@ export class ContentSession {
     clearTimeout(this.#timer)
     this.#stream?.abort(reason)
     this.#stream = undefined
-    for (const request of [...this.#outstanding.splice(0), ...this.#queue.splice(0)]) request.answered.reject(reason)
+    for (const request of [...this.#outstanding.splice(0), ...this.#queue.splice(0)]) request.result.reject(reason)
   }
 
   #closeIdle (): void {
@@ -174,10 +174,10 @@ export class ContentSession {
       const response = decodeResponse(body)
       const isValid = !response.here || request.want === 'have'
         || (response.bytes !== undefined && await matchesCid(request.cid, response.bytes))
-      if (isValid) request.answered.resolve(response)
+      if (isValid) request.result.resolve(response)
       else this.#refuse(request)
     } catch (error) {
-      request.answered.reject(error)
+      request.result.reject(error)
       throw error
     }
     this.#watch()
@@ -188,10 +188,10 @@ export class ContentSession {
    * Rejects the request whose block arrived corrupt. Other requests continue, because the peer's other blocks may be
    * intact.
    */
-  #refuse ({ cid, answered }: PendingRequest): void {
+  #refuse ({ cid, result }: PendingRequest): void {
     this.#damaged.failed(cid.toString())
     if (!this.#damageLimit.take(1)) throw new Error('the peer sent too many corrupt blocks')
-    answered.reject(new BlockMismatchError(cid))
+    result.reject(new BlockMismatchError(cid))
   }
 
   /**

@@ -14,13 +14,13 @@ const auditPause = 10_000
 
 export interface HandlerComponents extends RewardsContext {
   readonly auditor: Auditor
-  readonly desk: ClaimIntake
+  readonly intake: ClaimIntake
   readonly trees: TreeStore
   readonly isReady: () => boolean
 }
 
 export function rewardsHandlers (
-  { self, ledger, tracker, clock, auditor, desk, trees, isReady }: HandlerComponents
+  { self, ledger, tracker, clock, auditor, intake, trees, isReady }: HandlerComponents
 ): Handlers {
   const cooldown = new Backoff(clock, auditPause, auditPause)
   /**
@@ -46,7 +46,7 @@ export function rewardsHandlers (
       }
       yield cids
     },
-    PutClaim: async (bytes, caller) => await desk.take(bytes, caller).then(() => null),
+    PutClaim: async (bytes, caller) => await intake.take(bytes, caller).then(() => null),
     Audits: async ({ peer, epoch }, caller) => {
       if (peer !== caller) await requireAuditor(caller)
       return await auditor.journal.auditsOf(epoch, peer)

@@ -77,13 +77,13 @@ export function decodeRequest (bytes: Uint8Array): { readonly method: Method, re
 
 /** Decodes a response. Throws RewardsError if it is an error response. */
 export function decodeAnswer<M extends Method> (method: M, bytes: Uint8Array): Answer<M> {
-  const answer = decodeValidated(responseSchema, bytes)
-  if ('error' in answer) throw new RewardsError(answer.error)
-  return validated(methods[method][1], answer.value)
+  const response = decodeValidated(responseSchema, bytes)
+  if ('error' in response) throw new RewardsError(response.error)
+  return validated(methods[method][1], response.value)
 }
 
 const frameOf = (value: object): Uint8Array => frame([dagCbor.encode(value)])
-const callEnded = new Error('the call is over')
+const callEnded = new Error('the request has ended')
 
 export class RewardsClient {
   readonly #transport: Transport
@@ -118,18 +118,18 @@ export class RewardsClient {
     argument: Argument<M>,
     options: AbortOptions
   ): Promise<Answer<M>> {
-    for await (const answer of this.stream(peer, method, argument, options)) return answer
-    throw new Error(`${peer} has closed the stream without an answer`)
+    for await (const response of this.stream(peer, method, argument, options)) return response
+    throw new Error(`${peer} closed the stream without a response`)
   }
 }
 
 export function rewardsServer (transport: Transport, clock: Clock, handlers: Handlers): Startable {
   const streams = new Set<ByteStream>()
-  const answer = async (stream: ByteStream, body: Uint8Array, options: AbortOptions): Promise<void> => {
+  const respond = async (stream: ByteStream, body: Uint8Array, options: AbortOptions): Promise<void> => {
     try {
       const { method, argument } = decodeRequest(body)
-      const answers = handlers[method](argument as never, stream.remotePeer.toString(), options)
-      for await (const value of answers instanceof Promise ? [answers] : answers) {
+      const results = handlers[method](argument as never, stream.remotePeer.toString(), options)
+      for await (const value of results instanceof Promise ? [results] : results) {
         await stream.write(frameOf({ value }), options)
       }
     } catch (error) {
@@ -143,7 +143,7 @@ export function rewardsServer (transport: Transport, clock: Clock, handlers: Han
       const requests = framesOf(stream.source, maxRequest)
       const first = await requests.next()
       if (first.done === true) return
-      await answer(stream, first.value, options)
+      await respond(stream, first.value, options)
       // The caller closes the stream after reading all responses.
       await requests.next()
     })
@@ -152,6 +152,7 @@ export function rewardsServer (transport: Transport, clock: Clock, handlers: Han
     start: async () => {
       await transport.handle(rewardsProtocol, (stream) => {
         streams.add(stream)
+        // Handler errors are sent to the caller, so `serve` rejects only if the stream fails or times out.
         void serve(stream).catch(() => {}).finally(() => {
           stream.abort(callEnded)
           streams.delete(stream)

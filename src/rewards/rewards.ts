@@ -61,7 +61,7 @@ export class Rewards implements Startable {
   readonly #intake: ClaimIntake
   readonly #slicer: Slicer
   readonly #ends: EpochEnds
-  readonly #parts: readonly Startable[]
+  readonly #services: readonly Startable[]
   readonly #admissions = new Mutex()
   readonly #stopped = new AbortController()
   readonly #loops: Array<Promise<void>> = []
@@ -98,23 +98,23 @@ export class Rewards implements Startable {
     }
     const trees = new TreeStore(store, { get: async (cid, abort) => await connector.blockGetLocal(cid, abort) })
     const auditor = this.#auditor = new Auditor(context, new Provers(context, components.openLink))
-    const desk = this.#intake = new ClaimIntake(context)
+    const intake = this.#intake = new ClaimIntake(context)
     const isSigner = (): boolean => ledger.writers.includes(self) || options.trustedPeers().includes(self)
     this.#components = components
     this.#options = options
     this.reader = new RewardsReader(context, auditor.journal)
-    this.#slicer = new Slicer({ ...context, trees, desk, isSigner })
+    this.#slicer = new Slicer({ ...context, trees, intake, isSigner })
     this.#ends = new EpochEnds({ ...context, auditor, reader: this.reader, files: components.files })
-    this.#parts = [
+    this.#services = [
       ledger,
-      rewardsServer(transport, clock, rewardsHandlers({ ...context, auditor, desk, trees, isReady }))
+      rewardsServer(transport, clock, rewardsHandlers({ ...context, auditor, intake, trees, isReady }))
     ]
   }
 
   async start (): Promise<void> {
     const { self, community, ledger } = this.context
     const { files } = this.#components
-    await startAll(this.#parts)
+    await startAll(this.#services)
     const slot = (): number => (ledger.policy?.slotSeconds ?? 4) * 1000
     const interval = (): number => Math.min(slot() / 4, 10_000)
     const withPolicy = (work: (policy: Policy) => void | Promise<void>) => async () => {
@@ -124,18 +124,18 @@ export class Rewards implements Startable {
     if (self === community.payer) {
       this.#repeat(files.termsName, interval, async () => await publishTerms(this.context, await files.readTerms()))
     }
-    this.#repeat('reaching the payer', () => Math.min(slot(), 60_000), async () => await this.#reachWriters())
-    this.#repeat('the claim of this peer', interval, withPolicy(async () => await this.#sendClaim()))
+    this.#repeat('connecting to the payer', () => Math.min(slot(), 60_000), async () => await this.#reachWriters())
+    this.#repeat('submitting the claim', interval, withPolicy(async () => await this.#sendClaim()))
     this.#repeat('auditing', interval, withPolicy((policy) => this.#auditor.tick(policy, this.#stopped)))
     this.#repeat('closing epochs', interval, withPolicy(async (policy) => await this.#ends.tick(policy)))
-    this.#repeat('slicing pins', slot, withPolicy(async (policy) => await this.#slicer.round(policy, this.#stopped)))
+    this.#repeat('building Merkle trees', slot, withPolicy(async (policy) => await this.#slicer.round(policy, this.#stopped)))
   }
 
   async stop (): Promise<void> {
-    this.#stopped.abort(new Error('the peer stops'))
+    this.#stopped.abort(new Error('the peer is stopping'))
     await Promise.all(this.#loops)
     await this.#auditor.idle()
-    await stopAll(this.#parts)
+    await stopAll(this.#services)
   }
 
   async overview (names: ReadonlyMap<string, string>, options: AbortOptions): Promise<OverviewJson> {
@@ -149,8 +149,8 @@ export class Rewards implements Startable {
       ? overview.now?.terms.auditors.filter((auditor) => !trust.isTrusted(peerIdOfText(auditor))) ?? []
       : []
     const problems = [
-      ...Array.from(this.#problems, ([what, reason]) => `${what}: ${reason}`),
-      ...distrusted.map((auditor) => `the auditor ${auditor} is not in trusted_peers, so Go's peers do not answer it`)
+      ...Array.from(this.#problems, ([task, reason]) => `${task}: ${reason}`),
+      ...distrusted.map((auditor) => `the auditor ${auditor} is not in trusted_peers, so Go peers reject its requests`)
     ]
     return { self, payer, offered: payTo === '' ? 0 : offered || await capacity(), problems, ...overview }
   }
@@ -163,7 +163,7 @@ export class Rewards implements Startable {
   async vouch (peer: string, options: AbortOptions): Promise<Body<'vouch'>> {
     const { self, ledger } = this.context
     const operator = (await ledger.roster()).admitted.get(self)?.body.operator
-    if (operator === undefined) throw new RewardsError('this peer is not admitted itself: vouch at one that is')
+    if (operator === undefined) throw new RewardsError('this peer is not admitted: run the vouch command on an admitted peer')
     await this.#intake.submit(await ledger.sign('vouch', { peer, operator }), options)
     return { peer, operator }
   }
@@ -176,12 +176,12 @@ export class Rewards implements Startable {
     const { self, ledger, client, transport, clock } = this.context
     const policy = await this.reader.policy()
     if (peer !== self) {
-      if (!ledger.writers.includes(self)) throw new RewardsError('only the payer and the auditors audit other peers')
+      if (!ledger.writers.includes(self)) throw new RewardsError('only the payer and the auditors can audit other peers')
       return await this.#auditor.auditNow(peer, policy, options)
     }
     const connected = new Set(transport.connectedPeers().map(String))
     const auditor = policy.auditors.find((each) => connected.has(each))
-    if (auditor === undefined) throw new RewardsError('this peer is connected to no auditor')
+    if (auditor === undefined) throw new RewardsError('this peer is not connected to any auditor')
     return await within(
       clock,
       6 * policy.deadlineMs,
@@ -206,6 +206,7 @@ export class Rewards implements Startable {
           this.#stopped,
           async (limited) => await transport.connect(peerIdOfText(writer), limited)
         )
+        // Report only an unreachable payer as a problem. Auditors are dialed again in the next round.
         await (writer === payer ? dial : dial.catch(() => {}))
       })
     )
@@ -228,17 +229,17 @@ export class Rewards implements Startable {
   }
 
   /** Runs a task periodically. A failure is logged once, and listed as a problem for as long as it persists. */
-  #repeat (what: string, pause: () => number, work: () => Promise<void>): void {
+  #repeat (task: string, pause: () => number, work: () => Promise<void>): void {
     const { clock, log } = this.context
     const { signal } = this.#stopped
     const loop = async (): Promise<void> => {
       for (; !signal.aborted; await pauseFor(clock, pause(), signal)) {
         try {
           await work()
-          this.#problems.delete(what)
+          this.#problems.delete(task)
         } catch (error) {
-          if (!signal.aborted && this.#problems.get(what) !== errorText(error)) log.warn(`${what}:`, errorText(error))
-          this.#problems.set(what, errorText(error))
+          if (!signal.aborted && this.#problems.get(task) !== errorText(error)) log.warn(`${task}:`, errorText(error))
+          this.#problems.set(task, errorText(error))
         }
       }
     }

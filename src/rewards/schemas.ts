@@ -10,9 +10,9 @@ export const whole = (min = 0, max = Number.MAX_SAFE_INTEGER) => {
   return v.pipe(v.number(message), v.safeInteger(message), v.minValue(min, message), v.maxValue(max, message))
 }
 export const listOf = <T extends v.GenericSchema>(item: T, max: number) =>
-  v.pipe(v.array(item), v.maxLength(max, `may have ${max} entries`))
+  v.pipe(v.array(item), v.maxLength(max, `must have at most ${max} entries`))
 export const bytesOf = (max: number) =>
-  v.custom<Uint8Array>((value) => value instanceof Uint8Array && value.length <= max, `must be up to ${max} bytes`)
+  v.custom<Uint8Array>((value) => value instanceof Uint8Array && value.length <= max, `must be at most ${max} bytes`)
 
 /**
  * Matches a peer ID by pattern, without decoding it. An auditor's epoch summary contains thousands of IDs, and an
@@ -20,7 +20,7 @@ export const bytesOf = (max: number) =>
  */
 export const peerText = v.pipe(
   v.string(),
-  v.regex(/^(?:12D3KooW[^\W_]{44}|16Uiu2HA[^\W_]{45}|Qm[^\W_]{44})$/, 'must be a whole peer ID')
+  v.regex(/^(?:12D3KooW[^\W_]{44}|16Uiu2HA[^\W_]{45}|Qm[^\W_]{44})$/, 'must be a full peer ID')
 )
 export const cidText = v.pipe(v.string(), v.regex(/^[^\W_]{8,200}$/, 'must be a CID'))
 export const link = v.custom<CID>((value) => value instanceof CID, 'must be a link')
@@ -37,7 +37,7 @@ export function validated<T extends v.GenericSchema> (schema: T, value: unknown)
   const [issue] = issues
   const path = v.getDotPath(issue)
   const isOfKey = issue.path?.at(-1)?.origin === 'key' && issue.type === 'strict_object'
-  const reason = isOfKey ? issue.expected === 'never' ? 'is no known key' : 'is missing' : issue.message
+  const reason = isOfKey ? issue.expected === 'never' ? 'is not a known key' : 'is missing' : issue.message
   throw new DecodeError(asSentence(path === null ? reason : `${path}: ${reason}`))
 }
 

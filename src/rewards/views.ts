@@ -113,7 +113,7 @@ export const fileFormats = ['payout', ...adapterNames, 'report', 'peers'] as con
 export type FileJson = { readonly name: string, readonly text: string }
 
 export const whatAnAuditShows =
-  'An audit shows that a peer could produce randomly chosen bytes at a random moment, within a deadline. It does not show an independent disk.'
+  'An audit proves that a peer could return randomly chosen bytes at a random time, within a deadline. It does not prove that the peer stores its own copy.'
 
 export const auditText = ({ verdict, question, reason }: AuditJson): string =>
   [verdict, question, reason].filter((part) => part !== '').join(': ')
@@ -130,15 +130,15 @@ export function termsText (terms: TermsJson, offered: number, bytesText: (bytes:
   const full = money(BigInt(Math.min(offered, maxBytes)) * BigInt(rate) >> 40n, unit)
   return [
     `One TiB earns ${money(rate, unit)} ${epoch}.${
-      offered > 0 ? ` Once the ${bytesText(offered)} that you give are full, they earn up to ${full}.` : ''
+      offered > 0 ? ` Once the ${bytesText(offered)} that you offer are full, they earn up to ${full}.` : ''
     }`,
-    `Each auditor asks ${slots} times ${epoch}. A slot is unpaid if the peer is away, or needs more than ${
+    `Each auditor sends ${slots} challenges ${epoch}. A time slot is unpaid if the peer is offline or takes longer than ${
       terms.deadlineMs / 1000
     } s.`,
-    `Each percent of the questions that it never answers takes ${terms.missFactor} % off.`,
-    `A pin that everybody holds is paid ${terms.copies} times in all. One payout address is paid for ${
+    `Each 1 % of challenges that the peer misses reduces its pay by ${terms.missFactor} %.`,
+    `A pin stored on all peers is paid as ${terms.copies} copies in total. One payout address is paid for ${
       bytesText(maxBytes)
     } at most.`,
-    `The pool is ${money(terms.poolMicro, unit)} ${epoch}. If more is due, everybody gets the same share less.`
+    `The reward pool is ${money(terms.poolMicro, unit)} ${epoch}. If more is due, all payments are reduced proportionally.`
   ]
 }

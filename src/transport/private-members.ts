@@ -22,9 +22,9 @@ export function needMembers (library: keyof typeof testedVersions, owner: object
   const missing = paths.filter((path) => !has(owner, path.split('.')))
   if (missing.length > 0) {
     throw new Error(
-      `${library} has no ${missing.join(', ')}, which this peer needs. Version ${
+      `${library} is missing ${missing.join(', ')}, which pinswarm requires. Use version ${
         testedVersions[library]
-      } does: in a clone of pinswarm, npm ci installs it`
+      }: in a clone of pinswarm, run npm ci to install it`
     )
   }
 }

@@ -112,6 +112,7 @@ export class RaftBootstrap {
 
   async #connectTo (addresses: readonly Multiaddr[], abort: AbortOptions): Promise<void> {
     const { transport, clock, options } = this.#components
+    // Best effort: some members may be offline, so failed dials and the timeout are ignored.
     await within(clock, options.heartbeatTimeout, abort, async (limited) => {
       await Promise.allSettled(addresses.map(async (address) => await transport.connect(address, limited)))
     }).catch(() => {})

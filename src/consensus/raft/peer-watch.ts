@@ -19,6 +19,7 @@ export async function connectToVoters (components: BootstrapComponents, abort: A
   if (missing.length === 0) return
   const leader = voter.running?.node.raft.leader
   const sources = voter.voters.filter((each) => connected.includes(each) && (leader ?? each) === each)
+  // Ignore a timeout here: the voters are then dialed at their already known addresses.
   await within(clock, options.networkTimeout, abort, async (limited) => {
     await Promise.allSettled(sources.map(async (source) => {
       const { clusterPeersAddresses } = await rpc.call(peerIdOfText(source), 'Cluster.ID', {}, limited)

@@ -89,6 +89,7 @@ export class RaftConsensus implements Consensus {
     this.#tracer = tracer
     this.#redirect = new Redirect({ ...this.#components, stopped: this.#stopped.signal })
     this.#server = raftServer(transport, raftHandlers(voter, () => this.#heardAt = clock.now()))
+    // Prevent an unhandled rejection if the peer stops while no caller is waiting for readiness.
     this.#ready.promise.catch(() => {})
     this.log = {
       put: async (pin, change) => await this.#change('pin', pin, change),
@@ -272,7 +273,7 @@ export class RaftConsensus implements Consensus {
       log.warn('failed to leave the cluster, so this peer remains a voter:', errorText(error))
     )
     await within(clock, lastSnapshotTime, {}, async (limited) => await voter.running?.node.shortenLog(limited))
-      .catch(() => {})
+      .catch((error: unknown) => log.debug('skipped the final snapshot:', errorText(error)))
     this.#stopped.abort(new Error('the peer is stopping'))
     this.#ready.reject(this.#stopped.signal.reason)
     conditions.check()
@@ -296,6 +297,7 @@ export class RaftConsensus implements Consensus {
       leader.transfer()
       node.wake()
       // Keep running until another peer leads, because in a cluster of two voters the successor needs this peer's vote.
+      // If no successor is elected in time, continue shutting down anyway.
       await within(clock, options.electionTimeout, {}, async (limited) => {
         await node.until(() => (node.raft.leader ?? self) !== self, limited)
       }).catch(() => {})

@@ -49,14 +49,14 @@ export async function serveSync (
       clearTimeout(timer)
     }
   }
-  const send = async (answer: SyncResponse): Promise<void> => {
-    await within(stream.write(encodeSyncResponse(answer)))
+  const send = async (response: SyncResponse): Promise<void> => {
+    await within(stream.write(encodeSyncResponse(response)))
   }
   try {
     const request = await within(readRequest(stream))
     // Refuse if this peer is busy, or is missing blocks itself and so could not send parents before children.
     if (isBusy || replica.wanted.size > 0) await send({ kind: 'refusal' })
-    else await answer(replica, request, stream.closed, send)
+    else await respond(replica, request, stream.closed, send)
     await stream.closeWrite()
   } catch (error) {
     const reason = asError(error)
@@ -71,11 +71,11 @@ async function readRequest (stream: ByteStream): Promise<readonly RangeSummary[]
   throw new DecodeError('the sync stream ended without a request')
 }
 
-async function answer (
+async function respond (
   replica: BlockMerger,
   request: readonly RangeSummary[],
   signal: AbortSignal,
-  send: (answer: SyncResponse) => Promise<void>
+  send: (response: SyncResponse) => Promise<void>
 ): Promise<void> {
   const heads = sortedHeads(replica.heads).toSorted((one, other) => other.height - one.height).slice(0, maxHeadsFirst)
   const { ranges, blocks } = await difference(replica.order({ signal }), request)
@@ -102,7 +102,7 @@ async function sendBlocks (
   replica: BlockMerger,
   ranges: readonly PriorityRange[],
   signal: AbortSignal,
-  send: (answer: SyncResponse) => Promise<void>
+  send: (response: SyncResponse) => Promise<void>
 ): Promise<void> {
   let frame: Uint8Array[] = []
   let bytes = 0

@@ -26,8 +26,8 @@ export class BloomFilter {
   }
 
   /**
-   * Builds a filter from the `has` keys in the store, with capacity for `more` new keys. Nothing may be written to the
-   * store until the promise resolves.
+   * Builds a filter from the keys in the store. `has` is their number, and `more` is the number of new keys to allow
+   * for. Nothing may be written to the store until the promise resolves.
    */
   static async of (store: Store, layout: Layout, has: number, more: number): Promise<BloomFilter> {
     const filter = new BloomFilter(layout, 2 * (has + more))

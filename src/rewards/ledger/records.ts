@@ -61,7 +61,7 @@ const bodies = {
       peerText,
       v.pipe(
         v.strictTuple([v.union([whole(), v.pipe(v.bigint(), v.minValue(0n))]), count, count, count, count]),
-        v.check(([, asked, missed, late]) => missed + late <= asked, 'has more answers than questions')
+        v.check(([, asked, missed, late]) => missed + late <= asked, 'has more missed and late challenges than challenges sent')
       )
     ),
     findings: listOf(findingSchema, maxFindings)
@@ -125,7 +125,7 @@ export async function signRecord<T extends RecordType> (
 /** Decodes a record without verifying its signature. Throws DecodeError. */
 export function readRecord (bytes: Uint8Array): LedgerRecord {
   if (bytes.length > maxRecordBytes) {
-    throw new DecodeError(`a record of ${bytes.length} bytes; ${maxRecordBytes} are allowed`)
+    throw new DecodeError(`the record is too large: ${bytes.length} bytes, the limit is ${maxRecordBytes}`)
   }
   const { type, body, signer, sig } = decodeValidated(envelope, bytes)
   const cid = CID.createV1(dagCbor.code, Digest.create(0x12, sha256(bytes)))
@@ -139,11 +139,11 @@ export async function verifyRecord (bytes: Uint8Array, { clusterName, payer }: C
   // Require the canonical encoding, so that no one can create a second version of a record by re-encoding it.
   if (!equals(dagCbor.encode({ type, body, signer, sig }), bytes)) throw new DecodeError('the record is not canonical')
   if (['policy', 'admission', 'close'].includes(type) && signer !== payer) {
-    throw new DecodeError(`only the payer signs a record of type ${type}`)
+    throw new DecodeError(`only the payer may sign a record of type ${type}`)
   }
-  if (record.type === 'claim' && record.body.peer !== signer) throw new DecodeError("a claim for somebody else's peer")
+  if (record.type === 'claim' && record.body.peer !== signer) throw new DecodeError("a claim must be signed by the peer that it names")
   if (!await isSigned(signer, signedBytes(clusterName, type, body), sig)) {
-    throw new DecodeError('the signature is wrong')
+    throw new DecodeError('invalid signature')
   }
   return record
 }

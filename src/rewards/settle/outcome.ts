@@ -60,7 +60,7 @@ export function judgeClose (
     remarks: [remark]
   })
   const inputs = inputsOf(close, records)
-  if (inputs === undefined) return without('incomplete', 'Some records that the Close names have not arrived here.')
+  if (inputs === undefined) return without('incomplete', 'Some records that the epoch result references have not been received yet.')
   const inconsistency = inconsistencyOf(epoch, inputs)
   if (inconsistency !== undefined) return without('wrong', inconsistency)
   const report = makeReport(clusterName, epoch, inputs)
@@ -76,7 +76,7 @@ export function judgeClose (
   const remarks = [
     ...auditors.flatMap((auditor) => remarksOn(auditor, report, records)),
     ...checks.filter(({ body }) => body.differs !== '').map(({ signer, body }) =>
-      `${signer} does not sign: ${body.differs}`
+      `${signer} refused to sign: ${body.differs}`
     ).sort()
   ]
   return { close, state: signers.length >= closes ? 'agreed' : 'unsigned', report, signers, remarks }
@@ -89,15 +89,15 @@ function remarksOn (
 ): readonly string[] {
   const written = ofType(records, 'day').filter(({ signer, body }) => signer === auditor && body.epoch === epoch)
   const named = days.find((day) => day.auditor === auditor)
-  if (written.length === 0) return [`${auditor} wrote no Day.`]
+  if (written.length === 0) return [`${auditor} wrote no audit summary.`]
   return [
     ...new Set(written.map(({ cid }) => cid.toString())).size > 1
-      ? [`${auditor} signed different Days for this epoch.`]
+      ? [`${auditor} signed conflicting audit summaries for this epoch.`]
       : [],
-    ...named === undefined ? [`The Day of ${auditor} is left out.`] : [],
+    ...named === undefined ? [`The audit summary of ${auditor} is not included.`] : [],
     ...named === undefined || isUsable(named, policy)
       ? []
-      : [`${auditor} worked in ${named.slots} of ${policy.slots} slots, so its Day does not count.`]
+      : [`${auditor} was active in only ${named.slots} of ${policy.slots} slots, so its audit summary does not count.`]
   ]
 }
 
@@ -134,6 +134,6 @@ export async function verifyBundle (bundle: RecordsJson): Promise<Outcome> {
     bundle.records.map(async (text) => await verifyRecord(base64pad.baseDecode(text), bundle))
   )
   const outcome = judgeEpoch(bundle, bundle.epoch, records)
-  if (outcome === undefined) throw new RewardsError(`there is no Close of epoch ${bundle.epoch} among the records`)
+  if (outcome === undefined) throw new RewardsError(`the records contain no result (Close record) for epoch ${bundle.epoch}`)
   return outcome
 }

@@ -32,7 +32,7 @@ function anyAddress (address: string): void {
 function accountOf (address: string): string {
   anyAddress(address)
   if (!address.startsWith('eth:')) {
-    throw new RewardsError(`${address} cannot be paid by a Merkle distributor: it needs an address eth:0x…`)
+    throw new RewardsError(`${address} cannot be paid by a Merkle distributor: an eth:0x… address is required`)
   }
   return address.slice(4)
 }
@@ -60,10 +60,10 @@ function merklePlan (report: Report): FileJson {
     { operator, amountMicro }
   ): [number, string, string] => [epoch, accountOf(operator), amountMicro])
   const tree = leaves.length === 0 ? undefined : StandardMerkleTree.of(leaves, leafEncoding)
-  const claims = leaves.map(([, account, amountMicro], place) => ({
+  const claims = leaves.map(([, account, amountMicro], index) => ({
     account,
     amountMicro,
-    proof: tree?.getProof(place)
+    proof: tree?.getProof(index)
   }))
   const root = tree?.root ?? null
   return {

@@ -9,9 +9,9 @@ import { verifyBundle } from './outcome.ts'
 export async function recomputeShown (shown: EpochJson, records: RecordsJson): Promise<void> {
   const { close: { body }, report, state, remarks } = await verifyBundle(records)
   if (report === undefined) throw new RewardsError(remarks.join(' '))
-  if (shown.state === 'agreed' && state !== 'agreed') throw new RewardsError('too few have signed it')
+  if (shown.state === 'agreed' && state !== 'agreed') throw new RewardsError('the epoch has too few signatures')
   const expected = [body.epoch, body.reportSha256, report.policy.unit, linesOf(report)]
   if (canonicalize([shown.epoch, shown.reportSha256, shown.unit, shown.lines]) !== canonicalize(expected)) {
-    throw new RewardsError('the peer shows other figures than the records give')
+    throw new RewardsError('the values that the peer reports do not match the signed records')
   }
 }

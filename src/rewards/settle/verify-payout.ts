@@ -29,10 +29,10 @@ export async function verifyPayout (file: unknown): Promise<string> {
   if (isObject(file) && 'root' in file) {
     const { epoch, root, claims } = validated(merkleFile, file)
     const wrong = claims.find((claim) => root === null || !verifyProof(root, epoch, claim))
-    if (wrong !== undefined) throw new RewardsError(`the proof for ${wrong.account} does not lead to the root`)
+    if (wrong !== undefined) throw new RewardsError(`the proof for ${wrong.account} does not match the Merkle root`)
     return root === null
-      ? `Nobody is paid for epoch ${epoch}.`
-      : `All ${claims.length} proofs of epoch ${epoch} lead to the root ${root}.`
+      ? `There are no payments for epoch ${epoch}.`
+      : `All ${claims.length} proofs of epoch ${epoch} match the Merkle root ${root}.`
   }
   const signed = validated(signedFile, file)
   const { state, report, close, signers, remarks } = await verifyBundle(signed)
@@ -41,7 +41,7 @@ export async function verifyPayout (file: unknown): Promise<string> {
   }
   const expected = [paymentsOf(report), report.policy.unit, close.body.reportSha256]
   if (JSON.stringify([signed.payments, signed.unit, signed.reportSha256]) !== JSON.stringify(expected)) {
-    throw new RewardsError('the payments are not those that the signed records give')
+    throw new RewardsError('the payments do not match the signed records')
   }
-  return `The payments of epoch ${signed.epoch} follow from the records. Signatures: ${signers.length}. Check that the payer is yours: ${signed.payer}`
+  return `The payments of epoch ${signed.epoch} match the signed records. Signatures: ${signers.length}. Check that this is the expected payer: ${signed.payer}`
 }

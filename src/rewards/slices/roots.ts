@@ -50,13 +50,13 @@ export async function isProvenInTree (
   peers: readonly string[],
   options: AbortOptions
 ): Promise<boolean> {
-  const place = Math.floor(random() * pieceCount(block.bytes))
+  const offset = Math.floor(random() * pieceCount(block.bytes))
   for (const peer of peers) {
     const isShown = await within(clock, callTimeout, options, async (limited) => {
       const first = await client.call(peer, 'Locate', { cid: pin, block: block.cid.toString() }, limited)
       if (first === null) return false
-      const proof = await client.call(peer, 'Piece', { cid: pin, index: first + place }, limited)
-      return equals(proof.piece, pieceOf(block.bytes, place)) && isInTree(tree, first + place, proof)
+      const proof = await client.call(peer, 'Piece', { cid: pin, index: first + offset }, limited)
+      return equals(proof.piece, pieceOf(block.bytes, offset)) && isInTree(tree, first + offset, proof)
     }).catch(() => false)
     options.signal?.throwIfAborted()
     if (isShown) return true

@@ -13,7 +13,7 @@ import type { TreeStore } from './tree-store.ts'
 
 export interface SlicerComponents extends RewardsContext {
   readonly trees: TreeStore
-  readonly desk: ClaimIntake
+  readonly intake: ClaimIntake
   /** Returns true if, as far as this peer knows, other peers trust it. */
   readonly isSigner: () => boolean
 }
@@ -47,7 +47,7 @@ export class Slicer {
       await this.#slice(pin, size, options).catch((error: unknown) => {
         options.signal?.throwIfAborted()
         this.#failed.failed(pin)
-        log.debug(`${pin} is audited by whole blocks:`, errorText(error))
+        log.debug(`failed to build or submit the Merkle tree of ${pin}, so it is audited by whole blocks:`, errorText(error))
       })
     }
   }
@@ -62,7 +62,7 @@ export class Slicer {
   }
 
   async #slice (pin: string, size: number, options: AbortOptions): Promise<void> {
-    const { self, ledger, trees, desk, isSigner } = this.#components
+    const { self, ledger, trees, intake, isSigner } = this.#components
     const isSigned = await signedTree(this.#components, pin, size) !== undefined
     if (!isSigned && !isSigner()) return
     const tree = await trees.get(pin) ?? await trees.build(pin, options).catch(async (error: unknown) => {
@@ -72,6 +72,6 @@ export class Slicer {
     if (
       isSigned || !isPlausible(tree, size) || (await ledger.list('slice', pin)).some(({ signer }) => signer === self)
     ) return
-    await desk.submit(await ledger.sign('slice', { cid: pin, ...tree }), options)
+    await intake.submit(await ledger.sign('slice', { cid: pin, ...tree }), options)
   }
 }

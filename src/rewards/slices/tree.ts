@@ -6,8 +6,8 @@ export const pieceSize = 1024
 
 /** Returns the number of pieces in a block. An empty block has one empty piece. */
 export const pieceCount = (block: Uint8Array): number => Math.max(1, Math.ceil(block.length / pieceSize))
-export const pieceOf = (block: Uint8Array, place: number): Uint8Array =>
-  block.subarray(place * pieceSize, (place + 1) * pieceSize)
+export const pieceOf = (block: Uint8Array, index: number): Uint8Array =>
+  block.subarray(index * pieceSize, (index + 1) * pieceSize)
 
 const [leafMark, nodeMark] = [Uint8Array.of(0), Uint8Array.of(1)]
 export const leafHash = (piece: Uint8Array): Uint8Array => sha256.create().update(leafMark).update(piece).digest()

@@ -63,7 +63,7 @@ export class AutoDialer {
   }
 
   async stop (): Promise<void> {
-    this.#abort.abort(new Error('the transport stops'))
+    this.#abort.abort(new Error('the transport is stopping'))
     await Promise.all(this.#dialing.values())
   }
 
@@ -77,7 +77,7 @@ export class AutoDialer {
       this.#backoff.succeeded(name)
     } catch (error) {
       this.#backoff.failed(name)
-      log.debug('could not reach %s, who is a member: %s', peer, errorText(error))
+      log.debug('failed to auto-dial cluster peer %s: %s', peer, errorText(error))
     }
   }
 }

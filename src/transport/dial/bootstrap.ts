@@ -60,9 +60,9 @@ export class Bootstrap implements Startable {
   /** Names whose resolution failure has already been logged as a warning. */
   readonly #logged = new Set<string>()
   #running: Promise<unknown> = Promise.resolve()
-  #looking: Promise<void> | undefined
+  #discovering: Promise<void> | undefined
   /** Whether another discovery round was requested while the current round was running. */
-  #lookAgain = false
+  #discoverAgain = false
   #next = 0
 
   constructor (
@@ -128,7 +128,7 @@ export class Bootstrap implements Startable {
       while (true) {
         await this.#clock.sleep(ms, { signal })
         await round().catch((error: unknown) => {
-          this.#log.debug('looking for peers failed: %s', errorText(error))
+          this.#log.debug('peer discovery failed: %s', errorText(error))
         })
       }
     }
@@ -145,20 +145,20 @@ export class Bootstrap implements Startable {
   /** Starts a discovery round immediately, for example after the network returns or the page wakes up. */
   lookNow (): void {
     if (this.#abort.signal.aborted) return
-    this.#lookAgain = this.#looking !== undefined
-    this.#looking ??= this.#discover()
+    this.#discoverAgain = this.#discovering !== undefined
+    this.#discovering ??= this.#discover()
       .catch((error: unknown) => {
-        this.#log.debug('looking for peers failed: %s', errorText(error))
+        this.#log.debug('peer discovery failed: %s', errorText(error))
       })
       .finally(() => {
-        this.#looking = undefined
-        if (this.#lookAgain) this.lookNow()
+        this.#discovering = undefined
+        if (this.#discoverAgain) this.lookNow()
       })
   }
 
   async stop (): Promise<void> {
     this.#abort.abort(new Error('bootstrap stopped'))
-    await this.#looking
+    await this.#discovering
     await this.#running
   }
 
@@ -192,7 +192,7 @@ export class Bootstrap implements Startable {
   ): Promise<readonly Multiaddr[]> {
     const onFailure = (address: Multiaddr, error: unknown): void => {
       this.#log[this.#logged.has(address.toString()) ? 'debug' : 'warn'](
-        'could not resolve %s: %s',
+        'failed to resolve %s: %s',
         address,
         errorText(error)
       )
@@ -233,7 +233,7 @@ export class Bootstrap implements Startable {
           )
       )
     } catch (error) {
-      this.#log.debug('could not reach %s: %s', peer, errorText(error))
+      this.#log.debug('failed to connect to %s: %s', peer, errorText(error))
       return undefined
     }
   }

@@ -148,14 +148,14 @@ export class Dialler {
       }
     }
     const addresses = await this.#routes(peer)
-    const near = addresses.filter((address) => !isRelayed(address))
+    const unrelayed = addresses.filter((address) => !isRelayed(address))
     const unlimited = (): Connection | undefined => {
       const connection = connections.to(peer)
       return connection?.limits === undefined ? connection : undefined
     }
     // Dial /dnsaddr addresses in a separate attempt, because libp2p fails the whole dial if one name does not resolve.
-    const direct = await attempt(near.filter((address) => !isDnsaddr(address)), this.#timeout)
-      ?? await attempt(near.filter(isDnsaddr), this.#timeout) ?? unlimited()
+    const direct = await attempt(unrelayed.filter((address) => !isDnsaddr(address)), this.#timeout)
+      ?? await attempt(unrelayed.filter(isDnsaddr), this.#timeout) ?? unlimited()
     if (direct !== undefined) return direct
     const webRtc = addresses.filter(isWebRtc)
     for (const time of webRtcAttempts) {
@@ -173,9 +173,9 @@ export class Dialler {
         addresses.filter((address) => isRelayed(address) && !isWebRtc(address)),
         longestDial(this.#timeout)
       )
-      ?? await attempt(near.length > 0 ? [] : await this.#lookUp(peer), this.#timeout)
+      ?? await attempt(unrelayed.length > 0 ? [] : await this.#lookUp(peer), this.#timeout)
     if (last === undefined) {
-      throw failures.length === 0 ? new Error('no address is known') : new AggregateError(failures)
+      throw failures.length === 0 ? new Error('no known addresses') : new AggregateError(failures)
     }
     if (last.limits !== undefined) {
       connections.useRelayed(last)
@@ -232,6 +232,7 @@ export class Dialler {
     if (this.#upgrading.has(connection)) return
     this.#upgrading.set(
       connection,
+      // `#upgrade` logs failed dials itself, and rejects when the dialer stops.
       this.#upgrade(connection).catch(() => {}).finally(() => {
         this.#upgrading.delete(connection)
       })
@@ -248,7 +249,7 @@ export class Dialler {
       const best = connections.to(remotePeer)
       if (connection.status !== 'open' || (best !== undefined && isDirect(best))) return
       await this.#reachOnce(remotePeer).catch((error: unknown) => {
-        log.debug('no direct connection to %s: %s', remotePeer, errorText(error))
+        log.debug('failed to open a direct connection to %s: %s', remotePeer, errorText(error))
       })
     }
   }

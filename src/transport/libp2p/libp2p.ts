@@ -55,22 +55,22 @@ export async function createLibp2pTransport (
   const log = components.logger.forComponent('cluster')
   const clock = components.clock ?? systemClock
   const watch = new SecretWatch(clock, log)
-  const misconduct = new PeerBans({ log })
+  const bans = new PeerBans({ log })
   const discoveries: PeerDiscovery[] = []
   const peerDiscovery = components.peerDiscovery?.map((create) => (parts: Parameters<typeof create>[0]) => {
     const discovery = create(parts)
     discoveries.push(discovery)
     return discovery
   })
-  const node = await createNode({ ...components, peerDiscovery }, options, { watch, misconduct })
-  const transport = new NodeTransport(node, options, { watch, misconduct, discoveries, log, clock })
-  if (options.secret === '') log.warn('cluster.secret is empty: anybody who reaches this peer can connect to it')
+  const node = await createNode({ ...components, peerDiscovery }, options, { watch, bans })
+  const transport = new NodeTransport(node, options, { watch, bans, discoveries, log, clock })
+  if (options.secret === '') log.warn('cluster.secret is empty: anyone who can reach this peer can connect to it')
   return transport
 }
 
 interface NodeTransportComponents {
   readonly watch: SecretWatch
-  readonly misconduct: PeerBans
+  readonly bans: PeerBans
   /**
    * Peer discovery services. They are observed directly because they emit an event every time they find a peer, whereas
    * the libp2p node only reports new peers.
@@ -109,17 +109,17 @@ class NodeTransport implements Libp2pTransport {
   constructor (
     node: PeerNode,
     options: Libp2pTransportOptions,
-    { watch, misconduct, discoveries, log, clock }: NodeTransportComponents
+    { watch, bans, discoveries, log, clock }: NodeTransportComponents
   ) {
     this.node = node
     this.#clearTimers = leftoverTimers(node)
     this.#retained = new RetainedAddresses(node)
     this.#log = log
     this.#watch = watch
-    this.#bans = misconduct
+    this.#bans = bans
     this.#counters = new BandwidthCounter(clock.now)
     const penalize = (peer: PeerId, offence: string, points: number): void => {
-      misconduct.report(peer, offence, points)
+      bans.report(peer, offence, points)
     }
     const streams = new StreamWatch({ connections: () => node.getConnections(), penalize }, options.streamLimits)
     const connections = new Connections(node, {
@@ -128,7 +128,7 @@ class NodeTransport implements Libp2pTransport {
       grace: options.gracePeriod ?? 120_000
     }, clock)
     const dialler = new Dialler({ node, connections, watch, clock, log }, options.dialTimeout ?? 3000)
-    const seeker = new AutoDialer({
+    const autoDialer = new AutoDialer({
       self: node.peerId,
       connectedPeers: () => connections.peers(),
       connect: async (peer, abort) => await dialler.dial(peer, abort),
@@ -138,25 +138,25 @@ class NodeTransport implements Libp2pTransport {
     this.#pubsub = new GossipPubSub(node.services.pubsub, log, {
       clock,
       penalize,
-      isRefused: (peer) => misconduct.isRefused(peer),
+      isRefused: (peer) => bans.isRefused(peer),
       onBytes: () => {
         streams.touch()
       },
       neighbours: () => connections.peers().flatMap((peer) => connections.to(peer) ?? []),
       heard: (peer) => {
-        seeker.onAuthor(peer)
+        autoDialer.onAuthor(peer)
       }
     })
     this.#streams = streams
     this.#connections = connections
     this.#dialler = dialler
-    this.#autoDialer = seeker
+    this.#autoDialer = autoDialer
     this.#listen(node, discoveries)
   }
 
   #listen (node: PeerNode, discoveries: readonly PeerDiscovery[]): void {
     this.#bans.onRefused((peer) => {
-      for (const connection of node.getConnections(peer)) connection.abort(new Error('this peer misbehaves'))
+      for (const connection of node.getConnections(peer)) connection.abort(new Error('the remote peer is banned'))
     })
     for (const discovery of discoveries) {
       discovery.addEventListener('peer', ({ detail }) => {
@@ -236,14 +236,14 @@ class NodeTransport implements Libp2pTransport {
     const { peerStore } = this.node
     const peers = (await peerStore.all()).filter(({ id }) => !id.equals(this.peerId))
     const absent = this.#expiry.expired(peers.map(({ id }) => id), this.#connections.peers())
-    const away = new Set([...absent, ...this.#forgotten.keys()])
+    const stale = new Set([...absent, ...this.#forgotten.keys()])
     await Promise.all(peers.map(async ({ id }) => {
-      if (!away.has(id.toString())) return
+      if (!stale.has(id.toString())) return
       this.#retained.delete(id)
       await peerStore.delete(id)
     }))
     return peers
-      .filter(({ id }) => !away.has(id.toString()))
+      .filter(({ id }) => !stale.has(id.toString()))
       .map(({ id, addresses }) => ({
         peer: id,
         addresses: addresses.map(({ multiaddr }) => withPeer(multiaddr, id)),
@@ -342,7 +342,7 @@ class NodeTransport implements Libp2pTransport {
           await this.connect(id)
         })
         .catch((error: unknown) => {
-          this.#log.debug('could not reach discovered %s: %s', id, errorText(error))
+          this.#log.debug('failed to connect to discovered peer %s: %s', id, errorText(error))
         })
     )
   }
@@ -355,6 +355,7 @@ class NodeTransport implements Libp2pTransport {
     const identified = new Set(pubsub.getPeers().map(String))
     for (const peer of this.#connections.peers()) {
       const connection = identified.has(peer.toString()) ? undefined : this.#connections.to(peer)
+      // Ignore a failure, because the next gossipsub heartbeat tries again.
       if (connection !== undefined && connection.limits === undefined) identify.identify(connection).catch(() => {})
     }
   }
@@ -366,7 +367,7 @@ class NodeTransport implements Libp2pTransport {
         tags: { 'pinswarm-protected': { value: 100 }, [`${KEEP_ALIVE}-pinswarm`]: { value: 1 } }
       })
     } catch (error) {
-      this.#log.warn('could not protect %s: %s', peer, errorText(error))
+      this.#log.warn('failed to protect the connection to %s: %s', peer, errorText(error))
     }
   }
 
@@ -383,7 +384,7 @@ function listenFailure (error: unknown): unknown {
   const lines = text.split('\n').map((line) => line.trim()).filter((line) => line.startsWith('/'))
   return new InvalidConfigError(
     'cluster.listen_multiaddress',
-    `cannot listen on ${lines.join(', ')}${text.includes('EADDRINUSE') ? ' (another program uses the port)' : ''}`,
+    `cannot listen on ${lines.join(', ')}${text.includes('EADDRINUSE') ? ' (the port is already in use)' : ''}`,
     { cause: error }
   )
 }

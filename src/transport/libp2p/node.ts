@@ -35,7 +35,7 @@ export type PeerNode = Libp2p<{ pubsub: GossipSub, identify: Identify }>
 export async function createNode (
   components: Libp2pComponents,
   options: Libp2pTransportOptions,
-  { watch, misconduct }: { readonly watch: SecretWatch, readonly misconduct: Pick<PeerBans, 'isRefused'> }
+  { watch, bans }: { readonly watch: SecretWatch, readonly bans: Pick<PeerBans, 'isRefused'> }
 ): Promise<PeerNode> {
   const secret = parseSecret(options.secret)
   const previous = (options.previousSecrets ?? []).flatMap((text) => parseSecret(text) ?? [])
@@ -70,12 +70,12 @@ export async function createNode (
     ...guards,
     connectionGater: {
       denyDialMultiaddr: (address) => watch.isPaused(address),
-      denyDialPeer: (peer) => misconduct.isRefused(peer),
+      denyDialPeer: (peer) => bans.isRefused(peer),
       filterMultiaddrForPeer: () => true,
       denyInboundEncryptedConnection: async (peer, connection) =>
-        misconduct.isRefused(peer) || await denyInboundEncryptedConnection?.(peer, connection) === true,
+        bans.isRefused(peer) || await denyInboundEncryptedConnection?.(peer, connection) === true,
       denyOutboundEncryptedConnection: async (peer, connection) =>
-        misconduct.isRefused(peer) || await denyOutboundEncryptedConnection?.(peer, connection) === true
+        bans.isRefused(peer) || await denyOutboundEncryptedConnection?.(peer, connection) === true
     },
     connectionManager: {
       // This limit is only a last resort, because the `Connections` class normally trims connections much earlier.

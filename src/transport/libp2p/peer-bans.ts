@@ -71,7 +71,7 @@ export class PeerBans {
     const name = peerKey(peer)
     const record = this.#records.get(name) ?? { points: 0, at: now, refusedUntil: -Infinity, refusals: 0 }
     if (record.refusedUntil > now) return
-    this.#components.log.debug('%s: %s, %s points', peer, offence, points)
+    this.#components.log.debug('penalized %s for %s: %s points', peer, offence, points)
     record.points = record.points * 2 ** ((record.at - now) / halfLife) + points
     record.at = now
     this.#records.set(name, record)
@@ -89,11 +89,11 @@ export class PeerBans {
       return
     }
     this.#components.log.warn(
-      '%s misbehaves (%s): disconnected, and refused for %s s%s',
+      'banned %s (%s) for %s s%s',
       peer.toString(),
       offence,
       length / 1000,
-      this.#suppressed > 0 ? `; so were ${this.#suppressed} others that are not in the log` : ''
+      this.#suppressed > 0 ? `; ${this.#suppressed} other bans were not logged` : ''
     )
     this.#suppressed = 0
   }

@@ -223,7 +223,7 @@ export class GossipPubSub implements PubSub {
         ? TopicValidatorResult.Accept
         : TopicValidatorResult.Reject
     } catch (error) {
-      this.#log.debug('check of a message of %s failed: %s', message.topic, errorText(error))
+      this.#log.debug('failed to validate a message on topic %s: %s', message.topic, errorText(error))
       return TopicValidatorResult.Reject
     }
   }
@@ -233,7 +233,7 @@ export class GossipPubSub implements PubSub {
       try {
         handler(message)
       } catch (error) {
-        this.#log.error('handler of a message of %s failed: %s', message.topic, errorText(error))
+        this.#log.error('failed to handle a message on topic %s: %s', message.topic, errorText(error))
       }
     }
   }

@@ -56,15 +56,15 @@ export class StreamWatch {
     let all = usages.reduce((sum, usage) => sum + usage.bytes, 0)
     for (const usage of usages) {
       for (const connection of usage.connections.slice(connectionsPerPeer)) {
-        connection.abort(new Error('too many connections of one peer'))
+        connection.abort(new Error('too many connections to one peer'))
       }
       if (usage.connections.length > connectionsPerPeer) penalize(usage.peer, 'too many connections', 5)
       const offence = usage.bytes > bytesPerPeer
-        ? `${usage.bytes} bytes wait on its streams`
+        ? `${usage.bytes} bytes buffered on its streams`
         : all > bytes
-        ? `most of ${all} bytes that wait on streams`
+        ? `largest share of the ${all} bytes buffered on all streams`
         : usage.streams > streamsPerPeer
-        ? `${usage.streams} streams`
+        ? `too many streams: ${usage.streams}`
         : undefined
       if (offence === undefined) continue
       all -= usage.bytes

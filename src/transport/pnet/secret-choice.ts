@@ -78,5 +78,5 @@ export async function dialWithSecrets<T> (
       if (!attempt.refused || attempt.isLast || signal?.aborted === true) throw error
     }
   }
-  throw new Error('there is no secret to dial with')
+  throw new Error('no cluster secret to dial with')
 }

@@ -12,7 +12,7 @@ export function parseSecret (hex: string): Uint8Array | undefined {
     throw new InvalidConfigError(
       'cluster.secret',
       `must be 64 hexadecimal characters (32 bytes), not ${hex.length}${
-        /^[0-9a-fA-F]*$/.test(hex) ? '' : ' with others among them'
+        /^[0-9a-fA-F]*$/.test(hex) ? '' : ' including non-hexadecimal characters'
       }`
     )
   }

@@ -38,13 +38,13 @@ export class SecretWatch {
       '',
       remote,
       direction,
-      'refused: different cluster secret? One of the two has to join the cluster of the other: ipfs-cluster-service join'
+      'refused: different cluster secret? To put both peers in one cluster, run on one of them: ipfs-cluster-service join'
     )
   }
 
   /** Logs that a connection uses a previous cluster secret. */
   reportPrevious (remote: Multiaddr, direction: 'inbound' | 'outbound'): void {
-    this.#warn('previous ', remote, direction, 'uses a previous cluster secret: that peer has not got the new one yet')
+    this.#warn('previous ', remote, direction, 'uses a previous cluster secret: that peer does not have the new secret yet')
   }
 
   #warn (kind: string, remote: Multiaddr, direction: 'inbound' | 'outbound', what: string): void {

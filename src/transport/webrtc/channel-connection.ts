@@ -30,7 +30,7 @@ export class ChannelConnection extends AbstractMultiaddrConnection {
     }
     channel.onmessage = ({ data }) => {
       if (data instanceof ArrayBuffer) this.onData(new Uint8Array(data))
-      else this.abort(new Error('text on a connection of bytes'))
+      else this.abort(new Error('received text on a binary data channel'))
     }
     channel.onclose = () => {
       this.#ended()

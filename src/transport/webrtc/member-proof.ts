@@ -36,7 +36,7 @@ export function decodeProofFrame (bytes: Uint8Array): ProofFrame {
   if (bytes.length === 1 + bodyLength && (first === kinds.nonce || first === kinds.proof)) {
     return { kind: first === kinds.nonce ? 'nonce' : 'proof', body: bytes.slice(1) }
   }
-  throw new MemberProofError('the remote does not speak the membership proof')
+  throw new MemberProofError('the remote peer sent an invalid membership proof frame')
 }
 
 export interface ProofComponents {
@@ -84,20 +84,20 @@ export class MemberProof {
    */
   receive (frame: ProofFrame): readonly ProofFrame[] {
     const { role, nonce } = this.#components
-    if (++this.#frames > maxFrames) throw new MemberProofError('the remote does not end its membership proof')
+    if (++this.#frames > maxFrames) throw new MemberProofError('the remote peer sent too many membership proof frames')
     if (frame.kind === 'refusal') throw new DifferentSecretError()
     const { kind, body } = frame
     if (kind === 'nonce') {
       if (this.#remoteNonce !== undefined && !equal(body, this.#remoteNonce)) {
-        throw new MemberProofError('the remote changed its nonce')
+        throw new MemberProofError('the remote peer changed its nonce')
       }
-      if (equal(body, nonce)) throw new MemberProofError('the remote sent our own nonce back')
+      if (equal(body, nonce)) throw new MemberProofError('the remote peer echoed the local nonce')
       const isRepeated = this.#remoteNonce !== undefined
       this.#remoteNonce = body
       if (role === 'listener') return [this.opening]
       return isRepeated ? [] : [this.#proof('dialler', body)]
     }
-    if (this.#remoteNonce === undefined || this.#done) throw new MemberProofError('the remote sent a proof out of turn')
+    if (this.#remoteNonce === undefined || this.#done) throw new MemberProofError('the remote peer sent an unexpected proof')
     const secret = this.#secretOf(body, this.#remoteNonce)
     if (secret === undefined) throw new DifferentSecretError()
     this.#done = true

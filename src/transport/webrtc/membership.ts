@@ -149,7 +149,7 @@ export class Membership {
     try {
       const channels = peerConnectionOf(connection)
       if (remotePeer === undefined || channels === undefined) {
-        throw new MemberProofError('this transport has no way to prove membership')
+        throw new MemberProofError('this transport does not support the membership proof')
       }
       const proven = await withTimeout(
         systemClock,

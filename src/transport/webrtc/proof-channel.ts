@@ -118,7 +118,7 @@ class Exchange<T> {
 
   #receive (data: unknown): void {
     try {
-      if (!(data instanceof ArrayBuffer)) throw new MemberProofError('the remote does not speak the membership proof')
+      if (!(data instanceof ArrayBuffer)) throw new MemberProofError('the remote peer sent an invalid membership proof frame')
       for (const frame of this.#proof.receive(decodeProofFrame(new Uint8Array(data)))) this.#send(frame)
       if (!this.#proof.done) return
       this.#channel.onopen = this.#channel.onclose = this.#channel.onmessage = null
@@ -130,7 +130,7 @@ class Exchange<T> {
 }
 
 const unproven = (signal: AbortSignal): MemberProofError =>
-  new MemberProofError('the remote did not prove that it is a member', { cause: signal.reason })
+  new MemberProofError('the remote peer did not prove that it has the cluster secret', { cause: signal.reason })
 
 /** Sends a refusal frame and waits briefly, so that it is delivered before the connection is closed. */
 async function sendRefusal (channel: DataChannel): Promise<void> {
@@ -149,7 +149,7 @@ function fingerprints (connection: PeerConnection): readonly [string, string] {
   const remote = connection.remoteFingerprint?.().value.toUpperCase()
     ?? fingerprintOf(connection.remoteDescription?.sdp)
   if (local === undefined || remote === undefined || remote === '') {
-    throw new MemberProofError('the connection does not tell its certificates')
+    throw new MemberProofError('the certificate fingerprints of the connection are unavailable')
   }
   return [local, remote]
 }

@@ -21,7 +21,7 @@ export class Leader {
   #reads = 0
   /** A removed voter that keeps receiving the log for a short time, so that it learns of its removal. */
   #removed: { readonly voter: string, readonly until: number } | undefined
-  #transfer: { readonly until: number, isAsked: boolean } | undefined
+  #transfer: { readonly until: number, isRequested: boolean } | undefined
 
   constructor (context: LeaderContext) {
     this.#context = context
@@ -92,7 +92,7 @@ export class Leader {
    */
   transfer (): void {
     const { now, settings } = this.#context
-    this.#transfer ??= { until: now() + settings.electionTimeout, isAsked: false }
+    this.#transfer ??= { until: now() + settings.electionTimeout, isRequested: false }
   }
 
   answered (call: Call, response: Response | undefined): void {
@@ -125,12 +125,12 @@ export class Leader {
   #handOver (): void {
     const { log, now, send } = this.#context
     if (this.#transfer !== undefined && now() > this.#transfer.until) this.#transfer = undefined
-    if (this.#transfer?.isAsked !== false || log.commit < log.last.index) return
+    if (this.#transfer?.isRequested !== false || log.commit < log.last.index) return
     const [successor] = [...this.#followers]
       .filter(([voter, { match }]) => match === log.last.index && voter !== this.#removed?.voter)
       .sort(([, one], [, other]) => other.heardAt - one.heardAt)
     if (successor === undefined) return
-    this.#transfer.isAsked = true
+    this.#transfer.isRequested = true
     send({ to: successor[0], request: { kind: 'timeout-now' } })
   }
 

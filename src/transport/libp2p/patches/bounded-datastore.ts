@@ -35,7 +35,7 @@ export function boundDatastore (
     kind.sizes.delete(name)
   }
   datastore.put = async (key, value, options) => {
-    if (value.byteLength > entryBytes) throw new Error(`${value.byteLength} bytes are too many for one entry`)
+    if (value.byteLength > entryBytes) throw new Error(`datastore entry is too large: ${value.byteLength} bytes`)
     const name = key.toString()
     const kind = kinds.get(kindOf(name)) ?? { sizes: new Map(), bytes: 0 }
     kinds.set(kindOf(name), kind)

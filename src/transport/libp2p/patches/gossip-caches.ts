@@ -52,8 +52,8 @@ export function boundMessageCache (cache: MessageCache): void {
 
 export function boundSeenCache (cache: SeenCache, max = maxSeen): void {
   const put = cache.put.bind(cache)
-  // One iterator serves all evictions, because a new one would have to skip every deleted slot of the Map. It is
-  // dropped while the cache has room, because an idle iterator keeps the Map's old hash tables in memory.
+  // Reuse one iterator for all evictions, because a new iterator would have to skip every deleted slot of the Map. Drop
+  // it while the cache is not full, because an idle iterator keeps the Map's old hash tables in memory.
   let keys: MapIterator<string | number> | undefined
   cache.put = (key, value) => {
     const known = put(key, value)

@@ -104,7 +104,7 @@ export class GossipGuard {
     // Penalize the sender of an invalid message. Peers verify signatures before forwarding, so the sender must have
     // forged it.
     inner.score.rejectInvalidMessage = (from, topic) => {
-      components.penalize(peerIdFromString(from), 'messages that are not signed well', 2)
+      components.penalize(peerIdFromString(from), 'invalid message signature', 2)
       reject(from, topic)
     }
   }
@@ -131,7 +131,7 @@ export class GossipGuard {
 
   /** Aborts all waits for rate limit tokens. */
   stop (): void {
-    this.#abort.abort(new Error('the transport stops'))
+    this.#abort.abort(new Error('the transport is stopping'))
   }
 
   #limitsOf (peer: PeerId): PeerLimits {
@@ -172,7 +172,7 @@ export class GossipGuard {
       const limits = this.#limitsOf(from)
       const messages = all.filter(({ topic }) => this.#components.isSubscribed(topic))
       if (messages.length < all.length) {
-        this.#components.penalize(from, 'messages of topics that nobody here has subscribed to', 3)
+        this.#components.penalize(from, 'messages for unsubscribed topics', 3)
       }
       await handle(from, { ...others, messages: [] })
       for (let at = 0; at < messages.length; at += slice) {
