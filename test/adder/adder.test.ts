@@ -93,7 +93,7 @@ describe('pins and destinations', () => {
     expect(cluster.stores.size).toBe(2)
   })
 
-  it('with `local`, stores blocks only on this peer and makes it replace the last allocated peer', async () => {
+  it('with `local`, stores blocks only on this peer, which replaces the last peer in the allocations', async () => {
     const cluster = new FakeCluster()
     cluster.allocations = [beta, gamma]
     await collect(cluster.add([hello()], { local: true }))
@@ -174,7 +174,7 @@ describe('pins and destinations', () => {
     expect(cluster.pins).toEqual([])
   })
 
-  it.each(['the signal fires', 'nobody reads the output any more'])(
+  it.each(['the signal fires', 'the consumer stops reading the output'])(
     'stops a stalled upload when %s',
     async (why) => {
       const controller = new AbortController()
@@ -267,7 +267,7 @@ describe('directory trees', () => {
     expect(cluster.asked).toHaveLength(1)
   })
 
-  it('pins all top-level entries before reporting that an entry has too few replicas', async () => {
+  it('still pins the remaining top-level entries if one entry has too few replicas, and then throws', async () => {
     const cluster = new FakeCluster()
     cluster.refuse = (pin) =>
       pin.cid.toString().startsWith('Qm') && cluster.pins.push(pin) === 1
@@ -289,12 +289,12 @@ describe('directory trees', () => {
   it.each(
     [
       ['in a folder', [folder('d'), file('d/x.txt', 'one'), file('d/x.txt', 'two')], {}, 'd/x.txt'],
-      ['in the folder around them', [file('x.txt', 'one'), file('y.txt', 'y'), file('x.txt', 'two')], {
+      ['in the wrapper directory', [file('x.txt', 'one'), file('y.txt', 'y'), file('x.txt', 'two')], {
         wrapWithDirectory: true
       }, 'x.txt'],
-      ['side by side', [file('x.txt', 'one'), file('x.txt', 'two')], {}, 'x.txt'],
-      ['in a folder that comes again', [file('a/x', 'one'), file('b', 'b'), file('a/x', 'two')], {}, 'a/x'],
-      ['a file and a link', [file('x', 'one'), { kind: 'symlink', path: 'x', target: 'one' }], {}, 'x']
+      ['at the top level', [file('x.txt', 'one'), file('x.txt', 'two')], {}, 'x.txt'],
+      ['in a folder that is sent twice', [file('a/x', 'one'), file('b', 'b'), file('a/x', 'two')], {}, 'a/x'],
+      ['a file and a symlink', [file('x', 'one'), { kind: 'symlink', path: 'x', target: 'one' }], {}, 'x']
     ] as const
   )('rejects two different files with the same name (%s) and pins nothing', async (_where, entries, options, name) => {
     const cluster = new FakeCluster()

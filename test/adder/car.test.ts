@@ -26,7 +26,7 @@ async function carOf (roots: CID[], blocks: readonly Block[]): Promise<Uint8Arra
   return Uint8Array.from((await written).flatMap((part) => [...part]))
 }
 
-const cut = (bytes: Uint8Array, size: number): Uint8Array[] =>
+const chunksOf = (bytes: Uint8Array, size: number): Uint8Array[] =>
   Array.from({ length: Math.ceil(bytes.length / size) }, (_, index) => bytes.subarray(index * size, (index + 1) * size))
 
 async function add (
@@ -50,7 +50,7 @@ async function add (
 
 it('adds the blocks of a CAR and pins its root', async () => {
   const { root, blocks } = await sampleDag('car')
-  const { objects, blocks: sent, pins } = await add(cut(await carOf([root.cid], blocks), 13))
+  const { objects, blocks: sent, pins } = await add(chunksOf(await carOf([root.cid], blocks), 13))
   expect(objects).toMatchObject([{
     name: 'x.car',
     bytes: blocks.reduce((sum, { bytes }) => sum + bytes.length, 0),
@@ -71,7 +71,7 @@ it('reports the file size if the root is a UnixFS file', async () => {
   expect((await add([await carOf([root.cid], [root])])).objects[0]).toMatchObject({ size: 5, bytes: bytes.length })
 })
 
-it('rejects wrapping a CAR in a directory, and a CAR with several roots, no root, an unsupported codec or a corrupt block', async () => {
+it('rejects invalid CAR uploads, such as a CAR with several roots or a corrupt block', async () => {
   const one = await rawBlock('one')
   const two = await rawBlock('two')
   const bytes = json.encode({ a: 1 })
@@ -91,11 +91,11 @@ it('treats trailing zeros as padding, and rejects data after them', async () => 
   const { root, blocks } = await sampleDag('padded')
   const whole = await carOf([root.cid], blocks)
   for (const size of [7, 4096]) {
-    expect((await add(cut(Uint8Array.of(...whole, ...new Uint8Array(64)), size))).blocks).toEqual(
+    expect((await add(chunksOf(Uint8Array.of(...whole, ...new Uint8Array(64)), size))).blocks).toEqual(
       blocks.map(({ cid }) => cid.toString())
     )
   }
-  await expect(add(cut(Uint8Array.of(...whole, 0, 0, ...whole.subarray(-9)), 5))).rejects.toThrow(
+  await expect(add(chunksOf(Uint8Array.of(...whole, 0, 0, ...whole.subarray(-9)), 5))).rejects.toThrow(
     'CAR: a section of 0 bytes, and more behind it'
   )
 })

@@ -29,7 +29,7 @@ export class FakeCluster {
   refuse: (pin: Pin) => Error | undefined = () => undefined
 
   readonly rpc: Pick<RpcClient, 'stream'> = {
-    stream: (peer, _method, args) => this.#take(peer, args as AsyncIterable<NodeWithMeta>) as never
+    stream: (peer, _method, args) => this.#receive(peer, args as AsyncIterable<NodeWithMeta>) as never
   }
 
   readonly #adder = createAdder({
@@ -49,8 +49,8 @@ export class FakeCluster {
     },
     isPinned: async (cid) => this.pins.some((pin) => pin.cid.equals(cid)),
     unpinPart: async (part) => {
-      // Compare the CID objects by identity, so that a pin of the same CID that another add operation committed later
-      // is not removed.
+      // Compare by object identity, not with `equals`: another add operation may have pinned the same CID since then,
+      // and its pin must stay.
       this.#remove(this.pins.find(({ cid }) => cid === part.cid))
     }
   })
@@ -59,7 +59,7 @@ export class FakeCluster {
     if (pin !== undefined && this.pins.includes(pin)) this.pins.splice(this.pins.indexOf(pin), 1)
   }
 
-  async *#take (peer: PeerId, args: AsyncIterable<NodeWithMeta>): AsyncGenerator<never> {
+  async *#receive (peer: PeerId, args: AsyncIterable<NodeWithMeta>): AsyncGenerator<never> {
     yield* []
     const failure = this.failing.get(peer.toString())
     if (failure !== undefined) throw failure

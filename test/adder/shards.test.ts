@@ -216,7 +216,7 @@ describe('a failed sharded add', () => {
 })
 
 describe('shard link nodes', () => {
-  it('uses one node up to the link limit and a two-level tree above it, with an empty last leaf where Go creates it', async () => {
+  it('uses a single node up to the link limit, and above the limit builds the same two-level tree as Go', async () => {
     const link = await cidOf(1)
     const many = (count: number): CID[] => Array.from({ length: count }, () => link)
     const keys = async (count: number): Promise<number[]> =>

@@ -100,7 +100,7 @@ describe('balanced allocator', () => {
     }))
   })
 
-  it('returns distinct peers within the replication factors and keeps valid current allocations', () => {
+  it('returns distinct peers, respects the replication factors and keeps valid current allocations', () => {
     const some = fc.uniqueArray(fc.integer({ min: 1, max: 14 }), { maxLength: 6 })
     fc.assert(
       fc.property(
@@ -118,9 +118,9 @@ describe('balanced allocator', () => {
             priority: priority.map(testPeer),
             blacklist: blacklist.map(testPeer)
           })
-          const able = (number: number): boolean => number <= list.length && !blacklist.includes(number)
-          const holding = current.filter(able)
-          const available = list.filter(({ number }) => able(number) && !current.includes(number)).length
+          const isEligible = (number: number): boolean => number <= list.length && !blacklist.includes(number)
+          const holding = current.filter(isEligible)
+          const available = list.filter(({ number }) => isEligible(number) && !current.includes(number)).length
           if (holding.length < min && available < min - holding.length) {
             expect(() => byRegion.allocate(request)).toThrow(/not enough peers/)
             return

@@ -41,7 +41,7 @@ function setup (options: ApiOptions = {}) {
 type Form = ReadonlyArray<readonly [path: string, content: string]>
 const form = (...parts: Form): Form => parts
 /** Encodes a form as a multipart body with its Content-Type header. */
-function sent (parts: Form): readonly [Record<string, string>, Blob] {
+function encodeForm (parts: Form): readonly [Record<string, string>, Blob] {
   const body = multipartBlob(
     parts.map(([path, content]) => ({ kind: 'file', path, content: new TextEncoder().encode(content) })),
     'FORM'
@@ -125,9 +125,9 @@ test('streams a list on demand and stops when the client disconnects', async () 
 test('reports the error in the trailer if the status query fails for one of several CIDs', async () => {
   const { cluster, call } = setup()
   const status = cluster.status.bind(cluster)
-  cluster.status = async (asked) => {
-    if (asked.toString() === cid) throw new Error('no answer')
-    return await status(asked)
+  cluster.status = async (requested) => {
+    if (requested.toString() === cid) throw new Error('no answer')
+    return await status(requested)
   }
   const answer = await call('GET', `/pins?cids=${cid},QmX9skq5gAxy9CNxAtR66rw4paPNtTjkb5EmjkSqYPSZke`)
   expect(answer.status).toBe(200)
@@ -147,7 +147,7 @@ test('rejects an upload with invalid parameters or an invalid body before adding
   ): Promise<readonly [number, string]> => {
     const [headers, body] = typeof data === 'string'
       ? [{ 'content-type': type ?? 'multipart/form-data; boundary=B' }, data] as const
-      : sent(data)
+      : encodeForm(data)
     const answer = await call('POST', path, headers, body)
     return [answer.status, (JSON.parse(await answer.text()) as { message: string }).message]
   }
@@ -181,7 +181,7 @@ test('reports an upload failure after the first part in the trailer or the last 
   expect(await plain.answer.trailers).toEqual([['X-Stream-Error', 'multipart: unexpected EOF']])
   const closed = await call('POST', '/add', { ...headers, accept: statusLineType }, cut)
   expect(await closed.text()).toBe('{"stream_status":"failed","code":500,"message":"multipart: unexpected EOF"}\n')
-  const none = await call('POST', '/add?chunker=nope&stream-channels=false', ...sent(form(['a', 'x'])))
+  const none = await call('POST', '/add?chunker=nope&stream-channels=false', ...encodeForm(form(['a', 'x'])))
   expect([none.status, await none.text()]).toEqual([
     500,
     '{"code":500,"message":"unrecognized chunker option: nope"}\n'
@@ -193,7 +193,7 @@ test('serves an added tree: files with range support, directories as JSON lines'
   const added = await call(
     'POST',
     '/add?stream-channels=false&wrap-with-directory=true',
-    ...sent(form(['d/page.html', '<b>0123456789</b>'], ['d/sub/b.txt', 'b'], ['e.bin', 'e']))
+    ...encodeForm(form(['d/page.html', '<b>0123456789</b>'], ['d/sub/b.txt', 'b'], ['e.bin', 'e']))
   )
   const root = (JSON.parse(await added.text()) as Array<{ cid: string }>).at(-1)?.cid ?? ''
   const listing = await call('GET', `/ipfs/${root}`)
@@ -231,7 +231,7 @@ test('explains why a request to add or remove a peer is invalid', async () => {
   expect((await call('DELETE', '/peers/x')).status).toBe(400)
 })
 
-test('adds custom headers to every response except redirects and 405', async () => {
+test('adds custom headers to all responses except redirects and 405 responses', async () => {
   const { call } = setup({ headers: { 'X-Extra': ['one', 'two'] } })
   for (const path of ['/id', '/nope', '/allocations']) {
     expect((await call('GET', path)).header('x-extra'), path).toBe('one, two')

@@ -87,11 +87,11 @@ test('filters lists on the server, or in the client if the server does not suppo
       url.search = new URLSearchParams(
         [...url.searchParams].filter(([name]) => ['filter', 'local', 'cids'].includes(name))
       ).toString()
-      const answer = await inProcess({ ...request, url: url.toString(), headers: {} })
+      const response = await inProcess({ ...request, url: url.toString(), headers: {} })
       return {
-        ...answer,
+        ...response,
         body: (async function* () {
-          yield new TextEncoder().encode((await textOf(answer.body)).trim().split('\n').toReversed().join('\n'))
+          yield new TextEncoder().encode((await textOf(response.body)).trim().split('\n').toReversed().join('\n'))
         })()
       }
     }
@@ -246,12 +246,12 @@ test('rejects truncated content and directory entries with unsafe names', async 
 })
 
 test('cancels the response body when cat is called on a directory', async () => {
-  let isLeft = false
+  let isCancelled = false
   const body: AsyncIterable<Uint8Array> = {
     [Symbol.asyncIterator]: () => ({
       next: async () => ({ value: new Uint8Array(1) }),
       return: async () => {
-        isLeft = true
+        isCancelled = true
         return { done: true, value: undefined }
       }
     })
@@ -262,7 +262,7 @@ test('cancels the response body when cat is called on a directory', async () => 
     body
   })
   await expect(collect(new ClusterClient({ transport: directory }).cat(cid))).rejects.toThrow('is a directory')
-  expect(isLeft).toBe(true)
+  expect(isCancelled).toBe(true)
 })
 
 const calls: Readonly<Record<string, (client: ClusterClient, signal?: AbortSignal) => Promise<unknown>>> = {
@@ -307,17 +307,17 @@ test.each(Object.entries(calls))(
 test('waits until a pin reaches a status', async () => {
   const { cluster, client } = setup()
   await client.pin(cid, { replicationFactorMin: 1, replicationFactorMax: 1 })
-  const asked: number[] = []
+  const polls: number[] = []
   const clock = {
     now: () => 0,
     sleep: async (ms: number) => {
-      asked.push(ms)
+      polls.push(ms)
       cluster.statusOfPins = 'pinned'
     }
   }
   cluster.statusOfPins = 'pinning'
   expect((await client.waitFor(cid, 'pinned', { clock })).peerMap.get(beta.toString())?.status).toBe('pinned')
-  expect(asked).toEqual([1000])
+  expect(polls).toEqual([1000])
   cluster.statusOfPins = 'pin_error'
   await expect(client.waitFor(cid, 'pinned', { clock })).rejects.toMatchObject({
     name: 'WaitFailedError',
@@ -331,42 +331,42 @@ test('waits until a pin reaches a status', async () => {
   await expect(client.waitFor(cid, 'pinned', { signal })).rejects.toThrow('enough')
 })
 
-test('waitFor with `durable` ignores browser tabs, needs a copy on one server, and tolerates offline servers', async () => {
+test('waitFor with `durable` waits for a copy on a server, ignoring browser tabs and offline servers', async () => {
   const { cluster, client } = setup()
   await client.pin(cid)
   const status = cluster.status.bind(cluster)
-  /** Waits with these successive statuses of alpha and beta, and returns the number of polls. */
-  const waited = async (
-    answers: ReadonlyArray<readonly [TrackerStatus, TrackerStatus]>,
+  /** Calls `waitFor` and returns the number of polls. Each poll receives the next [alpha, beta] pair of statuses. */
+  const countPolls = async (
+    statuses: ReadonlyArray<readonly [TrackerStatus, TrackerStatus]>,
     limit?: number
   ): Promise<number> => {
-    let asked = 0
+    let polls = 0
     cluster.status = async (...args) => {
       const info = await status(...args)
-      const said = answers[asked++]
-      if (said === undefined) throw new Error('asked too often')
+      const current = statuses[polls++]
+      if (current === undefined) throw new Error('polled too often')
       return {
         ...info,
         peerMap: new Map(
           [...info.peerMap].map((
             [peer, short]
-          ) => [peer, { ...short, status: said[peer === alpha.toString() ? 0 : 1] }])
+          ) => [peer, { ...short, status: current[peer === alpha.toString() ? 0 : 1] }])
         )
       }
     }
     await client.waitFor(cid, 'pinned', { durable: true, limit, clock: { now: () => 0, sleep: async () => {} } })
-    return asked
+    return polls
   }
-  // Without a member list, as on Go peers, every peer counts as a server.
-  expect(await waited([['pinning', 'cluster_error'], ['pinned', 'pin_error']])).toBe(2)
-  expect(await waited([['pinned', 'pinning'], ['pinned', 'pinned']], 2)).toBe(2)
+  // The mock has no member list yet (Go peers have none either), so every peer counts as a server.
+  expect(await countPolls([['pinning', 'cluster_error'], ['pinned', 'pin_error']])).toBe(2)
+  expect(await countPolls([['pinned', 'pinning'], ['pinned', 'pinned']], 2)).toBe(2)
   Object.assign(cluster, {
     members: () =>
       [alpha, beta].map((id) => ({ id, name: '', kind: id === alpha ? 'tab' : 'server', state: 'present' }))
   })
-  expect(await waited([['pinned', 'remote'], ['pinned', 'cluster_error'], ['pinned', 'pinning'], ['remote', 'pinned']]))
+  expect(await countPolls([['pinned', 'remote'], ['pinned', 'cluster_error'], ['pinned', 'pinning'], ['remote', 'pinned']]))
     .toBe(4)
-  await expect(waited([['pinned', 'pin_error']])).rejects.toMatchObject({ name: 'WaitFailedError' })
+  await expect(countPolls([['pinned', 'pin_error']])).rejects.toMatchObject({ name: 'WaitFailedError' })
 })
 
 test('prevents Vue from wrapping the client in a reactive proxy', async () => {

@@ -27,7 +27,7 @@ const file = (path: string, text: string): AddEntry => ({
 const chunked = `${'a'.repeat(200)}end`
 const oddNames = ['M\udcfcller.txt', 'M\udcf6ller.txt', 'twin', '\ufefftwin']
 
-async function served (more: readonly AddEntry[] = []) {
+async function setup (more: readonly AddEntry[] = []) {
   const { peer } = (await runningCluster(1)).at(0)
   const stored = async (cid: CID): Promise<Uint8Array> => await peer.block?.(cid) ?? new Uint8Array()
   const entries = [
@@ -67,7 +67,7 @@ const bytesOf = async (response: Response): Promise<Uint8Array> => new Uint8Arra
 
 describe('formats', () => {
   test('returns the raw block if the format parameter or Accept header requests it', async () => {
-    const { send, cidOf } = await served()
+    const { send, cidOf } = await setup()
     for (
       const response of [
         await send('/big?format=raw', { headers: { Accept: 'application/vnd.ipld.car' } }),
@@ -84,7 +84,7 @@ describe('formats', () => {
   })
 
   test('returns a CAR file with the blocks along the path, followed by the DAG in depth-first order without duplicates', async () => {
-    const { send, cidOf, root, stored } = await served()
+    const { send, cidOf, root, stored } = await setup()
     const big = cidOf('d/big')
     const blocksOf = async (response: Response): Promise<readonly string[]> => {
       expect(response.headers.get('content-type')).toMatch(/^application\/vnd\.ipld\.car; version=1/)
@@ -103,15 +103,15 @@ describe('formats', () => {
     expect(await blocksOf(await send('/big?format=car&dag-scope=block'))).toEqual(all.slice(0, 2))
   })
 
-  test('the CAR stream fails with an error if a block is missing, instead of just ending', async () => {
-    const { send, cidOf, absent } = await served()
+  test('the CAR stream fails with an error if a block is missing, instead of ending silently', async () => {
+    const { send, cidOf, absent } = await setup()
     absent.add(cidOf('d/sub/x').toString())
     // Use `pipeTo`, because Chromium's `arrayBuffer()` would replace the stream's error with its own.
     await expect((await send('?format=car')).body?.pipeTo(new WritableStream())).rejects.toThrow('was not found')
   })
 
   test('rejects unsupported formats, and returns the file for ordinary Accept headers', async () => {
-    const { send } = await served()
+    const { send } = await setup()
     for (const query of [
       'tar',
       'dag-json',
@@ -132,7 +132,7 @@ describe('formats', () => {
 })
 
 test('HEAD has the status and headers of GET, and no body', async () => {
-  const { send } = await served()
+  const { send } = await setup()
   for (const path of ['/big', '/sub', '/big?format=raw', '?format=car']) {
     const [head, get] = [await send(path, { method: 'HEAD' }), await send(path)]
     expect([head.status, [...head.headers], head.body]).toEqual([200, [...get.headers], null])
@@ -150,7 +150,7 @@ describe('missing content', () => {
   ])(
     '%s %s responds with 504 after %d ms and aborts the block lookup',
     async (method, path, timeout) => {
-      const { send, cidOf, stalled, clock, searching } = await served()
+      const { send, cidOf, stalled, clock, searching } = await setup()
       stalled.add(cidOf('d/big').toString())
       const response = send(path, { method })
       const signal = await searching
@@ -161,15 +161,15 @@ describe('missing content', () => {
     }
   )
 
-  test('responds with 404 if the connector reports a missing block, even if the root block of a file exists', async () => {
-    const { send, cidOf, absent, stored } = await served()
+  test('responds with 404 if the root block or a leaf block of the content is missing', async () => {
+    const { send, cidOf, absent, stored } = await setup()
     absent.add(cidOf('d/sub').toString())
     for (const leaf of linksOf(cidOf('d/big'), await stored(cidOf('d/big')))) absent.add(leaf.toString())
     for (const path of ['/sub', '/sub/x', '/sub?format=car', '/big']) expect((await send(path)).status, path).toBe(404)
   })
 
   test('the timeout does not limit a transfer that has begun', async () => {
-    const { send, clock } = await served()
+    const { send, clock } = await setup()
     const response = await send('/big')
     await clock.advance(60_000)
     expect(await response.text()).toBe(chunked)
@@ -180,7 +180,7 @@ test.each([['plain', 0], ['sharded', 1000]])(
   'a %s directory preserves non-UTF-8 file names and lists file sizes',
   async (_, count) => {
     const filler = Array.from({ length: count }, (_, index) => file(`d/${String(index).padEnd(250, '-')}`, ''))
-    const { send, stored, root } = await served(filler)
+    const { send, stored, root } = await setup(filler)
     expect(unixFsNode(root, await stored(root)).kind).toBe(count === 0 ? 'directory' : 'shard')
     const lines = (await (await send('')).text()).trim().split('\n').map((line) =>
       JSON.parse(line) as { name: string, size: number }

@@ -114,8 +114,8 @@ describe('kubo RPC API of the embedded store', () => {
   test('block/put stores a valid block, and stores nothing if the request is invalid', async () => {
     const { connector, ask } = setup()
     const before = connector.blockCount
-    const put = async (query: string, asked: Call = { headers: multipart, body: upload(['data', 'a block']) }) =>
-      await ask(`block/put${query}`, asked)
+    const put = async (query: string, call: Call = { headers: multipart, body: upload(['data', 'a block']) }) =>
+      await ask(`block/put${query}`, call)
     for (
       const [query, status] of [
         ['?cid-codec=git-raw', 501],

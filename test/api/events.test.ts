@@ -123,7 +123,7 @@ describe('events', () => {
       cluster.emitter.emit('alert:raised', cluster.alert())
       cluster.emitter.emit('sync:progressed', cluster.sync())
     }
-    const comes = async (wanted: EventsRequest, ...types: ReadonlyArray<ApiEvent['type']>): Promise<void> => {
+    const expectEvents = async (wanted: EventsRequest, ...types: ReadonlyArray<ApiEvent['type']>): Promise<void> => {
       await expect.poll(() => cluster.listeners).toBe(0)
       const events = await take(
         client,
@@ -138,15 +138,15 @@ describe('events', () => {
       expect(events.map(({ type }) => type)).toEqual([...types, 'status:changed'])
       expect(events.at(-1)?.data).toMatchObject({ name: 'last' })
     }
-    await comes({ cids: [cid] }, 'pin:added', 'pin:removed', 'status:changed', 'pin:progressed')
-    await comes(
+    await expectEvents({ cids: [cid] }, 'pin:added', 'pin:removed', 'status:changed', 'pin:progressed')
+    await expectEvents(
       { cids: [cid, other.toString()], types: ['pin:added', 'status:changed'] },
       'pin:added',
       'pin:added',
       'status:changed',
       'status:changed'
     )
-    await comes(
+    await expectEvents(
       { peers: [alpha] },
       'status:changed',
       'status:changed',
@@ -154,7 +154,7 @@ describe('events', () => {
       'peer:connected',
       'sync:progressed'
     )
-    await comes(
+    await expectEvents(
       { peers: [alpha, beta], cids: [] },
       'status:changed',
       'status:changed',
@@ -165,7 +165,7 @@ describe('events', () => {
       'alert:raised',
       'sync:progressed'
     )
-    await comes({ peers: [alpha], cids: [cid] }, 'status:changed', 'pin:progressed')
+    await expectEvents({ peers: [alpha], cids: [cid] }, 'status:changed', 'pin:progressed')
   })
 
   it('does not count filtered-out events toward the queue limit', async () => {

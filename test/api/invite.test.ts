@@ -31,7 +31,7 @@ interface Call {
 }
 async function send ({ headers = { host: '127.0.0.1:9094' }, remoteAddress, query = '', options = {} }: Call) {
   const api = createApi(new MemoryCluster(), { invitation: () => invitation, ...options })
-  const answer = await api.fetch({
+  const result = await api.fetch({
     method: 'GET',
     url: `http://localhost/invite${query}`,
     headers: new Headers(headers),
@@ -39,13 +39,13 @@ async function send ({ headers = { host: '127.0.0.1:9094' }, remoteAddress, quer
     remoteAddress,
     signal: new AbortController().signal
   })
-  const text = await answer.response.text()
+  const text = await result.response.text()
   return {
-    status: answer.status,
-    header: (name: string) => answer.response.headers.get(name),
+    status: result.status,
+    header: (name: string) => result.response.headers.get(name),
     text,
     hasSecret: text.includes('"has_secret":true'),
-    link: answer.status === 200 ? decodeJoinLink((JSON.parse(text) as { fragment: string }).fragment) : undefined
+    link: result.status === 200 ? decodeJoinLink((JSON.parse(text) as { fragment: string }).fragment) : undefined
   }
 }
 
@@ -74,7 +74,7 @@ describe('join links', () => {
     await expect(without.invite()).rejects.toMatchObject({ code: 404 })
   })
 
-  test('rejects invalid parameters, and responds with 409 if the cluster has no secret or no address that browsers can dial', async () => {
+  test('responds with 400 to invalid parameters, and with 409 if the cluster lacks a secret or an address that browsers can dial', async () => {
     expect(await send({ query: '?role=king' })).toMatchObject({ status: 400 })
     expect(await send({ query: '?secret=maybe' })).toMatchObject({ status: 400 })
     expect(await send({ options: { invitation: () => ({ ...invitation, secret: '' }) } })).toMatchObject({
@@ -112,43 +112,43 @@ describe('cluster secret in join links', () => {
   const bearer = (text: string) => ({ host: '127.0.0.1:9094', authorization: `Bearer ${text}` })
 
   /**
-   * Requests that must not receive the secret. Many look local, but a reverse proxy on this machine could send them for
-   * a remote client.
+   * Requests that must not receive the secret. Many come from a loopback address, but a reverse proxy on the same
+   * machine could have forwarded them for a remote client.
    */
-  const strangers: Readonly<Record<string, Call>> = {
+  const unprivileged: Readonly<Record<string, Call>> = {
     'a program on this machine': { headers: { host: '127.0.0.1:9094' }, remoteAddress: '127.0.0.1' },
-    'nginx as it comes': { headers: { host: '127.0.0.1:9094', connection: 'close' }, remoteAddress: '127.0.0.1' },
-    'a proxy that says for whom': {
+    'nginx with its default configuration': { headers: { host: '127.0.0.1:9094', connection: 'close' }, remoteAddress: '127.0.0.1' },
+    'a proxy that sets X-Forwarded-For': {
       headers: { host: '127.0.0.1:9094', 'x-forwarded-for': '8.8.8.8' },
       remoteAddress: '127.0.0.1'
     },
-    'IPv6': { headers: { host: '[::1]:9094' }, remoteAddress: '::1' },
+    'IPv6': { headers: { host: 'an IPv6 loopback client' }, remoteAddress: '::1' },
     'a Unix socket': { headers: { host: 'localhost' } },
-    'no host at all': { headers: {} },
+    'a request without a Host header': { headers: {} },
     'a page without the token': {
       headers: { host: 'localhost:9094', origin: 'http://localhost:9094', 'sec-fetch-site': 'same-origin' },
       remoteAddress: '127.0.0.1'
     },
     'another machine': { headers: { host: '192.168.1.5:9094' }, remoteAddress: '192.168.1.77' },
-    'a token of somebody who may pin': { headers: bearer('pwt_reads'), remoteAddress: '127.0.0.1' },
+    'a token with only the read, pin and unpin scopes': { headers: bearer('pwt_reads'), remoteAddress: '127.0.0.1' },
     'a token that does not exist': { headers: bearer('pwt_other'), remoteAddress: '127.0.0.1' }
   }
-  test.each(Object.entries(strangers))('withholds the secret from %s', async (_name, asked) => {
+  test.each(Object.entries(unprivileged))('withholds the secret from %s', async (_name, call) => {
     for (const options of [{}, { tokens }]) {
-      const { status, hasSecret, link, text } = await send({ ...asked, options })
+      const { status, hasSecret, link, text } = await send({ ...call, options })
       expect([status, hasSecret, link?.secret, text.includes(secret)]).toEqual([200, false, undefined, false])
     }
   })
 
   test('gives the secret to any caller with an invite or admin token, even if the API has no authentication', async () => {
     for (const text of [token, 'pwt_admin']) {
-      const asked: Call = {
+      const call: Call = {
         options: { tokens },
         remoteAddress: '10.0.0.9',
         headers: { ...bearer(text), host: 'cluster.example' }
       }
-      expect((await send(asked)).link?.secret).toBe(secret)
-      expect((await send({ ...asked, query: '?secret=false' })).link?.secret).toBeUndefined()
+      expect((await send(call)).link?.secret).toBe(secret)
+      expect((await send({ ...call, query: '?secret=false' })).link?.secret).toBeUndefined()
     }
   })
 
@@ -161,15 +161,15 @@ describe('cluster secret in join links', () => {
       .toMatchObject({ hasSecret: true })
   })
 
-  test('if authentication is enabled, gives the secret only for valid credentials or the invite token, and that token allows no other route', async () => {
+  test('with authentication enabled, requires valid credentials or the invite token, which is rejected on other routes', async () => {
     const options = { login: loginWith({ ana: 'pass' }), tokens }
-    const far: Call = {
+    const remote: Call = {
       options,
       remoteAddress: '10.0.0.9',
       headers: { host: 'cluster.example', origin: 'https://pages.example' }
     }
     for (const authorization of [`Basic ${btoa('ana:pass')}`, `Bearer ${token}`]) {
-      expect((await send({ ...far, headers: { ...far.headers, authorization } })).link?.secret).toBe(secret)
+      expect((await send({ ...remote, headers: { ...remote.headers, authorization } })).link?.secret).toBe(secret)
     }
     for (const authorization of [undefined, `Basic ${btoa('ana:wrong')}`, 'Bearer x']) {
       const refused = await send({

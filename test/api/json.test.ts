@@ -19,38 +19,38 @@ import recorded from '../vectors/rest/rest-api.json' with { type: 'json' }
 import { MemoryCluster } from './memory-cluster.ts'
 
 const linesOf = (name: string): readonly string[] =>
-  recorded.find((each) => each.name === name)?.body.split('\n').filter((line) => line !== '') ?? []
+  recorded.find((reencodeList) => reencodeList.name === name)?.body.split('\n').filter((line) => line !== '') ?? []
 /** Truncates timestamps to milliseconds, the precision that pinswarm keeps. */
 const inMs = (line: string): string =>
   line.replaceAll(/(\.\d{3})\d*Z/g, (_, ms: string) => `${ms.replace(/0+$/, '').replace(/^\.$/, '')}Z`)
 /**
- * Replaces null `origins` and `allocations` with empty lists. Clients treat null and empty alike, and pinswarm never
- * writes null for a list that the pinset holds.
+ * Replaces null `origins` and `allocations` with empty lists. Go writes null where pinswarm writes an empty list, and
+ * clients treat both alike.
  */
 const nilAsEmpty = (line: string): string => line.replaceAll(/"(origins|allocations)":null/g, '"$1":[]')
 
 /** Decodes and re-encodes one line with a codec. */
-const both = <T>(decode: (value: Json) => T, encode: (value: T) => Json) => (line: string): string =>
+const reencode = <T>(decode: (value: Json) => T, encode: (value: T) => Json) => (line: string): string =>
   encodeJson(encode(decode(parseJson(line))))
-const each = <T>(decode: (value: Json) => T, encode: (value: T) => Json) => (line: string): string =>
+const reencodeList = <T>(decode: (value: Json) => T, encode: (value: T) => Json) => (line: string): string =>
   encodeJson((parseJson(line) as readonly Json[]).map((item) => encode(decode(item))))
 
 test.each([
-  ['id', both(peerInfoFromJson, peerInfoToJson)],
-  ['peers', both(peerInfoFromJson, peerInfoToJson)],
-  ['status all', both(globalPinInfoFromJson, globalPinInfoToJson)],
-  ['status filter error,queued', both(globalPinInfoFromJson, globalPinInfoToJson)],
-  ['status of unknown cid', both(globalPinInfoFromJson, globalPinInfoToJson)],
-  ['metrics ping', each(metricFromJson, metricToJson)],
-  ['metrics freespace', each(metricFromJson, metricToJson)],
-  ['metrics tag', each(metricFromJson, metricToJson)],
-  ['graph', both(graphFromJson, graphToJson)],
-  ['bandwidth', both(bandwidthFromJson, bandwidthToJson)],
-  ['add cidv1 raw leaves progress', both(addedFromJson, addedToJson)],
-  ['add wrap', both(addedFromJson, addedToJson)]
-])('round-trips the recorded response byte for byte: %s', (name, again) => {
+  ['id', reencode(peerInfoFromJson, peerInfoToJson)],
+  ['peers', reencode(peerInfoFromJson, peerInfoToJson)],
+  ['status all', reencode(globalPinInfoFromJson, globalPinInfoToJson)],
+  ['status filter error,queued', reencode(globalPinInfoFromJson, globalPinInfoToJson)],
+  ['status of unknown cid', reencode(globalPinInfoFromJson, globalPinInfoToJson)],
+  ['metrics ping', reencodeList(metricFromJson, metricToJson)],
+  ['metrics freespace', reencodeList(metricFromJson, metricToJson)],
+  ['metrics tag', reencodeList(metricFromJson, metricToJson)],
+  ['graph', reencode(graphFromJson, graphToJson)],
+  ['bandwidth', reencode(bandwidthFromJson, bandwidthToJson)],
+  ['add cidv1 raw leaves progress', reencode(addedFromJson, addedToJson)],
+  ['add wrap', reencode(addedFromJson, addedToJson)]
+])('round-trips the recorded response byte for byte: %s', (name, roundTrip) => {
   expect(linesOf(name).length).toBeGreaterThan(0)
-  for (const line of linesOf(name)) expect(again(line)).toBe(nilAsEmpty(inMs(line)))
+  for (const line of linesOf(name)) expect(roundTrip(line)).toBe(nilAsEmpty(inMs(line)))
 })
 
 test('addedTexts produces the same JSON as addedToJson', () => {

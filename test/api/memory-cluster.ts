@@ -80,7 +80,7 @@ export class MemoryCluster implements Cluster {
   /** Number of calls that were aborted by their signal. */
   aborted = 0
   now: () => number = Date.now
-  /** The candidates to include in allocation errors. Go peers report none. */
+  /** The candidate peers to list in "not enough peers" errors. Leave it undefined to behave like a Go peer. */
   candidates: readonly Candidates[] | undefined
   /** The unmet readiness conditions to report. */
   lacks: readonly Lacking[] = []
@@ -207,7 +207,7 @@ export class MemoryCluster implements Cluster {
   #status (cid: CID, { local = false }: LocalOptions = {}): GlobalPinInfo {
     const pin = this.pinset.get(cid.toString())
     const timestamp = pin?.timestamp ?? this.now()
-    const asked = members.filter(({ id }) => !local || id.equals(alpha))
+    const queried = members.filter(({ id }) => !local || id.equals(alpha))
     const of = (id: PeerId): TrackerStatus =>
       pin === undefined
         ? 'unpinned'
@@ -221,7 +221,7 @@ export class MemoryCluster implements Cluster {
       origins: pin?.origins ?? [],
       created: timestamp,
       metadata: pin?.metadata ?? {},
-      peerMap: new Map(asked.map((member) => [member.id.toString(), this.#short(member, of(member.id), timestamp)]))
+      peerMap: new Map(queried.map((member) => [member.id.toString(), this.#short(member, of(member.id), timestamp)]))
     }
   }
 
@@ -473,16 +473,16 @@ export class MemoryCluster implements Cluster {
  * cluster then rejects any unpin that uses this signal.
  */
 export function leaveOncePinned (cluster: MemoryCluster): AbortSignal {
-  const leaving = new AbortController()
+  const controller = new AbortController()
   const [pin, unpin] = [cluster.pin.bind(cluster), cluster.unpin.bind(cluster)]
   cluster.pin = async (...args) => {
-    const made = await pin(...args)
-    leaving.abort()
-    return made
+    const created = await pin(...args)
+    controller.abort()
+    return created
   }
   cluster.unpin = async (cid: CID, options: AbortOptions = {}) => {
     options.signal?.throwIfAborted()
     return await unpin(cid)
   }
-  return leaving.signal
+  return controller.signal
 }

@@ -38,7 +38,7 @@ const segment = fc.string({ minLength: 1, maxLength: 12, unit: 'grapheme' }).fil
   !/[/\0]/.test(name) && name !== '.' && name !== '..' && name.isWellFormed()
 )
 const path = fc.array(segment, { minLength: 1, maxLength: 4 }).map((segments) => segments.join('/'))
-// Content with many sequences that resemble a boundary.
+// File content that often contains byte sequences resembling a multipart boundary.
 const content = fc.oneof(
   fc.uint8Array({ maxLength: 300 }),
   fc.array(fc.constantFrom('\r', '\n', '-', '--B', '\r\n--', '\r\n--X', 'x'), { maxLength: 40 }).map((parts) =>
@@ -155,23 +155,23 @@ test('parses the next part correctly if the caller stops reading a part early', 
 })
 
 test('reads the source only as fast as parts are consumed', async () => {
-  let given = 0
+  let produced = 0
   const source = async function* (): AsyncGenerator<Uint8Array> {
     yield encoder.encode('--B\r\nContent-Disposition: form-data; name="file"; filename="big"\r\n\r\n')
     for (let i = 0; i < 1000; i++) {
-      given++
+      produced++
       yield new Uint8Array(1024)
     }
     yield encoder.encode('\r\n--B--')
   }
-  let taken = 0
+  let consumed = 0
   for await (const part of parseMultipart(source(), 'B')) {
     for await (const chunk of part.body) {
-      taken += chunk.length
-      expect(given * 1024 - taken).toBeLessThan(4096)
+      consumed += chunk.length
+      expect(produced * 1024 - consumed).toBeLessThan(4096)
     }
   }
-  expect(taken).toBe(1000 * 1024)
+  expect(consumed).toBe(1000 * 1024)
 })
 
 test('rejects malformed bodies', async () => {

@@ -16,10 +16,10 @@ import { cid, invitation } from '../contract/rest-api-cases.ts'
 import { MemoryCluster } from './memory-cluster.ts'
 
 const description = JSON.parse(encodeJson(openApiOf(endpoints, { isSecured: false }))) as OpenApi
-const described = new ResponseValidator(description)
+const validator = new ResponseValidator(description)
 
 /** Patterns for the error messages that the mock cluster is expected to return with a 5xx status. */
-const named = [
+const expectedErrors = [
   /^cluster\.replication_factor_min is larger than max$/,
   /^pin\.ExpireAt set before current time$/,
   /^not enough peers to allocate CID\./,
@@ -39,16 +39,16 @@ describe('requests generated from the OpenAPI document', () => {
         if (template === '/pins/recover') cluster.statusOfPins = 'pin_error'
         cluster.contents.set(cid, { kind: 'file', bytes: new TextEncoder().encode('0123456789') })
         const before = JSON.stringify([...cluster.pinset.keys()])
-        const answer = await requestInProcess(
+        const response = await requestInProcess(
           createApi(cluster, { describe: openApiOf, invitation: invitation('ab'.repeat(32)) }),
           request
         )
-        expect(described.wrong(request.method, request.path, answer), answer.text.slice(0, 300)).toBeUndefined()
-        if (answer.status >= 500) {
-          expect(named.some((text) => text.test((JSON.parse(answer.text) as { message: string }).message)), answer.text)
+        expect(validator.wrong(request.method, request.path, response), response.text.slice(0, 300)).toBeUndefined()
+        if (response.status >= 500) {
+          expect(expectedErrors.some((text) => text.test((JSON.parse(response.text) as { message: string }).message)), response.text)
             .toBe(true)
         }
-        if (answer.status >= 400 || method === 'get') expect(JSON.stringify([...cluster.pinset.keys()])).toBe(before)
+        if (response.status >= 400 || method === 'get') expect(JSON.stringify([...cluster.pinset.keys()])).toBe(before)
       }),
       { numRuns: 150 }
     )

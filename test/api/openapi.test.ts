@@ -58,21 +58,20 @@ const calls: Readonly<Record<Exclude<keyof ClusterClient, 'json'>, (client: Clus
 }
 
 /**
- * Endpoints that the client never calls, because it pins and unpins CIDs through the path endpoints, as the Go client
- * does.
+ * Endpoints that the client never calls. Like the Go client, it pins and unpins a CID through `/pins/ipfs/…` instead.
  */
 const byPath = new Set(['POST /pins/:cid', 'DELETE /pins/:cid'])
 const matcher = (pattern: string): RegExp =>
   new RegExp(`^${pattern.replaceAll(/:\w+(?:\{(.+?)\})?(?=\/|$)/g, (_, choices?: string) => choices ?? '[^/]+')}$`)
 
 test('the client has a call for every endpoint, and every call reaches an endpoint', async () => {
-  const asked: string[] = []
+  const requests: string[] = []
   const direct = localTransport(createApi(new MemoryCluster()))
   const recording: Transport = async (request) => {
-    asked.push(`${request.method} ${new URL(request.url).pathname}`)
-    const answer = await direct(request)
+    requests.push(`${request.method} ${new URL(request.url).pathname}`)
+    const response = await direct(request)
     // The event stream never ends, so replace it with an empty body.
-    return request.url.includes('/events') ? { ...answer, body: (async function* () {})() } : answer
+    return request.url.includes('/events') ? { ...response, body: (async function* () {})() } : response
   }
   const names = Object.getOwnPropertyNames(ClusterClient.prototype).filter((name) => name !== 'constructor')
   expect(Object.keys(calls).toSorted()).toEqual(names.toSorted())
@@ -83,7 +82,7 @@ test('the client has a call for every endpoint, and every call reaches an endpoi
     } else await Promise.resolve(result).catch(() => {})
   }
   const reached = new Set<string>()
-  for (const each of asked) {
+  for (const each of requests) {
     const [method, path = ''] = each.split(' ')
     const found = endpoints.find(([known, pattern]) => known === method && matcher(pattern).test(path))
     expect(found, each).toBeDefined()
@@ -116,7 +115,7 @@ test('gives every operation a unique name and lists each path once', () => {
 })
 
 test('if authentication is enabled, the OpenAPI document describes it and is served only to authenticated clients', async () => {
-  const described = async (credentials?: Record<string, string>) => {
+  const fetchDocument = async (credentials?: Record<string, string>) => {
     const client = new ClusterClient({
       transport: localTransport(
         createApi(new MemoryCluster(), {
@@ -131,10 +130,10 @@ test('if authentication is enabled, the OpenAPI document describes it and is ser
       paths: Record<string, Record<string, { security?: unknown, responses: object }>>
     }
   }
-  const open = await described()
+  const open = await fetchDocument()
   expect(open.components.securitySchemes).toBeUndefined()
   expect(open.paths['/id']?.['get']).not.toHaveProperty('security')
-  const secured = await described({ ana: 'secret' })
+  const secured = await fetchDocument({ ana: 'secret' })
   expect(secured.paths['/id']?.['get']).toMatchObject({
     security: [{ basic: [] }, { bearer: [] }],
     responses: { 401: {} }

@@ -18,7 +18,7 @@ const begin = Date.parse('2026-11-25T12:00:00Z')
 const cidOf = (index: number): CID =>
   CID.createV1(raw.code, Digest.create(0x12, Uint8Array.from({ length: 32 }, (_, at) => index >> 8 * (at % 4) & 0xff)))
 
-interface Given {
+interface PinSpec {
   readonly second: number
   readonly name: string
   readonly app: string
@@ -36,7 +36,7 @@ interface Results {
   readonly results: readonly PinStatus[]
 }
 
-const word = fc.constantFrom<TrackerStatus>(
+const trackerStatus = fc.constantFrom<TrackerStatus>(
   'pinned',
   'pinning',
   'pin_queued',
@@ -51,13 +51,13 @@ const pins = fc.array(
     second: fc.nat(3),
     name: fc.constantFrom('', 'Anna', 'anna', 'Hannah', 'Bert'),
     app: fc.constantFrom('', 'x', 'y'),
-    alpha: word,
-    beta: word
+    alpha: trackerStatus,
+    beta: trackerStatus
   }),
   { maxLength: 40 }
 )
 
-const infoOf = (given: Given, index: number): GlobalPinInfo => {
+const infoOf = (given: PinSpec, index: number): GlobalPinInfo => {
   const short = (status: TrackerStatus) => ({
     peerName: '',
     ipfsAddresses: [],
@@ -79,10 +79,10 @@ const infoOf = (given: Given, index: number): GlobalPinInfo => {
 }
 
 /**
- * Creates an API that serves these pin statuses, and returns a function that lists them. Like a real tracker, the mock
- * omits the statuses that do not match the filter.
+ * Creates an API that serves the given pin statuses, and returns a function that calls `GET /pins` on it. Like a real
+ * tracker, the mock omits statuses that do not match the filter.
  */
-function over (infos: readonly GlobalPinInfo[]) {
+function createLister (infos: readonly GlobalPinInfo[]) {
   const cluster = new MemoryCluster()
   cluster.statusLines = async function* (filter) {
     for (const info of infos) {
@@ -123,7 +123,7 @@ function over (infos: readonly GlobalPinInfo[]) {
   }
 }
 
-const statusOf = ({ alpha: one, beta: two }: Given): string | undefined => {
+const statusOf = ({ alpha: one, beta: two }: PinSpec): string | undefined => {
   const has = (...words: readonly TrackerStatus[]): boolean => words.some((each) => each === one || each === two)
   return has('pin_error', 'cluster_error')
     ? 'failed'
@@ -152,7 +152,7 @@ const query = fc.record(
   { requiredKeys: [] }
 )
 
-const named = (name: string, wanted: string, match: string | undefined): boolean => {
+const matchesName = (name: string, wanted: string, match: string | undefined): boolean => {
   switch (match) {
     case 'iexact':
       return name.toLowerCase() === wanted.toLowerCase()
@@ -167,7 +167,7 @@ const named = (name: string, wanted: string, match: string | undefined): boolean
 
 test('lists the matching pins newest first, with their total count', async () => {
   await fc.assert(
-    fc.asyncProperty(pins, query, async (given, asked) => {
+    fc.asyncProperty(pins, query, async (given, params) => {
       const wanted = given.map((pin, index) => ({
         ...pin,
         requestid: cidOf(index).toString(),
@@ -176,16 +176,16 @@ test('lists the matching pins newest first, with their total count', async () =>
       }))
         .filter(({ requestid, name, app, created, status }) =>
           status !== undefined
-          && (asked.status === undefined || asked.status.split(',').includes(status))
-          && (asked.name === undefined || named(name, asked.name, asked.match))
-          && (asked.before === undefined || Date.parse(created) < Date.parse(asked.before))
-          && (asked.after === undefined || Date.parse(created) >= Date.parse(asked.after))
-          && (asked.cid === undefined || asked.cid.split(',').includes(requestid))
-          && (asked.meta === undefined || asked.meta === '{}' || (asked.meta === '{"app":"x"}' && app === 'x'))
+          && (params.status === undefined || params.status.split(',').includes(status))
+          && (params.name === undefined || matchesName(name, params.name, params.match))
+          && (params.before === undefined || Date.parse(created) < Date.parse(params.before))
+          && (params.after === undefined || Date.parse(created) >= Date.parse(params.after))
+          && (params.cid === undefined || params.cid.split(',').includes(requestid))
+          && (params.meta === undefined || params.meta === '{}' || (params.meta === '{"app":"x"}' && app === 'x'))
         )
         .toSorted((a, b) => a.created > b.created ? -1 : 1)
-      const { count, results } = await over(given.map(infoOf))(asked)
-      const limit = Number(asked.limit ?? 10)
+      const { count, results } = await createLister(given.map(infoOf))(params)
+      const limit = Number(params.limit ?? 10)
       expect(count).toBe(wanted.length)
       expect(results.map(({ requestid, status, created }) => ({ requestid, status, created }))).toEqual(
         wanted.slice(0, results.length).map(({ requestid, status, created }) => ({ requestid, status, created }))
@@ -211,7 +211,7 @@ test('returns every pin exactly once when paging with nanosecond or millisecond 
       fc.integer({ min: 8, max: 50 }),
       fc.boolean(),
       async (many, seconds, limit, isCoarse) => {
-        const list = over(
+        const list = createLister(
           Array.from(
             { length: many },
             (_, index) =>

@@ -51,8 +51,8 @@ function setup (options: ServiceOptions = {}) {
       body: bytes,
       signal: new AbortController().signal
     })
-    const answer = await response.text()
-    return { status: response.status, headers: response.headers, text: answer, json: (): unknown => JSON.parse(answer) }
+    const result = await response.text()
+    return { status: response.status, headers: response.headers, text: result, json: (): unknown => JSON.parse(result) }
   }
   const list = async (query = ''): Promise<PinResults> => (await call('GET', `/pins${query}`)).json() as PinResults
   return { cluster, api, call, list }
@@ -130,7 +130,7 @@ test('every endpoint except /health rejects invalid credentials and leaves the p
         ['analytical', 2]
       ] as const
     ) {
-      const answer = await call(
+      const result = await call(
         method,
         path.replace(':requestid', cid),
         method === 'POST' ? { cid: other } : undefined,
@@ -140,10 +140,10 @@ test('every endpoint except /health rejects invalid credentials and leaves the p
         method,
         path,
         authorization,
-        answer.status,
-        answer.headers.get('www-authenticate')?.match(/realm/g)?.length
+        result.status,
+        result.headers.get('www-authenticate')?.match(/realm/g)?.length
       ]).toEqual([method, path, authorization, 401, challenges])
-      expect(answer.text).toMatch(/^\{"error":\{"reason":"unauthorized: [a-z ]+"\}\}\n$/)
+      expect(result.text).toMatch(/^\{"error":\{"reason":"unauthorized: [a-z ]+"\}\}\n$/)
     }
   }
   expect([...cluster.pinset.keys()]).toEqual([cid])
@@ -170,13 +170,13 @@ test('replaces a pin with a new CID, or updates it in place if the CID is the sa
 test('completes a replacement even if the client disconnects', async () => {
   const { cluster, api } = setup()
   await cluster.pin(CID.parse(cid))
-  const leaving = leaveOncePinned(cluster)
+  const abortSignal = leaveOncePinned(cluster)
   await api.fetch({
     method: 'POST',
     url: `http://x/pins/${cid}`,
     headers: new Headers(),
     body: new Response(JSON.stringify({ cid: other })).body,
-    signal: leaving
+    signal: abortSignal
   })
   expect([...cluster.pinset.keys()]).toEqual([other])
 })
@@ -193,19 +193,19 @@ test('maps tracker statuses to API statuses, and reports a lost copy as queued',
     pinning: 'pinning',
     pinned: 'pinned'
   } as const
-  for (const [word, status] of Object.entries(reported)) {
-    cluster.statusOfPins = word as keyof typeof reported
-    expect((await call('GET', `/pins/${cid}`)).json(), word).toMatchObject({ status })
-    for (const asked of ['failed', 'queued', 'pinning', 'pinned']) {
-      expect((await call('GET', `/pins?status=${asked}`)).json(), `${word} ${asked}`).toMatchObject({
-        count: asked === status ? 1 : 0
+  for (const [trackerStatus, status] of Object.entries(reported)) {
+    cluster.statusOfPins = trackerStatus as keyof typeof reported
+    expect((await call('GET', `/pins/${cid}`)).json(), trackerStatus).toMatchObject({ status })
+    for (const filter of ['failed', 'queued', 'pinning', 'pinned']) {
+      expect((await call('GET', `/pins?status=${filter}`)).json(), `${trackerStatus} ${filter}`).toMatchObject({
+        count: filter === status ? 1 : 0
       })
     }
   }
-  for (const word of ['unpinned', 'unpinning', 'remote', 'sharded', 'unpin_queued'] as const) {
-    cluster.statusOfPins = word
-    expect((await call('GET', `/pins/${cid}`)).status, word).toBe(404)
-    expect((await call('GET', '/pins')).json(), word).toEqual({ count: 0, results: [] })
+  for (const trackerStatus of ['unpinned', 'unpinning', 'remote', 'sharded', 'unpin_queued'] as const) {
+    cluster.statusOfPins = trackerStatus
+    expect((await call('GET', `/pins/${cid}`)).status, trackerStatus).toBe(404)
+    expect((await call('GET', '/pins')).json(), trackerStatus).toEqual({ count: 0, results: [] })
   }
 })
 
@@ -248,9 +248,9 @@ test('rejects malformed requests with 400 and changes nothing', async () => {
   await call('POST', '/pins', { cid: other })
   for (const [body, text] of Object.entries(bodies)) {
     for (const path of ['/pins', `/pins/${other}`]) {
-      const answer = await call('POST', path, body)
-      expect(answer.status, body).toBe(400)
-      expect((answer.json() as { error: { reason: string } }).error.reason, body).toContain(
+      const result = await call('POST', path, body)
+      expect(result.status, body).toBe(400)
+      expect((result.json() as { error: { reason: string } }).error.reason, body).toContain(
         `error decoding request body: ${text}`
       )
     }
@@ -358,11 +358,11 @@ test('responds to an arbitrary body with 202 or 400, and pins only on 202', asyn
   await fc.assert(
     fc.asyncProperty(fc.oneof(near, fc.string(), fc.json(), fc.uint8Array()), async (body) => {
       const { cluster, call } = setup()
-      const answer = await call('POST', '/pins', body)
-      expect([202, 400]).toContain(answer.status)
-      expect(cluster.pinset.size).toBe(answer.status === 202 ? 1 : 0)
-      if (answer.status === 400) expect(answer.json()).toEqual({ error: { reason: expect.any(String) as string } })
-      else expect([...cluster.pinset.keys()]).toEqual([(answer.json() as PinStatus).requestid])
+      const result = await call('POST', '/pins', body)
+      expect([202, 400]).toContain(result.status)
+      expect(cluster.pinset.size).toBe(result.status === 202 ? 1 : 0)
+      if (result.status === 400) expect(result.json()).toEqual({ error: { reason: expect.any(String) as string } })
+      else expect([...cluster.pinset.keys()]).toEqual([(result.json() as PinStatus).requestid])
     }),
     { numRuns: 300 }
   )
@@ -389,23 +389,23 @@ test('responds to an arbitrary query with 200 or 400', async () => {
     fc.asyncProperty(
       fc.array(fc.tuple(names, fc.oneof(fc.string(), fc.json(), fc.constantFrom('pinned', '10', `${at}Z`, cid, '{}')))),
       async (pairs) => {
-        const answer = await call('GET', `/pins?${new URLSearchParams(pairs).toString()}`)
-        expect([200, 400]).toContain(answer.status)
-        if (answer.status === 200) expect((answer.json() as PinResults).count).toBeLessThanOrEqual(1)
+        const result = await call('GET', `/pins?${new URLSearchParams(pairs).toString()}`)
+        expect([200, 400]).toContain(result.status)
+        if (result.status === 200) expect((result.json() as PinResults).count).toBeLessThanOrEqual(1)
       }
     ),
     { numRuns: 300 }
   )
 })
 
-test('matches JSON field names case-insensitively, uses the last of several spellings, and keeps the case of meta keys', async () => {
+test('matches JSON field names case-insensitively, but preserves the case of meta keys', async () => {
   const { cluster, call } = setup()
-  const answer = await call(
+  const result = await call(
     'POST',
     '/pins',
     `{"Cid":"${cid}","name":"first","Name":"Fotos","META":{"App":"b","app":"c"}}`
   )
-  expect([answer.status, (answer.json() as PinStatus).pin]).toEqual([202, {
+  expect([result.status, (result.json() as PinStatus).pin]).toEqual([202, {
     cid,
     name: 'Fotos',
     meta: { App: 'b', app: 'c' }

@@ -1,6 +1,6 @@
 /**
- * Tests the IPFS proxy on an in-memory cluster. Compares it with recorded responses of the Go implementation, and
- * covers that implementation's known bugs.
+ * Tests the IPFS proxy on an in-memory cluster: compares its responses with those recorded from the Go implementation,
+ * and checks the cases in which Go has known bugs.
  */
 import fc from 'fast-check'
 import { CID } from 'multiformats/cid'
@@ -55,15 +55,15 @@ function open (
     { method = 'POST', headers = {}, body = '' }: { method?: string, headers?: Record<string, string>, body?: string } =
       {}
   ) => {
-    const answer = await proxy.fetch({
+    const result = await proxy.fetch({
       method,
       url: `http://localhost${path}`,
       headers: new Headers(headers),
       body: body === '' ? null : new Blob([body]).stream(),
       signal: new AbortController().signal
     })
-    const text = await answer.response.text()
-    return { status: answer.status, headers: answer.headers, text, trailers: await answer.trailers ?? [] }
+    const text = await result.response.text()
+    return { status: result.status, headers: result.headers, text, trailers: await result.trailers ?? [] }
   }
   return { cluster, proxy, seen, call }
 }
@@ -74,10 +74,10 @@ const upload = (content: string): { readonly headers: Record<string, string>, re
     `--XX\r\nContent-Disposition: form-data; name="file"; filename="a.txt"\r\nContent-Type: application/octet-stream\r\n\r\n${content}\r\n--XX--\r\n`
 })
 
-const ofTheBinding = new Set(['content-length', 'connection', 'transfer-encoding', 'server'])
+const serverHeaders = new Set(['content-length', 'connection', 'transfer-encoding', 'server'])
 const comparable = (headers: Iterable<readonly string[]>): string[] =>
   [...headers].map(([name = '', value = '']) => `${name.toLowerCase()}: ${value}`).filter((line) =>
-    !ofTheBinding.has(line.split(':')[0] ?? '')
+    !serverHeaders.has(line.split(':')[0] ?? '')
   ).toSorted()
 
 test('matches the recorded Go response for every command', async () => {
@@ -89,23 +89,23 @@ test('matches the recorded Go response for every command', async () => {
     if (each.name === 'pin add /ipfs path') {
       cluster.contents.set('QmX9skq5gAxy9CNxAtR66rw4paPNtTjkb5EmjkSqYPSZke', { kind: 'file', bytes: new Uint8Array() })
     }
-    const answer = await call(each.request.path, {
+    const result = await call(each.request.path, {
       method: each.request.method,
       headers: { ...each.request.headers } as Record<string, string>,
       body: each.request.body
     })
-    expect(answer.status, each.name).toBe(each.status)
-    expect(comparable(answer.headers), each.name).toEqual(comparable(each.headers))
-    // Compare bodies exactly only where possible: the pinset, repo size and hashes differ from the recording.
+    expect(result.status, each.name).toBe(each.status)
+    expect(comparable(result.headers), each.name).toEqual(comparable(each.headers))
+    // Only some bodies can be compared exactly, because the pinset, repo size and hashes differ from the recording.
     if (/^(?:pin add|pin rm|pin ls (?:one|missing)|pin update)/.test(each.name)) {
-      expect(answer.text, each.name).toBe(each.body)
+      expect(result.text, each.name).toBe(each.body)
     } else if (/^(?:add|repo stat)/.test(each.name)) {
-      expect(answer.text.replaceAll(/"(Hash|Size)":"[^"]*"|\d+/g, '$1'), each.name).toBe(
+      expect(result.text.replaceAll(/"(Hash|Size)":"[^"]*"|\d+/g, '$1'), each.name).toBe(
         each.body.replaceAll(/"(Hash|Size)":"[^"]*"|\d+/g, '$1')
       )
     } else {
       expect(
-        () => answer.text.split('\n').filter((line) => line !== '').map((line) => JSON.parse(line) as unknown),
+        () => result.text.split('\n').filter((line) => line !== '').map((line) => JSON.parse(line) as unknown),
         each.name
       ).not.toThrow()
     }
@@ -301,14 +301,14 @@ describe('commands handled by the cluster', () => {
           released = true
         }
       }
-      const answer = await proxy.fetch({
+      const result = await proxy.fetch({
         method: 'POST',
         url: `http://localhost/api/v0/pin/ls${query}`,
         headers: new Headers(),
         body: null,
         signal: new AbortController().signal
       })
-      for await (const _ of answer.body as AsyncIterable<Uint8Array>) break
+      for await (const _ of result.body as AsyncIterable<Uint8Array>) break
       expect(released).toBe(true)
     }
   )
@@ -379,14 +379,14 @@ describe('add', () => {
   test('completes the add even if the client stops reading the response', async () => {
     const { cluster, proxy } = open()
     const { headers, body } = upload('stay')
-    const answer = await proxy.fetch({
+    const result = await proxy.fetch({
       method: 'POST',
       url: 'http://localhost/api/v0/add?progress=true',
       headers: new Headers(headers),
       body: new Blob([body]).stream(),
       signal: new AbortController().signal
     })
-    const reader = (answer.body as AsyncIterable<Uint8Array>)[Symbol.asyncIterator]()
+    const reader = (result.body as AsyncIterable<Uint8Array>)[Symbol.asyncIterator]()
     await reader.next()
     expect(cluster.pinset.size).toBe(0)
     await reader.return?.()
@@ -517,8 +517,8 @@ describe('requests forwarded to kubo', () => {
       }
     })
     const fetch = async (path: string): Promise<readonly [number, string]> => {
-      const answer = await proxy.fetch(new Request(`http://localhost${path}`, { method: 'POST' }) as ApiRequest)
-      return [answer.status, await answer.response.text()]
+      const result = await proxy.fetch(new Request(`http://localhost${path}`, { method: 'POST' }) as ApiRequest)
+      return [result.status, await result.response.text()]
     }
     expect(await fetch('/api/v0/id')).toEqual([
       502,
@@ -527,7 +527,7 @@ describe('requests forwarded to kubo', () => {
     expect(await fetch(`/api/v0/pin/add?arg=${cid}`)).toEqual([200, JSON.stringify({ Pins: [cid] })])
   })
 
-  test("copies and caches kubo's headers, and adds kubo's CORS headers for the request's origin", async () => {
+  test("copies kubo's response headers, including the CORS headers for the request's origin, and caches them", async () => {
     let now = 0
     const { call, seen } = open(undefined, {
       extractHeadersExtra: ['x-extra', 'Server'],

@@ -45,7 +45,7 @@ test('parses pin options as the Go implementation does', () => {
   )
   expect(parse('expire-in=90m').expireAt).toBe(now + 5_400_000)
   expect(parse('expire-at=2027-01-01T00:00:00Z&expire-in=90m').expireAt).toBe(Date.parse('2027-01-01T00:00:00Z'))
-  // Responses use the zero time to mean no expiry.
+  // Responses use Go's zero time (year 1) to mean no expiry, so it is accepted as input too.
   expect(parse('expire-at=0001-01-01T00:00:00Z').expireAt).toBeUndefined()
   expect(parse('meta-b=2&meta-a=1&meta-=x&meta-a=9').metadata).toEqual({ a: '1', b: '2' })
   expect(parse(`pin-update=${cid}`).pinUpdate?.toString()).toBe(cid)

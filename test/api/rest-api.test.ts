@@ -5,5 +5,5 @@ restApiContract('in process', async (api) => ({
   stop: async () => {
     api.close()
   },
-  ask: async (question) => await requestInProcess(api, question)
+  ask: async (request) => await requestInProcess(api, request)
 }))

@@ -1,9 +1,11 @@
-/** The routes of all peers, plus the server-only routes. */
 import { endpointOf, endpoints } from '../../src/api/api.ts'
 import { raftRoutes } from '../../src/api/routes/raft.ts'
 import { rewardsRoutes } from '../../src/api/routes/rewards.ts'
 
-/** All endpoints. No handler is ever called, so the routes need no real dependencies. */
+/**
+ * The endpoints of every peer, plus the Raft and rewards endpoints that only servers have. Their handlers are never
+ * called, so the routes are created without dependencies.
+ */
 export const serverEndpoints = [
   ...endpoints,
   ...[...raftRoutes(undefined as never), ...rewardsRoutes(undefined)].map(endpointOf)

@@ -16,16 +16,16 @@ const sharded = new Set(['add sharded', 'allocations after shard'])
 /** Recordings that were made while a pin had the status `pin_error`. */
 const inError = new Set(['recover all', 'recover all local', 'status filter error,queued'])
 /**
- * Recordings that show a Go bug: the pin is created despite the error, and follows the error in the response body. Only
- * the error is compared.
+ * Recordings of a Go bug: Go reports an error but still creates the pin, and appends the pin to the response body. The
+ * test compares only the error.
  */
-const oneDocument = new Set(['bad expire', 'bad shard size'])
+const errorOnly = new Set(['bad expire', 'bad shard size'])
 
 /** Headers that are added by the HTTP server, not by the API. */
-const ofTheBinding = new Set(['content-length', 'connection', 'transfer-encoding', 'date'])
+const serverHeaders = new Set(['content-length', 'connection', 'transfer-encoding', 'date'])
 const headersOf = (headers: Iterable<readonly string[]>): string[] =>
   [...headers].map(([name = '', value = '']) => `${name.toLowerCase()}: ${value}`).filter((line) =>
-    !ofTheBinding.has(line.split(':')[0] ?? '')
+    !serverHeaders.has(line.split(':')[0] ?? '')
   ).toSorted()
 
 const elements = (values: readonly unknown[]): unknown =>
@@ -76,7 +76,7 @@ test('matches the recorded response for every recorded request', async () => {
     const { answer, body } = await replay(api, each)
     expect(answer.status, each.name).toBe(each.status)
     expect(headersOf(answer.headers), each.name).toEqual(headersOf(each.headers))
-    const expected = oneDocument.has(each.name) ? each.body.split('\n').slice(0, 1).join() : each.body
+    const expected = errorOnly.has(each.name) ? each.body.split('\n').slice(0, 1).join() : each.body
     if (each.status >= 400 && isJson(each) && each.name !== 'bad expire') {
       expect(messageOf(body), each.name).toBe(messageOf(expected))
     }
@@ -91,7 +91,7 @@ test('matches the recorded response for every recorded request', async () => {
 test('pins nothing if an option is invalid', async () => {
   const cluster = new MemoryCluster()
   const api = createApi(cluster)
-  for (const each of recorded.filter(({ name }) => oneDocument.has(name))) {
+  for (const each of recorded.filter(({ name }) => errorOnly.has(name))) {
     expect((await replay(api, each)).answer.status).toBe(400)
   }
   expect(cluster.pinset.size).toBe(0)

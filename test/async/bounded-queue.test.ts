@@ -42,10 +42,10 @@ it('Channel releases a blocked writer when the reader stops', async () => {
 })
 
 it('batches() groups the items that arrive while the consumer is busy, up to the limit', async () => {
-  let given = 0
+  let produced = 0
   const source = async function* (): AsyncGenerator<number> {
     for (let index = 0; index < 100; index++) {
-      given++
+      produced++
       yield index
     }
   }
@@ -54,7 +54,7 @@ it('batches() groups the items that arrive while the consumer is busy, up to the
   for await (const group of batches(source(), () => 1, 8)) {
     groups.push(group.length)
     items.push(...group)
-    expect(given - items.length).toBeLessThanOrEqual(9)
+    expect(produced - items.length).toBeLessThanOrEqual(9)
     await sleep(1)
   }
   expect(items).toEqual(Array.from({ length: 100 }, (_, index) => index))

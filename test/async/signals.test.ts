@@ -103,17 +103,17 @@ it('withAnySignal aborts when any of its signals aborts', async () => {
 
 it('onAbort calls the listener once, and immediately if the signal is already aborted', () => {
   const abort = new AbortController()
-  const heard: unknown[] = []
+  const reasons: unknown[] = []
   const listener = (reason: unknown): void => {
-    heard.push(reason)
+    reasons.push(reason)
   }
   onAbort(abort.signal, listener)
   onAbort(abort.signal, listener)()
   onAbort(undefined, listener)()
-  expect(heard).toEqual([])
+  expect(reasons).toEqual([])
   abort.abort('over')
   onAbort(abort.signal, listener)
-  expect(heard).toEqual(['over', 'over'])
+  expect(reasons).toEqual(['over', 'over'])
 })
 
 it('a timer calls its callback after the delay unless it is cancelled', async () => {

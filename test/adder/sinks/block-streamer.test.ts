@@ -7,27 +7,30 @@ import type { NodeWithMeta } from '../../../src/rpc/methods.ts'
 import { ManualClock, testCid } from '../../contract/values.ts'
 import { alpha, beta } from '../fake-cluster.ts'
 
-/** Puts ten 2 MiB blocks concurrently, as the importer does. `pace` is each destination's time per block in ms. */
-function stream (pace: ReadonlyMap<PeerId, number>) {
+/**
+ * Puts ten 2 MiB blocks concurrently, as the importer does. `delays` maps each destination peer to the time it takes to
+ * accept one block, in ms.
+ */
+function stream (delays: ReadonlyMap<PeerId, number>) {
   const clock = new ManualClock()
-  const taken: PeerId[] = []
-  const take = async function* (
+  const received: PeerId[] = []
+  const receive = async function* (
     peer: PeerId,
     blocks: AsyncIterable<NodeWithMeta>,
     options?: AbortOptions
   ): AsyncGenerator<never> {
     yield* []
     for await (const { bytes } of blocks) {
-      if (bytes.length > 0) taken.push(peer)
-      await clock.sleep(pace.get(peer) ?? 0, options)
+      if (bytes.length > 0) received.push(peer)
+      await clock.sleep(delays.get(peer) ?? 0, options)
     }
   }
   const rpc = {
     stream: (peer: PeerId, _: string, blocks: unknown, options?: AbortOptions) =>
-      take(peer, blocks as AsyncIterable<NodeWithMeta>, options) as never
+      receive(peer, blocks as AsyncIterable<NodeWithMeta>, options) as never
   }
   const streamer = new BlockStreamer(
-    [...pace.keys()],
+    [...delays.keys()],
     { rpc, logger: silentLogger.forComponent('adder'), clock },
     new AbortController().signal
   )
@@ -37,7 +40,7 @@ function stream (pace: ReadonlyMap<PeerId, number>) {
   const done = putting.then(async () => {
     await streamer.finish()
   })
-  return { clock, takenBy: (peer: PeerId) => taken.filter((other) => other === peer).length, done }
+  return { clock, takenBy: (peer: PeerId) => received.filter((other) => other === peer).length, done }
 }
 
 it('delivers all blocks to a slow destination', async () => {

@@ -13,27 +13,27 @@ import { TestCluster } from '../../cluster/test-cluster.ts'
 import { each } from '../../contract/ipfs-connector.ts'
 import { collect, settle, testCid } from '../../contract/values.ts'
 
-const refusal = 'forbidden: quota: ana may have 2 pins'
+const quotaError = 'forbidden: quota: ana may have 2 pins'
 const isExpected = (error: unknown): boolean =>
-  error instanceof Error && (error.message === refusal || error.message === 'pin is not part of the pinset')
+  error instanceof Error && (error.message === quotaError || error.message === 'pin is not part of the pinset')
 
 it('enforces the quota for a burst of queued pins', async () => {
   const cluster = new TestCluster()
   const { peer } = cluster.create({ crdt: { batching: { maxBatchSize: 100, maxBatchAge: 5_000 } } })
   await cluster.start()
   const ana = scopedCluster(peer, { owner: 'ana', scopes: ['pin'], maxPins: 2 })
-  const answers = []
+  const results = []
   for (let number = 1; number <= 5; number++) {
-    answers.push(await ana.pin(testCid(number)).then(() => 'queued', (error: unknown) => (error as Error).message))
+    results.push(await ana.pin(testCid(number)).then(() => 'queued', (error: unknown) => (error as Error).message))
   }
-  expect(answers).toEqual(['queued', 'queued', refusal, refusal, refusal])
+  expect(results).toEqual(['queued', 'queued', quotaError, quotaError, quotaError])
   expect(peer.pinCount()).toBe(0)
   await cluster.until(() => {
     expect(peer.pinCount()).toBe(2)
   })
 })
 
-/** Adds small top-level files, with an `onAdded` callback as `POST /add` has. */
+/** Uploads one small top-level file per name. Passes an `onAdded` callback, as the `POST /add` handler does. */
 const upload = async (
   cluster: Pick<Cluster, 'add'>,
   names: readonly string[],
@@ -47,19 +47,19 @@ const upload = async (
     })
   )
 
-it('counts every pin that an upload creates against the quota, and creates no pin if they do not all fit', async () => {
+it('creates no pins if the pins of an upload together exceed the quota', async () => {
   const cluster = new TestCluster()
   const { peer } = cluster.create()
   await cluster.start()
   const ana = scopedCluster(peer, { owner: 'ana', scopes: ['pin'], maxPins: 2 })
-  await expect(upload(ana, ['a', 'b', 'c'])).rejects.toThrow(refusal)
+  await expect(upload(ana, ['a', 'b', 'c'])).rejects.toThrow(quotaError)
   expect(peer.pinCount()).toBe(0)
   // A sharded add creates three pins: a shard, the cluster DAG and the root.
-  await expect(upload(ana, ['a'], { shard: true })).rejects.toThrow(refusal)
+  await expect(upload(ana, ['a'], { shard: true })).rejects.toThrow(quotaError)
   expect(peer.pinCount()).toBe(0)
   await upload(ana, ['a', 'b'])
   expect(peer.pinCount()).toBe(2)
-  await expect(upload(ana, ['c'])).rejects.toThrow(refusal)
+  await expect(upload(ana, ['c'])).rejects.toThrow(quotaError)
   await peer.unpin((await collect(peer.pins()))[0]?.cid ?? testCid(0))
   await upload(ana, ['c'])
   expect(peer.pinCount()).toBe(2)
@@ -71,14 +71,14 @@ it('counts uploads against the quota while their pins are still queued', async (
   await cluster.start()
   const ana = scopedCluster(peer, { owner: 'ana', scopes: ['pin'], maxPins: 2 })
   for (const name of ['a', 'b']) await upload(ana, [name])
-  await expect(upload(ana, ['c'])).rejects.toThrow(refusal)
+  await expect(upload(ana, ['c'])).rejects.toThrow(quotaError)
   expect(peer.pinCount()).toBe(0)
   await cluster.until(() => {
     expect(peer.pinCount()).toBe(2)
   })
 })
 
-it("when a token updates another owner's pin, the new pin belongs to the token's owner and counts against that quota", async () => {
+it("a pin update based on another owner's pin creates a pin that belongs to the caller and counts against the caller's quota", async () => {
   const cluster = new TestCluster()
   const { peer } = cluster.create()
   await cluster.start()
@@ -97,13 +97,13 @@ it("when a token updates another owner's pin, the new pin belongs to the token's
     replicationFactorMax: 1,
     allocations: theirs.allocations
   })
-  // Updating the owner's own pin works as usual.
+  // A pin update based on one of the caller's own pins works as usual.
   expect(await ana.pin(testCid(2), { pinUpdate: copy.cid, name: 'mine' })).toMatchObject({
     name: 'mine',
     metadata: { owner: 'ana', a: 'b' },
     pinUpdate: copy.cid
   })
-  await expect(ana.pin(testCid(3), { pinUpdate: theirs.cid })).rejects.toThrow(refusal)
+  await expect(ana.pin(testCid(3), { pinUpdate: theirs.cid })).rejects.toThrow(quotaError)
   await expect(ana.pin(testCid(3), { pinUpdate: testCid(4) })).rejects.toThrow('pin is not part of the pinset')
   expect((await peer.pinGet(theirs.cid)).metadata).toEqual({ owner: 'bob', a: 'b' })
 })
@@ -163,7 +163,7 @@ it('never exceeds the quota or leaks a reservation in any sequence of pins and u
           })
           await settle()
           for (const number of [5, 6]) await ana.pin(testCid(number))
-          await expect(ana.pin(testCid(7))).rejects.toThrow(refusal)
+          await expect(ana.pin(testCid(7))).rejects.toThrow(quotaError)
         } finally {
           await cluster.stop()
         }

@@ -41,7 +41,7 @@ interface Reply {
   readonly text: string
 }
 
-async function ask (api: Api, method: string, path: string, token: string, body?: string): Promise<Reply> {
+async function send (api: Api, method: string, path: string, token: string, body?: string): Promise<Reply> {
   const { status, response } = await api.fetch(
     new Request(`http://x${path}`, {
       method,
@@ -52,7 +52,7 @@ async function ask (api: Api, method: string, path: string, token: string, body?
   return { status, text: await response.text() }
 }
 
-async function opened (grant: Partial<Grant> = {}, expiresAt?: number) {
+async function setup (grant: Partial<Grant> = {}, expiresAt?: number) {
   const cluster = new EmittingCluster()
   const records = new Map<string, TokenRecord>()
   const issue = async (more: Partial<Grant> = {}) => {
@@ -75,19 +75,19 @@ async function opened (grant: Partial<Grant> = {}, expiresAt?: number) {
   }
 }
 
-test('rejects a token that has no scopes on every endpoint except the health checks, and names the missing scope', async () => {
-  const { rest, cluster, token } = await opened({ scopes: [] })
+test('a token without scopes gets a 403 that names the missing scope, on every endpoint except the health checks', async () => {
+  const { rest, cluster, token } = await setup({ scopes: [] })
   for (const [method, pattern, operation] of endpoints) {
     const needed = restScopes[operation]
     const path = pattern.replace(/:namespace\{[^}]*\}/, 'ipfs').replace(/:cid|:path(\{.*\})?/, cids[0]).replace(
       /:\w+/,
       'x'
     )
-    const answer = await ask(rest, method, path, token)
-    if (needed.length === 0) expect(answer.status, path).toBeLessThan(400)
+    const reply = await send(rest, method, path, token)
+    if (needed.length === 0) expect(reply.status, path).toBeLessThan(400)
     else {
-      expect(answer.status, `${method} ${path}`).toBe(403)
-      expect(answer.text).toContain(
+      expect(reply.status, `${method} ${path}`).toBe(403)
+      expect(reply.text).toContain(
         operation === 'token' ? 'makes no other tokens' : `this token lacks the scope ${needed.join(', ')}`
       )
     }
@@ -96,57 +96,57 @@ test('rejects a token that has no scopes on every endpoint except the health che
 })
 
 test('grants each scope only its own routes, in both the REST and Pinning Service APIs', async () => {
-  const { rest, pinsvc, issue } = await opened()
+  const { rest, pinsvc, issue } = await setup()
   const [read, pin, unpin] = [
     (await issue({ scopes: ['read'] })).token,
     (await issue({ scopes: ['pin'] })).token,
     (await issue({ scopes: ['unpin'] })).token
   ]
-  const tried = async (token: string) => [
-    (await ask(rest, 'POST', `/pins/${cids[0]}`, token)).status,
-    (await ask(rest, 'GET', '/allocations', token)).status,
-    (await ask(rest, 'DELETE', `/pins/${cids[0]}`, token)).status,
-    (await ask(pinsvc, 'POST', '/pins', token, JSON.stringify({ cid: cids[1] }))).status,
-    (await ask(pinsvc, 'GET', '/pins', token)).status,
-    (await ask(pinsvc, 'POST', `/pins/${cids[1]}`, token, JSON.stringify({ cid: cids[2] }))).status,
-    (await ask(pinsvc, 'DELETE', `/pins/${cids[1]}`, token)).status
+  const statusesFor = async (token: string) => [
+    (await send(rest, 'POST', `/pins/${cids[0]}`, token)).status,
+    (await send(rest, 'GET', '/allocations', token)).status,
+    (await send(rest, 'DELETE', `/pins/${cids[0]}`, token)).status,
+    (await send(pinsvc, 'POST', '/pins', token, JSON.stringify({ cid: cids[1] }))).status,
+    (await send(pinsvc, 'GET', '/pins', token)).status,
+    (await send(pinsvc, 'POST', `/pins/${cids[1]}`, token, JSON.stringify({ cid: cids[2] }))).status,
+    (await send(pinsvc, 'DELETE', `/pins/${cids[1]}`, token)).status
   ]
-  expect(await tried(pin)).toEqual([200, 403, 403, 202, 403, 403, 403])
-  expect(await tried(read)).toEqual([403, 200, 403, 403, 200, 403, 403])
-  expect(await tried(unpin)).toEqual([403, 403, 200, 403, 403, 403, 202])
-  expect(JSON.parse((await ask(pinsvc, 'GET', '/pins', pin)).text)).toEqual({
+  expect(await statusesFor(pin)).toEqual([200, 403, 403, 202, 403, 403, 403])
+  expect(await statusesFor(read)).toEqual([403, 200, 403, 403, 200, 403, 403])
+  expect(await statusesFor(unpin)).toEqual([403, 403, 200, 403, 403, 403, 202])
+  expect(JSON.parse((await send(pinsvc, 'GET', '/pins', pin)).text)).toEqual({
     error: { reason: 'forbidden: this token lacks the scope read' }
   })
 })
 
 test('rejects a wrong, expired or revoked token without echoing it', async () => {
-  const { rest, token, id, records } = await opened()
-  expect((await ask(rest, 'GET', '/id', token)).status).toBe(200)
+  const { rest, token, id, records } = await setup()
+  expect((await send(rest, 'GET', '/id', token)).status).toBe(200)
   const wrong = [
     `${token.slice(0, -1)}${token.endsWith('A') ? 'B' : 'A'}`,
     `pwt_${'0'.repeat(16)}_${token.slice(21)}`,
     'pwt_',
     `${token}x`,
-    (await opened({}, 1500)).token
+    (await setup({}, 1500)).token
   ]
   for (const each of wrong) {
-    const answer = await ask(rest, 'GET', '/id', each)
-    expect(answer).toMatchObject({
+    const reply = await send(rest, 'GET', '/id', each)
+    expect(reply).toMatchObject({
       status: 401,
       text: expect.stringContaining('unauthorized: invalid token') as unknown
     })
-    expect(answer.text).not.toContain(each.slice(4, 30) || 'pwt_')
+    expect(reply.text).not.toContain(each.slice(4, 30) || 'pwt_')
   }
-  const expired = await opened({}, 2000)
-  expect((await ask(expired.rest, 'GET', '/id', expired.token)).status).toBe(401)
-  const valid = await opened({}, 2001)
-  expect((await ask(valid.rest, 'GET', '/id', valid.token)).status).toBe(200)
+  const expired = await setup({}, 2000)
+  expect((await send(expired.rest, 'GET', '/id', expired.token)).status).toBe(401)
+  const valid = await setup({}, 2001)
+  expect((await send(valid.rest, 'GET', '/id', valid.token)).status).toBe(200)
   records.delete(id)
-  expect((await ask(rest, 'GET', '/id', token)).status).toBe(401)
+  expect((await send(rest, 'GET', '/id', token)).status).toBe(401)
 })
 
 test('accepts a scoped token as the Basic auth password or user name', async () => {
-  const { rest, token, records } = await opened({ scopes: ['read'] })
+  const { rest, token, records } = await setup({ scopes: ['read'] })
   const statusOf = async (credentials: string, path = '/id'): Promise<number> =>
     (await rest.fetch(
       new Request(`http://x${path}`, {
@@ -171,7 +171,7 @@ test('accepts a scoped token as the Basic auth password or user name', async () 
 })
 
 test('does not restrict tokens issued for Basic credentials', async () => {
-  const { rest } = await opened({ scopes: [] })
+  const { rest } = await setup({ scopes: [] })
   const basic = await rest.fetch(
     new Request('http://x/token', {
       method: 'POST',
@@ -179,42 +179,42 @@ test('does not restrict tokens issued for Basic credentials', async () => {
     }) as unknown as Parameters<Api['fetch']>[0]
   )
   const { token } = await basic.response.json() as { token: string }
-  expect((await ask(rest, 'POST', `/pins/${cids[0]}`, token)).status).toBe(200)
+  expect((await send(rest, 'POST', `/pins/${cids[0]}`, token)).status).toBe(200)
 })
 
 test("sets the token's owner on every pin and enforces its name prefix", async () => {
-  const { rest, pinsvc, cluster, token } = await opened({ scopes: ['pin', 'unpin'], namePrefix: 'ana/' })
+  const { rest, pinsvc, cluster, token } = await setup({ scopes: ['pin', 'unpin'], namePrefix: 'ana/' })
   await cluster.pin(CID.parse(cids[1]), { ...defaultPinOptions, name: 'bob/1' })
-  expect((await ask(rest, 'POST', `/pins/${cids[0]}?name=bob/1`, token)).status).toBe(403)
-  expect((await ask(rest, 'POST', `/pins/${cids[0]}`, token)).status).toBe(403)
-  expect((await ask(rest, 'POST', `/pins/ipfs/${cids[0]}/deep?name=ana/1`, token)).status).toBe(403)
-  expect((await ask(rest, 'DELETE', `/pins/ipns/x`, token)).status).toBe(403)
-  expect((await ask(rest, 'POST', `/pins/${cids[0]}?name=ana/1&meta-owner=bob&meta-a=b`, token)).status).toBe(200)
+  expect((await send(rest, 'POST', `/pins/${cids[0]}?name=bob/1`, token)).status).toBe(403)
+  expect((await send(rest, 'POST', `/pins/${cids[0]}`, token)).status).toBe(403)
+  expect((await send(rest, 'POST', `/pins/ipfs/${cids[0]}/deep?name=ana/1`, token)).status).toBe(403)
+  expect((await send(rest, 'DELETE', `/pins/ipns/x`, token)).status).toBe(403)
+  expect((await send(rest, 'POST', `/pins/${cids[0]}?name=ana/1&meta-owner=bob&meta-a=b`, token)).status).toBe(200)
   expect(cluster.pinset.get(cids[0])?.metadata).toEqual({ owner: 'ana', a: 'b' })
   // Neither API lets the token overwrite or remove another owner's pin.
-  expect((await ask(rest, 'POST', `/pins/${cids[1]}?name=ana/2`, token)).status).toBe(403)
-  expect((await ask(rest, 'DELETE', `/pins/${cids[1]}`, token)).status).toBe(403)
-  expect((await ask(pinsvc, 'POST', `/pins/${cids[1]}`, token, JSON.stringify({ cid: cids[2], name: 'ana/3' }))).status)
+  expect((await send(rest, 'POST', `/pins/${cids[1]}?name=ana/2`, token)).status).toBe(403)
+  expect((await send(rest, 'DELETE', `/pins/${cids[1]}`, token)).status).toBe(403)
+  expect((await send(pinsvc, 'POST', `/pins/${cids[1]}`, token, JSON.stringify({ cid: cids[2], name: 'ana/3' }))).status)
     .toBe(403)
-  expect((await ask(pinsvc, 'DELETE', `/pins/${cids[1]}`, token)).status).toBe(403)
+  expect((await send(pinsvc, 'DELETE', `/pins/${cids[1]}`, token)).status).toBe(403)
   expect([...cluster.pinset.keys()].toSorted()).toEqual([cids[0], cids[1]].toSorted())
   // A replacement without a name keeps the old pin's name.
-  expect((await ask(pinsvc, 'POST', `/pins/${cids[0]}`, token, JSON.stringify({ cid: cids[2], name: 'bob/2' }))).status)
+  expect((await send(pinsvc, 'POST', `/pins/${cids[0]}`, token, JSON.stringify({ cid: cids[2], name: 'bob/2' }))).status)
     .toBe(403)
-  expect((await ask(pinsvc, 'POST', `/pins/${cids[0]}`, token, JSON.stringify({ cid: cids[2] }))).status).toBe(202)
+  expect((await send(pinsvc, 'POST', `/pins/${cids[0]}`, token, JSON.stringify({ cid: cids[2] }))).status).toBe(202)
   expect([...cluster.pinset.keys()].toSorted()).toEqual([cids[1], cids[2]].toSorted())
-  expect((await ask(rest, 'POST', `/pins/${cids[0]}?name=ana/1`, token)).status).toBe(200)
-  expect((await ask(rest, 'DELETE', `/pins/${cids[0]}`, token)).status).toBe(200)
+  expect((await send(rest, 'POST', `/pins/${cids[0]}?name=ana/1`, token)).status).toBe(200)
+  expect((await send(rest, 'DELETE', `/pins/${cids[0]}`, token)).status).toBe(200)
 })
 
 test("counts the owner's existing and in-progress pins against the quota", async () => {
-  const { rest, pinsvc, cluster, token } = await opened({ scopes: ['pin', 'unpin'], maxPins: 2 })
+  const { rest, pinsvc, cluster, token } = await setup({ scopes: ['pin', 'unpin'], maxPins: 2 })
   await cluster.pin(CID.parse(cids[2]), { ...defaultPinOptions, metadata: { owner: 'ana' } })
   const both = await Promise.all(
-    [cids[0], cids[1]].map(async (cid) => (await ask(rest, 'POST', `/pins/${cid}`, token)).status)
+    [cids[0], cids[1]].map(async (cid) => (await send(rest, 'POST', `/pins/${cid}`, token)).status)
   )
   expect(both.toSorted((a, b) => a - b)).toEqual([200, 403])
-  const refused = await ask(
+  const refused = await send(
     pinsvc,
     'POST',
     '/pins',
@@ -223,30 +223,30 @@ test("counts the owner's existing and in-progress pins against the quota", async
   )
   expect(JSON.parse(refused.text)).toEqual({ error: { reason: 'forbidden: quota: ana may have 2 pins' } })
   // Pinning a CID that is already pinned does not count against the quota again.
-  expect((await ask(rest, 'POST', `/pins/${cids[2]}?name=new`, token)).status).toBe(200)
-  expect((await ask(rest, 'DELETE', `/pins/${cids[2]}`, token)).status).toBe(200)
+  expect((await send(rest, 'POST', `/pins/${cids[2]}?name=new`, token)).status).toBe(200)
+  expect((await send(rest, 'DELETE', `/pins/${cids[2]}`, token)).status).toBe(200)
   expect(
-    (await ask(pinsvc, 'POST', '/pins', token, JSON.stringify({ cid: both[0] === 200 ? cids[1] : cids[0] }))).status
+    (await send(pinsvc, 'POST', '/pins', token, JSON.stringify({ cid: both[0] === 200 ? cids[1] : cids[0] }))).status
   ).toBe(202)
-  expect((await ask(rest, 'POST', `/pins/${cids[2]}`, token)).status).toBe(403)
+  expect((await send(rest, 'POST', `/pins/${cids[2]}`, token)).status).toBe(403)
 })
 
 test('releases the quota reservation if a pin fails', async () => {
-  const { rest, token } = await opened({ scopes: ['pin'], maxPins: 1 })
-  expect((await ask(rest, 'POST', `/pins/${cids[0]}?replication-min=9&replication-max=9`, token)).status).toBe(500)
-  expect((await ask(rest, 'POST', `/pins/${cids[0]}`, token)).status).toBe(200)
+  const { rest, token } = await setup({ scopes: ['pin'], maxPins: 1 })
+  expect((await send(rest, 'POST', `/pins/${cids[0]}?replication-min=9&replication-max=9`, token)).status).toBe(500)
+  expect((await send(rest, 'POST', `/pins/${cids[0]}`, token)).status).toBe(200)
 })
 
 test('round-trips token records without storing their secrets', async () => {
-  const made = await newToken(
+  const created = await newToken(
     { owner: 'ana', scopes: [...scopes], namePrefix: 'a "b"', maxPins: 0 },
     1_700_000_000_000,
     1_800_000_000_000
   )
-  const text = encodeTokens([made.record])
-  expect(text).not.toContain(made.token.slice(21))
-  expect(decodeTokens(text)).toEqual([made.record])
-  expect(await checkToken({ find: async () => made.record }, made.token, 1_700_000_000_001)).toBe(made.record)
+  const text = encodeTokens([created.record])
+  expect(text).not.toContain(created.token.slice(21))
+  expect(decodeTokens(text)).toEqual([created.record])
+  expect(await checkToken({ find: async () => created.record }, created.token, 1_700_000_000_001)).toBe(created.record)
 })
 
 test('decoding an arbitrary token file either throws or returns valid records', () => {
