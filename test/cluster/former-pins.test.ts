@@ -1,4 +1,4 @@
-/** Tests for the pins that a peer keeps from its previous cluster. */
+/** Tests what happens to the pins of a peer's previous cluster ("former pins") after the peer joins a new cluster. */
 import { describe, expect, onTestFinished, test } from 'vitest'
 import type { FormerChoice } from '../../src/cluster/former-pins.ts'
 import { addFormerPins, chooseForFormer, formerPins, openFormerPins } from '../../src/cluster/former-pins.ts'
@@ -33,10 +33,9 @@ async function afterJoining (choice?: FormerChoice) {
     clock: cluster.clock,
     log: silentLogger.forComponent('test')
   })
-  if (former === undefined) throw new Error('nothing is kept')
+  if (former === undefined) throw new Error('expected former pins in the store')
   const first = cluster.create()
   const second = cluster.create({ store, components: { connector: former.connector } })
-  // The other peers may pin and unpin the same CIDs before the new peer joins.
   await cluster.start()
   const settling = former.settling(second.peer)
   onTestFinished(() => settling.stop())

@@ -35,13 +35,13 @@ it.each([1, 2, 3, 4, 5, 6])('all peers converge and hold their allocated pins (s
     )
     for (const pins of others) expect(pins).toEqual(first)
     for (const { id, connector } of cluster.members) {
-      const mine = first.filter(({ allocations }) => allocations.some((peer) => peer.equals(id))).map(({ cid }) =>
+      const allocated = first.filter(({ allocations }) => allocations.some((peer) => peer.equals(id))).map(({ cid }) =>
         cid.toString()
       )
-      expect((await collect(connector.pins())).map(({ cid }) => cid.toString()).toSorted()).toEqual(mine.toSorted())
+      expect((await collect(connector.pins())).map(({ cid }) => cid.toString()).toSorted()).toEqual(allocated.toSorted())
     }
-    // Check only the minimum. Allocations may exceed the maximum, because holders that were unreachable when a pin
-    // changed are not dropped.
+    // Check only the minimum replication factor. A pin can exceed its maximum, because it keeps any holder that was
+    // unreachable when the pin changed.
     for (const { allocations, replicationFactorMin } of first) {
       expect(allocations.length).toBeGreaterThanOrEqual(replicationFactorMin)
     }

@@ -49,14 +49,13 @@ export class TestCluster {
     onTestFinished(() => this.stop())
   }
 
-  /** Returns the peer at this index. */
   at (index: number): Member {
     const member = this.members[index]
     if (member === undefined) throw new Error(`no member ${index}`)
     return member
   }
 
-  /** Creates a peer without starting it. Its identity is derived from its number. */
+  /** Creates a peer without starting it. Its peer ID is derived from its position in `members`. */
   create (
     { crdt, tags, storageMax, store = new MemoryStore(), components, fetch, ...options }: MemberOptions = {}
   ): Member {
@@ -120,13 +119,13 @@ export class TestCluster {
       for (const { peer } of members) {
         for (const name of ['ping', 'freespace']) {
           const known = new Set(peer.metrics(name).map((metric) => metric.peer.toString()))
-          if (!ids.every((id) => known.has(id))) throw new Error(`${peer.peerId.toString()} does not know everybody`)
+          if (!ids.every((id) => known.has(id))) throw new Error(`${peer.peerId.toString()} has not received metrics from every peer`)
         }
       }
     })
   }
 
-  /** Advances the clock until the check stops throwing, for at most `limit` ms. */
+  /** Advances the simulated clock until `check` stops throwing. Rethrows its last error after `limit` ms. */
   async until<T> (check: () => T | Promise<T>, limit = 120_000): Promise<T> {
     const end = this.clock.now() + limit
     for (;;) {

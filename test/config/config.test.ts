@@ -28,7 +28,7 @@ const set = (path: string, value: Json | undefined, document: JsonObject = fresh
     ? Object.fromEntries(Object.entries(document).filter(([key]) => key !== head))
     : { ...document, [head]: next }
 }
-const refused = (path: string, value: Json | undefined): string => {
+const errorFor = (path: string, value: Json | undefined): string => {
   try {
     read(set(path, value))
   } catch (error) {
@@ -47,7 +47,7 @@ describe('service.json', () => {
   })
 
   test('writes default sections with the same keys, order and values as the Go implementation', () => {
-    const ours = fresh()
+    const defaults = fresh()
     for (const name of [
       'cluster',
       'consensus',
@@ -60,11 +60,11 @@ describe('service.json', () => {
       'api'
     ]) {
       const expected = name === 'cluster' ? { ...goCrdt.cluster, peername: 'alpha' } : go[name]
-      expect(JSON.stringify(ours[name]), name).toBe(JSON.stringify(expected))
+      expect(JSON.stringify(defaults[name]), name).toBe(JSON.stringify(expected))
     }
-    expect(Object.keys(ours)).toEqual(Object.keys(goCrdt))
-    expect(read(ours).warnings).toEqual([])
-    expect(read(ours).config).toEqual(defaultConfig({ peername: 'alpha', secret, ipfs: 'ipfshttp' }))
+    expect(Object.keys(defaults)).toEqual(Object.keys(goCrdt))
+    expect(read(defaults).warnings).toEqual([])
+    expect(read(defaults).config).toEqual(defaultConfig({ peername: 'alpha', secret, ipfs: 'ipfshttp' }))
   })
 
   test('adds browser listeners for the embedded store, and uses the Go default listeners with kubo', () => {
@@ -78,7 +78,7 @@ describe('service.json', () => {
     ])
   })
 
-  test('fsyncs commits unless sync is false or the Go option no_sync is true', () => {
+  test("fsyncs datastore writes unless `sync` is false or Go's `no_sync` option is true", () => {
     const synced = (leveldb: Json): boolean =>
       isSynced(read(set('datastore.leveldb', leveldb)).config.datastore.leveldb)
     expect([synced({}), synced({ sync: true }), synced({ leveldb_options: { no_sync: false } })]).toEqual([
@@ -95,10 +95,10 @@ describe('service.json', () => {
     expect(read(set('datastore.leveldb', { leveldb_options: { no_sync: true, write_buffer: 1 } })).warnings).toEqual([
       expect.stringContaining('except no_sync')
     ])
-    expect(refused('datastore.leveldb.leveldb_options', { no_sync: 'yes' })).toBe(
+    expect(errorFor('datastore.leveldb.leveldb_options', { no_sync: 'yes' })).toBe(
       'datastore.leveldb.leveldb_options: no_sync: expected true or false'
     )
-    expect(refused('datastore.leveldb.sync', 'yes')).toContain('datastore.leveldb.sync')
+    expect(errorFor('datastore.leveldb.sync', 'yes')).toContain('datastore.leveldb.sync')
     const off = applyEnvironment(fresh('helia'), { CLUSTER_LEVELDB_SYNC: 'false', CLUSTER_HELIA_SYNC: 'false' })
     expect(read(off).config).toMatchObject({
       datastore: { leveldb: { sync: false } },
@@ -111,69 +111,69 @@ describe('service.json', () => {
     const { config, warnings } = read(fresh('helia'))
     expect(warnings).toEqual([])
     expect(config.ipfsConnector).toMatchObject({ kind: 'helia', helia: { network: 'private', storageMax: 10e9 } })
-    expect(refused('ipfs_connector.helia', {})).toBe(
+    expect(errorFor('ipfs_connector.helia', {})).toBe(
       'ipfs_connector: exactly one of ipfshttp and helia must be configured: remove the other section'
     )
-    expect(refused('ipfs_connector', { helia: { network: 'secret' } })).toBe(
+    expect(errorFor('ipfs_connector', { helia: { network: 'secret' } })).toBe(
       'ipfs_connector.helia.network: must be "private" or "public"'
     )
   })
 
   test('names the key of an invalid value in the error', () => {
-    expect(refused('cluster.secret', 'zz')).toBe(
+    expect(errorFor('cluster.secret', 'zz')).toBe(
       'cluster.secret: must be exactly 64 hexadecimal characters (32 bytes); it has 2 characters, not all of them hexadecimal'
     )
-    expect(refused('cluster.peername', 5)).toBe('cluster.peername: expected a string, found a number')
-    expect(refused('cluster.connection_manager.low_water', 500)).toBe(
+    expect(errorFor('cluster.peername', 5)).toBe('cluster.peername: expected a string, found a number')
+    expect(errorFor('cluster.connection_manager.low_water', 500)).toBe(
       'cluster.connection_manager.low_water: must not be greater than high_water'
     )
-    expect(refused('cluster.connection_manager.grace_period', '0s')).toBe(
+    expect(errorFor('cluster.connection_manager.grace_period', '0s')).toBe(
       'cluster.connection_manager.grace_period: must be greater than zero'
     )
-    expect(refused('cluster.dial_peer_timeout', '3 seconds')).toBe(
+    expect(errorFor('cluster.dial_peer_timeout', '3 seconds')).toBe(
       'cluster.dial_peer_timeout: "3 seconds" is not a duration such as "1m30s"'
     )
-    expect(refused('cluster.dial_peer_timeout', 3)).toBe(
+    expect(errorFor('cluster.dial_peer_timeout', 3)).toBe(
       'cluster.dial_peer_timeout: expected a duration such as "1m30s", found a number'
     )
-    expect(refused('cluster.listen_multiaddress', [])).toBe(
+    expect(errorFor('cluster.listen_multiaddress', [])).toBe(
       'cluster.listen_multiaddress: must contain at least one address'
     )
-    expect(refused('cluster.listen_multiaddress', 'localhost:9096')).toMatch(
+    expect(errorFor('cluster.listen_multiaddress', 'localhost:9096')).toMatch(
       /^cluster\.listen_multiaddress: "localhost:9096" is not a multiaddress/
     )
-    expect(refused('cluster.peer_addresses', ['here'])).toMatch(
+    expect(errorFor('cluster.peer_addresses', ['here'])).toMatch(
       /^cluster\.peer_addresses: "here" is not a multiaddress/
     )
-    expect(refused('cluster.replication_factor_min', 2)).toMatch(
+    expect(errorFor('cluster.replication_factor_min', 2)).toMatch(
       /^cluster\.replication_factor_min: must be -1 if and only if/
     )
-    expect(refused('cluster.replication_factor_max', -2)).toMatch(
+    expect(errorFor('cluster.replication_factor_max', -2)).toMatch(
       /^cluster\.replication_factor_max: must be -1 \(everywhere\)/
     )
-    expect(refused('cluster.disable_repinning', 'yes')).toBe(
+    expect(errorFor('cluster.disable_repinning', 'yes')).toBe(
       'cluster.disable_repinning: expected true or false, found a string'
     )
-    expect(refused('consensus.crdt.trusted_peers', ['Qm'])).toBe('consensus.crdt.trusted_peers: "Qm" is not a peer ID')
-    expect(refused('api.restapi.max_header_bytes', 100)).toBe('api.restapi.max_header_bytes: must be at least 4096')
-    expect(refused('api.restapi.basic_auth_credentials', {})).toMatch(/^api\.restapi\.basic_auth_credentials: /)
-    expect(refused('api.restapi.headers', { 'X-Good': ['a'], 'X Bad': ['b'] })).toBe(
+    expect(errorFor('consensus.crdt.trusted_peers', ['Qm'])).toBe('consensus.crdt.trusted_peers: "Qm" is not a peer ID')
+    expect(errorFor('api.restapi.max_header_bytes', 100)).toBe('api.restapi.max_header_bytes: must be at least 4096')
+    expect(errorFor('api.restapi.basic_auth_credentials', {})).toMatch(/^api\.restapi\.basic_auth_credentials: /)
+    expect(errorFor('api.restapi.headers', { 'X-Good': ['a'], 'X Bad': ['b'] })).toBe(
       'api.restapi.headers: "X Bad" is not a valid header name'
     )
-    expect(refused('api.restapi.ssl_cert_file', 'cert.pem')).toMatch(/^api\.restapi\.ssl_key_file: /)
-    expect(refused('ipfs_connector.ipfshttp.node_multiaddress', undefined)).toBe(
+    expect(errorFor('api.restapi.ssl_cert_file', 'cert.pem')).toMatch(/^api\.restapi\.ssl_key_file: /)
+    expect(errorFor('ipfs_connector.ipfshttp.node_multiaddress', undefined)).toBe(
       'ipfs_connector.ipfshttp.node_multiaddress: the key is missing'
     )
-    expect(refused('informer.disk.metric_type', 'bytes')).toBe(
+    expect(errorFor('informer.disk.metric_type', 'bytes')).toBe(
       'informer.disk.metric_type: must be "freespace" or "reposize"'
     )
-    expect(refused('informer', undefined)).toBe('informer: no informers are passed')
-    expect(refused('monitor.pubsubmon', {})).toBe('monitor.pubsubmon.check_interval: the key is missing')
-    expect(refused('consensus', {})).toMatch(/^consensus: could not determine the consensus component/)
-    expect(refused('datastore', {})).toMatch(/^datastore: unknown datastore/)
-    expect(refused('datastore.pebble', {})).toMatch(/^datastore: unknown datastore/)
-    expect(refused('api', [])).toBe('api: expected an object, found a list')
-    expect(refused('cluster', undefined)).toBe('cluster: the section is missing')
+    expect(errorFor('informer', undefined)).toBe('informer: no informers are passed')
+    expect(errorFor('monitor.pubsubmon', {})).toBe('monitor.pubsubmon.check_interval: the key is missing')
+    expect(errorFor('consensus', {})).toMatch(/^consensus: could not determine the consensus component/)
+    expect(errorFor('datastore', {})).toMatch(/^datastore: unknown datastore/)
+    expect(errorFor('datastore.pebble', {})).toMatch(/^datastore: unknown datastore/)
+    expect(errorFor('api', [])).toBe('api: expected an object, found a list')
+    expect(errorFor('cluster', undefined)).toBe('cluster: the section is missing')
   })
 
   test('round-trips the Go Raft section and rejects the same values as the Go implementation', () => {
@@ -200,7 +200,7 @@ describe('service.json', () => {
   })
 
   test('reports all invalid values in one error', () => {
-    const message = refused('cluster', {
+    const message = errorFor('cluster', {
       secret,
       dial_peer_timeout: 3,
       replication_factor_min: -5,
@@ -228,28 +228,28 @@ describe('service.json', () => {
 
   test('never includes the secret or a password in an error message', () => {
     const hidden = 'a1'.repeat(31) + 'xy'
-    expect(refused('cluster.secret', hidden)).not.toContain('a1a1')
-    expect(refused('api.restapi.basic_auth_credentials', { user: ['hunter2'] })).not.toContain('hunter2')
+    expect(errorFor('cluster.secret', hidden)).not.toContain('a1a1')
+    expect(errorFor('api.restapi.basic_auth_credentials', { user: ['hunter2'] })).not.toContain('hunter2')
   })
 
   test('validates the metrics and tracing sections', () => {
-    expect(refused('observations.metrics', { enable_stats: true })).toBe(
+    expect(errorFor('observations.metrics', { enable_stats: true })).toBe(
       'observations.metrics.prometheus_endpoint: the key is missing'
     )
-    expect(refused('observations.metrics.enable_stats', 'yes')).toBe(
+    expect(errorFor('observations.metrics.enable_stats', 'yes')).toBe(
       'observations.metrics.enable_stats: expected true or false, found a string'
     )
-    expect(refused('observations.metrics.prometheus_endpoint', '127.0.0.1:8888')).toMatch(
+    expect(errorFor('observations.metrics.prometheus_endpoint', '127.0.0.1:8888')).toMatch(
       /^observations\.metrics\.prometheus_endpoint: "127\.0\.0\.1:8888" is not a multiaddress/
     )
-    expect(refused('observations.metrics.reporting_interval', '-1s')).toBe(
+    expect(errorFor('observations.metrics.reporting_interval', '-1s')).toBe(
       'observations.metrics.reporting_interval: must not be negative'
     )
-    expect(refused('observations.tracing', {})).toBe('observations.tracing.jaeger_agent_endpoint: the key is missing')
-    expect(refused('observations.tracing.sampling_prob', '0.3')).toBe(
+    expect(errorFor('observations.tracing', {})).toBe('observations.tracing.jaeger_agent_endpoint: the key is missing')
+    expect(errorFor('observations.tracing.sampling_prob', '0.3')).toBe(
       'observations.tracing.sampling_prob: expected a number, found a string'
     )
-    expect(refused('observations.tracing.sampling_prob', -0.1)).toBe(
+    expect(errorFor('observations.tracing.sampling_prob', -0.1)).toBe(
       'observations.tracing.sampling_prob: must not be negative'
     )
     const document = set(
@@ -276,11 +276,11 @@ describe('service.json', () => {
       'http://127.0.0.1:4318'
     )
     for (const wrong of ['127.0.0.1:4318', '/ip4/127.0.0.1/tcp/4318', 'grpc://127.0.0.1:4317', 'http://']) {
-      expect(refused('observations.tracing.otlp_endpoint', wrong)).toMatch(
+      expect(errorFor('observations.tracing.otlp_endpoint', wrong)).toMatch(
         /^observations\.tracing\.otlp_endpoint: must be/
       )
     }
-    expect(refused('observations.tracing.otlp_endpoint', 'http://ana:hunter2@127.0.0.1:4318')).toMatch(
+    expect(errorFor('observations.tracing.otlp_endpoint', 'http://ana:hunter2@127.0.0.1:4318')).toMatch(
       /^observations\.tracing\.otlp_endpoint: must not contain a user name or password(?!.*hunter2)/
     )
     expect(read(set('observations', undefined)).config.observations).toEqual(read(fresh()).config.observations)
@@ -320,7 +320,7 @@ describe('service.json', () => {
         '/ip4/127.0.0.1/tcp/5001'
       )
     }
-    expect(refused('ipfs_connector.ipfshttp.node_multiaddress', '')).toBe(
+    expect(errorFor('ipfs_connector.ipfshttp.node_multiaddress', '')).toBe(
       'ipfs_connector.ipfshttp.node_multiaddress: expected a multiaddress, found an empty string'
     )
   })
@@ -511,7 +511,7 @@ describe('environment variables', () => {
     )
   })
 
-  test('apply to components that run without a section, except the allocator and a connector that is not in use', () => {
+  test("apply even if the component's section is missing, except for the allocator and an unused connector", () => {
     const bare = ['ipfs_connector', 'pin_tracker', 'monitor', 'allocator'].reduce<JsonObject>(
       (document, name) => Object.fromEntries(Object.entries(document).filter(([key]) => key !== name)),
       fresh()
@@ -540,7 +540,7 @@ describe('environment variables', () => {
     ).toBeUndefined()
   })
 
-  test('are named in parse errors, which do not reveal their values', () => {
+  test('are named in parse errors, without their values', () => {
     expect(() => with_({ CLUSTER_PUBSUB_DFACTOR: 'four' })).toThrow('CLUSTER_PUBSUB_DFACTOR: expected an integer')
     expect(() => with_({ CLUSTER_FOLLOWERMODE: 'maybe' })).toThrow('CLUSTER_FOLLOWERMODE: expected true or false')
     expect(() => with_({ CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'hunter2' })).toThrow(

@@ -26,16 +26,16 @@ interface Outcome {
 }
 function read (document: JsonObject, environment: Record<string, string>): Outcome {
   const { config, document: complete, findings } = readConfig(document, environment, { peername: 'host' })
-  const told = (level: 'error' | 'warning'): readonly string[] =>
+  const messages = (level: 'error' | 'warning'): readonly string[] =>
     findings.all.filter((finding) => finding.level === level).map(findingText)
-  return { errors: told('error'), warnings: told('warning'), written: encodeConfig(config, complete) }
+  return { errors: messages('error'), warnings: messages('warning'), written: encodeConfig(config, complete) }
 }
 const withValue = (document: Json | undefined, [key, ...rest]: readonly string[], value: Json): Json =>
   key === undefined
     ? value
     : { ...document as JsonObject, [key]: withValue((document as JsonObject)[key], rest, value) }
 
-test('an empty Raft variable is rejected for a number, clears init_peerset, and keeps any other value from the file', () => {
+test('an empty Raft variable is an error for numeric keys, clears init_peerset, and is ignored for other keys', () => {
   const raft = { init_peerset: [testPeer(1).toString()], data_folder: 'log', heartbeat_timeout: '900ms' }
   const document = { ...unusual, consensus: { raft } }
   const before = read(document, {}).written

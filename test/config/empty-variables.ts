@@ -136,7 +136,7 @@ const apis = (names: string): readonly string[] => [
   ...under('CLUSTER_PINSVCAPI', names)
 ]
 
-/** Variables that keep the file's value when empty. */
+/** Variables that are ignored when empty, so the value from the configuration file applies. */
 export const kept: readonly string[] = [
   ...under(
     'CLUSTER',
@@ -161,7 +161,10 @@ export const kept: readonly string[] = [
   'CLUSTER_LEVELDB_FOLDER'
 ]
 
-/** Variables that clear the file's value when empty, with the dotted key and the resulting value. */
+/**
+ * Variables that clear the value from the configuration file when empty, each with its key path and the resulting
+ * value.
+ */
 export const emptied: Readonly<Record<string, readonly [key: string, value: Json]>> = {
   CLUSTER_ANNOUNCEMULTIADDRESS: ['cluster.announce_multiaddress', []],
   CLUSTER_NOANNOUNCEMULTIADDRESS: ['cluster.no_announce_multiaddress', []],
@@ -206,7 +209,10 @@ export const refused: readonly string[] = [
   ...under('CLUSTER_TRACING', 'ENABLETRACING JAEGERAGENTENDPOINT SAMPLINGPROB')
 ]
 
-/** Variables that only pinswarm has, classified by the same rules. */
+/**
+ * Variables that exist only in pinswarm: those that are ignored when empty (`kept`), and those that prevent startup
+ * (`refused`).
+ */
 export const ours = {
   kept: [
     'CLUSTER_SECRET',

@@ -126,7 +126,7 @@ test('an environment variable with an invalid value is named in the error', () =
 
 test('setting a key that has no effect causes one warning, even for a zero value', () => {
   const warnings = (environment: Record<string, string>): readonly string[] => {
-    const told: string[] = []
+    const messages: string[] = []
     decodeConfig(
       applyEnvironment(
         encodeConfig(defaultConfig({ peername: 'a', secret: 'ab'.repeat(32), ipfs: 'ipfshttp' })),
@@ -135,11 +135,11 @@ test('setting a key that has no effect causes one warning, even for a zero value
       {
         peername: 'a',
         warn: (message) => {
-          told.push(message)
+          messages.push(message)
         }
       }
     )
-    return told
+    return messages
   }
   expect(warnings({})).toEqual([])
   for (

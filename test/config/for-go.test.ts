@@ -108,7 +108,7 @@ test('every schema key either exists in the Go implementation or is marked as an
         ? [keyOf(property)]
         : []
     )
-  // Skip `helia` and `leveldb`, because the export rejects the former and replaces the latter as a whole.
+  // Skip two sections: the export to Go rejects `helia`, and replaces the whole `leveldb` section.
   const exported = sections.filter(({ path }) => !path.includes('helia') && !path.includes('leveldb'))
   expect(exported.flatMap(({ schema }) => wrong(schema))).toEqual([])
 })

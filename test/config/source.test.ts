@@ -15,23 +15,23 @@ test('parses and formats sizes with units', () => {
 })
 
 describe('remote configuration', () => {
-  const answer = (body: string, status = 200): { readonly fetch: typeof fetch } => ({
+  const respondWith = (body: string, status = 200): { readonly fetch: typeof fetch } => ({
     fetch: async () => await Promise.resolve(new Response(body, { status }))
   })
   test('is fetched from the source URL', async () => {
     expect(sourceOf({ Source: 'https://x/y' })).toBe('https://x/y')
-    expect(await fetchSource('https://x/y', answer('{"cluster": {}}'))).toEqual({ cluster: {} })
+    expect(await fetchSource('https://x/y', respondWith('{"cluster": {}}'))).toEqual({ cluster: {} })
   })
   test('is fetched with the credentials in the URL, and errors do not reveal them', async () => {
-    const asked: unknown[] = []
+    const requests: unknown[] = []
     const get = (body: string): { readonly fetch: typeof fetch } => ({
       fetch: async (address, init) => {
-        asked.push([address, new Headers(init?.headers).get('authorization')])
+        requests.push([address, new Headers(init?.headers).get('authorization')])
         return await Promise.resolve(new Response(body))
       }
     })
     await fetchSource('https://ana:s3c%20r%C3%A9t@x/y', get('{}'))
-    expect(asked).toEqual([['https://x/y', 'Basic YW5hOnMzYyByw6l0']])
+    expect(requests).toEqual([['https://x/y', 'Basic YW5hOnMzYyByw6l0']])
     await expect(fetchSource('https://ana:s3cret@x/y', get('{'))).rejects.toThrow(/^https:\/\/x\/y: not valid JSON/)
     await expect(
       fetchSource('https://ana:s3cret@x/y', { fetch: async () => await Promise.reject(new TypeError('refused')) })
@@ -39,15 +39,15 @@ describe('remote configuration', () => {
   })
   test('reports invalid URLs, failed requests and invalid documents', async () => {
     expect(() => sourceOf({ source: 'ipfs://x' })).toThrow('source: must be an http or https URL')
-    await expect(fetchSource('http://x/y', answer('gone', 404))).rejects.toThrow('unsuccessful request (404): gone')
-    await expect(fetchSource('http://x/y', answer('{"source": "http://z"}'))).rejects.toThrow(
+    await expect(fetchSource('http://x/y', respondWith('gone', 404))).rejects.toThrow('unsuccessful request (404): gone')
+    await expect(fetchSource('http://x/y', respondWith('{"source": "http://z"}'))).rejects.toThrow(
       'a sourced configuration cannot point to another source'
     )
-    await expect(fetchSource('http://x/y', answer('{'))).rejects.toThrow('http://x/y: not valid JSON')
-    await expect(fetchSource('http://x/y', answer('[]'))).rejects.toThrow('expected an object, found a list')
+    await expect(fetchSource('http://x/y', respondWith('{'))).rejects.toThrow('http://x/y: not valid JSON')
+    await expect(fetchSource('http://x/y', respondWith('[]'))).rejects.toThrow('expected an object, found a list')
     await expect(fetchSource('http://x/y', { fetch: async () => await Promise.reject(new TypeError('refused')) }))
       .rejects.toThrow('could not fetch configuration from source: http://x/y')
-    await expect(fetchSource('http://x/y', answer('x'.repeat(5 * 2 ** 20)))).rejects.toThrow('is larger than')
+    await expect(fetchSource('http://x/y', respondWith('x'.repeat(5 * 2 ** 20)))).rejects.toThrow('is larger than')
   })
   test('reports invalid JSON by position, without quoting the text', () => {
     expect(() => parseDocument('{"secret": "abcdef" oops', 'service.json')).toThrow(

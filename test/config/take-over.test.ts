@@ -5,7 +5,7 @@ import { reloadConfig } from '../../src/config/take-over.ts'
 import { testPeer } from '../contract/values.ts'
 
 const running = defaultConfig({ peername: 'alpha', secret: 'ab'.repeat(32), ipfs: 'helia' })
-const withLogins = (config: Config, ana: string | null): Config => {
+const withCredentials = (config: Config, ana: string | null): Config => {
   const { restapi, pinsvcapi } = config.api
   if (restapi === undefined || pinsvcapi === undefined) throw new Error('no APIs')
   return {
@@ -19,8 +19,8 @@ const withLogins = (config: Config, ana: string | null): Config => {
 }
 
 test('reloading applies trusted peers and credentials, and lists the keys that need a restart', () => {
-  const before = withLogins(running, 'old')
-  const changed = withLogins({
+  const before = withCredentials(running, 'old')
+  const changed = withCredentials({
     ...before,
     cluster: {
       ...before.cluster,
@@ -41,7 +41,7 @@ test('reloading applies trusted peers and credentials, and lists the keys that n
 })
 
 test('reloading never enables or disables authentication, and never removes an API', () => {
-  const [open, closed] = [withLogins(running, null), withLogins(running, 'old')]
+  const [open, closed] = [withCredentials(running, null), withCredentials(running, 'old')]
   for (const [before, after] of [[open, closed], [closed, open]] as const) {
     expect(reloadConfig(before, after)).toEqual({
       config: before,

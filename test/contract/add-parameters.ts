@@ -26,8 +26,8 @@ const raw = '{"name":"a.txt","cid":"bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5b
 const x = 'QmULKig5Fxrs2sC4qt9nNduucXfb92AFYQ6Hi3YRqDmrYC'
 
 /**
- * Query strings that the API accepts with status 200, and the expected response lines. Each creates one pin, unless its
- * `pin` is 'none'.
+ * Query strings that the API accepts with status 200, and the expected response lines. The optional third element holds
+ * the expected fields of the pin, or 'none' if no pin is created.
  */
 const accepted: ReadonlyArray<readonly [query: string, lines: readonly string[], pin?: Partial<Pin> | 'none']> = [
   ['', [v0]],
@@ -93,7 +93,7 @@ const failing: ReadonlyArray<readonly [query: string, error: string]> = [
 ]
 
 /** Query strings that the API rejects with status 400, without adding anything. */
-const refused: ReadonlyArray<readonly [query: string, message: string]> = [
+const rejected: ReadonlyArray<readonly [query: string, message: string]> = [
   ['format=zip', 'format parameter is invalid'],
   ['layout=flat', 'layout parameter is invalid'],
   ['cid-version=x', 'parameter cid-version invalid'],
@@ -147,7 +147,7 @@ const linesOf = (text: string): readonly string[] =>
   text.trim().split('\n').filter((line) => line !== '').map((line) => line.replace(/,"allocations":\[[^\]]*\]/, ''))
 const message = (text: string): unknown => (JSON.parse(text) as { readonly message: string }).message
 
-/** Runs the add contract tests through one transport to the API. */
+/** Runs the `POST /add` contract tests, using `upload` to send the requests. */
 export function addContract (upload: Upload): void {
   const peerAlone = async (): Promise<Peer> => (await runningCluster(1)).at(0).peer
   const pinsOf = async (peer: Peer): Promise<readonly Pin[]> => await collect(peer.pins())
@@ -181,7 +181,7 @@ export function addContract (upload: Upload): void {
     expect(await pinsOf(peer)).toEqual([])
   })
 
-  it.each(refused)('rejects %s', async (query, text) => {
+  it.each(rejected)('rejects %s', async (query, text) => {
     const peer = await peerAlone()
     const response = await upload(peer, query, multipart, hello)
     expect([response.status, message(response.text)]).toEqual([400, text])

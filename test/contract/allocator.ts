@@ -50,7 +50,7 @@ export function allocatorContract (name: string, open: () => Allocator): void {
       expect(open().allocate(request({ current }))).toEqual(current)
     })
 
-    it('replaces unavailable peers and lists the peers that it keeps first', () => {
+    it('replaces unavailable peers, and lists the remaining current peers first', () => {
       const chosen = ids(open().allocate(request({ current: [testPeer(9), testPeer(4)] })))
       expect(chosen).toHaveLength(3)
       expect(chosen[0]).toBe(String(testPeer(4)))
@@ -99,7 +99,7 @@ export function allocatorContract (name: string, open: () => Allocator): void {
       expect(chosen).toEqual(ids([testPeer(2), testPeer(3)]))
     })
 
-    it('reports the shortfall if the minimum cannot be met', () => {
+    it('throws a "not enough peers" error if the minimum cannot be met', () => {
       expect(() =>
         open().allocate(
           request({

@@ -7,7 +7,6 @@ import type { Block } from '../../src/ipfs/ipfs.ts'
 import { numberedBlock } from './numbered-block.ts'
 import { collect } from './values.ts'
 
-/** Re-exported for convenience. */
 export { numberedBlock }
 
 const numberedBlocks = async (count: number, size?: number): Promise<Block[]> =>
@@ -120,7 +119,7 @@ export function blockStorageContract (name: string, create: (storageMax?: bigint
       }
       expect(gone.sort()).toEqual(blocks.map(({ cid }) => cid.toString()).sort())
       expect([await storage.size(), await names(storage)]).toEqual([0n, []])
-      // With IndexedDB, each of the 2,300 deletions is a transaction of its own.
+      // The long timeout is for IndexedDB, where each of the 2,300 deletions is a separate transaction.
     }, 120_000)
 
     it('behaves like a Map under random operations', async () => {

@@ -1,4 +1,6 @@
-/** Tests which kubo nodes an embedded store connects to, and when. */
+/**
+ * Tests that a peer with an embedded store connects to the kubo nodes of Go peers, so that they can fetch its blocks.
+ */
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect, it } from 'vitest'
 import { silentLogger } from '../../../src/component.ts'
@@ -40,7 +42,10 @@ interface GoMember {
   readonly ping: () => Promise<void>
 }
 
-/** Creates a mock peer with a kubo node, by default a Go peer. Each `ping` call publishes one ping. */
+/**
+ * Creates a mock peer that has a kubo node and, by default, reports Go's version. Each call to the returned `ping`
+ * publishes one ping metric.
+ */
 async function goMember (
   cluster: TestCluster,
   number: number,
@@ -53,7 +58,7 @@ async function goMember (
   const transport = cluster.network.join(testPeer(number))
   const ipfsId = testPeer(1000 + number)
   const address = multiaddr(`/ip4/${announces ? '10.0.0.1' : '127.0.0.1'}/tcp/4001/p2p/${ipfsId.toString()}`)
-  let asked = 0
+  let idRequests = 0
   await transport.start()
   await serveRpc({
     transport,
@@ -63,7 +68,7 @@ async function goMember (
     handlers: {
       'Cluster.Version': async () => version,
       'Cluster.ID': async () => {
-        asked++
+        idRequests++
         return {
           id: transport.peerId,
           addresses: [],
@@ -89,10 +94,10 @@ async function goMember (
       })
     )
   }
-  return { address: address.toString(), asked: () => asked, ping }
+  return { address: address.toString(), asked: () => idRequests, ping }
 }
 
-it('serves blocks to the kubo of a Go peer from the first pin allocated to that peer until it leaves', async () => {
+it("serves blocks to a Go peer's kubo once a pin is allocated to that peer, and stops when the peer leaves", async () => {
   const cluster = new TestCluster()
   const { member, fed } = await feeding(cluster)
   const [one, other] = [await goMember(cluster, 101), await goMember(cluster, 102, { announces: false })]
@@ -114,7 +119,7 @@ it('serves blocks to the kubo of a Go peer from the first pin allocated to that 
   expect([one.asked(), other.asked()]).toEqual([1, 1])
 })
 
-it('serves blocks to the kubo of a Go peer whose pins were allocated before it was discovered', async () => {
+it("serves blocks to a Go peer's kubo if the pin was allocated before that peer was discovered", async () => {
   const cluster = new TestCluster()
   const { member, fed } = await feeding(cluster)
   await member.peer.consensus.log.put({ ...pinOf(1), allocations: [testPeer(101)] })
@@ -127,19 +132,19 @@ it('serves blocks to the kubo of a Go peer whose pins were allocated before it w
   expect(fed()).toHaveLength(2)
 })
 
-it('does not connect to the kubo of a pinswarm peer, and requests its ID only if its ping does not show that it runs pinswarm', async () => {
+it('does not connect to the kubo of a pinswarm peer, and skips the ID request if the ping identifies it as pinswarm', async () => {
   const cluster = new TestCluster()
   const { member, fed } = await feeding(cluster)
   const version = '1.1.6+pinswarm.0.1.0'
-  const [old, tab, ours] = [
+  const [old, tab, current] = [
     await goMember(cluster, 101, { version }),
     await goMember(cluster, 102, { version, ping: { light: true } }),
     await goMember(cluster, 103, { version, ping: { instance: 'one' } })
   ]
   await cluster.network.connectAll()
-  for (const { ping } of [old, tab, ours]) await ping()
+  for (const { ping } of [old, tab, current]) await ping()
   await member.peer.consensus.log.put({ ...pinOf(1), replicationFactorMin: -1, replicationFactorMax: -1 })
   await cluster.clock.advance(5_000)
-  expect([old.asked(), tab.asked(), ours.asked()]).toEqual([1, 0, 0])
+  expect([old.asked(), tab.asked(), current.asked()]).toEqual([1, 0, 0])
   expect(fed()).toEqual([])
 })

@@ -13,7 +13,7 @@ const peerWith = (
     typeof repoGcHere
   >[0]
 
-it('reads all keys from IPFS eagerly and loses none, however slowly the report is read', async () => {
+it('reads all garbage collection results from IPFS without waiting for a slow reader, and loses none', async () => {
   let freed = 0
   const report = repoGcHere(peerWith(async function* () {
     while (freed < count) yield { key: testCid(freed++), error: freed === 7 ? 'busy' : '' }

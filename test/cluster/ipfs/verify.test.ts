@@ -24,12 +24,15 @@ async function tree (name: string): Promise<readonly [root: Block, ...leaves: Bl
   return [{ cid: CID.createV1(dagCbor.code, await sha256.digest(bytes)), bytes }, ...leaves]
 }
 
-/** Creates a peer that holds the named pins. `others` selects the pins that it can fetch from other peers. */
-async function open (names: readonly string[], others: (name: string) => boolean = () => true) {
+/**
+ * Creates a peer that holds one pin per name. `isFetchable` returns true for the pins whose blocks can be fetched from
+ * other peers.
+ */
+async function open (names: readonly string[], isFetchable: (name: string) => boolean = () => true) {
   const trees = new Map(await Promise.all(names.map(async (name) => [name, await tree(name)] as const)))
   const elsewhere = new Map(
     [...trees].flatMap(([name, blocks]) =>
-      others(name) ? blocks.map(({ cid, bytes }) => [cid.toString(), bytes] as const) : []
+      isFetchable(name) ? blocks.map(({ cid, bytes }) => [cid.toString(), bytes] as const) : []
     )
   )
   const fetched: CID[] = []
@@ -50,7 +53,7 @@ async function open (names: readonly string[], others: (name: string) => boolean
     await connector.pin(pin)
   }
   connector.calls.length = 0
-  const parts = {
+  const components = {
     self,
     connector,
     tracker,
@@ -62,11 +65,11 @@ async function open (names: readonly string[], others: (name: string) => boolean
     fetched,
     cidOf: (name: string) => trees.get(name)?.[0].cid ?? CID.parse(''),
     blocksOf: (name: string) => trees.get(name) ?? [],
-    steps: (options: VerifyOptions) => verifyPins(parts, options),
+    steps: (options: VerifyOptions) => verifyPins(components, options),
     verify: async (
       options?: VerifyOptions
     ): Promise<{ readonly found: ReadonlyArray<Omit<PinCheck, 'cid'>>, readonly last: VerifyProgress | undefined }> => {
-      const steps = await collect(verifyPins(parts, options))
+      const steps = await collect(verifyPins(components, options))
       const found = steps.flatMap((step) => 'pin' in step ? [step.pin] : []).map((
         { name, status, missing, mended, error }
       ) => ({ name, status, missing, mended, error }))
@@ -84,8 +87,8 @@ type Opened = Awaited<ReturnType<typeof open>>
  * Creates a peer with four pins: `whole` is intact, `unpinned` is no longer pinned in IPFS, `hollow` is pinned but
  * lacks its leaves, and `gone` is unpinned and lacks its leaves.
  */
-async function damaged (others?: (name: string) => boolean): Promise<Opened> {
-  const peer = await open(['whole', 'unpinned', 'gone', 'hollow'], others)
+async function damaged (isFetchable?: (name: string) => boolean): Promise<Opened> {
+  const peer = await open(['whole', 'unpinned', 'gone', 'hollow'], isFetchable)
   peer.connector.losePin(peer.cidOf('unpinned'))
   peer.connector.losePin(peer.cidOf('gone'))
   for (const name of ['gone', 'hollow']) {

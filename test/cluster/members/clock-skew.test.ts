@@ -1,6 +1,6 @@
 /**
- * Tests peers whose clocks are minutes off: no pin is removed early, and every peer reports which peer has the wrong
- * clock.
+ * Tests peers whose clocks are wrong by several minutes. No pin may expire early, and every peer must report which peer
+ * has the wrong clock.
  */
 import { expect, it } from 'vitest'
 import type { Clock } from '../../../src/component.ts'
@@ -10,7 +10,7 @@ import { runningCluster, TestCluster } from '../test-cluster.ts'
 
 const minute = 60_000
 
-/** Starts a cluster whose peers' clocks are ahead by the given numbers of ms. */
+/** Starts a cluster with one peer per argument. Each argument is how far that peer's clock is ahead, in ms. */
 async function clusterWith (...ahead: readonly number[]): Promise<TestCluster> {
   const cluster = new TestCluster()
   for (const lead of ahead) {
@@ -30,7 +30,7 @@ async function clusterWith (...ahead: readonly number[]): Promise<TestCluster> {
 }
 
 const clockAlerts = ({ peer }: Member): readonly string[] =>
-  peer.alerts().filter(({ name }) => name === 'clock').map(({ peer: whose, value }) => `${whose.toString()}: ${value}`)
+  peer.alerts().filter(({ name }) => name === 'clock').map(({ peer: source, value }) => `${source.toString()}: ${value}`)
 
 it('a peer whose clock is ahead removes no pin early and reports its own skew', async () => {
   const cluster = await clusterWith(20 * minute, 0, 0)
@@ -115,14 +115,14 @@ it('a lone peer removes expired pins', async () => {
 
 it('raises no clock alert when a browser tab is hidden, shown again and then closed', async () => {
   const cluster = new TestCluster()
-  let least = 0
+  let minTtl = 0
   cluster.create({ stateSyncInterval: 5000 })
   cluster.create({ stateSyncInterval: 5000 })
-  const tab = cluster.create({ lightPeer: { keepEverywhere: true }, leastMetricTtl: () => least })
+  const tab = cluster.create({ lightPeer: { keepEverywhere: true }, leastMetricTtl: () => minTtl })
   await cluster.start()
   await cluster.clock.advance(minute)
-  for (const life of [180_000, 0]) {
-    least = life
+  for (const ttl of [180_000, 0]) {
+    minTtl = ttl
     await tab.peer.announce()
     await cluster.clock.advance(minute)
   }

@@ -9,24 +9,24 @@ import { runningCluster } from '../test-cluster.ts'
 
 const minute = 60_000
 const identityAlerts = ({ peer }: Member): readonly string[] =>
-  peer.alerts().filter(({ name }) => name === 'identity').map(({ peer: whose, value }) =>
-    `${whose.toString()}: ${value}`
+  peer.alerts().filter(({ name }) => name === 'identity').map(({ peer: source, value }) =>
+    `${source.toString()}: ${value}`
   )
 
 it('all peers raise an alert for a duplicated identity, including the affected peer', async () => {
   const cluster = await runningCluster(3)
   const [copied, ...others] = cluster.members
-  if (copied === undefined) throw new Error('three members run')
+  if (copied === undefined) throw new Error('expected three peers')
   const copy = createRpcClient({ transport: copied.transport, local: {}, clock: cluster.clock })
-  const ask = async (): Promise<readonly boolean[]> =>
+  const checkDuplicate = async (): Promise<readonly boolean[]> =>
     await Promise.all(others.map(async ({ id }) => await copy.call(id, 'PeerMonitor.IsDoubled', 'the copy')))
-  expect(await ask()).toEqual([false, false])
+  expect(await checkDuplicate()).toEqual([false, false])
   await cluster.clock.advance(minute)
-  expect(await ask()).toEqual([true, true])
+  expect(await checkDuplicate()).toEqual([true, true])
   await cluster.clock.advance(minute)
-  const sentence =
+  const expectedAlert =
     `${copied.id.toString()}: another machine uses the same identity: one configuration folder is a copy of the other`
-  for (const member of cluster.members) expect(identityAlerts(member)).toEqual([sentence])
+  for (const member of cluster.members) expect(identityAlerts(member)).toEqual([expectedAlert])
 })
 
 it('raises no duplicate identity alert for peers that keep running or restart', async () => {

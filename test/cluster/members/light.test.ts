@@ -1,4 +1,7 @@
-/** Tests light peers among full peers. They are regular peers, but their copies do not count as replicas. */
+/**
+ * Tests light peers (browser tabs) in a cluster of full peers. Light peers are regular members, but their copies do not
+ * count as replicas.
+ */
 import { describe, expect, it } from 'vitest'
 import { waitForStatus } from '../../../src/api/client/wait.ts'
 import { globalPinInfoToJson } from '../../../src/api/json/status.ts'
@@ -54,7 +57,7 @@ describe('a light peer', () => {
     expect(allocations.map(String)).toContain(cluster.at(2).id.toString())
   })
 
-  it('is omitted from the status of pins that a full peer holds, if it closes without notice', async () => {
+  it("is omitted from a pin's status after it closes unexpectedly, if a full peer also holds the pin", async () => {
     const cluster = await clusterWithTab({ monitorPingInterval: 600_000, allowLightPeers: true })
     const [{ peer }, tab] = [cluster.at(0), cluster.at(2)]
     await peer.pin(testCid(1))
@@ -93,7 +96,7 @@ describe('a light peer', () => {
         )
       ).toSorted()
     ).toEqual(servers)
-    // Only the tab holds this pin.
+    // The tab stays in the status of pin 2, because no other peer holds that pin.
     expect(listed.get(testCid(2).toString())).toHaveLength(3)
     await expect(waitForStatus(async () => await status(2), 'pinned', { clock: cluster.clock })).rejects.toThrow(
       'error has occurred'
@@ -118,25 +121,25 @@ it('a peer that announces its departure is dropped before its regular ping would
   const [{ peer }, tab] = [cluster.at(0), cluster.at(2)]
   await tab.peer.announce({ isLeaving: true })
   await cluster.clock.advance(15_000)
-  expect(peer.metrics('ping').map(({ peer: whose }) => whose.toString())).not.toContain(tab.id.toString())
+  expect(peer.metrics('ping').map(({ peer: source }) => source.toString())).not.toContain(tab.id.toString())
   expect(peer.metrics('ping')).toHaveLength(2)
 })
 
 it('a tab whose timers are throttled publishes pings with a longer TTL', async () => {
-  let least = 0
+  let minTtl = 0
   const cluster = new TestCluster()
   cluster.create()
   const tab = cluster.create({
     lightPeer: { keepEverywhere: true },
     monitorPingInterval: 10_000,
-    leastMetricTtl: () => least
+    leastMetricTtl: () => minTtl
   })
   await cluster.start()
   const left = (): number =>
     Number((cluster.at(0).peer.metrics('ping').find(({ peer }) => peer.equals(tab.id))?.expire ?? 0n) / 1_000_000n)
     - cluster.clock.now()
   expect(left()).toBeLessThanOrEqual(20_000)
-  least = 180_000
+  minTtl = 180_000
   await tab.peer.announce()
   await cluster.until(() => {
     expect(left()).toBeGreaterThan(150_000)

@@ -1,4 +1,7 @@
-/** Tests the peer states: present, awaited, silent and gone. */
+/**
+ * Tests the states in the member list (`present`, `awaited`, `silent`, `gone`) as peers connect, disconnect and
+ * restart.
+ */
 import type { PeerId } from '@libp2p/interface'
 import { expect, it, vi } from 'vitest'
 import { decodeMember, encodeMember } from '../../../src/cluster/members/member-records.ts'
@@ -11,7 +14,7 @@ import { runningCluster, seeded, TestCluster } from '../test-cluster.ts'
 
 const day = 24 * 3_600_000
 
-/** Returns the other peers as this peer sees them. */
+/** Returns the name, state and kind of every other peer in the given peer's member list. */
 const seenBy = (
   { peer, id }: Running
 ): ReadonlyArray<readonly [name: string, state: Member['state'], kind: Member['kind']]> =>
@@ -44,7 +47,7 @@ it('marks a disconnected full peer as "silent" with its last-seen time, and as "
   expect(lastSeen).toBeGreaterThan(left - 16_000)
   expect(lastSeen).toBeLessThanOrEqual(left)
   await cluster.clock.advance(40_000)
-  // The Go-compatible peerset no longer includes the peer.
+  // The Go-compatible peerset has dropped the peer by now, but the member list still includes it.
   expect((await one.peer.consensus.peerset.peers()).map(String)).not.toContain(lost.id.toString())
   expect(seenBy(one)).toContainEqual(['peer-3', 'silent', 'server'])
   cluster.network.heal()

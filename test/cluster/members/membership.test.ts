@@ -50,7 +50,7 @@ describe('cluster peers', () => {
     const [address] = cluster.at(0).transport.addresses()
     if (address === undefined) throw new Error('no address')
     await newcomer.peer.join(address)
-    // A fake ping makes the peer known immediately.
+    // `join` records a placeholder ping metric, so the contacted peer is known immediately.
     expect(texts(newcomer.peer.metrics('ping').map(({ peer }) => peer))).toContain(cluster.at(0).id.toString())
     await cluster.until(async () => {
       for (const { peer } of cluster.members) expect(await collect(peer.peers())).toHaveLength(3)
@@ -110,12 +110,12 @@ describe('cluster peers', () => {
   it('build the connectivity graph even if one peer hangs', async () => {
     const cluster = await runningCluster(3)
     const [one, other, hanging] = [cluster.at(0), cluster.at(1), cluster.at(2)]
-    const answer = Promise.withResolvers<readonly PeerId[]>()
-    hanging.peer.consensus.peerset.peers = () => answer.promise
-    const asking = one.peer.graph()
+    const pendingPeers = Promise.withResolvers<readonly PeerId[]>()
+    hanging.peer.consensus.peerset.peers = () => pendingPeers.promise
+    const pendingGraph = one.peer.graph()
     await cluster.clock.advance(60_000)
-    const { clusterLinks } = await asking
-    answer.resolve([])
+    const { clusterLinks } = await pendingGraph
+    pendingPeers.resolve([])
     expect([one, other, hanging].map(({ id }) => texts(clusterLinks.get(id.toString()) ?? []))).toEqual([
       [other.id.toString()],
       [one.id.toString()],
@@ -137,7 +137,7 @@ describe('cluster peers', () => {
     expect([...(await cluster.at(1).peer.repoGc({ local: true })).keys()]).toEqual([cluster.at(1).id.toString()])
   })
 
-  it.each([['after joining', 0], ['although they meet long after they started', 60_000]])(
+  it.each([['after joining', 0], ['when they connect long after startup', 60_000]])(
     'connect their IPFS nodes to each other %s',
     async (_when, alone) => {
       const cluster = new TestCluster()
@@ -320,7 +320,7 @@ describe('a peer', () => {
     })
   })
 
-  it('stops during pending work, can be stopped twice and leaves no timers', async () => {
+  it('stops while work is pending and leaves no timers behind', async () => {
     const cluster = await runningCluster(2)
     cluster.at(0).connector.before('pin', () => new Promise<void>(() => {}))
     await cluster.at(0).peer.pin(testCid(1))
@@ -457,21 +457,21 @@ describe('a peer', () => {
     }, 2_000)
   })
 
-  it('publishes its free space after the configured number of changes, with one IPFS request at a time', async () => {
+  it('republishes its free space after the configured number of pins, with at most one IPFS request in flight', async () => {
     const cluster = await runningCluster(1, { informerTriggerInterval: 3 })
     const { peer, connector } = cluster.at(0)
-    const asked = (): number => connector.calls.filter((call) => call === 'repoStat').length
-    const before = asked()
+    const repoStatCalls = (): number => connector.calls.filter((call) => call === 'repoStat').length
+    const before = repoStatCalls()
     connector.before('repoStat', () => cluster.clock.sleep(5_000))
     for (const number of [1, 2, 3]) await peer.pin(testCid(number))
     await cluster.until(() => {
-      expect(asked()).toBe(before + 1)
+      expect(repoStatCalls()).toBe(before + 1)
     }, 2_000)
     for (let number = 4; number <= 20; number++) await peer.pin(testCid(number))
     await cluster.clock.advance(1_000)
-    expect(asked()).toBe(before + 1)
+    expect(repoStatCalls()).toBe(before + 1)
     await cluster.until(() => {
-      expect(asked()).toBe(before + 2)
+      expect(repoStatCalls()).toBe(before + 2)
     }, 5_000)
   })
 })

@@ -21,26 +21,26 @@ function setUp (
   const me = testPeer(100)
   const hub = testPeer(101)
   const clock = new ManualClock()
-  const near = new Map(options.isAlone === true ? [] : [[hub.toString(), hub]])
+  const connected = new Map(options.isAlone === true ? [] : [[hub.toString(), hub]])
   const dialled: string[] = []
   const remembered: string[] = []
-  const asked: string[] = []
-  const parts = {
+  const queried: string[] = []
+  const components = {
     self: me,
     clock,
     random: () => 0.5,
     log: silentLogger.forComponent('cluster'),
     transport: {
-      connectedPeers: () => [...near.values()],
+      connectedPeers: () => [...connected.values()],
       connect: async (peer: PeerId) => {
         dialled.push(peer.toString())
         if (options.refused === true) throw new Error('refused')
-        near.set(peer.toString(), peer)
+        connected.set(peer.toString(), peer)
         return peer
       }
     },
     monitor: {
-      latestValid: () => [me, ...near.values(), ...options.members].map((peer) => ({ peer }) as Metric),
+      latestValid: () => [me, ...connected.values(), ...options.members].map((peer) => ({ peer }) as Metric),
       latestPing: (peer: PeerId) => ({
         peerName: '',
         ipfsAddresses: [],
@@ -49,36 +49,36 @@ function setUp (
     },
     rpc: {
       call: async (peer: PeerId) => {
-        asked.push(peer.toString())
+        queried.push(peer.toString())
         return { clusterPeersAddresses: [...options.members, testPeer(55)].map(addressOf) }
       }
     }
   } as unknown as ConstructorParameters<typeof PeerDiscovery>[0] & PeerContext
-  const introductions = new PeerDiscovery(parts, {
+  const discovery = new PeerDiscovery(components, {
     remember: async (addresses) => {
       remembered.push(...addresses.map(String))
     }
   })
-  return { introductions, clock, dialled, remembered, asked, hub }
+  return { discovery, clock, dialled, remembered, queried, hub }
 }
 
 describe('peer discovery', () => {
-  it('queries a connected peer, stores only the addresses of peers that pinged, and dials them', async () => {
-    const { introductions, dialled, remembered, asked, hub } = setUp({ members: [testPeer(2), testPeer(3)] })
-    await introductions.round()
-    expect(asked).toEqual([hub.toString()])
+  it('requests addresses from a connected peer, then stores and dials only those of peers that sent a ping', async () => {
+    const { discovery, dialled, remembered, queried, hub } = setUp({ members: [testPeer(2), testPeer(3)] })
+    await discovery.round()
+    expect(queried).toEqual([hub.toString()])
     expect(remembered).toEqual([testPeer(2), testPeer(3)].map((peer) => addressOf(peer).toString()))
     expect(dialled).toEqual([testPeer(2), testPeer(3)].map(String))
-    await introductions.round()
+    await discovery.round()
     expect(dialled).toHaveLength(2)
-    expect(asked).toHaveLength(1)
+    expect(queried).toHaveLength(1)
   })
 
   it('retries unreachable peers with exponential backoff', async () => {
-    const { introductions, clock, dialled } = setUp({ members: [testPeer(2)], refused: true })
+    const { discovery, clock, dialled } = setUp({ members: [testPeer(2)], refused: true })
     const counts: number[] = []
     for (let second = 0; second < 16; second++) {
-      await introductions.round()
+      await discovery.round()
       counts.push(dialled.length)
       await clock.advance(1000)
     }
@@ -86,38 +86,38 @@ describe('peer discovery', () => {
   })
 
   it('retries on schedule even if the clock is set back', async () => {
-    const { introductions, clock, dialled } = setUp({ members: [testPeer(2)], refused: true })
-    await introductions.round()
+    const { discovery, clock, dialled } = setUp({ members: [testPeer(2)], refused: true })
+    await discovery.round()
     const { now } = clock
     clock.now = () => now() - 3_600_000
     await clock.advance(60_000)
-    await introductions.round()
+    await discovery.round()
     expect(dialled).toHaveLength(2)
   })
 
   it('does not dial light peers', async () => {
     const [full, tab] = [testPeer(2), testPeer(300)]
-    const { introductions, dialled, remembered } = setUp({ members: [full, tab], light: [tab] })
-    await introductions.round()
+    const { discovery, dialled, remembered } = setUp({ members: [full, tab], light: [tab] })
+    await discovery.round()
     expect(dialled).toEqual([full.toString()])
     expect(remembered).toEqual([addressOf(full).toString()])
   })
 
   it('dials a limited number of peers per round until all have been tried', async () => {
     const members = Array.from({ length: 100 }, (_, index) => testPeer(index + 200))
-    const { introductions, clock, dialled } = setUp({ members, refused: true })
-    await introductions.round()
+    const { discovery, clock, dialled } = setUp({ members, refused: true })
+    await discovery.round()
     expect(dialled).toHaveLength(16)
     for (let second = 0; second < 6; second++) {
       await clock.advance(1000)
-      await introductions.round()
+      await discovery.round()
     }
     expect(new Set(dialled)).toEqual(new Set(members.map(String)))
   })
 
   it('neither queries nor dials while no peer is connected', async () => {
-    const { introductions, dialled, asked } = setUp({ members: [testPeer(2)], isAlone: true })
-    await introductions.round()
-    expect([dialled, asked]).toEqual([[], []])
+    const { discovery, dialled, queried } = setUp({ members: [testPeer(2)], isAlone: true })
+    await discovery.round()
+    expect([dialled, queried]).toEqual([[], []])
   })
 })

@@ -147,7 +147,7 @@ describe('adding content to a cluster', () => {
     }
   })
 
-  it('removes the shards of an aborted add, except shards that another peer has added in the meantime', async () => {
+  it('unpins the shards of an aborted add, unless another peer has added the same content in the meantime', async () => {
     const cluster = await runningCluster(2, { replicationFactorMin: 1, replicationFactorMax: 1 })
     const [one, other] = [cluster.at(0).peer, cluster.at(1).peer]
     const options: AddOptions = { shard: true, pin: { ...defaultPinOptions, shardSize: 600_000 } }
@@ -197,7 +197,7 @@ describe('adding content to a cluster', () => {
       }
     }
     const cases = [
-      // Content pinned everywhere has no minimum replication factor, but it still needs two copies.
+      // Content that is pinned on all peers has no minimum replication factor, but the add still requires two copies.
       { members: 3, replicationFactorMin: -1, replicationFactorMax: -1, copies: undefined },
       { members: 2, replicationFactorMin: -1, replicationFactorMax: -1, copies: '1 of at least 2' },
       { members: 3, replicationFactorMin: 2, replicationFactorMax: 3, copies: undefined },
@@ -254,7 +254,7 @@ describe('adding content to a cluster', () => {
     )
   })
 
-  it('fails with a clear error until the local IPFS has responded', async () => {
+  it('fails with a "not ready" error if the local IPFS node has not responded yet', async () => {
     const cluster = new TestCluster()
     const { id, peer, connector } = cluster.create()
     connector.fail('id', new Error('no IPFS'))

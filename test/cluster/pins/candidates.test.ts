@@ -9,7 +9,7 @@ import { InsufficientAllocationsError } from '../../../src/errors.ts'
 import { testCid, testMetric, testPeer, testPeers } from '../../contract/values.ts'
 import { repinning, runningCluster, TestCluster } from '../test-cluster.ts'
 
-function keptLog (): { readonly logger: ComponentLogger, readonly warnings: string[] } {
+function recordingLogger (): { readonly logger: ComponentLogger, readonly warnings: string[] } {
   const warnings: string[] = []
   const write = (): void => {}
   return {
@@ -29,9 +29,9 @@ function keptLog (): { readonly logger: ComponentLogger, readonly warnings: stri
 
 it('explains for every known peer why it can or cannot hold the pin', async () => {
   const cluster = new TestCluster()
-  const { logger, warnings } = keptLog()
+  const { logger, warnings } = recordingLogger()
   const tags = { group: 'default', region: 'eu' }
-  const asked = cluster.create({
+  const local = cluster.create({
     tags,
     peername: 'asked',
     pinOnlyOnTrustedPeers: true,
@@ -47,27 +47,27 @@ it('explains for every known peer why it can or cannot hold the pin', async () =
   await cluster.start(cluster.members.filter((member) => member !== full))
   await full.peer.start()
   await cluster.network.connectAll()
-  await asked.peer.pin(testCid(1), { replicationFactorMin: 1, replicationFactorMax: 1, userAllocations: [asked.id] })
+  await local.peer.pin(testCid(1), { replicationFactorMin: 1, replicationFactorMax: 1, userAllocations: [local.id] })
   cluster.network.partition([lost.id])
   await cluster.until(() => {
-    const alive = asked.peer.metrics('ping').map(({ peer }) => peer.toString())
+    const alive = local.peer.metrics('ping').map(({ peer }) => peer.toString())
     expect([alive.includes(full.id.toString()), alive.includes(lost.id.toString())]).toEqual([true, false])
-    expect(asked.peer.metrics('freespace').some(({ peer }) => peer.equals(lost.id))).toBe(false)
+    expect(local.peer.metrics('freespace').some(({ peer }) => peer.equals(lost.id))).toBe(false)
   })
 
-  const refused: unknown = await asked.peer.pin(testCid(1), {
+  const failure: unknown = await local.peer.pin(testCid(1), {
     name: 'x',
     replicationFactorMin: 3,
     replicationFactorMax: 3,
     userAllocations: [testPeer(99)]
   }).catch((error: unknown) => error)
-  if (!(refused instanceof InsufficientAllocationsError)) throw refused
-  expect(refused.message).toBe(
+  if (!(failure instanceof InsufficientAllocationsError)) throw failure
+  expect(failure.message).toBe(
     'not enough peers to allocate CID. Needed at least: 2. Wanted at most: 2. Available candidates: 1. See logs for more info.'
   )
   expect(
     Object.fromEntries(
-      refused.candidates?.map((
+      failure.candidates?.map((
         { reason, count, peers }
       ) => [reason, [count, ...peers.map(({ id, peername }) => peername === '' ? id : peername)]]) ?? []
     )
@@ -87,7 +87,7 @@ it('explains for every known peer why it can or cannot hold the pin', async () =
 })
 
 it('logs the candidates when an add or a re-allocation fails', async () => {
-  const { logger, warnings } = keptLog()
+  const { logger, warnings } = recordingLogger()
   const cluster = await runningCluster(2, { ...repinning(2), components: { logger } })
   await cluster.at(0).peer.pin(testCid(1))
   await expect((async () => {

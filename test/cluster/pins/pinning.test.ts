@@ -177,23 +177,23 @@ describe('pinning in a cluster', () => {
   it('rejects pins that violate the validation rules', async () => {
     const cluster = await runningCluster(1)
     const { peer } = cluster.at(0)
-    const refused = async (number: number, options: Parameters<typeof peer.pin>[1], reason: string): Promise<void> => {
+    const expectRejected = async (number: number, options: Parameters<typeof peer.pin>[1], reason: string): Promise<void> => {
       await expect(peer.pin(testCid(number), options)).rejects.toThrow(reason)
     }
-    await refused(
+    await expectRejected(
       1,
       { replicationFactorMin: 3, replicationFactorMax: 2 },
       'cluster.replication_factor_min is larger than max'
     )
-    await refused(1, { replicationFactorMin: -2, replicationFactorMax: 2 }, 'cluster.replication_factor_min is wrong')
-    await refused(
+    await expectRejected(1, { replicationFactorMin: -2, replicationFactorMax: 2 }, 'cluster.replication_factor_min is wrong')
+    await expectRejected(
       1,
       { replicationFactorMin: -1, replicationFactorMax: 2 },
       'cluster.replication_factor_min and max must be -1 when one of them is'
     )
-    await refused(1, { expireAt: cluster.clock.now() - 1 }, 'pin.ExpireAt set before current time')
+    await expectRejected(1, { expireAt: cluster.clock.now() - 1 }, 'pin.ExpireAt set before current time')
     await peer.pin(testCid(1))
-    await refused(
+    await expectRejected(
       1,
       { mode: 'direct' },
       'cannot repin a CID which is already pinned in recursive mode (new pin is pinned as direct). Unpin it first.'
@@ -231,7 +231,7 @@ describe('cluster-wide status', () => {
     }
   })
 
-  it('lists a peer whose IPFS fails with cluster_error in the status of every pin', async () => {
+  it("reports cluster_error in every pin's status for a peer whose IPFS node fails", async () => {
     const cluster = await runningCluster(3)
     for (const number of [1, 2]) await cluster.at(0).peer.pin(testCid(number), { name: 'named' })
     await cluster.until(async () => {

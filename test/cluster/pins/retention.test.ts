@@ -25,11 +25,11 @@ const allocatedTo = (allocations: readonly PeerId[], min = allocations.length): 
   timestamp: 1
 })
 
-/** Re-allocates a pin from a follower to two peers that cannot fetch its content. No other peer trusts the follower. */
-async function movedFromFollower (): Promise<{ cluster: TestCluster, follower: Member, heirs: readonly Member[] }> {
+/** Re-allocates a pin from an untrusted follower to two peers that cannot fetch its content. */
+async function movedFromFollower (): Promise<{ cluster: TestCluster, follower: Member, newHolders: readonly Member[] }> {
   const cluster = new TestCluster()
   const crdt = { trustedPeers: [testPeer(1)] }
-  const heirs = [cluster.create({ crdt }), cluster.create({ crdt })]
+  const newHolders = [cluster.create({ crdt }), cluster.create({ crdt })]
   const follower = cluster.create({ crdt, followerMode: true })
   await cluster.start()
   const { log } = cluster.at(0).peer.consensus
@@ -37,13 +37,13 @@ async function movedFromFollower (): Promise<{ cluster: TestCluster, follower: M
   await cluster.until(async () => {
     expect(await holds(follower)).toBe(true)
   })
-  for (const { connector } of heirs) connector.fail('pin', new Error('no peer has the content'))
-  await log.put(allocatedTo(heirs.map(({ id }) => id)))
+  for (const { connector } of newHolders) connector.fail('pin', new Error('no peer has the content'))
+  await log.put(allocatedTo(newHolders.map(({ id }) => id)))
   await cluster.until(async () => {
     expect((await follower.peer.pinGet(cid)).allocations).toHaveLength(2)
   })
   await cluster.clock.advance(300_000)
-  return { cluster, follower, heirs }
+  return { cluster, follower, newHolders }
 }
 
 const repair = async ({ connector, peer }: Member): Promise<void> => {
@@ -183,7 +183,7 @@ describe('repinning', () => {
     }, 900_000)
   })
 
-  it('does not move a pin away from a removed peer if that peer is offline and has the only copy', async () => {
+  it("does not re-allocate a removed peer's pin if that peer is offline and has the only copy", async () => {
     const cluster = await runningCluster(2, { ...options, replicationFactorMin: 1, replicationFactorMax: 1 })
     const [{ peer }, holder] = [cluster.at(0), cluster.at(1)]
     await peer.pin(cid, { userAllocations: [holder.id] })

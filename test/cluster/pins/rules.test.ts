@@ -93,13 +93,13 @@ describe('sharded content', () => {
     expect((await peer.unpin(root)).type).toBe('meta-pin')
     expect(await collect(peer.pins())).toEqual([])
 
-    // Aborting midway must not leave a root whose shards are gone.
+    // An unpin that is aborted midway must still complete, so that no root pin remains without its shards.
     await pinParts()
-    const leaving = new AbortController()
+    const controller = new AbortController()
     peer.addEventListener('pin:removed', () => {
-      leaving.abort()
+      controller.abort()
     })
-    await peer.unpin(root, { signal: leaving.signal }).catch(() => {})
+    await peer.unpin(root, { signal: controller.signal }).catch(() => {})
     expect(await collect(peer.pins())).toEqual([])
   })
 })

@@ -4,7 +4,7 @@ import { clusterMetrics } from '../../../src/cluster/status/cluster-metrics.ts'
 import { newMeasures } from '../../../src/observations/measures.ts'
 import goMetrics from '../../vectors/observations/go-metrics.json' with { type: 'json' }
 
-const nothing: Readings = {
+const zeroReadings: Readings = {
   measures: newMeasures(),
   sync: {
     heads: 0,
@@ -24,9 +24,9 @@ const nothing: Readings = {
 }
 
 it('uses the same metric names, types and help texts as the Go implementation', () => {
-  const ours = new Map(clusterMetrics.map(({ name, type, help }) => [name, { name, type, help }]))
+  const actual = new Map(clusterMetrics.map(({ name, type, help }) => [name, { name, type, help }]))
   expect(goMetrics).toHaveLength(12)
-  for (const metric of goMetrics) expect(ours.get(metric.name)).toEqual(metric)
+  for (const metric of goMetrics) expect(actual.get(metric.name)).toEqual(metric)
 })
 
 it('gives each metric a unique, valid Prometheus name', () => {
@@ -36,7 +36,7 @@ it('gives each metric a unique, valid Prometheus name', () => {
 
 it('starts every metric at zero', () => {
   for (const { name, read } of clusterMetrics) {
-    const now = read(nothing)
+    const now = read(zeroReadings)
     expect(typeof now === 'number' ? now : now.size, name).toBe(0)
   }
 })

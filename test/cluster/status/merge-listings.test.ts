@@ -32,10 +32,10 @@ const numberOf = (peer: PeerId): number => [1, 2, 3].find((number) => testPeer(n
 async function merged (listings: ReadonlyArray<Listing<Item>>) {
   const failed: number[] = []
   const chunks = await collect(mergeListings<Item, string>(listings, {
-    join: (answers, failures) =>
-      `pin ${answers[0]?.[1].number}: ${
+    join: (responses, failures) =>
+      `pin ${responses[0]?.[1].number}: ${
         [
-          ...answers.map(([peer, { number }]) => `${numberOf(peer)} has ${number}`),
+          ...responses.map(([peer, { number }]) => `${numberOf(peer)} has ${number}`),
           ...[...failures.keys()].map((peer) => `${numberOf(peer)} failed`)
         ].toSorted().join(', ')
       }`,
@@ -64,7 +64,7 @@ describe('mergeListings', () => {
       )
       expect(failed).toEqual([])
       expect(lines.toSorted()).toEqual(
-        [...expected].map(([number, who]) => `pin ${number}: ${who.join(', ')}`).toSorted()
+        [...expected].map(([number, peerLines]) => `pin ${number}: ${peerLines.join(', ')}`).toSorted()
       )
     }))
   })

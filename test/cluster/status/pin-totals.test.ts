@@ -4,15 +4,18 @@ import { expect, test } from 'vitest'
 import { PinTotals } from '../../../src/cluster/status/pin-totals.ts'
 import { testCid } from '../../contract/values.ts'
 
-/** Creates a PinTotals whose root blocks can be added later. `settled` resolves when all root reads are done. */
+/**
+ * Creates a PinTotals with an empty block store that the test can fill through `blocks`. `settled` waits for all
+ * pending block reads.
+ */
 function setUp () {
   const blocks = new Map<string, Uint8Array>()
-  const asked: string[] = []
+  const reads: string[] = []
   let running: Promise<void> = Promise.resolve()
   const totals = new PinTotals({
     connector: {
       blockGetLocal: async (cid) => {
-        asked.push(cid.toString())
+        reads.push(cid.toString())
         return blocks.get(cid.toString())
       }
     },
@@ -22,7 +25,7 @@ function setUp () {
   })
   return {
     blocks,
-    asked,
+    reads,
     totals,
     settled: async () => {
       await running
@@ -32,7 +35,7 @@ function setUp () {
 const rawCid = (number: number): CID => CID.createV1(raw.code, testCid(number).multihash)
 
 test('adds the total size to progress events once the root block is stored, and caches the size', async () => {
-  const { blocks, asked, totals, settled } = setUp()
+  const { blocks, reads, totals, settled } = setUp()
   const cid = rawCid(1)
   expect(totals.complete({ cid, blocks: 1, bytes: 10 })).toEqual({ cid, blocks: 1, bytes: 10 })
   await settled()
@@ -47,15 +50,15 @@ test('adds the total size to progress events once the root block is stored, and 
       totalBytes: 50
     })
   }
-  expect(asked).toHaveLength(2)
+  expect(reads).toHaveLength(2)
   totals.forget(cid)
   expect(totals.complete({ cid, blocks: 6, bytes: 60 }).totalBytes).toBeUndefined()
 })
 
-test('does not read the root block for a progress event without a byte count, and limits the cache size', async () => {
-  const { asked, blocks, totals, settled } = setUp()
+test('does not read the root block if a progress event has no byte count, and evicts old cached sizes', async () => {
+  const { reads, blocks, totals, settled } = setUp()
   totals.complete({ cid: rawCid(1), blocks: 1 })
-  expect(asked).toEqual([])
+  expect(reads).toEqual([])
   for (let number = 1; number <= 1500; number++) {
     blocks.set(rawCid(number).toString(), new Uint8Array(number))
     totals.complete({ cid: rawCid(number), blocks: 1, bytes: 1 })

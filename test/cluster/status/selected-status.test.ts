@@ -50,13 +50,13 @@ describe('the status of selected pins', () => {
   const settled = ['pinned', 'remote', 'sharded', 'unexpectedly_unpinned'] as const
   const statuses = fc.tuple(...[1, 2].map(() => fc.constantFrom(...settled, 'pinning', 'pin_error' as const)))
 
-  it('returns the same result as filtering the full listing, whether pins are queried individually or listed', async () => {
-    const pins = fc.array(fc.record({ name: fc.constantFrom('a', 'b'), said: statuses }), {
+  it('equals the filtered full listing, whether it is built from per-pin queries or from a listing', async () => {
+    const pins = fc.array(fc.record({ name: fc.constantFrom('a', 'b'), peerStatuses: statuses }), {
       minLength: 1,
       maxLength: 60
     })
-    const bits = fc.subarray([...settled, 'pinning' as const]).map((words) =>
-      words.reduce((all, word) => all | trackerStatusBits[word], 0)
+    const bits = fc.subarray([...settled, 'pinning' as const]).map((names) =>
+      names.reduce((all, name) => all | trackerStatusBits[name], 0)
     )
     const selection = fc.record({
       name: fc.constantFrom('a', undefined),
@@ -66,7 +66,7 @@ describe('the status of selected pins', () => {
     await fc.assert(
       fc.asyncProperty(pins, bits, selection, fc.nat(5000), async (list, filter, wanted, size) => {
         const cids = list.map((_, number) => testCid(number)).toSorted((a, b) => cidKey(a) < cidKey(b) ? -1 : 1)
-        const infos = list.map(({ name, said }, number): GlobalPinInfo => ({
+        const infos = list.map(({ name, peerStatuses }, number): GlobalPinInfo => ({
           cid: cids[number] ?? testCid(0),
           name,
           allocations: [],
@@ -74,7 +74,7 @@ describe('the status of selected pins', () => {
           created: 0,
           metadata: {},
           peerMap: new Map(
-            said.map((
+            peerStatuses.map((
               status,
               index
             ) => [testPeer(index + 1).toString(), {
@@ -88,10 +88,10 @@ describe('the status of selected pins', () => {
             }])
           )
         }))
-        const whole = infos.map((info) =>
+        const all = infos.map((info) =>
           globalText(summaryText(info), [...info.peerMap].map(([peer, short]) => [peer, shortText(short)]))
         )
-        let asked = 0
+        let queried = 0
         const components: SelectedComponents = {
           pinset: {
             count: () => size,
@@ -102,16 +102,16 @@ describe('the status of selected pins', () => {
             }
           },
           ask: async (wantedCids) => {
-            asked += wantedCids.length
+            queried += wantedCids.length
             return wantedCids.flatMap((cid) => infos.filter((info) => info.cid.equals(cid)))
           },
           list: async function* (range) {
-            for (const line of filtered(parsed([whole]), filter, range)) yield [JSON.stringify(line)]
+            for (const line of filtered(parsed([all]), filter, range)) yield [JSON.stringify(line)]
           }
         }
         const lines = parsed(await collect(selectedLines(components, filter, wanted)))
-        expect(lines).toEqual(filtered(parsed([whole]), filter, wanted))
-        expect(asked).toBeLessThanOrEqual(size / 20)
+        expect(lines).toEqual(filtered(parsed([all]), filter, wanted))
+        expect(queried).toBeLessThanOrEqual(size / 20)
       }),
       { numRuns: 400 }
     )
@@ -127,7 +127,7 @@ describe('the status of selected pins', () => {
       })
     }
     const { peer } = cluster.at(0)
-    const whole = await cluster.until(async () => {
+    const all = await cluster.until(async () => {
       const lines = parsed(await collect(peer.statusLines(0)))
       expect(lines.map((line) => Object.values(line.peer_map).map(({ status }) => status).toSorted().join())).toEqual(
         Array.from({ length: count }, () => 'pinned,pinned,remote')
@@ -138,12 +138,12 @@ describe('the status of selected pins', () => {
     const lost = testCid(8)
     const holder =
       cluster.members.find(({ id }) =>
-        whole.find(({ cid }) => cid === lost.toString())?.peer_map[id.toString()]?.status === 'pinned'
+        all.find(({ cid }) => cid === lost.toString())?.peer_map[id.toString()]?.status === 'pinned'
       ) ?? cluster.at(0)
     await holder.connector.unpin(lost)
     const now = parsed(await collect(peer.statusLines(0)))
-    for (const words of ['', 'pinned', 'remote', 'unexpectedly_unpinned', 'queued,error']) {
-      const filter = parseStatusFilter(words)
+    for (const names of ['', 'pinned', 'remote', 'unexpectedly_unpinned', 'queued,error']) {
+      const filter = parseStatusFilter(names)
       for (
         const wanted of [
           { limit: 2 },
@@ -158,7 +158,7 @@ describe('the status of selected pins', () => {
           const list = local ? parsed(await collect(peer.statusLines(0, { local }))) : now
           expect(
             parsed(await collect(peer.statusLines(filter, { ...wanted, local }))).map(statusesOf),
-            `${words} ${JSON.stringify(wanted)} ${local}`
+            `${names} ${JSON.stringify(wanted)} ${local}`
           ).toEqual(filtered(list, filter, wanted).map(statusesOf))
         }
       }
@@ -179,7 +179,8 @@ describe('the status of selected pins', () => {
       Array.from({ length: 4 }, () => 'cluster_error')
     )
     calls = 0
-    // This call queries eight pins in four rounds, and then falls back to one listing.
+    // Expect two attempts to reach the failing peer: one during the per-pin queries (eight pins in four rounds), and
+    // one for the fallback to a full listing.
     expect(await collect(cluster.at(0).peer.statusLines(parseStatusFilter('unexpectedly_unpinned'), { limit: 1 })))
       .toEqual([])
     expect(calls).toBe(2)

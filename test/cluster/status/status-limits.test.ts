@@ -8,7 +8,7 @@ import { testCid, testPeer } from '../../contract/values.ts'
 
 const [self, other] = [testPeer(1), testPeer(2)]
 
-/** A number of pins above the limit on another peer's listing that applies when the local pinset is small. */
+/** A pin count above 100,000, which is the limit on another peer's status listing when the local pinset is small. */
 const count = 101_000
 const cids = Array.from({ length: count }, (_, number) => testCid(number)).map((cid) => ({ cid, key: cidKey(cid) }))
   .sort((one, two) => one.key < two.key ? -1 : 1).map(({ cid }) => cid)
@@ -24,8 +24,8 @@ async function* infos (): AsyncGenerator<readonly PinInfo[]> {
 }
 
 /**
- * Runs a full status listing while the local peer has no pins and the other peer has many. Returns the number of lines
- * and the number of errors.
+ * Lists the status of all pins while the local peer has no pins and the other peer has `count`. Returns the number of
+ * lines and of errors. A `known` above 0 means that the local pinset is still syncing.
  */
 async function listed (known: number): Promise<{ readonly lines: number, readonly errors: number }> {
   const service = new StatusService(

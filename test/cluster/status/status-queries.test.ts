@@ -18,8 +18,8 @@ const infoFor = (cid: CID): PinInfo =>
     error: cid.toString()
   })
 
-/** Queries three pins on a mock pinswarm peer that responds with `answers`. */
-async function ask (answers: (cids: readonly CID[]) => readonly PinInfo[]) {
+/** Queries the status of three pins from a mock pinswarm peer, whose response is produced by `respond`. */
+async function query (respond: (cids: readonly CID[]) => readonly PinInfo[]) {
   const clock = new ManualClock()
   const calls: string[] = []
   const rpc = {
@@ -29,10 +29,10 @@ async function ask (answers: (cids: readonly CID[]) => readonly PinInfo[]) {
     },
     stream: async function* (_peer: unknown, method: string, cids: readonly CID[]) {
       calls.push(method)
-      yield* answers(cids)
+      yield* respond(cids)
     }
   }
-  const parts = {
+  const components = {
     self,
     clock,
     rpc,
@@ -47,27 +47,27 @@ async function ask (answers: (cids: readonly CID[]) => readonly PinInfo[]) {
   } as unknown as ConstructorParameters<typeof StatusQueries>[0]
   const lost = new Map<string, unknown>()
   const cids = [1, 2, 3].map(testCid)
-  const infos = await new StatusQueries(parts, new MemberVersions(parts)).many(cids, {}, lost)
+  const infos = await new StatusQueries(components, new MemberVersions(components)).many(cids, {}, lost)
   expect(infos.map(({ cid }) => cid.toString())).toEqual(cids.map(String))
   return {
     calls,
     lost: [...lost.keys()],
-    said: infos.map(({ peerMap }) => `${peerMap.size} ${peerMap.get(member.toString())?.status}`)
+    statuses: infos.map(({ peerMap }) => `${peerMap.size} ${peerMap.get(member.toString())?.status}`)
   }
 }
 
-test('queries a pinswarm peer once for all pins, and ignores the CIDs and peer IDs stated in its responses', async () => {
-  expect(await ask((cids) => cids.map(infoFor))).toEqual({
+test('queries a pinswarm peer for all pins in one request, and ignores the CIDs and peer IDs in its response', async () => {
+  expect(await query((cids) => cids.map(infoFor))).toEqual({
     calls: ['Cluster.Version', 'PinTracker.StatusMany'],
     lost: [],
-    said: ['2 pinned', '2 pinned', '2 pinned']
+    statuses: ['2 pinned', '2 pinned', '2 pinned']
   })
-  expect((await ask((cids) => [...cids, ...cids].map(infoFor))).said).toEqual(['2 pinned', '2 pinned', '2 pinned'])
+  expect((await query((cids) => [...cids, ...cids].map(infoFor))).statuses).toEqual(['2 pinned', '2 pinned', '2 pinned'])
 })
 
 test('stops querying a peer that returns too few statuses', async () => {
-  expect(await ask((cids) => cids.slice(1).map(infoFor))).toMatchObject({
+  expect(await query((cids) => cids.slice(1).map(infoFor))).toMatchObject({
     lost: [member.toString()],
-    said: ['2 cluster_error', '2 cluster_error', '2 cluster_error']
+    statuses: ['2 cluster_error', '2 cluster_error', '2 cluster_error']
   })
 })

@@ -43,28 +43,28 @@ describe('when a peer goes offline', () => {
     }, 300_000)
   })
 
-  it('it keeps its copy after it returns, until the new holder has the content', async () => {
+  it('it keeps its copy of a re-allocated pin after it returns, until the new holder has the content', async () => {
     const cluster = await runningCluster(2, { replicationFactorMin: 1, replicationFactorMax: 1 })
-    const [heir, lost] = [cluster.at(0), cluster.at(1)]
-    await heir.peer.pin(testCid(1), { userAllocations: [lost.id] })
+    const [newHolder, lost] = [cluster.at(0), cluster.at(1)]
+    await newHolder.peer.pin(testCid(1), { userAllocations: [lost.id] })
     await cluster.until(async () => {
       expect(await holds(lost, 1)).toBe(true)
     })
-    heir.connector.fail('pin', new Error('nobody has the content'))
+    newHolder.connector.fail('pin', new Error('nobody has the content'))
     cluster.network.partition([lost.id])
     await cluster.clock.advance(60_000)
-    await heir.peer.pin(testCid(1), { name: 'pinned again while the holder is offline' })
-    expect(await holders(cluster, 1)).toEqual([heir.id.toString()])
+    await newHolder.peer.pin(testCid(1), { name: 'pinned again while the holder is offline' })
+    expect(await holders(cluster, 1)).toEqual([newHolder.id.toString()])
     cluster.network.heal()
     await cluster.until(async () => {
-      expect((await lost.peer.pinGet(testCid(1))).allocations.map(String)).toEqual([heir.id.toString()])
+      expect((await lost.peer.pinGet(testCid(1))).allocations.map(String)).toEqual([newHolder.id.toString()])
     }, 300_000)
     await cluster.clock.advance(300_000)
     expect(await holds(lost, 1)).toBe(true)
-    heir.connector.fail('pin')
-    await heir.peer.recover(testCid(1))
+    newHolder.connector.fail('pin')
+    await newHolder.peer.recover(testCid(1))
     await cluster.until(async () => {
-      expect([await holds(heir, 1), await holds(lost, 1)]).toEqual([true, false])
+      expect([await holds(newHolder, 1), await holds(lost, 1)]).toEqual([true, false])
     }, 300_000)
   })
 
@@ -255,7 +255,7 @@ describe('recovery', () => {
     })
     await clock.advance(1000)
     const tracker = testTracker({ peerId, pinset: consensus.log.pinset, connector, clock }, { concurrentPins: 1 })
-    const parts = {
+    const components = {
       self: peerId,
       options: { followerMode: false },
       consensus,
@@ -270,16 +270,16 @@ describe('recovery', () => {
       connector,
       clock,
       tracker,
-      upkeep: new Maintenance(parts as unknown as ConstructorParameters<typeof Maintenance>[0], { recoveredAtOnce: 3 }),
+      maintenance: new Maintenance(components as unknown as ConstructorParameters<typeof Maintenance>[0], { recoveredAtOnce: 3 }),
       calls: (): number => connector.calls.filter((call) => call.startsWith('pin ')).length
     }
   }
 
   it('queues failed pins in batches, and leaves pins that fail again for the next recovery', async () => {
-    const { cluster, connector, clock, tracker, upkeep, calls } = await failing()
+    const { cluster, connector, clock, tracker, maintenance, calls } = await failing()
     const before = calls()
-    const recovering = upkeep.recover()
-    const joined = upkeep.recover()
+    const recovering = maintenance.recover()
+    const joined = maintenance.recover()
     await settle()
     expect(tracker.counts()).toEqual({ pinQueued: 3, pinning: 0, pinError: 0 })
     await tracker.start()
@@ -290,7 +290,7 @@ describe('recovery', () => {
     await Promise.all([recovering, joined])
     expect(calls() - before).toBe(10)
     connector.fail('pin')
-    const again = upkeep.recover()
+    const again = maintenance.recover()
     await cluster.until(() => {
       expect(tracker.counts()).toEqual({ pinQueued: 0, pinning: 0, pinError: 0 })
     })
@@ -301,7 +301,7 @@ describe('recovery', () => {
 })
 
 describe('expiry', () => {
-  it('the closest peer unpins each expired pin once', async () => {
+  it('each expired pin is unpinned by the peer that is closest to its CID', async () => {
     const cluster = await runningCluster(3, { stateSyncInterval: 60_000 })
     for (let number = 1; number <= 5; number++) {
       await cluster.at(0).peer.pin(testCid(number), { expireAt: cluster.clock.now() + 30_000 })
@@ -322,8 +322,8 @@ describe('expiry', () => {
     const remove = log.delete.bind(log)
     const renewed: number[] = []
     log.delete = async (cid, options) => {
-      // Extend the expiry of two pins: the pin that is being removed, before its removal is written, and a pin that has
-      // not been processed yet.
+      // Extend the expiry of two pins while the first removal is pending: the pin that is being removed, and one that
+      // has not been processed yet.
       for (
         const number of renewed.length > 0
           ? []
@@ -365,7 +365,7 @@ describe('expiry', () => {
     }, 200_000)
   })
 
-  it('a peer does not unpin expired pins for which another peer is closer', async () => {
+  it('a peer does not unpin an expired pin if another peer is closer to its CID', async () => {
     const cluster = new TestCluster()
     cluster.create({ stateSyncInterval: 60_000 })
     cluster.create({ stateSyncInterval: 1_000_000_000 })
@@ -394,9 +394,9 @@ describe('a follower', () => {
     cluster.create({ disableRepinning: false })
     const follower = cluster.create({ followerMode: true, disableRepinning: false, stateSyncInterval: 1_000 })
     await cluster.start()
-    const refused = 'this peer is configured to be in follower mode. Write operations are disabled'
-    await expect(follower.peer.pin(testCid(1))).rejects.toThrow(refused)
-    await expect(follower.peer.unpin(testCid(1))).rejects.toThrow(refused)
+    const followerError = 'this peer is configured to be in follower mode. Write operations are disabled'
+    await expect(follower.peer.pin(testCid(1))).rejects.toThrow(followerError)
+    await expect(follower.peer.unpin(testCid(1))).rejects.toThrow(followerError)
     await expect(
       collect(
         follower.peer.add((async function* () {})(), {
@@ -412,7 +412,7 @@ describe('a follower', () => {
           }
         })
       )
-    ).rejects.toThrow(refused)
+    ).rejects.toThrow(followerError)
     await cluster.at(0).peer.pin(testCid(1), { expireAt: cluster.clock.now() + 5_000 })
     await cluster.until(async () => {
       const info = await follower.peer.status(testCid(1))
@@ -432,20 +432,21 @@ describe('a follower', () => {
 describe('trust', () => {
   it('accepts pins only from trusted peers', async () => {
     const cluster = new TestCluster()
-    const [trusting, trusted, stranger] = [
+    const [trusting, trusted, untrusted] = [
       cluster.create({ crdt: { trustedPeers: [] } }),
       cluster.create(),
       cluster.create()
     ]
     trusting.peer.consensus.trust.trust(trusted.id)
     await cluster.start()
-    await stranger.peer.pin(testCid(1))
+    await untrusted.peer.pin(testCid(1))
     await cluster.until(() => {
       expect(trusted.peer.pinCount()).toBe(1)
     })
     expect(trusting.peer.pinCount()).toBe(0)
     await trusted.peer.pin(testCid(2))
-    // The stranger's pin now arrives too, because a head from a trusted peer is merged with all its ancestors.
+    // The untrusted peer's pin now arrives too, because merging a trusted peer's CRDT head also merges all its
+    // ancestors.
     await cluster.until(() => {
       expect(trusting.peer.pinCount()).toBe(2)
     })
