@@ -21,7 +21,7 @@ function setup (options: ApiOptions = {}) {
     body: BodyInit | null = null,
     signal = new AbortController().signal
   ) => {
-    const answer = await api.fetch({
+    const raw = await api.fetch({
       method,
       url: `http://x${path}`,
       headers: new Headers(headers),
@@ -29,10 +29,10 @@ function setup (options: ApiOptions = {}) {
       signal
     })
     return {
-      answer,
-      status: answer.status,
-      header: (name: string) => answer.response.headers.get(name),
-      text: async () => await answer.response.text()
+      raw,
+      status: raw.status,
+      header: (name: string) => raw.response.headers.get(name),
+      text: async () => await raw.response.text()
     }
   }
   return { cluster, api, call }
@@ -97,7 +97,7 @@ test('reports a failure in the middle of a list in the trailer or the last line'
   for (const path of ['/allocations', '/pins']) {
     const plain = await call('GET', path)
     expect((await plain.text()).trim().split('\n')).toHaveLength(2)
-    expect(await plain.answer.trailers).toEqual([['X-Stream-Error', 'the listing broke']])
+    expect(await plain.raw.trailers).toEqual([['X-Stream-Error', 'the listing broke']])
     const closed = await call('GET', path, { accept: statusLineType })
     expect(closed.header('content-type')).toBe(statusLineType)
     expect((await closed.text()).trim().split('\n').at(-1)).toBe(
@@ -113,13 +113,13 @@ test('streams a list on demand and stops when the client disconnects', async () 
   const { cluster, call } = setup()
   for (const each of [cid, 'QmX9skq5gAxy9CNxAtR66rw4paPNtTjkb5EmjkSqYPSZke']) await call('POST', `/pins/${each}`)
   const controller = new AbortController()
-  const { answer } = await call('GET', '/allocations', {}, null, controller.signal)
-  const reader = answer.response.body?.getReader()
+  const { raw } = await call('GET', '/allocations', {}, null, controller.signal)
+  const reader = raw.response.body?.getReader()
   await reader?.read()
   controller.abort()
   await reader?.cancel()
   expect(cluster.aborted).toBe(1)
-  expect(await answer.trailers).toEqual([['X-Stream-Error', '']])
+  expect(await raw.trailers).toEqual([['X-Stream-Error', '']])
 })
 
 test('reports the error in the trailer if the status query fails for one of several CIDs', async () => {
@@ -129,10 +129,10 @@ test('reports the error in the trailer if the status query fails for one of seve
     if (requested.toString() === cid) throw new Error('no answer')
     return await status(requested)
   }
-  const answer = await call('GET', `/pins?cids=${cid},QmX9skq5gAxy9CNxAtR66rw4paPNtTjkb5EmjkSqYPSZke`)
-  expect(answer.status).toBe(200)
-  expect((await answer.text()).trim().split('\n')).toHaveLength(1)
-  expect(await answer.answer.trailers).toEqual([['X-Stream-Error', 'no answer']])
+  const result = await call('GET', `/pins?cids=${cid},QmX9skq5gAxy9CNxAtR66rw4paPNtTjkb5EmjkSqYPSZke`)
+  expect(result.status).toBe(200)
+  expect((await result.text()).trim().split('\n')).toHaveLength(1)
+  expect(await result.raw.trailers).toEqual([['X-Stream-Error', 'no answer']])
   for (const cids of [`${cid},x`, `${cid},`, ',']) {
     expect((await call('GET', `/pins?cids=${cids}`)).status, cids).toBe(400)
   }
@@ -148,8 +148,8 @@ test('rejects an upload with invalid parameters or an invalid body before adding
     const [headers, body] = typeof data === 'string'
       ? [{ 'content-type': type ?? 'multipart/form-data; boundary=B' }, data] as const
       : encodeForm(data)
-    const answer = await call('POST', path, headers, body)
-    return [answer.status, (JSON.parse(await answer.text()) as { message: string }).message]
+    const result = await call('POST', path, headers, body)
+    return [result.status, (JSON.parse(await result.text()) as { message: string }).message]
   }
   expect(await message('/add?raw-leaves=yes')).toEqual([400, 'parameter raw-leaves invalid'])
   expect(await message('/add?cid-version=7')).toEqual([400, 'bad CID Version: unknown CID version: 7'])
@@ -178,7 +178,7 @@ test('reports an upload failure after the first part in the trailer or the last 
   const headers = { 'content-type': 'multipart/form-data; boundary=B' }
   const plain = await call('POST', '/add', headers, cut)
   expect([plain.status, await plain.text()]).toEqual([200, ''])
-  expect(await plain.answer.trailers).toEqual([['X-Stream-Error', 'multipart: unexpected EOF']])
+  expect(await plain.raw.trailers).toEqual([['X-Stream-Error', 'multipart: unexpected EOF']])
   const closed = await call('POST', '/add', { ...headers, accept: statusLineType }, cut)
   expect(await closed.text()).toBe('{"stream_status":"failed","code":500,"message":"multipart: unexpected EOF"}\n')
   const none = await call('POST', '/add?chunker=nope&stream-channels=false', ...encodeForm(form(['a', 'x'])))
@@ -292,14 +292,14 @@ test('requires Basic credentials or a token, except for health checks and prefli
   const basic = (text: string): Record<string, string> => ({ authorization: `Basic ${btoa(text)}` })
   const bearer = (token: string): Record<string, string> => ({ authorization: `bearer ${token}` })
   const refused = async (headers: Record<string, string>): Promise<readonly [number, string]> => {
-    const answer = await call('GET', '/id', headers)
-    return [answer.status, (JSON.parse(await answer.text()) as { message: string }).message]
+    const result = await call('GET', '/id', headers)
+    return [result.status, (JSON.parse(await result.text()) as { message: string }).message]
   }
   expect(await refused({})).toEqual([401, 'unauthorized: no auth provided'])
   for (const wrong of ['ana:wrong', 'bob:secret', 'empty:', ':', 'ana', 'toString:x', '__proto__:']) {
     expect(await refused(basic(wrong)), wrong).toEqual([401, 'unauthorized: access denied'])
   }
-  expect((await call('GET', '/id')).answer.headers.filter(([name]) => name === 'Www-Authenticate')).toHaveLength(2)
+  expect((await call('GET', '/id')).raw.headers.filter(([name]) => name === 'Www-Authenticate')).toHaveLength(2)
   expect((await call('GET', '/id')).header('vary')).toBeNull()
   expect((await call('GET', '/id', basic('ana:secret'))).status).toBe(200)
   expect((await call('GET', '/health')).status).toBe(204)
@@ -363,8 +363,8 @@ test('accepts a CID with whitespace, in uppercase, or as a path or gateway URL',
     `ipfs/${text.toUpperCase()}`,
     encodeURIComponent(`https://ipfs.io/ipfs/${text}`)
   ]) {
-    const answer = await call('POST', `/pins/${written}`)
-    expect([answer.status, (JSON.parse(await answer.text()) as { readonly cid: string }).cid], written).toEqual([
+    const result = await call('POST', `/pins/${written}`)
+    expect([result.status, (JSON.parse(await result.text()) as { readonly cid: string }).cid], written).toEqual([
       200,
       text
     ])

@@ -27,9 +27,9 @@ function setup () {
   })
   const connector = new MemoryConnector()
   connector.addBlock({ cid: CID.parse(file), bytes })
-  const answer = embeddedIpfs(cluster, connector)
-  const ask = async (path: string, { method = 'POST', headers = {}, body }: Call = {}) => {
-    const found = await answer({
+  const handler = embeddedIpfs(cluster, connector)
+  const send = async (path: string, { method = 'POST', headers = {}, body }: Call = {}) => {
+    const found = await handler({
       method,
       url: `http://localhost/api/v0/${path}`,
       headers: new Headers(headers),
@@ -39,7 +39,7 @@ function setup () {
     const text = await found.response.text()
     return { status: found.status, text, trailers: await found.trailers ?? [] }
   }
-  return { connector, ask }
+  return { connector, send }
 }
 
 const error = (message: string | RegExp): unknown => ({
@@ -50,7 +50,7 @@ const error = (message: string | RegExp): unknown => ({
 
 describe('kubo RPC API of the embedded store', () => {
   test('serves the read commands', async () => {
-    const { ask } = setup()
+    const { send } = setup()
     const good: ReadonlyArray<readonly [path: string, text: string | RegExp]> = [
       [`cat?arg=${file}`, '0123456789'],
       [`cat?arg=/ipfs/${folder}/a.txt`, '0123456789'],
@@ -68,7 +68,7 @@ describe('kubo RPC API of the embedded store', () => {
       ['version', /^{"Version":"1\.1\.6/]
     ]
     for (const [path, text] of good) {
-      expect([path, await ask(path)]).toEqual([path, {
+      expect([path, await send(path)]).toEqual([path, {
         status: 200,
         text: typeof text === 'string' ? text : expect.stringMatching(text) as string,
         trailers: []
@@ -77,7 +77,7 @@ describe('kubo RPC API of the embedded store', () => {
   })
 
   test('rejects invalid requests with kubo-style errors', async () => {
-    const { ask } = setup()
+    const { send } = setup()
     const bad: ReadonlyArray<readonly [path: string, status: number, message: string | RegExp]> = [
       ...['cat', 'ls', 'resolve', 'block/get', 'block/stat'].flatMap((command) =>
         [
@@ -98,24 +98,24 @@ describe('kubo RPC API of the embedded store', () => {
       [`${'x'.repeat(5000)}`, 501, /not supported/]
     ]
     for (const [path, status, message] of bad) {
-      const answer = await ask(path)
-      expect([path, answer.status, JSON.parse(answer.text)]).toEqual([path, status, error(message)])
+      const result = await send(path)
+      expect([path, result.status, JSON.parse(result.text)]).toEqual([path, status, error(message)])
     }
     for (const method of ['GET', 'PUT', 'DELETE', 'HEAD']) {
-      expect((await ask('version', { method })).status, method).toBe(405)
+      expect((await send('version', { method })).status, method).toBe(405)
     }
     for (const headers of [
       { origin: 'http://evil.example' },
       { referer: 'http://evil.example/' },
       { 'user-agent': 'Mozilla/5.0' }
-    ] as Array<Record<string, string>>) expect((await ask('version', { headers })).status).toBe(403)
+    ] as Array<Record<string, string>>) expect((await send('version', { headers })).status).toBe(403)
   })
 
   test('block/put stores a valid block, and stores nothing if the request is invalid', async () => {
-    const { connector, ask } = setup()
+    const { connector, send } = setup()
     const before = connector.blockCount
     const put = async (query: string, call: Call = { headers: multipart, body: upload(['data', 'a block']) }) =>
-      await ask(`block/put${query}`, call)
+      await send(`block/put${query}`, call)
     for (
       const [query, status] of [
         ['?cid-codec=git-raw', 501],
@@ -171,12 +171,12 @@ describe('kubo RPC API of the embedded store', () => {
     ],
     ['?format=v0', 'QmYDdfAgzy6Bk5YekpVLQxogjrL83NWX6HK3tMq5SqsTaw']
   ])('computes the same CID as kubo for block/put%s', async (query, cid) => {
-    expect((await setup().ask(`block/put${query}`, { headers: multipart, body: upload(['data', 'a block']) })).text)
+    expect((await setup().send(`block/put${query}`, { headers: multipart, body: upload(['data', 'a block']) })).text)
       .toBe(`{"Key":"${cid}","Size":7}\n`)
   })
 
   test('returns a well-formed response to arbitrary requests', async () => {
-    const { connector, ask } = setup()
+    const { connector, send } = setup()
     const before = connector.blockCount
     const command = fc.oneof(
       fc.constantFrom('cat', 'ls', 'resolve', 'block/get', 'block/stat', 'id', 'version', 'cat/', '//cat'),
@@ -194,7 +194,7 @@ describe('kubo RPC API of the embedded store', () => {
           { maxLength: 4 }
         ),
         async (name, pairs) => {
-          const { status, text } = await ask(
+          const { status, text } = await send(
             `${name}?${pairs.map(([key, each]) => `${key}=${encodeURIComponent(each.toWellFormed())}`).join('&')}`
           )
           expect([200, 400, 500, 501]).toContain(status)

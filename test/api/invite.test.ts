@@ -122,7 +122,7 @@ describe('cluster secret in join links', () => {
       headers: { host: '127.0.0.1:9094', 'x-forwarded-for': '8.8.8.8' },
       remoteAddress: '127.0.0.1'
     },
-    'IPv6': { headers: { host: 'an IPv6 loopback client' }, remoteAddress: '::1' },
+    'an IPv6 loopback client': { headers: { host: '[::1]:9094' }, remoteAddress: '::1' },
     'a Unix socket': { headers: { host: 'localhost' } },
     'a request without a Host header': { headers: {} },
     'a page without the token': {

@@ -51,17 +51,17 @@ const shapesOf = (body: string): Set<string> =>
     )
   )
 
-async function replay (api: Api, { request }: Recorded): Promise<{ answer: ApiResponse, body: string }> {
+async function replay (api: Api, { request }: Recorded): Promise<{ result: ApiResponse, body: string }> {
   const body = request.body === '' ? null : new Blob([request.body]).stream()
   const headers = new Headers(Object.entries(request.headers) as Array<[string, string]>)
-  const answer = await api.fetch({
+  const result = await api.fetch({
     method: request.method,
     url: `http://127.0.0.1:9094${request.path}`,
     headers,
     body,
     signal: new AbortController().signal
   })
-  return { answer, body: await answer.response.text() }
+  return { result, body: await result.response.text() }
 }
 
 const isJson = (each: Recorded): boolean =>
@@ -73,17 +73,17 @@ test('matches the recorded response for every recorded request', async () => {
   const api = createApi(cluster)
   for (const each of recorded.filter(({ name }) => !sharded.has(name))) {
     cluster.statusOfPins = inError.has(each.name) ? 'pin_error' : 'pinned'
-    const { answer, body } = await replay(api, each)
-    expect(answer.status, each.name).toBe(each.status)
-    expect(headersOf(answer.headers), each.name).toEqual(headersOf(each.headers))
+    const { result, body } = await replay(api, each)
+    expect(result.status, each.name).toBe(each.status)
+    expect(headersOf(result.headers), each.name).toEqual(headersOf(each.headers))
     const expected = errorOnly.has(each.name) ? each.body.split('\n').slice(0, 1).join() : each.body
     if (each.status >= 400 && isJson(each) && each.name !== 'bad expire') {
       expect(messageOf(body), each.name).toBe(messageOf(expected))
     }
     if (isJson(each)) expect(shapesOf(body), each.name).toEqual(shapesOf(expected))
     else expect(body, each.name).toBe(expected)
-    if (answer.trailers !== undefined) {
-      expect((await answer.trailers).map(([name, value]) => [name, value]), each.name).toEqual(each.trailers)
+    if (result.trailers !== undefined) {
+      expect((await result.trailers).map(([name, value]) => [name, value]), each.name).toEqual(each.trailers)
     }
   }
 })
@@ -92,7 +92,7 @@ test('pins nothing if an option is invalid', async () => {
   const cluster = new MemoryCluster()
   const api = createApi(cluster)
   for (const each of recorded.filter(({ name }) => errorOnly.has(name))) {
-    expect((await replay(api, each)).answer.status).toBe(400)
+    expect((await replay(api, each)).result.status).toBe(400)
   }
   expect(cluster.pinset.size).toBe(0)
 })

@@ -46,7 +46,7 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
   }
   async function openOne (): Promise<ConsensusMember> {
     const [member] = await openMany(1)
-    if (member === undefined) throw new Error('one member was asked for')
+    if (member === undefined) throw new Error('expected one peer')
     await member.consensus.ready()
     return member
   }
@@ -54,7 +54,7 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
 
   describe(`consensus: ${name}`, () => {
     it('stores a pin and calls the pin hook', async () => {
-      const { consensus, hookCalls: told } = await openOne()
+      const { consensus, hookCalls } = await openOne()
       const pin = testPin(1, {
         name: 'first',
         metadata: { a: '1' },
@@ -82,11 +82,11 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
         new TextDecoder().decode(stored && encodePinLine(stored)),
         await pinset.line(testCid(2))
       ]).toEqual([line(pin), line(pin), undefined])
-      expect(told).toEqual([`pinned ${pin.cid} first`])
+      expect(hookCalls).toEqual([`pinned ${pin.cid} first`])
     })
 
     it('replaces and removes a pin, and ignores removal of an unknown CID', async () => {
-      const { consensus, hookCalls: told } = await openOne()
+      const { consensus, hookCalls } = await openOne()
       const { log } = consensus
       await log.delete(testCid(1))
       await log.put(testPin(1, { name: 'one' }))
@@ -103,7 +103,7 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
       ]).toEqual([undefined, false, 0, []])
       await log.put(testPin(1, { name: 'back' }))
       expect(await namesOf(consensus)).toEqual(['back'])
-      expect(told).toEqual([
+      expect(hookCalls).toEqual([
         `pinned ${testCid(1)} one`,
         `pinned ${testCid(1)} two`,
         `unpinned ${testCid(1)}`,
@@ -122,7 +122,7 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
       await log.put(testPin(1, { name: 'late' }), { unlessChanged: one })
       await log.delete(testCid(1), { unlessChanged: one })
       expect((await read())?.name).toBe('two')
-      // The write is also skipped if the pin is changed earlier in the same batch.
+      // The write is also skipped if an earlier operation in the same batch changed the pin.
       await Promise.all([
         log.put(testPin(2)),
         log.delete(testCid(1)),
@@ -135,7 +135,7 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
     })
 
     it('completes many concurrent writes', async () => {
-      const { consensus, hookCalls: told } = await openOne()
+      const { consensus, hookCalls } = await openOne()
       const numbers = Array.from({ length: 200 }, (_, index) => index)
       await Promise.all(numbers.map((number) => consensus.log.put(testPin(number, { name: `n${number}` }))))
       expect(consensus.log.pinset.count()).toBe(200)
@@ -148,7 +148,7 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
         )
       )
       expect([consensus.log.pinset.count(), new Set(await namesOf(consensus))]).toEqual([100, new Set(['again'])])
-      expect(told.length).toBe(400)
+      expect(hookCalls.length).toBe(400)
     })
 
     it('filters pins by type', async () => {
@@ -211,7 +211,7 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
       await member.consensus.log.put(testPin(1, { name: 'kept', expireAt: 1_800_000_000_000 }))
       await member.consensus.log.put(testPin(2, { name: 'gone' }))
       await member.consensus.log.delete(testCid(2))
-      const told = [...member.hookCalls]
+      const hookCalls = [...member.hookCalls]
       const again = await member.restart()
       onTestFinished(() => again.stop())
       await again.ready()
@@ -219,7 +219,7 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
       expect(await collect(again.log.pinset.expired(1_900_000_000_000))).toHaveLength(1)
       await again.log.put(testPin(3, { name: 'new' }))
       expect((await namesOf(again)).sort()).toEqual(['kept', 'new'])
-      expect(member.hookCalls).toEqual([...told, `pinned ${testCid(3)} new`])
+      expect(member.hookCalls).toEqual([...hookCalls, `pinned ${testCid(3)} new`])
     })
 
     it('replicates every change to every peer', async () => {
@@ -237,7 +237,7 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
       })
       const [first, ...others] = await Promise.all(members.map(({ consensus }) => linesOf(consensus)))
       for (const lines of others) expect(lines).toEqual(first)
-      for (const { hookCalls: told } of members) expect(told).toContain(`unpinned ${testCid(2)}`)
+      for (const { hookCalls } of members) expect(hookCalls).toContain(`unpinned ${testCid(2)}`)
     })
 
     it('rejects `ready`, `put` and `delete` if the signal is aborted', async () => {
@@ -271,10 +271,10 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
       await expect(consensus.log.put(testPin(1))).rejects.toThrow()
     })
 
-    // Skip the remaining tests for Raft, where the log defines the peerset and every voter is trusted.
+    // The remaining tests do not apply to Raft, where the log defines the peerset and every voter is trusted.
     if (hasVoters) return
 
-    it('returns a sorted peerset of itself and the peers that sent ping metrics', async () => {
+    it('returns a sorted peerset that consists of the local peer and the peers that sent ping metrics', async () => {
       const [member] = await openMany(2)
       if (member === undefined) throw new Error('no member')
       expect((await member.consensus.peerset.peers()).map(String)).toContain(member.peerId.toString())

@@ -109,9 +109,9 @@ export function exchangeContract (name: string, open: OpenExchange): void {
       const [one] = await openMembers(2)
       const { cid } = await newBlock('nobody has it')
       const waiting = one.exchange.fetch(cid)
-      const refused = expect(waiting).rejects.toThrow()
+      const rejection = expect(waiting).rejects.toThrow()
       await one.exchange.stop()
-      await refused
+      await rejection
     })
   })
 }

@@ -27,7 +27,7 @@ export const nodeBlock = async (children: readonly Block[], version: 0 | 1 = 1):
   return { cid: version === 0 ? CID.createV0(digest) : CID.createV1(dagPb.code, digest), bytes }
 }
 
-/** Builds a DAG with a root and two inner nodes. Each inner node has three leaves, and one leaf belongs to both. */
+/** Builds a DAG of eight blocks: a root, two inner nodes and five leaves. The inner nodes share one leaf. */
 export async function sampleDag (seed: string): Promise<{ readonly root: Block, readonly blocks: readonly Block[] }> {
   const leaves = await Promise.all([0, 1, 2, 3, 4].map((index) => rawBlock(`${seed} leaf ${index}`)))
   const left = await nodeBlock(leaves.slice(0, 3))
@@ -221,7 +221,7 @@ export function ipfsConnectorContract (name: string, open: () => Promise<Connect
       await expect(ipfs.resolve(`/ipfs/${directory.cid}/nothing.txt`)).rejects.toThrow()
     })
 
-    it('has no swarm peers when alone', async () => {
+    it('reports no swarm peers if it is not connected to any', async () => {
       expect(await ipfs.swarmPeers()).toEqual([])
     })
 

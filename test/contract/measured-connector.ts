@@ -1,4 +1,7 @@
-/** Contract tests for connector counters. Each connector that keeps counters runs them against a fresh IPFS node. */
+/**
+ * Contract tests for the pin and block counters that a connector exposes as metrics. They run against a fresh IPFS
+ * node.
+ */
 import { expect, it, onTestFinished } from 'vitest'
 import type { Measures } from '../../src/observations/measures.ts'
 import { pinWith } from '../../src/pin/pin.ts'
@@ -42,7 +45,7 @@ export function measuredConnectorContract (
     await expect(connector.pin(pinWith(absent.cid))).rejects.toThrow()
     expect(measures).toMatchObject({ pinRequests: 3, pinErrors: 1, ipfsPins: before.ipfsPins + 2 })
     await connector.unpin(leaf.cid)
-    await connector.unpin(absent.cid) // not pinned
+    await connector.unpin(absent.cid) // unpinning a CID that is not pinned must not change the count
     expect(measures.ipfsPins).toBe(before.ipfsPins + 1)
 
     measures.ipfsPins = -1

@@ -67,7 +67,7 @@ export function monitorContract (name: string, open: (settings: MonitorSettings)
       }
     })
 
-    it('does not publish a metric that is passed to `log`', async () => {
+    it('stores a metric passed to `log` locally, without publishing it', async () => {
       const { node, metric, network } = await setup(one, two)
       node(0).monitor.log(metric('ping', three))
       await network.settled()
@@ -140,7 +140,7 @@ export function monitorContract (name: string, open: (settings: MonitorSettings)
       expect(received.at(-1)?.triggeredAt).toBeGreaterThan(received[0]?.triggeredAt ?? 0)
     })
 
-    it('repeats the alert for a peer that stays offline for 300 checks', async () => {
+    it('repeats the alert for an offline peer after 300 check intervals', async () => {
       const { node, metric, clock } = await setup(one)
       const { monitor } = node(0)
       monitor.log(metric('ping', two, { ttl: 1 }))

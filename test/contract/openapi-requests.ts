@@ -19,7 +19,7 @@ const cids: Arbitrary<string> = fc.constantFrom(
 const peers = fc.constantFrom(alpha.toString(), beta.toString(), 'QmcgpsyWgH8Y8ajJz1Cu72KnS5uo2Aa2LpzU7kinSupNKC')
 const listed = (items: Arbitrary<string>): Arbitrary<string> =>
   fc.array(items, { maxLength: 4 }).map((list) => list.join(','))
-/** Value generators by parameter name, for formats that a plain string schema does not express. */
+/** Value generators by parameter name, for parameters whose format is stricter than their OpenAPI string schema. */
 const forms: Readonly<Record<string, Arbitrary<string>>> = {
   cids: listed(cids),
   peers: listed(peers),
@@ -35,7 +35,7 @@ const forms: Readonly<Record<string, Arbitrary<string>>> = {
   'If-None-Match': cids.map((each) => `"${each}"`)
 }
 
-/** Generates a valid value for a schema, as a request string. */
+/** Generates a value that satisfies the schema, formatted as a string for use in a request. */
 function valid (schema: Schema): Arbitrary<string> {
   const { $ref, anyOf, enum: choices, pattern, format, type } = schema
   if (typeof $ref === 'string') return $ref.endsWith('Cid') ? cids : peers
@@ -156,8 +156,8 @@ function bodies (
 const headerText = (text: string): string => text.replaceAll(/[^\u0020-\u007e\u00a0-\u00ff]/g, '').trim()
 
 /**
- * Generates requests for one operation, mixing valid and invalid values. `roots` generates the root CIDs used in paths,
- * so that a test can control whether that content is available.
+ * Generates requests for one OpenAPI operation, with a mix of valid and invalid values. `roots` generates the root CIDs
+ * of IPFS paths, so that a test can choose content that is available.
  */
 export function requestsTo (
   template: string,
@@ -196,7 +196,7 @@ export function requestsTo (
     const search = parts.query.map(([name, value]) => `${escaped(name)}=${escaped(value)}`).join('&')
     const whole = `${at}${search === '' ? '' : `?${search.slice(0, 5000)}`}`
     return {
-      // Some requests get invalid percent-escapes.
+      // In about one request in ten, corrupt the percent-encoding of the URL.
       method: method.toUpperCase(),
       path: parts.isRaw ? whole.replaceAll('%25', '%').replaceAll('%E', '%F') : whole,
       headers: { ...Object.fromEntries(parts.headers), ...parts.body.headers },

@@ -13,19 +13,19 @@ export async function requestInProcess (
   api: Api,
   { method, path, headers = {}, body, isEndless = false }: TestRequest
 ): Promise<TestResponse> {
-  const gone = new AbortController()
+  const controller = new AbortController()
   const { status, headers: list, response, trailers } = await api.fetch({
     method,
     url: `http://x${path}`,
     headers: new Headers(headers),
     body: bodyOf(body),
-    signal: gone.signal
+    signal: controller.signal
   })
   const named = list.map(([name, value]) => [name.toLowerCase(), value] as const)
   if (isEndless && status === 200) {
     const reader = response.body?.getReader()
     const text = new TextDecoder().decode((await reader?.read())?.value)
-    gone.abort()
+    controller.abort()
     await reader?.cancel()
     return { status, headers: named, text, trailers: [] }
   }

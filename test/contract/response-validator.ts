@@ -48,8 +48,8 @@ export interface TestResponse {
 }
 
 /**
- * Returns a copy of the schema that rejects unknown properties. The published description allows them for forward
- * compatibility.
+ * Returns a copy of the schema that rejects unknown properties. The published schemas allow unknown properties for
+ * forward compatibility, which would hide undocumented fields.
  */
 function closed (schema: unknown): unknown {
   if (Array.isArray(schema)) return schema.map(closed)
@@ -111,7 +111,7 @@ export class ResponseValidator {
     )
     const end = hasEnd ? lines.pop() : undefined
     if (hasEnd && end?.['stream_status'] !== 'complete' && end?.['stream_status'] !== 'failed') {
-      return 'the last line tells no end'
+      return 'the last line has no valid stream_status'
     }
     return lines.map((line) => this.#mismatch(item, line)).find((reason) => reason !== undefined)
   }
@@ -123,15 +123,15 @@ export class ResponseValidator {
   wrong (method: string, url: string, { status, headers, text }: TestResponse): string | undefined {
     const operation = this.operation(method, url)
     if (operation === undefined) return undefined
-    const named = operation.responses[status]
-    if (named === undefined) return `status ${status} is not described`
-    const answer = named.$ref === undefined
-      ? named
-      : this.#description.components.responses[named.$ref.split('/').at(-1) ?? '']
-    if (answer === undefined) return `${named.$ref} leads nowhere`
+    const declared = operation.responses[status]
+    if (declared === undefined) return `status ${status} is not described`
+    const spec = declared.$ref === undefined
+      ? declared
+      : this.#description.components.responses[declared.$ref.split('/').at(-1) ?? '']
+    if (spec === undefined) return `${declared.$ref} cannot be resolved`
     const type = headers.find(([name]) => name === 'content-type')?.[1]
     if (text === '') return undefined
-    const media = answer.content?.[type ?? ''] ?? answer.content?.['*/*']
+    const media = spec.content?.[type ?? ''] ?? spec.content?.['*/*']
     if (media === undefined) return `status ${status} with content of type ${type} is not described`
     const { schema, 'x-item-schema': item } = media
     if (type?.includes('json') !== true || (schema === undefined && item === undefined)) return undefined

@@ -29,9 +29,9 @@ export interface Case extends TestRequest {
   readonly message?: string | RegExp | undefined
   /** The expected body. */
   readonly text?: string | undefined
-  /** A subset of the expected JSON value. */
+  /** Fields that the JSON body must contain; other fields are ignored. */
   readonly value?: unknown
-  /** A subset of each expected JSON line. */
+  /** Fields that each line of an NDJSON body must contain, one entry per line. */
   readonly lines?: readonly unknown[] | undefined
   /** The expected X-Stream-Error trailer. */
   readonly trailer?: string | undefined
@@ -65,7 +65,7 @@ export const upload = (...parts: ReadonlyArray<readonly [name: string, content: 
 const add = (query: string, status: number, more: Partial<Case> = {}): Case =>
   post(`/add${query}`, status, { headers: multipart, body: upload(['a.txt', 'abc']), ...more })
 
-const ofPeers: readonly Case[] = [
+const peerCases: readonly Case[] = [
   get('/id', 200, { value: { id: alpha.toString(), peername: 'alpha', error: '', ipfs: { error: '' } } }),
   get('/version', 200, { text: '{"version":"1.1.6"}\n', has: { 'content-type': 'application/json', vary: 'Origin' } }),
   get('/peers', 200, {
@@ -102,7 +102,7 @@ const broken = (after: number) => async (cluster: MemoryCluster): Promise<void> 
   cluster.breakAfter = after
 }
 
-/** Adds a second pin, which is listed after the first. */
+/** Adds a second pin, which sorts after the default pin in listings. */
 const second = async (cluster: MemoryCluster): Promise<void> => {
   await cluster.pin(CID.parse(unknown), { name: 'here too', metadata: { owner: 'ana', k: '' } })
 }
@@ -130,7 +130,7 @@ const badSelections: ReadonlyArray<readonly [query: string, message: string | Re
   ['owner=ana&meta-owner=bob', /^parameters owner and meta-owner /]
 ]
 
-const ofPinset: readonly Case[] = [
+const pinsetCases: readonly Case[] = [
   ...['/allocations', '/pins', '/pins?local=true'].flatMap((path) => {
     const at = (query: string): string => `${path}${path.includes('?') ? '&' : '?'}${query}`
     return [
@@ -239,13 +239,13 @@ const badOptions: ReadonlyArray<readonly [string, string | RegExp]> = [
   ['origins=x', /^error decoding multiaddress: /],
   ['origins=/ip4/127.0.0.1/tcp/4001', /^multiaddress does not contain peer ID: /]
 ]
-/** Sample explanation of why a pin could not be allocated to enough peers. */
+/** Sample `candidates` field of a "not enough peers" error, which groups the peers by allocation outcome. */
 export const candidates: readonly Candidates[] = [
   { reason: 'holds it already', count: 1, peers: [{ id: alpha.toString(), peername: 'alpha' }] },
   { reason: 'no free space, or its IPFS does not answer', count: 300, peers: [{ id: beta.toString(), peername: '' }] }
 ]
 /** Well-formed pin options that the cluster rejects. */
-const refused: ReadonlyArray<readonly [string, number, string | RegExp]> = [
+const rejectedOptions: ReadonlyArray<readonly [string, number, string | RegExp]> = [
   ['replication-min=2&replication-max=1', 500, 'cluster.replication_factor_min is larger than max'],
   ['expire-at=2001-01-01T00:00:00Z', 500, 'pin.ExpireAt set before current time'],
   [
@@ -255,7 +255,7 @@ const refused: ReadonlyArray<readonly [string, number, string | RegExp]> = [
   ],
   [`pin-update=${unknown}`, 404, 'pin is not part of the pinset']
 ]
-const someCannot: Pick<Case, 'before'> = {
+const withCandidates: Pick<Case, 'before'> = {
   before: (cluster) => {
     cluster.candidates = candidates
   }
@@ -274,7 +274,7 @@ const goodPin = {
   type: 'pin'
 }
 
-const ofPins: readonly Case[] = [
+const pinCases: readonly Case[] = [
   ...[`/pins/${unknown}`, `/pins/ipfs/${unknown}`, `/pins/ipld/${unknown}`].flatMap((path) => [
     post(path, 200, {
       value: {
@@ -295,9 +295,9 @@ const ofPins: readonly Case[] = [
     ),
     post(`${path}?pin-update=${cid}`, 200, { value: { pin_update: cid } }),
     ...badOptions.map(([query, message]) => post(`${path}?${query}`, 400, { message })),
-    ...refused.map(([query, status, message]) => post(`${path}?${query}`, status, { message }))
+    ...rejectedOptions.map(([query, status, message]) => post(`${path}?${query}`, status, { message }))
   ]),
-  post(`/pins/${unknown}?replication=7`, 500, { ...someCannot, value: { code: 500, candidates } }),
+  post(`/pins/${unknown}?replication=7`, 500, { ...withCandidates, value: { code: 500, candidates } }),
   post('/pins/x', 400, { message: /^error decoding Cid: / }),
   post('/pins/ipfs/x', 400, { message: /^error parsing path: / }),
   post('/pins/ipfs/x/y', 400, { message: /^error parsing path: / }),
@@ -319,7 +319,7 @@ export const invitation = (secret: string) => () => ({
   allowLightPeers: false
 })
 
-const ofTheRest: readonly Case[] = [
+const otherCases: readonly Case[] = [
   post('/ipfs/gc', 200, {
     value: { peer_map: { [alpha.toString()]: { peername: 'alpha' }, [beta.toString()]: { peername: 'beta' } } }
   }),
@@ -370,7 +370,7 @@ const ofTheRest: readonly Case[] = [
   })
 ]
 
-const ofUploads: readonly Case[] = [
+const uploadCases: readonly Case[] = [
   add('', 200, {
     lines: [{ name: 'a.txt', size: 3 }],
     has: { 'cache-control': 'no-cache', connection: 'close', 'x-chunked-output': '1' }
@@ -441,7 +441,7 @@ const stored = (cluster: MemoryCluster): void => {
 const read = (path: string, status: number, more: Partial<Case> = {}): Case =>
   get(`/ipfs/${path}`, status, { before: stored, ...more })
 
-const ofContent: readonly Case[] = [
+const contentCases: readonly Case[] = [
   read(file, 200, { text: '0123456789', has: { 'content-length': '10', etag: `"${file}"`, 'accept-ranges': 'bytes' } }),
   read(`${cid}/a.txt`, 200, { text: '0123456789', has: { 'content-type': 'text/plain; charset=utf-8' } }),
   read(`${file}?filename=Gr%C3%BC%C3%9Fe%20%22(1)%22.pdf`, 200, {
@@ -475,10 +475,10 @@ const ofContent: readonly Case[] = [
 
 /** All cases, grouped by topic. */
 export const cases: Readonly<Record<string, readonly Case[]>> = {
-  peers: ofPeers,
-  'the pinset and its status': ofPinset,
-  'pin and unpin': ofPins,
-  uploads: ofUploads,
-  content: ofContent,
-  'everything else': ofTheRest
+  peers: peerCases,
+  'the pinset and its status': pinsetCases,
+  'pin and unpin': pinCases,
+  uploads: uploadCases,
+  content: contentCases,
+  'other endpoints': otherCases
 }

@@ -18,16 +18,16 @@ import { cases, cid, unknown } from './rest-api-cases.ts'
 
 /** A transport for sending requests to an API. */
 export interface ApiTransport {
-  readonly ask: (question: TestRequest) => Promise<TestResponse>
+  readonly ask: (request: TestRequest) => Promise<TestResponse>
   readonly stop: () => Promise<void>
 }
 export type OpenApiTransport = (api: Api) => Promise<ApiTransport>
 
-const describedBy = (isSecured: boolean): ResponseValidator =>
+const validatorFor = (isSecured: boolean): ResponseValidator =>
   new ResponseValidator(JSON.parse(encodeJson(openApiOf(endpoints, { isSecured }))) as OpenApi)
-const [open, secured] = [describedBy(false), describedBy(true)]
+const [open, secured] = [validatorFor(false), validatorFor(true)]
 
-/** A sample path for each endpoint. */
+/** Fills the parameters of a route pattern with sample values. */
 const sample = (pattern: string): string =>
   pattern.replace(':namespace{(?:ipfs|ipns|ipld)}', 'ipfs').replace(':path{.+}', cid).replace(':cid', cid).replace(
     ':name',
@@ -35,24 +35,24 @@ const sample = (pattern: string): string =>
   ).replace(':peer', 'x')
 const samples = endpoints.map(([method, pattern, operation]) => ({
   isOpen: operations[operation].isOpen === true,
-  question: { method, path: sample(pattern), isEndless: pattern === '/events' }
+  request: { method, path: sample(pattern), isEndless: pattern === '/events' }
 }))
 
-async function setup (openWay: OpenApiTransport, options: ApiOptions = {}) {
+async function setup (openTransport: OpenApiTransport, options: ApiOptions = {}) {
   const cluster = new MemoryCluster()
   await cluster.pin(CID.parse(cid), { name: 'here' })
-  const way = await openWay(createApi(cluster, { describe: openApiOf, ...options }))
-  onTestFinished(way.stop)
-  const described = options.login === undefined ? open : secured
-  const ask = async (question: TestRequest): Promise<TestResponse> => {
-    const response = await way.ask(question)
+  const transport = await openTransport(createApi(cluster, { describe: openApiOf, ...options }))
+  onTestFinished(transport.stop)
+  const validator = options.login === undefined ? open : secured
+  const send = async (request: TestRequest): Promise<TestResponse> => {
+    const response = await transport.ask(request)
     expect(
-      described.wrong(question.method, question.path, response),
-      `${question.method} ${question.path} ${response.text.slice(0, 500)}`
+      validator.wrong(request.method, request.path, response),
+      `${request.method} ${request.path} ${response.text.slice(0, 500)}`
     ).toBeUndefined()
     return response
   }
-  return { cluster, ask, stop: way.stop, pinset: () => [...cluster.pinset.keys()].join() }
+  return { cluster, send, stop: transport.stop, pinset: () => [...cluster.pinset.keys()].join() }
 }
 
 const header = ({ headers }: TestResponse, name: string): string | null =>
@@ -79,15 +79,15 @@ function compare (each: Case, response: TestResponse): void {
 }
 
 /** Runs all REST API cases over one transport. */
-export function restApiContract (name: string, openWay: OpenApiTransport): void {
+export function restApiContract (name: string, openTransport: OpenApiTransport): void {
   describe(`REST API: ${name}`, () => {
     for (const [about, list] of Object.entries(cases)) {
       test(about, async () => {
         for (const each of list) {
-          const { cluster, ask, pinset, stop } = await setup(openWay, each.options)
+          const { cluster, send, pinset, stop } = await setup(openTransport, each.options)
           await each.before?.(cluster)
           const before = pinset()
-          compare(each, await ask(each))
+          compare(each, await send(each))
           // Rejected and read-only requests must leave the pinset unchanged.
           if (each.status >= 400 || each.method === 'GET' || each.trailer !== undefined) {
             expect(pinset(), `${each.method} ${each.path}`).toBe(before)
@@ -98,16 +98,16 @@ export function restApiContract (name: string, openWay: OpenApiTransport): void 
     }
 
     test('requires valid credentials on every protected endpoint if authentication is configured', async () => {
-      const { ask, pinset } = await setup(openWay, { login: loginWith({ ana: 'secret' }) })
+      const { send, pinset } = await setup(openTransport, { login: loginWith({ ana: 'secret' }) })
       const before = pinset()
-      for (const { question } of samples.filter(({ isOpen }) => !isOpen)) {
-        const none = await ask(question)
-        if (question.method === 'HEAD') {
+      for (const { request } of samples.filter(({ isOpen }) => !isOpen)) {
+        const none = await send(request)
+        if (request.method === 'HEAD') {
           // Check only the status, because a HEAD response has no body.
-          expect([question.path, none.status]).toEqual([question.path, 401])
+          expect([request.path, none.status]).toEqual([request.path, 401])
           continue
         }
-        expect([question.path, none.status, JSON.parse(none.text)]).toEqual([question.path, 401, {
+        expect([request.path, none.status, JSON.parse(none.text)]).toEqual([request.path, 401, {
           code: 401,
           message: 'unauthorized: no auth provided'
         }])
@@ -115,7 +115,7 @@ export function restApiContract (name: string, openWay: OpenApiTransport): void 
           none.headers.filter(([known]) => known === 'www-authenticate').map(([, value]) =>
             value.split(' ')[0]?.toLowerCase()
           ),
-          question.path
+          request.path
         ).toEqual(['bearer', 'basic'])
         for (
           const [authorization, message] of [
@@ -124,8 +124,8 @@ export function restApiContract (name: string, openWay: OpenApiTransport): void 
             ['Digest x', 'no auth provided']
           ] as const
         ) {
-          const wrong = await ask({ ...question, headers: { authorization } })
-          expect([question.path, wrong.status, JSON.parse(wrong.text)]).toEqual([question.path, 401, {
+          const wrong = await send({ ...request, headers: { authorization } })
+          expect([request.path, wrong.status, JSON.parse(wrong.text)]).toEqual([request.path, 401, {
             code: 401,
             message: `unauthorized: ${message}`
           }])
@@ -134,21 +134,21 @@ export function restApiContract (name: string, openWay: OpenApiTransport): void 
         expect(pinset()).toBe(before)
       }
       const headers = { authorization: `Basic ${btoa('ana:secret')}` }
-      for (const { isOpen, question } of samples) {
-        expect((await ask({ ...question, headers: isOpen ? {} : headers })).status, question.path).not.toBe(401)
+      for (const { isOpen, request } of samples) {
+        expect((await send({ ...request, headers: isOpen ? {} : headers })).status, request.path).not.toBe(401)
       }
-      const { token } = JSON.parse((await ask({ method: 'POST', path: '/token', headers })).text) as { token: string }
-      expect((await ask({ method: 'GET', path: '/id', headers: { authorization: `Bearer ${token}` } })).status).toBe(
+      const { token } = JSON.parse((await send({ method: 'POST', path: '/token', headers })).text) as { token: string }
+      expect((await send({ method: 'GET', path: '/id', headers: { authorization: `Bearer ${token}` } })).status).toBe(
         200
       )
     })
 
     test('rejects unsupported methods and redirects trailing slashes on every path', async () => {
-      const { ask, pinset } = await setup(openWay)
+      const { send, pinset } = await setup(openTransport)
       const before = pinset()
-      for (const path of new Set(samples.map(({ question }) => question.path))) {
+      for (const path of new Set(samples.map(({ request }) => request.path))) {
         for (const method of ['PUT', 'PATCH', 'OPTIONS']) {
-          const response = await ask({ method, path })
+          const response = await send({ method, path })
           expect([method, path, response.status, response.text, header(response, 'content-type')]).toEqual([
             method,
             path,
@@ -157,33 +157,33 @@ export function restApiContract (name: string, openWay: OpenApiTransport): void 
             null
           ])
         }
-        const slashed = await ask({ method: 'GET', path: `${path}/?a=1` })
+        const slashed = await send({ method: 'GET', path: `${path}/?a=1` })
         expect([path, slashed.status, header(slashed, 'location')]).toEqual([path, 307, `${path}?a=1`])
       }
       for (const path of ['/', '/nope', '/id/x', `/allocations/${unknown}/x`]) {
         compare(
           { method: 'GET', path, status: 404, text: '{"code":404,"message":"not found"}\n' },
-          await ask({ method: 'GET', path })
+          await send({ method: 'GET', path })
         )
       }
       expect(pinset()).toBe(before)
     })
 
     test('rejects cross-site writes unless CORS allows them, and accepts same-origin and non-browser clients', async () => {
-      const { ask, pinset, stop } = await setup(openWay)
+      const { send, pinset, stop } = await setup(openTransport)
       const before = pinset()
-      const changing = samples.filter(({ question }) => !['GET', 'HEAD'].includes(question.method))
-      for (const { question } of changing) {
+      const changing = samples.filter(({ request }) => !['GET', 'HEAD'].includes(request.method))
+      for (const { request } of changing) {
         for (const page of [
           { origin: 'https://evil.example' },
           { origin: 'null' },
           { origin: 'http://localhost:3000', 'sec-fetch-site': 'same-site' },
           { 'sec-fetch-site': 'cross-site' }
         ]) {
-          const response = await ask({ ...question, headers: page as Record<string, string> })
-          expect([question.method, question.path, response.status, JSON.parse(response.text)]).toEqual([
-            question.method,
-            question.path,
+          const response = await send({ ...request, headers: page as Record<string, string> })
+          expect([request.method, request.path, response.status, JSON.parse(response.text)]).toEqual([
+            request.method,
+            request.path,
             403,
             { code: 403, message: expect.stringMatching(/^forbidden: cors_allowed_origins/) as string }
           ])
@@ -196,20 +196,20 @@ export function restApiContract (name: string, openWay: OpenApiTransport): void 
           { 'sec-fetch-site': 'none' }
         ]) {
           expect(
-            (await ask({ ...question, headers: own as Record<string, string> })).status,
-            `${question.path} ${JSON.stringify(own)}`
+            (await send({ ...request, headers: own as Record<string, string> })).status,
+            `${request.path} ${JSON.stringify(own)}`
           ).not.toBe(403)
         }
-        await ask({ method: 'POST', path: `/pins/${cid}` })
+        await send({ method: 'POST', path: `/pins/${cid}` })
       }
-      expect((await ask({ method: 'GET', path: '/allocations', headers: { origin: 'https://evil.example' } })).status)
+      expect((await send({ method: 'GET', path: '/allocations', headers: { origin: 'https://evil.example' } })).status)
         .toBe(200)
       await stop()
-      const open = await setup(openWay, {
+      const open = await setup(openTransport, {
         cors: { allowedOrigins: ['https://pins.example'], allowedMethods: ['GET', 'POST'] }
       })
       const from = async (origin: string, method = 'POST'): Promise<number> =>
-        (await open.ask({ method, path: `/pins/${cid}`, headers: { origin } })).status
+        (await open.send({ method, path: `/pins/${cid}`, headers: { origin } })).status
       expect([
         await from('https://pins.example'),
         await from('https://pins.example', 'DELETE'),
@@ -218,8 +218,8 @@ export function restApiContract (name: string, openWay: OpenApiTransport): void 
     })
 
     test('adds the configured headers to both success and error responses', async () => {
-      const { ask } = await setup(openWay, { headers: { 'X-Extra': ['one'] } })
-      for (const { question } of samples) expect(header(await ask(question), 'x-extra'), question.path).toBe('one')
+      const { send } = await setup(openTransport, { headers: { 'X-Extra': ['one'] } })
+      for (const { request } of samples) expect(header(await send(request), 'x-extra'), request.path).toBe('one')
     })
   })
 }

@@ -78,7 +78,7 @@ export function storeContract (name: string, create: () => Promise<Store>): void
       expect((await collect(store.values(prefixRange('/b')))).map(text)).toEqual(['b', 'b/1'])
     })
 
-    it('yields a large range in chunks, with each unchanged key exactly once despite concurrent writes', async () => {
+    it('yields a large range in chunks, and lists each untouched key exactly once despite concurrent writes', async () => {
       const key = (index: number): string => `/k/${String(index).padStart(5, '0')}`
       const store = await open(...Array.from({ length: 2500 }, (_, index) => put(key(index), String(index))))
       const chunks = store.entries(prefixRange('/k/'))[Symbol.asyncIterator]()

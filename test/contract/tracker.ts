@@ -57,9 +57,8 @@ const self = testPeer(1)
 const other = testPeer(2)
 
 /**
- * Contract tests for every tracker. `open` returns an unstarted tracker for peer 1. That tracker must remove priority
- * from pins that are older than a day or were attempted more than five times. `here` holds the pin fields that allocate
- * a pin to peer 1.
+ * Contract tests for every tracker. `open` must return an unstarted tracker for peer 1, configured so that a pin loses
+ * priority after one day or more than five attempts. `here` holds the pin fields that allocate a pin to peer 1.
  */
 export function trackerContract (
   name: string,
@@ -90,14 +89,17 @@ export function trackerContract (
           allocations: [other],
           timestamp: clock.now()
         }),
-      has: async (number: number, status: string): Promise<void> => {
+      expectStatus: async (number: number, status: string): Promise<void> => {
         await vi.waitFor(async () => {
           expect((await tracker.status(testCid(number))).status).toBe(status)
         })
       }
     }
   }
-  /** Asserts that `statusTexts` matches `statusAll`, both in full and for ranges. */
+  /**
+   * Asserts that the pre-serialized listing (`statusTexts`) matches `statusAll`, both in full and filtered by name or
+   * CID range.
+   */
   const sameTexts = async (tracker: PinTracker, filter = 0): Promise<void> => {
     const texts = (await collect(tracker.statusTexts(filter))).flat()
     for (
@@ -122,11 +124,11 @@ export function trackerContract (
   const gate = () => Promise.withResolvers<void>()
 
   describe(`tracker: ${name}`, () => {
-    it('pins a locally allocated CID and then discards the operation', async () => {
-      const { tracker, connector, pinHere, has } = await setup()
+    it('pins a CID that is allocated to this peer, and leaves no operation pending', async () => {
+      const { tracker, connector, pinHere, expectStatus } = await setup()
       const pin = pinHere(1, { name: 'one', metadata: { a: 'b' } })
       tracker.track(pin)
-      await has(1, 'pinned')
+      await expectStatus(1, 'pinned')
       expect(await tracker.status(pin.cid)).toMatchObject({
         peer: self,
         name: 'one',
@@ -142,17 +144,17 @@ export function trackerContract (
     })
 
     it('moves pins through pin_queued and pinning, and counts them', async () => {
-      const { tracker, connector, pinHere, has } = await setup({ concurrentPins: 1 })
+      const { tracker, connector, pinHere, expectStatus } = await setup({ concurrentPins: 1 })
       const held = gate()
       connector.before('pin', () => held.promise)
       tracker.track(pinHere(1))
       tracker.track(pinHere(2))
-      await has(1, 'pinning')
-      await has(2, 'pin_queued')
+      await expectStatus(1, 'pinning')
+      await expectStatus(2, 'pin_queued')
       expect(tracker.pinQueueSize()).toBe(1)
       expect(tracker.counts()).toEqual({ pinQueued: 1, pinning: 1, pinError: 0 })
       held.resolve()
-      await has(2, 'pinned')
+      await expectStatus(2, 'pinned')
     })
 
     it('runs up to `concurrentPins` pins concurrently', async () => {
@@ -170,22 +172,22 @@ export function trackerContract (
     })
 
     it('unpins a CID that is removed from the pinset', async () => {
-      const { tracker, pinset, pinHere, has } = await setup()
+      const { tracker, pinset, pinHere, expectStatus } = await setup()
       const pin = pinHere(1)
       tracker.track(pin)
-      await has(1, 'pinned')
+      await expectStatus(1, 'pinned')
       pinset.delete(pin.cid)
       tracker.untrack(pin.cid)
-      await has(1, 'unpinned')
+      await expectStatus(1, 'unpinned')
     })
 
     it('does not unpin a CID that is still in the pinset', async () => {
-      const { tracker, connector, pinHere, has } = await setup()
+      const { tracker, connector, pinHere, expectStatus } = await setup()
       const pin = pinHere(1)
       tracker.track(pin)
-      await has(1, 'pinned')
+      await expectStatus(1, 'pinned')
       tracker.untrack(pin.cid)
-      await has(1, 'pinned')
+      await expectStatus(1, 'pinned')
       expect(connector.calls.some((call) => call.startsWith('unpin '))).toBe(false)
     })
 
@@ -208,11 +210,11 @@ export function trackerContract (
     })
 
     it('unpins a CID that is reallocated to another peer', async () => {
-      const { tracker, connector, pinHere, pinElsewhere, has } = await setup()
+      const { tracker, connector, pinHere, pinElsewhere, expectStatus } = await setup()
       tracker.track(pinHere(1))
-      await has(1, 'pinned')
+      await expectStatus(1, 'pinned')
       tracker.track(pinElsewhere(1))
-      await has(1, 'remote')
+      await expectStatus(1, 'remote')
       await vi.waitFor(() => {
         expect(connector.calls).toContain(`unpin ${testCid(1)}`)
       })
@@ -222,72 +224,72 @@ export function trackerContract (
     })
 
     it('does nothing for a meta pin', async () => {
-      const { tracker, connector, pinHere, has } = await setup()
+      const { tracker, connector, pinHere, expectStatus } = await setup()
       tracker.track(pinHere(1, { type: 'meta-pin' }))
-      await has(1, 'sharded')
+      await expectStatus(1, 'sharded')
       expect(connector.calls.filter((call) => call !== 'pins')).toEqual([])
     })
 
     it('updates the options of a running pin without restarting it', async () => {
-      const { tracker, connector, pinHere, has } = await setup()
+      const { tracker, connector, pinHere, expectStatus } = await setup()
       const held = gate()
       connector.before('pin', () => held.promise)
       tracker.track(pinHere(1, { name: 'old' }))
-      await has(1, 'pinning')
+      await expectStatus(1, 'pinning')
       tracker.track(pinHere(1, { name: 'new' }))
       expect(await tracker.status(testCid(1))).toMatchObject({ status: 'pinning', name: 'new', attemptCount: 1 })
       held.resolve()
-      await has(1, 'pinned')
+      await expectStatus(1, 'pinned')
       expect(connector.calls.filter((call) => call.startsWith('pin '))).toHaveLength(1)
     })
 
     it('pins again if the depth changes while pinning', async () => {
-      const { tracker, connector, pinHere, has } = await setup()
+      const { tracker, connector, pinHere, expectStatus } = await setup()
       const held = gate()
       connector.before('pin', () => held.promise)
       tracker.track(pinHere(1, { maxDepth: 0, mode: 'direct' }))
-      await has(1, 'pinning')
+      await expectStatus(1, 'pinning')
       tracker.track(pinHere(1))
       held.resolve()
-      await has(1, 'pinned')
+      await expectStatus(1, 'pinned')
     })
 
     it('cancels a running pin that is removed, and then unpins it', async () => {
-      const { tracker, pinset, connector, pinHere, has } = await setup()
+      const { tracker, pinset, connector, pinHere, expectStatus } = await setup()
       connector.before('pin', () => new Promise<void>(() => {}))
       tracker.track(pinHere(1))
-      await has(1, 'pinning')
+      await expectStatus(1, 'pinning')
       pinset.delete(testCid(1))
       tracker.untrack(testCid(1))
-      await has(1, 'unpinned')
+      await expectStatus(1, 'unpinned')
       expect(connector.calls).toContain(`unpin ${testCid(1)}`)
       expect(tracker.counts()).toEqual({ pinQueued: 0, pinning: 0, pinError: 0 })
     })
 
     it('waits for a running unpin before pinning the same CID again', async () => {
-      const { tracker, pinset, connector, pinHere, has } = await setup()
+      const { tracker, pinset, connector, pinHere, expectStatus } = await setup()
       tracker.track(pinHere(1))
-      await has(1, 'pinned')
+      await expectStatus(1, 'pinned')
       const held = Promise.withResolvers<void>()
       connector.before('unpin', () => held.promise)
       pinset.delete(testCid(1))
       tracker.untrack(testCid(1))
-      await has(1, 'unpinning')
+      await expectStatus(1, 'unpinning')
       connector.calls.length = 0
       tracker.track(pinHere(1))
-      await has(1, 'pin_queued')
+      await expectStatus(1, 'pin_queued')
       await settle()
       expect(connector.calls).not.toContain(`pin ${testCid(1)}`)
       held.resolve()
-      await has(1, 'pinned')
+      await expectStatus(1, 'pinned')
       expect(await collect(connector.pins())).toHaveLength(1)
     })
 
     it('keeps the error message of a failed pin and counts attempts across recoveries', async () => {
-      const { tracker, connector, clock, pinHere, has } = await setup()
+      const { tracker, connector, clock, pinHere, expectStatus } = await setup()
       connector.fail('pin', new Error('no such content'))
       tracker.track(pinHere(1))
-      await has(1, 'pin_error')
+      await expectStatus(1, 'pin_error')
       expect(await tracker.status(testCid(1))).toMatchObject({
         error: 'no such content',
         attemptCount: 1,
@@ -295,19 +297,19 @@ export function trackerContract (
       })
       await clock.advance(1000)
       expect((await tracker.recover(testCid(1))).status).toMatch(/^(pin_queued|pinning)$/)
-      await has(1, 'pin_error')
+      await expectStatus(1, 'pin_error')
       expect(await tracker.status(testCid(1))).toMatchObject({ attemptCount: 2, timestamp: clock.now() })
       connector.fail('pin')
       await tracker.recover(testCid(1))
-      await has(1, 'pinned')
+      await expectStatus(1, 'pinned')
     })
 
     it('removes priority from pins that are old or have failed repeatedly', async () => {
-      const { tracker, connector, clock, pinHere, has } = await setup()
+      const { tracker, connector, clock, pinHere, expectStatus } = await setup()
       connector.fail('pin', new Error('no'))
       tracker.track(pinHere(1))
       tracker.track(pinHere(2, { timestamp: clock.now() - 86_400_000 }))
-      await has(2, 'pin_error')
+      await expectStatus(2, 'pin_error')
       expect((await tracker.status(testCid(2))).priorityPin).toBe(false)
       for (let attempt = 1; attempt <= 6; attempt++) {
         await vi.waitFor(async () => {
@@ -329,11 +331,11 @@ export function trackerContract (
     })
 
     it('processes priority pins first', async () => {
-      const { tracker, connector, clock, pinHere, has } = await setup({ start: false, concurrentPins: 1 })
+      const { tracker, connector, clock, pinHere, expectStatus } = await setup({ start: false, concurrentPins: 1 })
       tracker.track(pinHere(1, { timestamp: clock.now() - 90_000_000 }))
       tracker.track(pinHere(2))
       await tracker.start()
-      await has(1, 'pinned')
+      await expectStatus(1, 'pinned')
       expect(connector.calls.filter((call) => call.startsWith('pin '))).toEqual([
         `pin ${testCid(2)}`,
         `pin ${testCid(1)}`
@@ -341,32 +343,32 @@ export function trackerContract (
     })
 
     it('reports pin_error when the queue is full', async () => {
-      const { tracker, pinHere, has } = await setup({ start: false, maxPinQueueSize: 2 })
+      const { tracker, pinHere, expectStatus } = await setup({ start: false, maxPinQueueSize: 2 })
       for (const number of [1, 2, 3]) tracker.track(pinHere(number))
-      await has(3, 'pin_error')
+      await expectStatus(3, 'pin_error')
       expect((await tracker.status(testCid(3))).error).toBe(
         'pin/unpin operation queue is full. Try increasing max_pin_queue_size'
       )
-      await has(2, 'pin_queued')
+      await expectStatus(2, 'pin_queued')
     })
 
     it('keeps reporting unpin_error until that CID is recovered', async () => {
-      const { tracker, connector, has } = await setup()
+      const { tracker, connector, expectStatus } = await setup()
       connector.fail('unpin', new Error('busy'))
       tracker.untrack(testCid(1))
-      await has(1, 'unpin_error')
+      await expectStatus(1, 'unpin_error')
       expect(await list(tracker.recoverAll())).toEqual([])
       expect(await list(tracker.statusAll(parseStatusFilter('error')))).toEqual(['unpin_error'])
       connector.fail('unpin')
       await tracker.recover(testCid(1))
-      await has(1, 'unpinned')
+      await expectStatus(1, 'unpinned')
     })
 
     it('detects and recovers a pin that IPFS has lost', async () => {
-      const { tracker, connector, pinHere, has } = await setup()
+      const { tracker, connector, pinHere, expectStatus } = await setup()
       const pin = pinHere(1)
       tracker.track(pin)
-      await has(1, 'pinned')
+      await expectStatus(1, 'pinned')
       connector.losePin(pin.cid)
       expect(await tracker.status(pin.cid)).toMatchObject({
         status: 'unexpectedly_unpinned',
@@ -374,7 +376,7 @@ export function trackerContract (
         timestamp: pin.timestamp
       })
       expect((await collect(tracker.recoverAll())).map((info) => info.cid.toString())).toEqual([pin.cid.toString()])
-      await has(1, 'pinned')
+      await expectStatus(1, 'pinned')
       expect(await list(tracker.recoverAll())).toEqual([])
     })
 
@@ -396,14 +398,14 @@ export function trackerContract (
     })
 
     it('filters the status listing by each status, and includes direct pins', async () => {
-      const { tracker, connector, pinHere, pinElsewhere, has } = await setup()
+      const { tracker, connector, pinHere, pinElsewhere, expectStatus } = await setup()
       tracker.track(pinHere(1))
       tracker.track(pinHere(2, { maxDepth: 0, mode: 'direct' }))
-      await has(1, 'pinned')
-      await has(2, 'pinned')
+      await expectStatus(1, 'pinned')
+      await expectStatus(2, 'pinned')
       connector.fail('pin', new Error('no'))
       tracker.track(pinHere(3))
-      await has(3, 'pin_error')
+      await expectStatus(3, 'pin_error')
       pinElsewhere(4)
       pinHere(5, { type: 'meta-pin' })
       pinHere(6)
@@ -453,13 +455,13 @@ export function trackerContract (
     })
 
     it('reports pins that IPFS has lost even while another status listing is still open', async () => {
-      const { tracker, connector, pinHere, has } = await setup()
+      const { tracker, connector, pinHere, expectStatus } = await setup()
       pinHere(1)
       const slow = tracker.statusAll(0)[Symbol.asyncIterator]()
       await slow.next()
       for (const number of [2, 3]) {
         tracker.track(pinHere(number))
-        await has(number, 'pinned')
+        await expectStatus(number, 'pinned')
       }
       connector.losePin(testCid(2))
       const lost = parseStatusFilter('unexpectedly_unpinned')
@@ -471,7 +473,7 @@ export function trackerContract (
     })
 
     it('emits status changes and throttled progress', async () => {
-      const { tracker, connector, clock, pinHere, has } = await setup()
+      const { tracker, connector, clock, pinHere, expectStatus } = await setup()
       const seen: string[] = []
       const unsubscribe = tracker.onChange((info, progress) => {
         seen.push(progress === undefined ? info.status : `${info.status} ${progress.blocks} ${progress.bytes}`)
@@ -486,19 +488,19 @@ export function trackerContract (
         onProgress?.(4, 40)
       })
       tracker.track(pinHere(1))
-      await has(1, 'pinned')
+      await expectStatus(1, 'pinned')
       expect(seen).toEqual(['pin_queued', 'pinning', 'pinning 1 10', 'pinning 3 30', 'pinning 4 40', 'pinned'])
       unsubscribe()
       tracker.track(pinHere(2))
-      await has(2, 'pinned')
+      await expectStatus(2, 'pinned')
       expect(seen).toHaveLength(6)
     })
 
     it('can be stopped twice while a pin is running', async () => {
-      const { tracker, connector, pinHere, has } = await setup()
+      const { tracker, connector, pinHere, expectStatus } = await setup()
       connector.before('pin', () => new Promise<void>(() => {}))
       tracker.track(pinHere(1))
-      await has(1, 'pinning')
+      await expectStatus(1, 'pinning')
       await tracker.stop()
       await tracker.stop()
     })

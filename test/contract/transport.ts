@@ -25,7 +25,7 @@ const echo = (stream: ByteStream): void => {
 export function transportContract (name: string, open: OpenTransports): void {
   async function openTwo (): Promise<readonly [Transport, Transport]> {
     const [one, other] = await openMany(2)
-    if (one === undefined || other === undefined) throw new Error('two transports were asked for')
+    if (one === undefined || other === undefined) throw new Error('expected two transports')
     return [one, other]
   }
 
@@ -51,12 +51,12 @@ export function transportContract (name: string, open: OpenTransports): void {
   }
 
   describe(`transport: ${name}`, () => {
-    it('connects by address, notifies both sides, and includes the peer ID in addresses', async () => {
+    it('connects by address and notifies both sides', async () => {
       const [one, other] = await openTwo()
       const seen: string[] = []
       one.onConnect((peer) => seen.push(`one ${peer.toString()}`))
-      const silence = other.onConnect(() => seen.push('never'))
-      silence()
+      const unsubscribe = other.onConnect(() => seen.push('never'))
+      unsubscribe()
       other.onConnect((peer) => seen.push(`other ${peer.toString()}`))
       expect(address(other).toString()).toMatch(new RegExp(`/p2p/${other.peerId.toString()}$`))
       expect((await one.connect(address(other))).equals(other.peerId)).toBe(true)
@@ -204,13 +204,13 @@ export function transportContract (name: string, open: OpenTransports): void {
     it('serves many streams concurrently', async () => {
       const [one, other] = await connectTwo()
       await other.handle(protocol, echo)
-      const answers = await Promise.all(Array.from({ length: 200 }, async (_, index) => {
+      const responses = await Promise.all(Array.from({ length: 200 }, async (_, index) => {
         const stream = await one.openStream(other.peerId, protocol)
         await stream.write(Uint8Array.of(index))
         await stream.closeWrite()
         return (await collect(stream.source))[0]
       }))
-      expect(answers).toEqual(Array.from({ length: 200 }, (_, index) => index))
+      expect(responses).toEqual(Array.from({ length: 200 }, (_, index) => index))
     })
 
     it('counts bytes by protocol', async () => {
@@ -227,14 +227,14 @@ export function transportContract (name: string, open: OpenTransports): void {
     it('relays a published message to all subscribers except its author', async () => {
       const [one, middle, other] = await openMany(3)
       if (one === undefined || middle === undefined || other === undefined) {
-        throw new Error('three transports were asked for')
+        throw new Error('expected three transports')
       }
       const delivered: string[] = []
-      const note = (who: string) => ({ from, data }: PubSubMessage): void => {
-        delivered.push(`${who}: ${data[0]} from ${from.toString()}`)
+      const note = (label: string) => ({ from, data }: PubSubMessage): void => {
+        delivered.push(`${label}: ${data[0]} from ${from.toString()}`)
       }
-      for (const [who, transport] of Object.entries({ one, middle, other })) {
-        transport.pubsub.subscribe('topic', note(who))
+      for (const [label, transport] of Object.entries({ one, middle, other })) {
+        transport.pubsub.subscribe('topic', note(label))
       }
       await one.connect(address(middle))
       await other.connect(address(middle))
@@ -251,7 +251,7 @@ export function transportContract (name: string, open: OpenTransports): void {
     it('neither delivers nor forwards a message that a validator rejects', async () => {
       const [one, middle, other] = await openMany(3)
       if (one === undefined || middle === undefined || other === undefined) {
-        throw new Error('three transports were asked for')
+        throw new Error('expected three transports')
       }
       const delivered: string[] = []
       middle.pubsub.subscribe(
@@ -271,11 +271,11 @@ export function transportContract (name: string, open: OpenTransports): void {
       expect(delivered.filter((line) => line.endsWith('0'))).toEqual([])
     })
 
-    it('publishes to a topic without subscribers, and stops delivering to a listener that has unsubscribed', async () => {
+    it('stops delivering messages to a listener that has unsubscribed', async () => {
       const [one, other] = await connectTwo()
       await one.pubsub.publish('empty', Uint8Array.of(1))
       const delivered: Array<number | undefined> = []
-      const leave = other.pubsub.subscribe('topic', ({ data }) => delivered.push(data[0]))
+      const unsubscribe = other.pubsub.subscribe('topic', ({ data }) => delivered.push(data[0]))
       const kept: Array<number | undefined> = []
       other.pubsub.subscribe('topic', ({ data }) => kept.push(data[0]))
       let number = 0
@@ -283,7 +283,7 @@ export function transportContract (name: string, open: OpenTransports): void {
         await one.pubsub.publish('topic', Uint8Array.of(++number))
         expect(delivered.length).toBeGreaterThan(0)
       }, { timeout: 20_000, interval: 200 })
-      leave()
+      unsubscribe()
       const before = delivered.length
       await one.pubsub.publish('topic', Uint8Array.of(200))
       await vi.waitFor(() => {
@@ -295,7 +295,7 @@ export function transportContract (name: string, open: OpenTransports): void {
     it('rejects a dial if the peer is unreachable or the signal is already aborted', async () => {
       const [one, other, third] = await openMany(3)
       if (one === undefined || other === undefined || third === undefined) {
-        throw new Error('three transports were asked for')
+        throw new Error('expected three transports')
       }
       const where = address(other)
       await other.stop()

@@ -13,7 +13,7 @@ const numbered = (size: number, number: number): Uint8Array<ArrayBuffer> => {
   return bytes
 }
 
-/** Returns the peer ID for a number. The ID bytes sort in numeric order. */
+/** Returns a deterministic peer ID for a number. The binary IDs sort in the same order as the numbers. */
 export function testPeer (number: number): PeerId {
   const key = new Uint8Array([8, 1, 18, 32, ...numbered(32, number)])
   return peerIdFromMultihash(Digest.create(identity.code, key))
@@ -76,7 +76,7 @@ export class ManualClock implements Clock {
     }
   }
 
-  /** Advances the time, waking each sleeper at its deadline. */
+  /** Advances the clock by `ms`, and resolves pending sleeps in the order of their deadlines. */
   async advance (ms: number): Promise<void> {
     const end = this.#now + ms
     for (;;) {
@@ -117,14 +117,13 @@ async function macrotask (): Promise<void> {
   })
 }
 
-/** Collects an async iterable into an array. */
 export async function collect<T> (items: AsyncIterable<T>): Promise<T[]> {
   const found: T[] = []
   for await (const item of items) found.push(item)
   return found
 }
 
-/** Yields the bytes in chunks of these sizes, repeating the sizes as needed. */
+/** Splits `bytes` into chunks, cycling through `sizes` for the chunk lengths. */
 export async function* inPieces (bytes: Uint8Array, sizes: readonly number[]): AsyncGenerator<Uint8Array> {
   let turn = 0
   for (let at = 0; at < bytes.length;) {

@@ -12,10 +12,10 @@ import { testMetric, testPeer } from '../contract/values.ts'
 const disk = (repoSize: bigint, storageMax: bigint) => ({
   repoStat: async (): Promise<RepoStat> => ({ repoSize, storageMax })
 })
-const parts = { connector: disk(40n, 100n), pinQueueSize: () => 3 }
+const components = { connector: disk(40n, 100n), pinQueueSize: () => 3 }
 
-for (const [name, factory] of Object.entries(informers)) informerContract(name, () => factory()(parts))
-informerContract('disk by repository size', () => informers.disk({ metricType: 'reposize' })(parts))
+for (const [name, factory] of Object.entries(informers)) informerContract(name, () => factory()(components))
+informerContract('disk by repository size', () => informers.disk({ metricType: 'reposize' })(components))
 
 describe('disk informer', () => {
   it('reports the free space', async () => {
@@ -41,8 +41,8 @@ describe('disk informer', () => {
   })
 
   it('caps the weight at the int64 maximum if IPFS has no storage limit', async () => {
-    const [told] = await diskInformer({ connector: disk(40n, 2n ** 64n - 1n) }).metrics()
-    expect(decodeMetric(encodeMetric(testMetric('freespace', testPeer(1), told)))).toMatchObject({
+    const [metric] = await diskInformer({ connector: disk(40n, 2n ** 64n - 1n) }).metrics()
+    expect(decodeMetric(encodeMetric(testMetric('freespace', testPeer(1), metric)))).toMatchObject({
       value: String(2n ** 64n - 41n),
       weight: 2n ** 63n - 1n
     })
@@ -59,16 +59,16 @@ describe('disk informer', () => {
   })
 
   it('caps the free space at the remaining storage budget, and reports an invalid metric once the budget is used up', async () => {
-    const told = async (left: number, metricType: 'freespace' | 'reposize') => {
+    const metric = async (left: number, metricType: 'freespace' | 'reposize') => {
       const [metric] = await diskInformer({ connector: disk(40n, 100n), budgetLeft: () => left }, { metricType })
         .metrics()
       return [metric?.value, metric?.weight, metric?.valid]
     }
-    expect(await told(25, 'freespace')).toEqual(['25', 25n, true])
-    expect(await told(75, 'freespace')).toEqual(['60', 60n, true])
-    expect(await told(0, 'freespace')).toEqual(['0', 0n, false])
-    expect(await told(25, 'reposize')).toEqual(['40', -40n, true])
-    expect(await told(0, 'reposize')).toEqual(['40', -40n, false])
+    expect(await metric(25, 'freespace')).toEqual(['25', 25n, true])
+    expect(await metric(75, 'freespace')).toEqual(['60', 60n, true])
+    expect(await metric(0, 'freespace')).toEqual(['0', 0n, false])
+    expect(await metric(25, 'reposize')).toEqual(['40', -40n, true])
+    expect(await metric(0, 'reposize')).toEqual(['40', -40n, false])
   })
 
   it('rejects if the IPFS request fails', async () => {
@@ -83,15 +83,15 @@ describe('disk informer', () => {
   it("records its latest weight in the peer's counters", async () => {
     const measures = newMeasures()
     let stat: () => Promise<RepoStat> = disk(40n, 100n).repoStat
-    const parts = { connector: { repoStat: async () => await stat() }, measures }
-    await diskInformer(parts).metrics()
+    const components = { connector: { repoStat: async () => await stat() }, measures }
+    await diskInformer(components).metrics()
     expect(measures.diskWeight).toBe(60)
-    await diskInformer(parts, { metricType: 'reposize' }).metrics()
+    await diskInformer(components, { metricType: 'reposize' }).metrics()
     expect(measures.diskWeight).toBe(-40)
     stat = async () => {
       throw new Error('no IPFS')
     }
-    await expect(diskInformer(parts).metrics()).rejects.toThrow('no IPFS')
+    await expect(diskInformer(components).metrics()).rejects.toThrow('no IPFS')
     expect(measures.diskWeight).toBe(0)
   })
 })

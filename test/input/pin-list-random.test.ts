@@ -10,9 +10,9 @@ import { testCid } from '../contract/values.ts'
 
 interface Row {
   readonly cid: string
-  /** A second content CID. */
+  /** A second CID to pin, for formats that hold two CIDs per row. */
   readonly second: string
-  /** A CID that must never be pinned. */
+  /** A CID that appears in the list but must not be pinned, such as an indirect pin or a shard. */
   readonly decoy: string
   readonly name: string
 }
@@ -101,7 +101,7 @@ const parts = fc.array(
 )
 
 it.each([24, 25, 26, 27])(
-  'accepts or reports every listed CID, and never accepts a decoy CID, in random mixes of formats (seed %d)',
+  'accepts or reports every listed CID in a random mix of formats, and never accepts a CID that must be skipped (seed %d)',
   (seed) => {
     fc.assert(
       fc.property(parts, fc.constantFrom('add' as const, 'remove' as const), (drawn, purpose) => {
@@ -124,12 +124,12 @@ it.each([24, 25, 26, 27])(
           )
         }
         const { pins, unexplained, refused } = readPinList(text, { purpose })
-        const taken = pins.map(({ cid }) => cid)
+        const accepted = pins.map(({ cid }) => cid)
         const reported = [...unexplained, ...refused].map((row) => row.text).join(' ')
-        expect(wanted.filter((cid) => !taken.includes(cid) && !reported.includes(cid)), text).toEqual([])
-        // Check for decoy CIDs only in complete lists, because truncation can remove the word that marks a CID as not to
-        // be pinned.
-        if (drawn.every(({ cut }) => cut === 0)) expect(taken.filter((cid) => !wanted.includes(cid)), text).toEqual([])
+        expect(wanted.filter((cid) => !accepted.includes(cid) && !reported.includes(cid)), text).toEqual([])
+        // Check for decoy CIDs only in complete lists, because truncation can cut off the marker (such as `indirect`)
+        // that excludes a decoy.
+        if (drawn.every(({ cut }) => cut === 0)) expect(accepted.filter((cid) => !wanted.includes(cid)), text).toEqual([])
       }),
       { seed, numRuns: 500 }
     )

@@ -1,6 +1,6 @@
 /**
- * Tests the pin list parser on the exports of other programs and services, and checks that every CID in them is
- * accounted for.
+ * Tests the pin list parser on the exports of other programs and services. Every CID that should be pinned must be
+ * either accepted or reported as a problem.
  */
 import { base36 } from 'multiformats/bases/base36'
 import { base64url } from 'multiformats/bases/base64'
@@ -50,7 +50,7 @@ describe('formats that are read without problems', () => {
       }),
       [`${a} x`]
     ],
-    ['a pin that one peer dropped', json({ cid: a, pins: [{ status: 'Unpinned', peerId: peer }] }), [a]],
+    ['a pin that one peer has unpinned', json({ cid: a, pins: [{ status: 'Unpinned', peerId: peer }] }), [a]],
     ['Lighthouse', json({ fileList: [{ txHash: `0x${'ab'.repeat(32)}`, fileName: 'x', cid: a }], totalFiles: 1 }), [
       `${a} x`
     ]],
@@ -77,10 +77,10 @@ describe('formats that are read without problems', () => {
       pinLs(a, 'x', 'META-PIN-DIRECT') + pinLs(c, '', 'SHARD-PIN') + pinLs(d, '', 'CLUSTERDAG-PIN-DIRECT'),
       [`${a} x`]
     ],
-    ['records by name', json({ x: { cid: a }, y: { cid: b } }), [a, b]],
-    ['lists by name', json({ x: [a], y: { z: [b] } }), [a, b]],
+    ['JSON records keyed by name', json({ x: { cid: a }, y: { cid: b } }), [a, b]],
+    ['JSON arrays keyed by name', json({ x: [a], y: { z: [b] } }), [a, b]],
     ['rows as arrays', json({ values: [['name', 'cid'], ['x', a], ['y', b]] }), [a, b]],
-    ['a prompt before JSON and a line after it', `$ ls --json\n${json({ cid: a })}\n${b}\n`, [a, b]],
+    ['JSON between a shell prompt and a plain CID', `$ ls --json\n${json({ cid: a })}\n${b}\n`, [a, b]],
     ['escaped slashes', `["ipfs:\\/\\/${a}"]`, [a]],
     ['a Python list', `['${a}', '${b}']`, [a, b]],
     ['concatenated tables', `name,cid\nx,${a}\n\uFEFFcid,name\r${b},y\r`, [`${a} x`, `${b} y`]],
@@ -94,10 +94,10 @@ describe('formats that are read without problems', () => {
     ['terminal colors', `\u001b[32m${a}\u001b[0m\n`, [a]],
     ['a commented CID', `${a}\n# ${c}\n`, [a]],
     ['HTML', `<ul>\n<li><a href="https://${a}.ipfs.dweb.link/">x</a></li>\n</ul>`, [a]],
-    ['running text', `See ipfs://${a} and [y](/ipfs/${b}).\n\nThat is all.`, [`${b} y`, a]],
+    ['CIDs within prose', `See ipfs://${a} and [y](/ipfs/${b}).\n\nThat is all.`, [`${b} y`, a]],
     ['nested YAML', `pins:\n- name: x\n  cid: "${a}"\n  meta:\n    from: ${c}\n- cid: ${b} # note\n`, [`${a} x`, b]],
-    ['a report', `Name: x\nCID: ${a}\n\nName: y\nCID: ${b}\n`, [`${a} x`, `${b} y`]],
-    ['other bases', `${testCid(1).toString(base64url)}\n${testCid(2).toString(base36)}\nbafkqaaa`, [a, b, 'bafkqaaa']]
+    ['key-value lines', `Name: x\nCID: ${a}\n\nName: y\nCID: ${b}\n`, [`${a} x`, `${b} y`]],
+    ['CIDs in other multibase encodings', `${testCid(1).toString(base64url)}\n${testCid(2).toString(base36)}\nbafkqaaa`, [a, b, 'bafkqaaa']]
   ])('reads %s', (_, text, pins) => {
     expect(read(text)).toEqual({ pins, problems: [] })
   })
@@ -105,14 +105,14 @@ describe('formats that are read without problems', () => {
 
 describe('problem reports', () => {
   it.each<[string, string, readonly string[], readonly string[]]>([
-    ['a second column', `parent,cid\n${c},${a}\n${d},\n`, [a], ['3: there is no CID', `2: ${c}`, `3: ${d}`]],
-    ['a nested list', JSON.stringify({ cid: a, files: [{ cid: c }] }, undefined, 1), [a], [`5: ${c}`]],
-    ["a field that is not the record's own", json({ cid: a, parent: c }, { parent: d }), [a], [`1: ${c}`, `2: ${d}`]],
-    ['a duplicate key', `{"x":"${c}",\n"x":"${a}","y":"${b}"}`, [`${a} x`, `${b} y`], [`1: ${c}`]],
-    ['a page cursor', json({ cursor: c, results: [{ root: a }] }), [a], [`1: ${c}`]],
+    ['CIDs in a second column', `parent,cid\n${c},${a}\n${d},\n`, [a], ['3: there is no CID', `2: ${c}`, `3: ${d}`]],
+    ['a CID in a nested list', JSON.stringify({ cid: a, files: [{ cid: c }] }, undefined, 1), [a], [`5: ${c}`]],
+    ['a CID in an unrelated JSON field', json({ cid: a, parent: c }, { parent: d }), [a], [`1: ${c}`, `2: ${d}`]],
+    ['a CID that a duplicate JSON key hides', `{"x":"${c}",\n"x":"${a}","y":"${b}"}`, [`${a} x`, `${b} y`], [`1: ${c}`]],
+    ['a CID used as a page cursor', json({ cursor: c, results: [{ root: a }] }), [a], [`1: ${c}`]],
     ['rows between stray quotation marks', `cid,name\n${a},"x\n${b},7"\n`, [a], [`3: ${b}`]],
     ['a first row without a CID', `name,cid\nx,pending\ny,${a}\n`, [`${a} y`], ['2: there is no CID']],
-    ['a file name', `${a}\n${c}.car\n`, [a], [`2: ${c}`]],
+    ['a CID used as a file name', `${a}\n${c}.car\n`, [a], [`2: ${c}`]],
     ['an IPNS name', `${a}\n/ipns/${key}\n`, [a], ['2: an IPNS name is not a CID']],
     [
       'truncated JSON',
@@ -127,7 +127,7 @@ describe('problem reports', () => {
       [expect.stringContaining('1: not valid JSON') as string, `1: ${c}`]
     ],
     [
-      'an error among pages',
+      'an error response between result pages',
       json({ rows: [{ cid: a }] }, { error: 'limit' }),
       [a],
       ['2: an error response instead of a list: {"error":"limit"}']
@@ -158,18 +158,18 @@ describe('lists of pins to remove', () => {
     }
   )
 
-  it('accepts a shard CID or peer ID from `pin ls` output, so that it can be unpinned if it was pinned by mistake', () => {
+  it('accepts a shard CID or peer ID from `pin ls` output, so that a mistaken pin of it can be removed', () => {
     expect(read(pinLs(car, '') + pinLs(key, ''), { purpose }).pins).toEqual([car, withCodec(0x72).toString()])
   })
 
   it.each([
-    ['a line break in a name of the Go implementation', pinLs(a, `old\n${c}`)],
+    ["a pin name with a line break in Go's `pin ls` output", pinLs(a, `old\n${c}`)],
     ['a second column', `${a},${c}\n${b},${d}\n`],
     ['a second list', json({ remove: [{ cid: a }], keep: [{ cid: c }] })],
-    ['an object of names', json({ x: a, y: c })],
+    ['a JSON object that maps names to CIDs', json({ x: a, y: c })],
     ['a path', `${a}\nipfs://${c}/1.json\n`],
     ['a row that may be a comment', `name,cid\nx,${a}\n#y,${c}\n`],
-    ['a CID after a name', `${a} copy of ${c}\n`]
+    ['a second CID inside a name', `${a} copy of ${c}\n`]
   ])('reports an ambiguous CID instead of unpinning it: %s', (_, text) => {
     const { pins, unexplained } = readPinList(text, { purpose })
     expect(pins.map(({ cid }) => cid)).not.toContain(c)

@@ -47,7 +47,7 @@ describe('lists of CIDs with names', () => {
   it.each([
     ['commas', `name,cid\n${rows.map((row) => row.join(',')).join('\n')}`],
     [
-      'semicolons and quotes, as spreadsheets write',
+      'semicolons and quotes, as exported by spreadsheets',
       `"Datei";"CID";"Größe"\r\n${rows.map(([name, cid]) => `"${name}";"${cid}";"12,5"`).join('\r\n')}`
     ],
     ['tabs', `cid\tsize\tname\n${rows.map(([name, cid], index) => `${cid}\t${index}\t${name}`).join('\n')}`],
@@ -59,7 +59,7 @@ describe('lists of CIDs with names', () => {
     ],
     ['no header', rows.map(([name, cid]) => `${cid},${name}`).join('\n')],
     [
-      'another CID column first',
+      'an unrelated CID column before the `cid` column',
       `parent,cid,filename\n${rows.map(([name, cid]) => `${three},${cid},${name}`).join('\n')}`
     ],
     [
@@ -75,7 +75,7 @@ describe('lists of CIDs with names', () => {
     ['state export', rows.map(([name, cid]) => JSON.stringify({ name, cid, allocations: [] })).join('\n')],
     ['a Pinning Service', JSON.stringify({ count: 3, results: services })],
     [
-      'another service',
+      'records with an `ipfs_pin_hash` field',
       JSON.stringify({
         count: 3,
         rows: rows.map(([name, cid]) => ({

@@ -61,7 +61,7 @@ describe('text file decoding', () => {
     })).toBe('pins.json: line 3 is not UTF-8: save it as UTF-8')
   })
 
-  it('decodes a first byte immediately if it cannot start a byte-order mark, as when a user presses Enter', () => {
+  it('decodes the first byte without waiting for more if it cannot start a byte-order mark', () => {
     expect(new TextPieces('stdin').next(utf8('\n'))).toBe('\n')
   })
 })
@@ -84,11 +84,11 @@ describe('JSON', () => {
     ['{\n  "a": 1', 'line 2 column 9'],
     ['[\n"open]', 'line 2 column 7'],
     ['{"a": True}', 'line 1 column 7']
-  ])('reports the syntax error in %j at %s', (text, place) => {
-    expect(messageOf(() => parseJsonText(text, 'service.json'))).toBe(`service.json: not valid JSON at ${place}`)
+  ])('reports the syntax error in %j at %s', (text, position) => {
+    expect(messageOf(() => parseJsonText(text, 'service.json'))).toBe(`service.json: not valid JSON at ${position}`)
     // The position is also correct after more than one chunk of valid input.
     expect(messageOf(() => parseJsonText(`["${'ö'.repeat(5000)}",\n${text}`))).toBe(
-      `the text: not valid JSON at ${place.replace(/\d+/, (line) => String(Number(line) + 1))}`
+      `the text: not valid JSON at ${position.replace(/\d+/, (line) => String(Number(line) + 1))}`
     )
   })
 

@@ -1,4 +1,4 @@
-/** Sample blocks for the codecs whose links the embedded store follows. */
+/** Sample git-raw and dag-jose blocks, for testing that the embedded store follows their links. */
 import * as dagCbor from '@ipld/dag-cbor'
 import { toHex } from 'multiformats/bytes'
 import { CID } from 'multiformats/cid'
@@ -21,8 +21,8 @@ export async function gitObject (type: string, ...parts: ReadonlyArray<string | 
 }
 
 /**
- * Builds a git DAG whose root is a tag of a signed merge commit. For each kind of git link, at least one block is
- * reachable only through that kind.
+ * Builds a git DAG whose root is a tag of a signed merge commit. Each kind of git link is the only path to at least one
+ * block, so a parser that misses a kind misses a block.
  */
 export async function gitDag (name: string): Promise<{ readonly root: Block, readonly blocks: readonly Block[] }> {
   const blocks: Block[] = []

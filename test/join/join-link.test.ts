@@ -29,7 +29,7 @@ const plain = (found: JoinLink | undefined): unknown =>
     }
 const fragmentOf = (fields: unknown): string =>
   `join=${base64url.baseEncode(new TextEncoder().encode(JSON.stringify(fields)))}`
-const whole = { v: 1, n: 'c', s: secret, a: [], r: 'member' }
+const valid = { v: 1, n: 'c', s: secret, a: [], r: 'member' }
 
 describe('join links', () => {
   it('round-trips a link as a full URL, or as a fragment with or without #', () => {
@@ -47,14 +47,14 @@ describe('join links', () => {
 
   it('names the invalid field without revealing the secret', () => {
     const cases: ReadonlyArray<readonly [object, string]> = [
-      [{ ...whole, v: 3 }, 'version'],
-      [{ ...whole, n: '' }, 'cluster'],
-      [{ ...whole, s: `${secret}zz` }, 'secret'],
-      [{ ...whole, r: 'boss' }, 'role'],
-      [{ ...whole, a: 'x' }, 'addresses'],
-      [{ ...whole, a: ['/ip4/127.0.0.1/tcp/1/ws'] }, 'addresses'],
-      [{ ...whole, a: Array.from({ length: 65 }, () => link.addresses[0]?.toString()) }, 'addresses'],
-      [{ ...whole, t: ['nobody'] }, 'trusted peers']
+      [{ ...valid, v: 3 }, 'version'],
+      [{ ...valid, n: '' }, 'cluster'],
+      [{ ...valid, s: `${secret}zz` }, 'secret'],
+      [{ ...valid, r: 'boss' }, 'role'],
+      [{ ...valid, a: 'x' }, 'addresses'],
+      [{ ...valid, a: ['/ip4/127.0.0.1/tcp/1/ws'] }, 'addresses'],
+      [{ ...valid, a: Array.from({ length: 65 }, () => link.addresses[0]?.toString()) }, 'addresses'],
+      [{ ...valid, t: ['nobody'] }, 'trusted peers']
     ]
     for (const [fields, word] of cases) {
       let error: unknown
@@ -67,14 +67,14 @@ describe('join links', () => {
       expect((error as Error).message).toContain(word)
       expect((error as Error).message).not.toContain(secret)
     }
-    expect(() => decodeJoinLink(fragmentOf({ ...whole, x: 'x'.repeat(2 ** 20) }))).toThrow(
+    expect(() => decodeJoinLink(fragmentOf({ ...valid, x: 'x'.repeat(2 ** 20) }))).toThrow(
       'longer than 1048576 characters'
     )
   })
 
   it.each<[string, (url: string) => string]>([
-    ['a full stop', (url) => `Here it is: ${url}.`],
-    ['a comma, and more text', (url) => `${url}, see you there`],
+    ['a trailing period', (url) => `Here it is: ${url}.`],
+    ['a trailing comma and more text', (url) => `${url}, see you there`],
     ['brackets', (url) => `Come in (${url}) and look around`],
     ['quotes', (url) => `“${url}”`],
     ['angle brackets', (url) => `<${url}>`],
@@ -95,17 +95,17 @@ describe('join links', () => {
       (url) => `https://a.example/?u=${encodeURIComponent(`https://b.example/?u=${encodeURIComponent(url)}&x=eyJ`)}`
     ],
     [
-      'a filter that escapes with dashes',
+      'an email filter that escapes characters with dashes',
       (url) =>
         `https://urldefense.example/v2/url?u=${
           url.replace(':', '-3A').replaceAll('/', '_').replace('#', '-23').replace('join=', 'join-3D')
         }&d=DwMF`
     ],
-    ['a filter that removes the #', (url) => `https://urldefense.example/v3/__${url.replace('#', '*')}__;Iw!!x`],
-    ['the command that invite prints', (url) => `  ipfs-cluster-service join ${url.split('join=')[1] ?? ''}`],
+    ['an email filter that replaces the #', (url) => `https://urldefense.example/v3/__${url.replace('#', '*')}__;Iw!!x`],
+    ['the surrounding command that `invite` prints', (url) => `  ipfs-cluster-service join ${url.split('join=')[1] ?? ''}`],
     ['invisible characters', (url) => url.replaceAll(/.{40}/g, '$&\u200B')]
   ])('decodes a link with %s', (_, change) => {
-    // The cluster names cover each JSON length modulo 3, because base64url ends differently for each remainder.
+    // The cluster names give JSON lengths of 0, 1 and 2 modulo 3, because each remainder ends differently in base64url.
     for (const clusterName of ['c', 'cc', 'Zürich 🦆']) {
       const given = { ...link, clusterName }
       expect(plain(decodeJoinLink(change(`https://node.example/webui/#${encodeJoinFragment(given)}`)))).toEqual(
@@ -132,7 +132,7 @@ describe('join links', () => {
   })
 
   it('throws only InvalidJoinLinkError for arbitrary input', () => {
-    const refusedOrRead = (text: string): void => {
+    const expectDecodedOrRejected = (text: string): void => {
       try {
         decodeJoinLink(text)
       } catch (error) {
@@ -140,10 +140,10 @@ describe('join links', () => {
       }
     }
     fc.assert(fc.property(fc.string({ maxLength: 300 }), (text) => {
-      refusedOrRead(`join=${text}`)
+      expectDecodedOrRejected(`join=${text}`)
     }))
     fc.assert(fc.property(fc.jsonValue(), (value) => {
-      refusedOrRead(fragmentOf(value))
+      expectDecodedOrRejected(fragmentOf(value))
     }))
     fc.assert(
       fc.property(
@@ -156,7 +156,7 @@ describe('join links', () => {
           t: fc.jsonValue()
         }),
         (value) => {
-          refusedOrRead(fragmentOf(value))
+          expectDecodedOrRejected(fragmentOf(value))
         }
       )
     )

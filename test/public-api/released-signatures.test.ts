@@ -1,4 +1,4 @@
-/** Programs written against the signatures of 0.1.0 and 0.2.0 still compile and work. */
+/** Tests that programs written against the API signatures of 0.1.0 and 0.2.0 still compile and work. */
 import { CID } from 'multiformats/cid'
 import { describe, expect, it } from 'vitest'
 import type { AddEntry, PeerComponents, Pin, RepoGc } from '../../src/index.ts'
@@ -9,7 +9,7 @@ import { collect } from '../contract/values.ts'
 
 type PeerAdderComponents = Parameters<PeerComponents['adder']>[0]
 
-/** Aborts a sharded add after some shards were pinned. Returns the number of pins before and after. */
+/** Aborts a sharded add after some shards were pinned. Returns the pin count before and after the abort. */
 async function abortShardedAdd (adder: PeerComponents['adder']): Promise<{ before: number, after: number }> {
   const { peer } = (await runningCluster(1, { components: { adder } })).at(0)
   const shardPinned = Promise.withResolvers<void>()

@@ -33,7 +33,7 @@ it('explains for every known peer why it can or cannot hold the pin', async () =
   const tags = { group: 'default', region: 'eu' }
   const local = cluster.create({
     tags,
-    peername: 'asked',
+    peername: 'local',
     pinOnlyOnTrustedPeers: true,
     crdt: { trustedPeers: [2, 3, 4, 5, 6].map(testPeer) },
     components: { logger, allocator: balancedAllocator({ allocateBy: ['tag:region', 'freespace'] }) }
@@ -72,7 +72,7 @@ it('explains for every known peer why it can or cannot hold the pin', async () =
       ) => [reason, [count, ...peers.map(({ id, peername }) => peername === '' ? id : peername)]]) ?? []
     )
   ).toEqual({
-    'holds it already': [1, 'asked'],
+    'holds it already': [1, 'local'],
     'can hold it': [1, 'able'],
     'no metric tag:region': [1, 'nowhere'],
     'light peer (a browser tab)': [1, 'tab'],

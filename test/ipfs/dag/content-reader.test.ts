@@ -139,11 +139,11 @@ it('returns a dag-cbor block as raw bytes, and follows its links', async () => {
 it('rejects files whose declared sizes are wrong', async () => {
   const leaf = await rawBlock('ten bytes!')
   const unixfs = new UnixFS({ type: 'file', blockSizes: [11n] })
-  const lying = await block({ Data: unixfs.marshal(), Links: [{ Name: '', Tsize: 10, Hash: leaf.cid }] })
+  const wrongSize = await block({ Data: unixfs.marshal(), Links: [{ Name: '', Tsize: 10, Hash: leaf.cid }] })
   const uneven = await block({ Data: unixfs.marshal(), Links: [] })
   const ipfs = new MemoryConnector()
-  for (const stored of [leaf, lying, uneven]) ipfs.addBlock(stored)
-  const node = await readContent(`/ipfs/${lying.cid}`, (cid) => ipfs.blockGet(cid))
+  for (const stored of [leaf, wrongSize, uneven]) ipfs.addBlock(stored)
+  const node = await readContent(`/ipfs/${wrongSize.cid}`, (cid) => ipfs.blockGet(cid))
   if (node.kind !== 'file') throw new Error('not a file')
   await expect(collect(node.content())).rejects.toMatchObject({ name: 'DecodeError' })
   await expect(readContent(`/ipfs/${uneven.cid}`, (cid) => ipfs.blockGet(cid))).rejects.toMatchObject({

@@ -71,7 +71,7 @@ it('pins content from cluster peers, requesting each block once', async () => {
   for (const { cid, bytes } of blocks) expect(await ipfs.blockGetLocal(cid)).toEqual(bytes)
 })
 
-it('fetches one block at a time with `pace`, and does not throttle local blocks', async () => {
+it('fetches one block at a time if a `pace` callback is given, and does not call it for local blocks', async () => {
   const { root, blocks } = await sampleDag('at leisure')
   let [inFlight, maxInFlight, paced] = [0, 0, 0]
   const members = membersWith(blocks)
@@ -306,7 +306,7 @@ it('evicts unpinned blocks when the store is full', async () => {
   expect(await storage.size()).toBe(800n)
 })
 
-it('answers `mayHold` without querying the store, including after a restart', async () => {
+it('`mayHold` reports whether a CID may be pinned, including after a restart', async () => {
   const [{ root, blocks }, other] = [await sampleDag('held'), await rawBlock('elsewhere')]
   const store = new MemoryStore()
   const storage = new MemoryBlockStorage()

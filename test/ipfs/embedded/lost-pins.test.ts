@@ -1,4 +1,7 @@
-/** Tests the search for lost pins by deleting blocks directly from the storage. */
+/**
+ * Tests the background search for pins that have lost blocks. The tests simulate the loss by deleting blocks directly
+ * from the storage.
+ */
 import { CID } from 'multiformats/cid'
 import { identity } from 'multiformats/hashes/identity'
 import { expect, it, onTestFinished, vi } from 'vitest'
@@ -94,7 +97,7 @@ it('corrects the status of pins whose root block is missing', async () => {
   await hold(other.blocks, allocated(other.root.cid))
   await hold(kept.blocks, allocated(kept.root.cid))
   for (const { root } of [one, other]) await storage.delete(root.cid)
-  expect([await status(one.root.cid), await status(other.root.cid)]).toEqual(['pinned', 'pinned']) // based only on the pin records
+  expect([await status(one.root.cid), await status(other.root.cid)]).toEqual(['pinned', 'pinned']) // the loss is not detected yet, because the status comes from the pin records
   expect(await runThrough(search(), clock)).toBe(2)
   expect([await status(one.root.cid), await status(other.root.cid), await status(kept.root.cid)]).toEqual([
     'remote',
@@ -108,7 +111,7 @@ it('corrects the status of pins whose root block is missing', async () => {
   expect(await status(one.root.cid)).toBe('remote')
   const complete = (await collect(connector.pins())).filter(({ status }) => status === 'recursive')
   expect(complete.map(({ cid }) => cid.toString())).toEqual([kept.root.cid.toString()])
-  // The pin records remain, so that the remaining blocks are protected from garbage collection.
+  // The pin record is kept, so that garbage collection does not remove the pin's remaining blocks.
   expect(await connector.pinStatus(pinWith(one.root.cid))).toBe('indirect')
 })
 
@@ -184,7 +187,7 @@ it('reads at the configured rate and resumes where it was stopped', async () => 
   expect(read.length).toBe(12) // a finished search restarts from the beginning
 })
 
-it('stops immediately, even if it was never started', async () => {
+it('the search stops immediately, whether it is waiting to begin or was never started', async () => {
   const { hold, search } = await setup()
   const block = await rawBlock('here')
   await hold([block], pinWith(block.cid, everywhere))

@@ -4,7 +4,7 @@ import { silentLogger } from '../../../src/component.ts'
 import { SourceNetwork } from '../../../src/ipfs/embedded/source-network.ts'
 import { ManualClock, testCid, testPeer } from '../../contract/values.ts'
 
-it('redials on schedule when the clock is set back', async () => {
+it('retries a failed dial on schedule even if the clock is set back', async () => {
   const clock = new ManualClock()
   let dials = 0
   const network = new SourceNetwork(

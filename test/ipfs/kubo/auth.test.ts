@@ -23,7 +23,7 @@ it.each([
   expect(kuboAuthHeader(secret)).toBe(header)
 })
 
-const refusing = async (
+const deniedRequest = async (
   authorization?: string
 ): Promise<{ readonly text: string, readonly sent: ReadonlyArray<KuboRequest['authorization']> }> => {
   const sent: Array<KuboRequest['authorization']> = []
@@ -53,21 +53,21 @@ const refusing = async (
 }
 
 it('names the configuration key in an authorization error, and never the secret', async () => {
-  const without = await refusing()
+  const without = await deniedRequest()
   expect(without.text).toContain(
     'Kubo RPC Access Denied. Set ipfs_connector.ipfshttp.node_authorization to a login of its API.Authorizations'
   )
   expect(without.sent).toEqual([undefined])
-  const wrong = await refusing('basic:ana:topsecret')
+  const wrong = await deniedRequest('basic:ana:topsecret')
   expect(wrong.text).toContain('The login in ipfs_connector.ipfshttp.node_authorization is not one of them')
   expect(wrong.sent).toEqual(['Basic YW5hOnRvcHNlY3JldA=='])
   expect(wrong.text).not.toMatch(/topsecret|YW5hOnRvcHNlY3JldA/)
-  await expect(refusing('digest:topsecret')).rejects.toThrow(
+  await expect(deniedRequest('digest:topsecret')).rejects.toThrow(
     /^ipfs_connector\.ipfshttp\.node_authorization: must be (?!.*topsecret)/
   )
 })
 
-it('rejects a Unix socket address without a custom `post`', () => {
+it('rejects a Unix socket address unless a custom `post` function is provided', () => {
   expect(() => new KuboConnector(multiaddr('/unix/%2Frun%2Fkubo.sock'), { logger: silentLogger })).toThrow(
     'ipfs_connector.ipfshttp.node_multiaddress: `fetch` reaches no Unix sockets'
   )

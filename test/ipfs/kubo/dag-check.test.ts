@@ -15,11 +15,11 @@ const line = (size: number, last = false): string =>
   }\n`
 
 it.each([
-  ['has all of it', [line(10), line(30), line(30, true)], '', true],
-  ['breaks off with a reason', [line(10)], 'error traversing DAG: ipld: could not find QmX', false],
-  // With `fetch` the error text is unavailable, because `fetch` cannot read trailers.
-  ['breaks off without one', [line(10)], '', false],
-  ['answers nothing', [], '', false]
+  ['has all blocks', [line(10), line(30), line(30, true)], '', true],
+  ['ends the stream with an error', [line(10)], 'error traversing DAG: ipld: could not find QmX', false],
+  // `fetch` cannot read trailers, so a failed stream just ends early, without an error text.
+  ['ends the stream early without an error', [line(10)], '', false],
+  ['returns an empty response', [], '', false]
 ])('checks DAG completeness against a kubo that %s', async (_what, lines, streamError, isWhole) => {
   const requested: string[] = []
   const kubo = new KuboConnector(

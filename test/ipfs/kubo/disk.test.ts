@@ -6,7 +6,7 @@ import { kuboDiskFree } from '../../../src/ipfs/kubo/disk.ts'
 const gigabyte = 10n ** 9n
 
 describe('withinDisk', () => {
-  it('lowers the limit to what the disk can hold', () => {
+  it('lowers the storage limit to the repository size plus the free disk space', () => {
     expect(withinDisk({ repoSize: 3n * gigabyte, storageMax: 10n * gigabyte }, 2n * gigabyte)).toEqual({
       repoSize: 3n * gigabyte,
       storageMax: 5n * gigabyte
@@ -17,7 +17,7 @@ describe('withinDisk', () => {
     })
   })
 
-  it('reports no free space if a block would not fit', () => {
+  it('reports no free space if the disk has less than one block free', () => {
     expect(withinDisk({ repoSize: 5n, storageMax: gigabyte }, 1_000_000n)).toEqual({ repoSize: 5n, storageMax: 5n })
   })
   it('keeps the limit if the free disk space is unknown', () => {
@@ -37,7 +37,7 @@ describe('kuboDiskFree', () => {
     diskinfo: { free_space: free, total_space: available, fstype: '61267' },
     environment: { IPFS_PATH: repo }
   })
-  const ask = async (
+  const diskFree = async (
     sys: unknown,
     spec: unknown,
     freeAt: FreeAt = async () => undefined
@@ -45,21 +45,21 @@ describe('kuboDiskFree', () => {
     await kuboDiskFree(async (path) => path === 'diag/sys' ? sys : { Key: 'Datastore.Spec', Value: spec }, freeAt)
 
   it('excludes the space reserved for root', async () => {
-    expect(await ask(system(60e9, 8e9), flatfs('blocks'))).toBe(8n * gigabyte)
-    expect(await ask(system(60e9, 500e9), flatfs('blocks'))).toBe(60n * gigabyte)
+    expect(await diskFree(system(60e9, 8e9), flatfs('blocks'))).toBe(8n * gigabyte)
+    expect(await diskFree(system(60e9, 500e9), flatfs('blocks'))).toBe(60n * gigabyte)
   })
 
   it('returns undefined if the blocks are outside the repository', async () => {
-    expect(await ask(system(8e9, 8e9), flatfs('/mnt/large/blocks'))).toBeUndefined()
+    expect(await diskFree(system(8e9, 8e9), flatfs('/mnt/large/blocks'))).toBeUndefined()
     expect(
-      await ask(system(8e9, 8e9), {
+      await diskFree(system(8e9, 8e9), {
         mounts: [{ mountpoint: '/blocks', type: 's3ds', bucket: 'blocks' }, { mountpoint: '/', path: 'datastore' }]
       })
     ).toBeUndefined()
   })
 
   it('finds the block folder in nested datastores', async () => {
-    expect(await ask(system(8e9, 8e9), { type: 'measure', child: { type: 'pebbleds', path: 'pebbleds' } })).toBe(
+    expect(await diskFree(system(8e9, 8e9), { type: 'measure', child: { type: 'pebbleds', path: 'pebbleds' } })).toBe(
       8n * gigabyte
     )
   })
@@ -71,22 +71,22 @@ describe('kuboDiskFree', () => {
       '/mnt/large/blocks': 700n * gigabyte
     }
     const freeAt: FreeAt = async (folder) => disks[folder]
-    expect(await ask(system(8e9, 8e9, '/data'), flatfs('blocks'), freeAt)).toBe(900n * gigabyte)
-    expect(await ask(system(8e9, 8e9, '/data'), flatfs('/mnt/large/blocks'), freeAt)).toBe(700n * gigabyte)
+    expect(await diskFree(system(8e9, 8e9, '/data'), flatfs('blocks'), freeAt)).toBe(900n * gigabyte)
+    expect(await diskFree(system(8e9, 8e9, '/data'), flatfs('/mnt/large/blocks'), freeAt)).toBe(700n * gigabyte)
   })
 
-  it('ignores an unrelated local folder with the same path', async () => {
-    expect(await ask(system(8e9, 8e9, '/data'), flatfs('blocks'), async () => 900n * gigabyte)).toBe(8n * gigabyte)
+  it('ignores a local folder at the repository path if its free space differs from what kubo reports', async () => {
+    expect(await diskFree(system(8e9, 8e9, '/data'), flatfs('blocks'), async () => 900n * gigabyte)).toBe(8n * gigabyte)
   })
 
   it('returns undefined if kubo does not report its disk', async () => {
-    const refusing = async (): Promise<never> => {
+    const unsupported = async (): Promise<never> => {
       throw new Error('this operation is not supported on your platform')
     }
-    expect(await kuboDiskFree(refusing, async () => 5n)).toBeUndefined()
-    for (const answer of [null, 'x', {}, { diskinfo: { free_space: -1 } }]) {
-      expect(await ask(answer, flatfs('blocks'))).toBeUndefined()
+    expect(await kuboDiskFree(unsupported, async () => 5n)).toBeUndefined()
+    for (const response of [null, 'x', {}, { diskinfo: { free_space: -1 } }]) {
+      expect(await diskFree(response, flatfs('blocks'))).toBeUndefined()
     }
-    expect(await ask(system(8e9, 8e9), null)).toBeUndefined()
+    expect(await diskFree(system(8e9, 8e9), null)).toBeUndefined()
   })
 })

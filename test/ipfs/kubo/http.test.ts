@@ -20,37 +20,40 @@ type MockResponse =
   | Error
   | ((request: KuboRequest, path: string) => string | Error | AsyncIterable<Uint8Array> | Promise<never>)
 
-/** A mock kubo with a canned response per path. A status other than 200 is written as a prefix: `500 {…}`. */
+/**
+ * Creates a mock kubo with a canned response per path. To return a status other than 200, prefix the body with it: `500
+ * {…}`.
+ */
 const mockPost =
-  (answers: Readonly<Record<string, MockResponse>>, requested: string[] = []): KuboPost => async (url, request) => {
+  (responses: Readonly<Record<string, MockResponse>>, requested: string[] = []): KuboPost => async (url, request) => {
     const path = url.replace('http://127.0.0.1:5001/api/v0/', '')
     requested.push(path)
-    const found = answers[path.split('?')[0] ?? ''] ?? '404 404 page not found'
-    const answer = typeof found === 'function' ? await found(request, path) : found
-    if (answer instanceof Error) throw answer
-    if (typeof answer !== 'string') return { status: 200, body: answer }
-    const status = /^\d{3} /.exec(answer)
+    const found = responses[path.split('?')[0] ?? ''] ?? '404 404 page not found'
+    const response = typeof found === 'function' ? await found(request, path) : found
+    if (response instanceof Error) throw response
+    if (typeof response !== 'string') return { status: 200, body: response }
+    const status = /^\d{3} /.exec(response)
     return {
       status: status === null ? 200 : Number(status[0]),
-      body: each([utf8.encode(status === null ? answer : answer.slice(4))])
+      body: each([utf8.encode(status === null ? response : response.slice(4))])
     }
   }
 
 const notPinned = '500 {"Message":"path is not pinned","Code":0,"Type":"error"}'
 /** Returns a connector to a mock kubo that has no pins by default. */
 const kubo = (
-  answers: Readonly<Record<string, MockResponse>>,
+  responses: Readonly<Record<string, MockResponse>>,
   options: KuboOptions = {},
   requested: string[] = []
 ): IpfsConnector =>
   new KuboConnector(
     node,
     { logger: silentLogger },
-    { post: mockPost({ 'pin/ls': notPinned, ...answers }, requested), ...options }
+    { post: mockPost({ 'pin/ls': notPinned, ...responses }, requested), ...options }
   )
 
 /** Never responds, and rejects when the request is aborted. */
-const silence = async ({ signal }: KuboRequest): Promise<never> => {
+const hang = async ({ signal }: KuboRequest): Promise<never> => {
   const { promise, reject } = Promise.withResolvers<never>()
   signal.addEventListener('abort', () => {
     reject(signal.reason)
@@ -96,8 +99,8 @@ it('pins several CIDs in one call, and fails unless the response lists the same 
     ...cids.map((cid) => `pin/ls?stream=true&arg=${cid}&type=recursive`),
     `pin/add?arg=${cids[0]}&arg=${cids[1]}&recursive=true&offline=true`
   ])
-  for (const answer of ['', '{"Pins":["x"]}\n', '{"Pins":7}', '{}']) {
-    await expect(kubo({ 'pin/add': answer }).pinLocal?.(cids)).rejects.toMatchObject({ name: 'IpfsUnreachableError' })
+  for (const response of ['', '{"Pins":["x"]}\n', '{"Pins":7}', '{}']) {
+    await expect(kubo({ 'pin/add': response }).pinLocal?.(cids)).rejects.toMatchObject({ name: 'IpfsUnreachableError' })
   }
 })
 
@@ -130,7 +133,7 @@ it('reports pin progress, and times out when it stalls', async () => {
   const stuck = async function* ({ signal }: KuboRequest): AsyncGenerator<Uint8Array> {
     yield utf8.encode('{"Progress":1}\n{"Progress":5,"Bytes":100}\n')
     yield utf8.encode('{"Progress":5}\n')
-    yield await silence({ signal })
+    yield await hang({ signal })
   }
   const seen: Array<[number, number | undefined]> = []
   await expect(
@@ -161,7 +164,7 @@ it('connects to at most ten origins without waiting for them', async () => {
     (_, index) =>
       multiaddr(`/ip4/192.0.2.${index + 1}/tcp/4001/p2p/12D3KooWFykm5gndKjXgNgAF2shsNfKvoDhEunPQF2XeWSkQrX4H`)
   )
-  const ipfs = kubo({ 'pin/add': '{"Pins":[]}', 'swarm/connect': silence }, {}, requested)
+  const ipfs = kubo({ 'pin/add': '{"Pins":[]}', 'swarm/connect': hang }, {}, requested)
   await ipfs.pin(pinWith(cid, { origins }))
   expect(requested.filter((path) => path.startsWith('swarm/connect'))).toHaveLength(10)
   await ipfs.stop()
@@ -223,10 +226,10 @@ it.each([
   ['404 404 page not found', 1],
   ['500 {"Message":"empty car, no roots"}', 1],
   ['500 {"Message":"import failed at block"}', 2]
-])('falls back to block/put if kubo responds to a CAR import with %s', async (refusal, imports) => {
+])('falls back to block/put if kubo responds to a CAR import with %s', async (errorResponse, imports) => {
   const requested: string[] = []
   const { blocks, keys, put } = await smallBlocks()
-  const ipfs = kubo({ 'dag/import': refusal, 'block/put': put }, {}, requested)
+  const ipfs = kubo({ 'dag/import': errorResponse, 'block/put': put }, {}, requested)
   for (let times = 0; times < 2; times++) {
     expect(new Set((await collect(ipfs.blockPutStream(each(blocks)))).map(String))).toEqual(new Set(keys.values()))
   }
@@ -234,15 +237,15 @@ it.each([
   if (imports === 1) expect(requested.filter((path) => path.startsWith('dag/import'))).toHaveLength(1)
 })
 
-it('avoids CAR imports while a pin is running, so that the pin notices new blocks', async () => {
+it("uses block/put instead of dag/import while a pin is running, so that kubo's pin sees the new blocks", async () => {
   const requested: string[] = []
   const { blocks, put } = await smallBlocks()
-  const ipfs = kubo({ 'pin/add': silence, 'dag/import': '', 'block/put': put }, {}, requested)
-  const left = new AbortController()
-  const pinning = ipfs.pin(pinWith((await rawBlock('x')).cid), { signal: left.signal }).catch(() => {})
+  const ipfs = kubo({ 'pin/add': hang, 'dag/import': '', 'block/put': put }, {}, requested)
+  const controller = new AbortController()
+  const pinning = ipfs.pin(pinWith((await rawBlock('x')).cid), { signal: controller.signal }).catch(() => {})
   await collect(ipfs.blockPutStream(each(blocks)))
   expect(requested.filter((path) => path.startsWith('dag/import'))).toEqual([])
-  left.abort()
+  controller.abort()
   await pinning
   expect(await collect(ipfs.blockPutStream(each(blocks)))).toHaveLength(100)
   expect(requested).toContain('dag/import?pin-roots=false')
@@ -266,16 +269,16 @@ it('throttles requests after ten failures until one succeeds', async () => {
       return { status: 200, body: each([utf8.encode('{}')]) }
     }
   })
-  const ask = async (): Promise<unknown> => await http.value('id', { timeout: 1000 }).catch(() => undefined)
-  for (let index = 0; index < 14; index++) await ask()
+  const requestId = async (): Promise<unknown> => await http.value('id', { timeout: 1000 }).catch(() => undefined)
+  for (let index = 0; index < 14; index++) await requestId()
   expect(slept).toEqual([1000, 1000])
   now -= 3_600_000 // the clock is set back
-  await ask()
+  await requestId()
   expect(slept).toEqual([1000, 1000])
   down = false
-  await ask()
-  await ask()
-  await ask()
+  await requestId()
+  await requestId()
+  await requestId()
   expect(slept).toEqual([1000, 1000, 1000])
 })
 
@@ -289,22 +292,22 @@ it('sends requests again within a second after kubo recovers, even if many throt
       return { status: 200, body: each([utf8.encode('{}')]) }
     }
   })
-  const ask = async (signal?: AbortSignal): Promise<unknown> =>
+  const requestId = async (signal?: AbortSignal): Promise<unknown> =>
     await http.value('id', { timeout: 60_000, signal }).catch(() => 'failed')
-  for (let index = 0; index < 11; index++) await ask()
-  const leaving = new AbortController()
-  const abandoned = Array.from({ length: 1000 }, () => ask(leaving.signal))
+  for (let index = 0; index < 11; index++) await requestId()
+  const controller = new AbortController()
+  const abandoned = Array.from({ length: 1000 }, () => requestId(controller.signal))
   await clock.advance(15_000)
-  leaving.abort(new Error('the client has gone'))
+  controller.abort(new Error('the client has gone'))
   await Promise.all(abandoned)
   down = false
-  const answer = ask()
+  const response = requestId()
   await clock.advance(1000)
-  expect(await Promise.race([answer, settle().then(() => 'waits')])).toEqual({})
+  expect(await Promise.race([response, settle().then(() => 'waits')])).toEqual({})
 })
 
 it('times out if kubo does not respond', async () => {
-  await expect(kubo({ id: silence }, { requestTimeout: 20 }).id()).rejects.toThrow(
+  await expect(kubo({ id: hang }, { requestTimeout: 20 }).id()).rejects.toThrow(
     'IPFS request (id) timed out: no answer within 0.02 s'
   )
 })

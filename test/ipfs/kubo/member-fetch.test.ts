@@ -14,13 +14,13 @@ import { MemoryConnector } from '../../doubles/memory-connector.ts'
 
 const id = peerIdFromString('12D3KooWFykm5gndKjXgNgAF2shsNfKvoDhEunPQF2XeWSkQrX4H')
 
-function members (blocks: readonly Block[]): MemberBlocks & { readonly asked: string[] } {
+function members (blocks: readonly Block[]): MemberBlocks & { readonly requested: string[] } {
   const held = new Map(blocks.map(({ cid, bytes }) => [cid.toString(), bytes]))
-  const asked: string[] = []
+  const requested: string[] = []
   return {
-    asked,
+    requested,
     fetchNow: async (cid) => {
-      asked.push(cid.toString())
+      requested.push(cid.toString())
       return held.get(cid.toString())
     },
     fetch: async () => {
@@ -29,7 +29,7 @@ function members (blocks: readonly Block[]): MemberBlocks & { readonly asked: st
   }
 }
 
-/** Returns a mock IPFS node that waits for missing blocks to be put, as kubo does. */
+/** Returns a mock IPFS node that, like kubo, waits for a missing block until it is stored. */
 const waiting = (): MemoryConnector => {
   const ipfs: MemoryConnector = new MemoryConnector({
     id,
@@ -46,18 +46,18 @@ const waiting = (): MemoryConnector => {
   return ipfs
 }
 
-const fed = (connector: IpfsConnector, from: MemberBlocks, quiet = 20, patience = 20): IpfsConnector =>
+const withPeers = (connector: IpfsConnector, from: MemberBlocks, quiet = 20, patience = 20): IpfsConnector =>
   withMembers({ connector, members: from, logger: silentLogger }, { patience, retryInterval: 10, quiet })
 
 ipfsConnectorContract('memory with members', async () => ({
-  connector: fed(new MemoryConnector({ id, needsBlocks: true }), members([])),
+  connector: withPeers(new MemoryConnector({ id, needsBlocks: true }), members([])),
   close: async () => {}
 }))
 
 it('copies blocks that only cluster peers have into IPFS while pinning', async () => {
   const { root, blocks } = await sampleDag('only members')
   const ipfs = waiting()
-  await fed(ipfs, members(blocks)).pin(pinWith(root.cid))
+  await withPeers(ipfs, members(blocks)).pin(pinWith(root.cid))
   expect(await ipfs.pinStatus(pinWith(root.cid))).toBe('recursive')
   expect(ipfs.blockCount).toBe(8)
 })
@@ -66,7 +66,7 @@ it('also supplies blocks beyond the depth limit of a shard, because kubo pins sh
   const { root, blocks } = await sampleDag('shard')
   const ipfs = waiting()
   const kubo = replacing<IpfsConnector>(ipfs, { pin: (pin, options) => ipfs.pin({ ...pin, maxDepth: -1 }, options) })
-  await fed(kubo, members(blocks)).pin({ ...pinWith(root.cid), maxDepth: 1 })
+  await withPeers(kubo, members(blocks)).pin({ ...pinWith(root.cid), maxDepth: 1 })
   expect(ipfs.blockCount).toBe(8)
 })
 
@@ -78,9 +78,9 @@ it('delegates `pinLocal` to the connector if it is supported', async () => {
     }
   })
   const { root } = await sampleDag('together')
-  await fed(ipfs, members([])).pinLocal?.([root.cid])
+  await withPeers(ipfs, members([])).pinLocal?.([root.cid])
   expect(together).toEqual([root.cid.toString()])
-  expect(fed(new MemoryConnector({ id }), members([])).pinLocal).toBeUndefined()
+  expect(withPeers(new MemoryConnector({ id }), members([])).pinLocal).toBeUndefined()
 })
 
 it('fetches only the missing blocks', async () => {
@@ -88,8 +88,8 @@ it('fetches only the missing blocks', async () => {
   const ipfs = waiting()
   for (const block of blocks.slice(2)) ipfs.addBlock(block)
   const others = members(blocks)
-  await fed(ipfs, others).pin(pinWith(root.cid))
-  expect(new Set(others.asked)).toEqual(new Set(blocks.slice(0, 2).map(({ cid }) => cid.toString())))
+  await withPeers(ipfs, others).pin(pinWith(root.cid))
+  expect(new Set(others.requested)).toEqual(new Set(blocks.slice(0, 2).map(({ cid }) => cid.toString())))
 })
 
 it('does not query cluster peers if IPFS pins quickly', async () => {
@@ -97,8 +97,8 @@ it('does not query cluster peers if IPFS pins quickly', async () => {
   const ipfs = waiting()
   for (const block of blocks) ipfs.addBlock(block)
   const others = members([])
-  await fed(ipfs, others, 20, 60_000).pin(pinWith(root.cid))
-  expect(others.asked).toEqual([])
+  await withPeers(ipfs, others, 20, 60_000).pin(pinWith(root.cid))
+  expect(others.requested).toEqual([])
 })
 
 it('does not query cluster peers while IPFS has the root and makes progress', async () => {
@@ -112,18 +112,18 @@ it('does not query cluster peers while IPFS has the root and makes progress', as
       ipfs.addBlock(block)
     }
   })()
-  await fed(ipfs, others, 60_000).pin(pinWith(root.cid))
+  await withPeers(ipfs, others, 60_000).pin(pinWith(root.cid))
   await arriving
-  expect(others.asked).toEqual([])
+  expect(others.requested).toEqual([])
 })
 
 it('keeps querying peers for an unavailable block until the pin is aborted', async () => {
   const { root } = await sampleDag('nobody')
   const others = members([])
   const controller = new AbortController()
-  const pinning = fed(waiting(), others).pin(pinWith(root.cid), { signal: controller.signal })
+  const pinning = withPeers(waiting(), others).pin(pinWith(root.cid), { signal: controller.signal })
   pinning.catch(() => {})
-  await expect.poll(() => others.asked.length).toBeGreaterThan(2)
+  await expect.poll(() => others.requested.length).toBeGreaterThan(2)
   controller.abort(new Error('given up'))
   await expect(pinning).rejects.toThrow('given up')
 })
@@ -135,7 +135,7 @@ it('keeps supplying blocks after a failed put', async () => {
     ipfs.before('blockPut')
     throw new Error('connection reset')
   })
-  await fed(ipfs, members(blocks)).pin(pinWith(root.cid), { signal: AbortSignal.timeout(5000) })
+  await withPeers(ipfs, members(blocks)).pin(pinWith(root.cid), { signal: AbortSignal.timeout(5000) })
   expect(ipfs.blockCount).toBe(8)
 })
 
@@ -160,7 +160,7 @@ it('supplies blocks on schedule when the clock is set back', async () => {
 
 it('reads a block from cluster peers if IPFS cannot find it', async () => {
   const block = await rawBlock('read from members')
-  const ipfs = fed(new MemoryConnector(), members([block]))
+  const ipfs = withPeers(new MemoryConnector(), members([block]))
   expect(await ipfs.blockGet(block.cid)).toEqual(block.bytes)
   expect(await ipfs.blockGetLocal(block.cid)).toBeUndefined()
 })
@@ -168,5 +168,5 @@ it('reads a block from cluster peers if IPFS cannot find it', async () => {
 it('reads a block that a cluster peer obtains while IPFS is still searching', async () => {
   const block = await rawBlock('comes later')
   const late: MemberBlocks = { fetchNow: async () => undefined, fetch: async () => block.bytes }
-  expect(await fed(waiting(), late).blockGet(block.cid, { signal: AbortSignal.timeout(5000) })).toEqual(block.bytes)
+  expect(await withPeers(waiting(), late).blockGet(block.cid, { signal: AbortSignal.timeout(5000) })).toEqual(block.bytes)
 })

@@ -1,4 +1,7 @@
-/** Tests that existing pins survive client disconnects and failures. Uses a mock that handles pins as kubo does. */
+/**
+ * Tests that the kubo connector never loses an existing pin when a request is aborted or fails. Uses a mock that
+ * handles pins as kubo does.
+ */
 import { multiaddr } from '@multiformats/multiaddr'
 import { describe, expect, it, vi } from 'vitest'
 import type { Clock } from '../../../src/component.ts'
@@ -27,10 +30,10 @@ const never: Walk = async (signal) => {
   await promise
 }
 
-/** `answer` overrides the mock's response to a call. */
+/** Creates a connector to the mock kubo. The `respond` option can override the mock's response to a call. */
 function setup (
-  { answer, clock, ...options }: KuboOptions & {
-    readonly answer?: (call: string) => KuboAnswer | undefined,
+  { respond, clock, ...options }: KuboOptions & {
+    readonly respond?: (call: string) => KuboAnswer | undefined,
     readonly clock?: Clock
   } = {}
 ) {
@@ -38,22 +41,22 @@ function setup (
   const kubo = new KuboPins(async (signal) => {
     await state.walk(signal)
   })
-  const asked: string[] = []
+  const requested: string[] = []
   const post: KuboPost = async (url, { signal }) => {
     const { pathname, searchParams } = new URL(url)
     const call = pathname.replace('/api/v0/', '')
-    asked.push(
+    requested.push(
       `${call} ${
         searchParams.getAll('arg').map((cid) => [one, two, three].findIndex((each) => each.toString() === cid) + 1)
           .join(' ')
       }`
     )
-    const left = Promise.withResolvers<never>()
+    const aborted = Promise.withResolvers<never>()
     signal.addEventListener('abort', () => {
-      left.reject(signal.reason as Error)
+      aborted.reject(signal.reason as Error)
     }, { once: true })
     const { status, lines } =
-      await Promise.race([left.promise, answer?.(call) ?? kubo.answer(call, searchParams, signal)])
+      await Promise.race([aborted.promise, respond?.(call) ?? kubo.answer(call, searchParams, signal)])
         ?? refusal(`no ${call}`)
     return {
       status,
@@ -66,22 +69,22 @@ function setup (
   return {
     state,
     kubo,
-    asked,
+    requested,
     measures,
     connector: new KuboConnector(node, { logger: silentLogger, measures, clock }, { post, ...options })
   }
 }
 
 it('does not re-add pins that kubo already has, individually or in a batch', async () => {
-  const { state, kubo, asked, connector } = setup({ pinTimeout: 50 })
+  const { state, kubo, requested, connector } = setup({ pinTimeout: 50 })
   await connector.pin(pinWith(one))
   await connector.pin(pinWith(two, { mode: 'direct' }))
   state.walk = never
-  asked.length = 0
+  requested.length = 0
   await connector.pin(pinWith(one, { name: 'another' }))
   await connector.pin(pinWith(two, { mode: 'direct' }))
   await connector.pinLocal([one])
-  expect(asked).toEqual(['pin/ls 1', 'pin/ls 2', 'pin/ls 1'])
+  expect(requested).toEqual(['pin/ls 1', 'pin/ls 2', 'pin/ls 1'])
   expect([kubo.has(one.toString()), kubo.has(two.toString())]).toEqual([true, true])
 })
 
@@ -120,17 +123,17 @@ it('upgrades a direct pin to recursive, but rejects the reverse', async () => {
 })
 
 it('sends no pin/add if the pin/ls check fails', async () => {
-  let trouble: KuboAnswer = refusal('datastore closed')
-  const { asked, connector } = setup({ answer: (call) => call === 'pin/ls' ? trouble : undefined })
-  for (trouble of [refusal('datastore closed'), { status: 200, lines: [] }]) {
+  let failure: KuboAnswer = refusal('datastore closed')
+  const { requested, connector } = setup({ respond: (call) => call === 'pin/ls' ? failure : undefined })
+  for (failure of [refusal('datastore closed'), { status: 200, lines: [] }]) {
     await expect(connector.pin(pinWith(one))).rejects.toThrow()
     await expect(connector.pinLocal([one, two])).rejects.toThrow()
   }
-  expect(asked.filter((path) => !path.startsWith('pin/ls'))).toEqual([])
+  expect(requested.filter((path) => !path.startsWith('pin/ls'))).toEqual([])
 })
 
-it('sends pin/ls for later pins while kubo is still working on the first pin', async () => {
-  const { state, asked, connector } = setup()
+it('sends pin/ls for queued pins without waiting for kubo to finish the first pin', async () => {
+  const { state, requested, connector } = setup()
   const pinset = new TestPinset()
   const tracker = testTracker({ pinset, connector })
   state.walk = never
@@ -139,20 +142,20 @@ it('sends pin/ls for later pins while kubo is still working on the first pin', a
   }
   await tracker.start()
   await vi.waitFor(() => {
-    expect(asked.filter((call) => call.startsWith('pin/ls'))).toHaveLength(10)
+    expect(requested.filter((call) => call.startsWith('pin/ls'))).toHaveLength(10)
   }, 10_000)
   expect(tracker.counts().pinning).toBe(10)
 })
 
-it('checks a batch in one request if the previous batch was already pinned, and checks each CID separately if that request fails', async () => {
-  const { asked, measures, connector } = setup()
+it('checks a batch with one pin/ls if the previous batch was already pinned, and falls back to one pin/ls per CID', async () => {
+  const { requested, measures, connector } = setup()
   await connector.pinLocal([one, two])
   await connector.pinLocal([one, two])
-  asked.length = 0
+  requested.length = 0
   await connector.pinLocal([one, two])
-  expect(asked).toEqual(['pin/ls 1 2'])
+  expect(requested).toEqual(['pin/ls 1 2'])
   await connector.pinLocal([one, three, two])
-  expect(asked.slice(1)).toEqual(['pin/ls 1 3 2', 'pin/ls 1', 'pin/ls 3', 'pin/ls 2', 'pin/add 3'])
+  expect(requested.slice(1)).toEqual(['pin/ls 1 3 2', 'pin/ls 1', 'pin/ls 3', 'pin/ls 2', 'pin/add 3'])
   expect(measures).toMatchObject({ ipfsPins: 3, pinRequests: 3 })
 })
 
@@ -174,23 +177,23 @@ describe('pinning with `pinUpdate`', () => {
   const after = pinWith(two, { pinUpdate: one })
 
   it('uses pin/update and keeps the old pin', async () => {
-    const { kubo, asked, measures, connector } = setup()
+    const { kubo, requested, measures, connector } = setup()
     await connector.pin(pinWith(one))
     await connector.pin(after)
     await connector.pin(after)
-    expect(asked).toEqual(['pin/ls 1', 'pin/add 1', 'pin/ls 2', 'pin/ls 1', 'pin/update 1 2', 'pin/ls 2'])
+    expect(requested).toEqual(['pin/ls 1', 'pin/add 1', 'pin/ls 2', 'pin/ls 1', 'pin/update 1 2', 'pin/ls 2'])
     expect([kubo.size, measures.ipfsPins]).toEqual([2, 2])
   })
 
   it('falls back to pin/add if the old CID is not pinned', async () => {
-    const { asked, connector } = setup()
+    const { requested, connector } = setup()
     await connector.pin(after)
-    expect(asked).toEqual(['pin/ls 2', 'pin/ls 1', 'pin/ls 2', 'pin/add 2'])
+    expect(requested).toEqual(['pin/ls 2', 'pin/ls 1', 'pin/ls 2', 'pin/add 2'])
   })
 
   it('does not re-add a CID that another client pinned in the meantime', async () => {
-    const { kubo, asked, connector } = setup({
-      answer: (call) => {
+    const { kubo, requested, connector } = setup({
+      respond: (call) => {
         if (call !== 'pin/update') return undefined
         void kubo.answer('pin/add', new URLSearchParams({ arg: two.toString() }), new AbortController().signal)
         return refusal("'to' cid was already recursively pinned")
@@ -198,30 +201,30 @@ describe('pinning with `pinUpdate`', () => {
     })
     await connector.pin(pinWith(one))
     await connector.pin(after)
-    expect(asked).not.toContain('pin/add 2')
+    expect(requested).not.toContain('pin/add 2')
     expect(await connector.pinStatus(after)).toBe('recursive')
   })
 
-  it('waits as long as blocks arrive, and falls back to pin/add when they stop', async () => {
+  it('waits for pin/update as long as blocks arrive, and falls back to pin/add when they stop', async () => {
     const clock = new ManualClock()
     let received = 1
-    const { state, asked, connector } = setup({
+    const { state, requested, connector } = setup({
       clock,
       requestTimeout: 200,
-      answer: (call) =>
+      respond: (call) =>
         call === 'bitswap/stat' ? answerOf({ BlocksReceived: received, Wantlist: [{ '/': 'x' }] }) : undefined
     })
     await connector.pin(pinWith(one))
     state.walk = never
     const pinned = connector.pin(after)
     await vi.waitFor(() => {
-      expect(asked).toContain('pin/update 1 2')
+      expect(requested).toContain('pin/update 1 2')
     })
     for (; received < 100; received++) await clock.advance(120_000)
-    expect(asked).not.toContain('pin/add 2')
+    expect(requested).not.toContain('pin/add 2')
     state.walk = async () => {}
     await clock.advance(240_000)
     await pinned
-    expect(asked.at(-1)).toBe('pin/add 2')
+    expect(requested.at(-1)).toBe('pin/add 2')
   })
 })
