@@ -56,15 +56,15 @@ export async function openCrdtCluster (count: number, options: CrdtClusterOption
 
 function createMember (
   transport: Transport,
-  meeting: MemoryExchange,
+  memoryExchange: MemoryExchange,
   clock: Clock,
   options: CrdtClusterOptions
 ): CrdtMember {
   const store = options.store?.() ?? new MemoryStore()
-  const told: string[] = []
+  const hookCalls: string[] = []
   const metrics: Metric[] = []
   const blocks = { get: async (cid: Parameters<CrdtConsensus['blocks']['get']>[0]) => await current.blocks.get(cid) }
-  const exchange = meeting.join(transport, blocks)
+  const exchange = memoryExchange.join(transport, blocks)
   const create = (): CrdtConsensus =>
     createCrdtConsensus({
       store,
@@ -74,10 +74,10 @@ function createMember (
       peerId: transport.peerId,
       hooks: {
         pinned: ({ cid, name }) => {
-          told.push(`pinned ${cid} ${name}`)
+          hookCalls.push(`pinned ${cid} ${name}`)
         },
         unpinned: (cid) => {
-          told.push(`unpinned ${cid}`)
+          hookCalls.push(`unpinned ${cid}`)
         }
       },
       clock,
@@ -91,7 +91,7 @@ function createMember (
     peerId: transport.peerId,
     transport,
     store,
-    hookCalls: told,
+    hookCalls,
     metrics,
     get consensus () {
       return current

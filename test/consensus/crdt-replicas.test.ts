@@ -28,9 +28,9 @@ async function digest ({ consensus }: CrdtMember): Promise<string> {
 }
 
 /** Replays a peer's hook calls, and returns the resulting pin names by CID. */
-function followed ({ hookCalls: told }: CrdtMember): Map<string, string> {
+function pinsFromHooks ({ hookCalls }: CrdtMember): Map<string, string> {
   const pins = new Map<string, string>()
-  for (const line of told) {
+  for (const line of hookCalls) {
     const [what, cid = '', name = ''] = line.split(' ')
     if (what === 'pinned') pins.set(cid, name)
     else pins.delete(cid)
@@ -99,7 +99,7 @@ describe('CRDT replicas on an unreliable network', () => {
           const pin = JSON.parse(line) as { readonly cid: string, readonly name: string }
           return [pin.cid, pin.name]
         }))
-        expect(followed(member), `seed ${seed}`).toEqual(names)
+        expect(pinsFromHooks(member), `seed ${seed}`).toEqual(names)
         expect(member.consensus.stats(), `seed ${seed}`).toMatchObject({
           dirty: false,
           missing: 0,
@@ -123,14 +123,14 @@ describe('CRDT replicas on an unreliable network', () => {
     await vi.waitFor(async () => {
       expect(await digest(newcomer)).toBe(await digest(author))
     }, { timeout: 10_000 })
-    expect(followed(newcomer)).toEqual(followed(author))
+    expect(pinsFromHooks(newcomer)).toEqual(pinsFromHooks(author))
   })
 
   it("ignore a peer's changes until it becomes trusted", async () => {
     const clock = new ManualClock()
     const { members } = await openCluster(3, { clock, consensus: { trustedPeers: [testPeer(1), testPeer(2)] } })
-    const [one, two, stranger] = members as [CrdtMember, CrdtMember, CrdtMember]
-    await stranger.consensus.log.put(testPin(1, { name: 'strange' }))
+    const [one, two, untrusted] = members as [CrdtMember, CrdtMember, CrdtMember]
+    await untrusted.consensus.log.put(testPin(1, { name: 'strange' }))
     await one.consensus.log.put(testPin(2, { name: 'ours' }))
     const counts = (): number[] => members.map(({ consensus }) => consensus.log.pinset.count())
     await vi.waitFor(() => {
@@ -138,7 +138,7 @@ describe('CRDT replicas on an unreliable network', () => {
     })
     await clock.advance(300_000)
     expect(counts()).toEqual([1, 1, 2])
-    // The clock does not advance, so the heads must be fetched without waiting for a rebroadcast.
+    // The clock is not advanced here: trusting a peer must fetch its heads without waiting for a rebroadcast.
     one.consensus.trust.trust(testPeer(3))
     two.consensus.trust.configure('*')
     await vi.waitFor(() => {
@@ -150,7 +150,7 @@ describe('CRDT replicas on an unreliable network', () => {
     const clock = new ManualClock()
     const { members } = await openCluster(2, { clock })
     const [one, other] = members as [CrdtMember, CrdtMember]
-    const names = (): readonly string[] => [...followed(one).values()]
+    const names = (): readonly string[] => [...pinsFromHooks(one).values()]
     await other.consensus.log.put(testPin(1, { name: 'before' }))
     await vi.waitFor(() => {
       expect(names()).toEqual(['before'])
@@ -182,7 +182,7 @@ describe('CRDT replicas on an unreliable network', () => {
     await vi.waitFor(async () => {
       expect(await digest(one)).toBe(await digest(two))
     })
-    expect([followed(one), followed(two)]).toEqual([
+    expect([pinsFromHooks(one), pinsFromHooks(two)]).toEqual([
       new Map([[testCid(1).toString(), 'again']]),
       new Map([[testCid(1).toString(), 'again']])
     ])

@@ -1,4 +1,7 @@
-/** Tests which peers prompt silent Go peers to announce their heads, when, and how often. */
+/**
+ * Go peers announce their CRDT heads after a write, so a new peer prompts one of them to write a dummy pin. These tests
+ * cover who sends that prompt, when, and how often.
+ */
 import { expect, it } from 'vitest'
 import { silentLogger } from '../../src/component.ts'
 import { encodeBroadcast } from '../../src/crdt/broadcast.ts'
@@ -24,7 +27,7 @@ interface GoMember {
 async function goMember (
   cluster: TestCluster,
   number: number,
-  { trusts = true, isOpen = true, isHeard = true } = {}
+  { trusts = true, isOpen = true, announcesOnPin = true } = {}
 ): Promise<GoMember> {
   const transport = cluster.network.join(testPeer(number))
   const calls: string[] = []
@@ -67,7 +70,7 @@ async function goMember (
       'Consensus.LogPin': async (pin) => {
         calls.push('LogPin')
         pins.push(pin)
-        if (isHeard) await announce()
+        if (announcesOnPin) await announce()
         return {}
       },
       'Consensus.LogUnpin': async ({ cid }) => {
@@ -86,24 +89,24 @@ const goMembers = async (
 ): Promise<GoMember[]> =>
   await Promise.all(Array.from({ length: count }, async (_, index) => await goMember(cluster, 100 + index, options)))
 
-async function newcomers (cluster: TestCluster, count: number, options: MemberOptions = {}): Promise<void> {
+async function startNewPeers (cluster: TestCluster, count: number, options: MemberOptions = {}): Promise<void> {
   for (let index = 0; index < count; index++) await cluster.create(options).peer.start()
   await cluster.network.connectAll()
 }
 
-async function pass (cluster: TestCluster, ms: number): Promise<void> {
+async function advance (cluster: TestCluster, ms: number): Promise<void> {
   for (let passed = 0; passed < ms; passed += 500) await cluster.clock.advance(500)
 }
 
 const callsTo = (members: readonly GoMember[]): string[] => members.flatMap(({ calls }) => calls)
 
-it('a new peer makes exactly one Go peer add and then remove a dummy pin', async () => {
+it('a new peer triggers a heads announcement by making one Go peer add and remove a dummy pin', async () => {
   const cluster = new TestCluster()
   const members = await goMembers(cluster, 3)
-  await newcomers(cluster, 1)
-  await pass(cluster, 2_000)
+  await startNewPeers(cluster, 1)
+  await advance(cluster, 2_000)
   expect(callsTo(members)).toEqual([])
-  await pass(cluster, 10 * minute)
+  await advance(cluster, 10 * minute)
   const [pin, ...others] = members.flatMap(({ pins }) => pins)
   expect(others).toEqual([])
   expect(callsTo(members)).toEqual(['Status', 'LogPin', `LogUnpin ${pin?.cid.toString()}`])
@@ -111,89 +114,89 @@ it('a new peer makes exactly one Go peer add and then remove a dummy pin', async
   expect((pin?.expireAt ?? 0) - cluster.clock.now()).toBeLessThan(0)
 })
 
-it('if the first announcement is missed, delays removing the dummy pin until gossip can reach the new peer', async () => {
+it('delays removing the dummy pin if the heads announcement after adding it was missed', async () => {
   const cluster = new TestCluster()
-  const members = await goMembers(cluster, 3, { isHeard: false })
-  await newcomers(cluster, 1)
-  await pass(cluster, 10_000)
+  const members = await goMembers(cluster, 3, { announcesOnPin: false })
+  await startNewPeers(cluster, 1)
+  await advance(cluster, 10_000)
   expect(callsTo(members)).toEqual(['Status', 'LogPin'])
-  // Set the clock back.
+  // Sets the wall clock back by an hour. This must not extend the delay.
   const { now } = cluster.clock
   cluster.clock.now = () => now() - 60 * minute
-  await pass(cluster, minute)
+  await advance(cluster, minute)
   expect(callsTo(members)).toEqual(['Status', 'LogPin', expect.stringMatching(/^LogUnpin /)])
 })
 
-it('only one of several new peers prompts a Go peer', async () => {
+it('when several peers join together, only one asks a Go peer to announce its heads', async () => {
   const cluster = new TestCluster()
   const members = await goMembers(cluster, 2)
-  await newcomers(cluster, 5)
-  await pass(cluster, minute)
+  await startNewPeers(cluster, 5)
+  await advance(cluster, minute)
   expect(members.flatMap(({ pins }) => pins)).toHaveLength(1)
 })
 
-it('does not prompt a Go peer once any peer has announced its heads', async () => {
+it('does not request a heads announcement once any peer has announced its heads', async () => {
   const cluster = new TestCluster()
   const members = await goMembers(cluster, 2)
-  await newcomers(cluster, 1)
-  await pass(cluster, 1_000)
+  await startNewPeers(cluster, 1)
+  await advance(cluster, 1_000)
   await members[1]?.announce()
-  await pass(cluster, minute)
+  await advance(cluster, minute)
   expect(callsTo(members)).toEqual([])
 })
 
 it.each<[string, MemberOptions]>([
   ['follower', { followerMode: true }],
-  ['peer that does not trust them', { crdt: { trustedPeers: [] } }]
-])('a %s does not prompt Go peers', async (_, options) => {
+  ['peer that trusts no other peer', { crdt: { trustedPeers: [] } }]
+])('a %s does not ask Go peers to announce their heads', async (_, options) => {
   const cluster = new TestCluster()
   const members = await goMembers(cluster, 2)
-  await newcomers(cluster, 1, options)
-  await pass(cluster, minute)
+  await startNewPeers(cluster, 1, options)
+  await advance(cluster, minute)
   expect(callsTo(members)).toEqual([])
 })
 
-it('does not prompt pinswarm peers to write', async () => {
+it('does not write a dummy pin in a cluster without Go peers', async () => {
   const cluster = new TestCluster()
-  await newcomers(cluster, 3)
-  await pass(cluster, minute)
+  await startNewPeers(cluster, 3)
+  await advance(cluster, minute)
   expect(cluster.members.map(({ peer }) => peer.consensus.progress().height)).toEqual([0, 0, 0])
 })
 
-it('stops prompting Go peers after three refusals', async () => {
+it('stops requesting heads from Go peers after three rejected requests', async () => {
   const cluster = new TestCluster()
   const members = await goMembers(cluster, 5, { trusts: false })
-  await newcomers(cluster, 1)
-  await pass(cluster, 10 * minute)
+  await startNewPeers(cluster, 1)
+  await advance(cluster, 10 * minute)
   expect(callsTo(members)).toEqual(['refused', 'refused', 'refused'])
 })
 
-it('skips a Go peer whose state is not open yet, and prompts the next one', async () => {
+it('skips Go peers that are still starting, and requests heads from one that is ready', async () => {
   const cluster = new TestCluster()
   const starting = await goMembers(cluster, 2, { isOpen: false })
   const ready = await goMember(cluster, 200)
-  await newcomers(cluster, 1)
-  await pass(cluster, minute)
+  await startNewPeers(cluster, 1)
+  await advance(cluster, minute)
   expect(callsTo(starting).filter((call) => call !== 'Status')).toEqual([])
   expect(ready.pins).toHaveLength(1)
 })
 
-it('prompts a Go peer again after a partition, but rate-limits prompts on a flapping connection', async () => {
+it('requests heads again after a partition, but rate-limits the requests on a flapping connection', async () => {
   const cluster = new TestCluster()
   const members = await goMembers(cluster, 1)
-  await newcomers(cluster, 1)
+  await startNewPeers(cluster, 1)
   const counts: number[] = []
   for (let cut = 0; cut < 8; cut++) {
-    await pass(cluster, 10_000)
+    await advance(cluster, 10_000)
     counts.push(members.flatMap(({ pins }) => pins).length)
     cluster.network.partition([cluster.at(0).id])
-    await pass(cluster, 1_000)
+    await advance(cluster, 1_000)
     cluster.network.heal()
   }
   expect(counts).toEqual([1, 2, 3, 3, 3, 3, 3, 3])
   cluster.network.partition([cluster.at(0).id])
-  await pass(cluster, 10 * minute)
+  await advance(cluster, 10 * minute)
   cluster.network.heal()
-  await pass(cluster, 10_000)
+  await advance(cluster, 10_000)
   expect(members.flatMap(({ pins }) => pins)).toHaveLength(4)
 })

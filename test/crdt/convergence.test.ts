@@ -65,8 +65,8 @@ describe('CRDT merge rules', () => {
       const all = new Map(blocks.map((block) => [block.id, block]))
       const states = Array.from({ length: 4 }, () => {
         const model = new Model()
-        const heard = shuffled(random, blocks).filter(() => random() > 0.4)
-        for (const { cid } of heard) model.receive(cid, all, pick(random, ['parents first', 'top down']))
+        const received = shuffled(random, blocks).filter(() => random() > 0.4)
+        for (const { cid } of received) model.receive(cid, all, pick(random, ['parents first', 'top down']))
         // Simulates rebroadcast: every final head is eventually announced again.
         const links = new Set(blocks.flatMap((block) => block.links.map(String)))
         for (const { cid } of shuffled(random, blocks)) if (!links.has(cid.toString())) model.receive(cid, all)

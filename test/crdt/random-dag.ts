@@ -22,7 +22,7 @@ export function shuffled<T> (random: () => number, items: readonly T[]): T[] {
 export const keyOf = (number: number): string => cidKey(testCid(number))
 export const valueOf = (number: number, name: string): Uint8Array => encodePin(testPin(number, { name }))
 
-/** Returns the blocks of honest authors that sync with each other occasionally, in the order written. */
+/** Returns a history written by correct peers that sync with each other occasionally. Blocks are in write order. */
 export function honestHistory (random: () => number, { authors = 3, steps = 40, keys = 5 } = {}): DeltaBlock[] {
   const replicas = Array.from({ length: authors }, () => new Model())
   const written: DeltaBlock[] = []

@@ -132,7 +132,7 @@ describe('the concurrent scenario', () => {
   const blocks = concurrent.map(read)
   const all = byId(blocks)
 
-  it('breaks a tie, lets an add win over a delete, and ends in the same state as the Go peers', () => {
+  it('resolves concurrent writes (a priority tie, an add against a delete) as the Go peers do', () => {
     const replica = new Model()
     replica.merge(blocks.slice(0, 2))
     expect([replica.state(), replica.headCids()]).toEqual([tied, tiedHeads])

@@ -22,13 +22,13 @@ test('stops replicating at copyMax, but still adds and reads content in the tab'
   const page = await tabs.open(browser)
   const copyMax = 1_500_000n
   const tab = await joinTab(page, { join: await cluster.link([node]), copyMax })
-  const held = async (): Promise<number> =>
+  const countPinned = async (): Promise<number> =>
     (await Promise.all(pins.map(async (cid) => (await statusesOf(node, cid))[tab]))).filter((status) =>
       status === 'pinned'
     ).length
-  await expect.poll(held).toBe(2)
+  await expect.poll(countPinned).toBe(2)
   const own = await page.evaluate(async () => await lab.addBytes('own.bin', new Uint8Array(2_000_000).fill(8)))
   await expect.poll(async () => (await statusesOf(node, own))[tab]).toBe('pinned')
   for (const cid of pins) expect((await page.evaluate(async (read) => await lab.digest(read), cid)).size).toBe(size)
-  expect(await held()).toBeLessThanOrEqual(2)
+  expect(await countPinned()).toBeLessThanOrEqual(2)
 })

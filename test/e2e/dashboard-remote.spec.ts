@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { addFile, drop, errorsOf, expectAccessible, goTo, isLive, rowOf, textFile } from './support/dashboard.ts'
 import { ctl, expect, statusesOf, test } from './support/fixtures.ts'
 
-test('adds a file, previews it, finds it in the list, unpins it and undoes the unpin', async ({ page, cluster }) => {
+test('adds, previews and unpins a file, and can undo the unpin', async ({ page, cluster }) => {
   const errors = errorsOf(page)
   const node = await cluster.peer('node')
   await page.goto(`${node.base}/webui/`)

@@ -11,7 +11,7 @@ const openLink = async (page: Page, node: PeerProcess, fragment: string): Promis
   await page.goto(`${node.base}/webui/#${fragment}`)
 }
 
-test('joins by link, adds files, keeps the pins across a reload and unpins', async ({ page, cluster }) => {
+test('a tab that joins by link can add and unpin files, and keeps its pins after a reload', async ({ page, cluster }) => {
   const errors = errorsOf(page)
   const node = await cluster.peer('node')
   const link = await cluster.link([node])
@@ -74,7 +74,7 @@ test('prompts for the secret if the link omits it, and prompts again after a rel
   await isLive(page)
 })
 
-test('a second tab uses the peer of the first tab and keeps working after that tab closes', async ({ page, cluster }) => {
+test('a second tab shares the first tab’s peer and keeps working after the first tab closes', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
   await openLink(page, node, await cluster.link([node]))
   await page.getByRole('button', { name: 'Join' }).click()
@@ -145,7 +145,8 @@ test('does not run scripts in a pinned image when a static server hosts the dash
   try {
     await page.goto(site.url)
     await expect(page.getByRole('heading', { name: 'Choose a peer' })).toBeVisible()
-    // Simulates "Open image in new tab" on a preview. The new document shares the origin that stores the secret.
+    // Simulates "Open image in new tab" on a preview. The new document has the dashboard's origin, so a script in it
+    // could read the stored cluster secret.
     const popup = page.waitForEvent('popup')
     await page.evaluate(() => {
       const picture =

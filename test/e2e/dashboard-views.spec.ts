@@ -1,4 +1,4 @@
-/** Browser tests of the Peers, Activity, Settings and Invite views, in both remote and in-tab mode. */
+/** Browser tests of the Peers, Activity, Settings and Invite views, with a remote peer and with a peer in the tab. */
 import type { Locator, Page } from '@playwright/test'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -11,7 +11,7 @@ const panel = (page: Page, title: string): Locator =>
 const memberRow = (page: Page, text: string): Locator =>
   page.getByRole('region', { name: 'Cluster peers' }).getByRole('row').filter({ hasText: text })
 /** Returns the value for `name` in a definition list. */
-const fact = (within: Locator, name: string): Locator =>
+const definitionOf = (within: Locator, name: string): Locator =>
   within.locator('dl.facts > div').filter({ has: within.page().getByText(name, { exact: true }) }).locator('dd')
 
 /** Decodes a rendered QR code from its pixels, as a camera would. */
@@ -41,8 +41,8 @@ test('invites a tab by link, lists it as a peer, and lets it leave the cluster',
   await page.getByRole('button', { name: 'Invite' }).click()
   const dialog = page.getByRole('dialog', { name: 'Invite to this cluster' })
   const shown = dialog.getByTestId('join-link')
-  // Without the invite token, the peer cannot distinguish this page from any other local program or proxied client, so
-  // the dialog does not offer the cluster secret.
+  // The dialog offers the cluster secret only to a page that has the invite token. Without the token, the request could
+  // come from any local program or proxied client.
   await expect(dialog.getByText('pinswarm invite')).toBeVisible()
   await expect(dialog.getByText('Treat it like a password')).toBeHidden()
   await expect(dialog.getByLabel('Include the secret in the link')).toBeHidden()
@@ -93,24 +93,24 @@ test('invites a tab by link, lists it as a peer, and lets it leave the cluster',
 
   await goTo(tab, 'Activity')
   await expect(panel(tab, 'Pinset').getByText('in sync')).toBeVisible()
-  await expect(fact(panel(tab, 'Pinset'), 'Pins')).toHaveText('1')
-  await expect(fact(panel(tab, 'Storage'), 'Location')).toHaveText('this browser')
+  await expect(definitionOf(panel(tab, 'Pinset'), 'Pins')).toHaveText('1')
+  await expect(definitionOf(panel(tab, 'Storage'), 'Location')).toHaveText('this browser')
   await expectAccessible(tab)
 
   // An invitation from a tab contains the addresses that the tab joined through, but never the secret.
   await tab.getByRole('button', { name: 'Invite' }).click()
   await expect(tab.getByText('Recipients must enter it to join')).toBeVisible()
-  const passedOn = Buffer.from(
+  const forwarded = Buffer.from(
     (await tab.getByTestId('join-link').textContent() ?? '').split('join=')[1] ?? '',
     'base64url'
   ).toString()
-  expect(passedOn).toContain('/ws')
-  expect(passedOn).not.toContain(cluster.secret)
+  expect(forwarded).toContain('/ws')
+  expect(forwarded).not.toContain(cluster.secret)
   await expectAccessible(tab)
   await tab.keyboard.press('Escape')
 
   await goTo(tab, 'Settings')
-  await expect(fact(panel(tab, 'Peer'), 'This tab')).toHaveText('the peer runs in this tab')
+  await expect(definitionOf(panel(tab, 'Peer'), 'This tab')).toHaveText('the peer runs in this tab')
   await expectAccessible(tab)
   await tab.getByRole('button', { name: 'Leave the cluster' }).click()
   await expectAccessible(tab)
@@ -130,10 +130,10 @@ test('the Activity view updates its counts with the pinset and shows an alert wh
   ])
   await page.goto(`${node.base}/webui/#/activity`)
   await isLive(page)
-  await expect(fact(panel(page, 'Pinset'), 'Pins')).toHaveText('0')
+  await expect(definitionOf(panel(page, 'Pinset'), 'Pins')).toHaveText('0')
   await addFile(page, textFile('counted.txt', 'counted'))
   await goTo(page, 'Activity')
-  await expect(fact(panel(page, 'Pinset'), 'Pins')).toHaveText('1')
+  await expect(definitionOf(panel(page, 'Pinset'), 'Pins')).toHaveText('1')
   await expect(panel(page, 'Pinset').getByText('1 of 1 change')).toBeVisible()
   const events = page.getByRole('list', { name: 'Events, newest first' })
   await expect(events.getByRole('link').filter({ hasText: 'was added to the pinset' }).first()).toBeVisible()
@@ -167,7 +167,7 @@ test('persists the theme and returns to the connect screen after logout', async 
   await page.getByText('Light', { exact: true }).click()
   await expect.poll(color).toBe(light)
   await expect(panel(page, 'Peer')).toContainText((await idOf(node)).id.slice(-8))
-  await expect(fact(panel(page, 'Storage'), 'Location')).toHaveText('embedded store')
+  await expect(definitionOf(panel(page, 'Storage'), 'Location')).toHaveText('embedded store')
   await page.getByRole('button', { name: 'Log out' }).click()
   await page.getByRole('dialog').getByRole('button', { name: 'Log out' }).click()
   await expect(page.getByLabel('REST API URL')).toBeVisible()

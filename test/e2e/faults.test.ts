@@ -85,11 +85,11 @@ test('a peer that lost CRDT blocks and state restores them from another peer', a
     await other.start(['--bootstrap', address])
     const cids = Array.from({ length: 5 }, (_, number) => testCid(number).toString())
     for (const cid of cids) await text(one, 'pin', 'add', '--no-status', cid)
-    const holds = async (): Promise<void> => {
+    const expectAllPins = async (): Promise<void> => {
       const listed = await text(other, 'pin', 'ls')
       for (const cid of cids) expect(listed).toContain(cid)
     }
-    await vi.waitFor(holds, wait)
+    await vi.waitFor(expectAllPins, wait)
     await other.stop()
     const store = await openLevelStore(join(other.folder, 'leveldb'))
     const blocks: string[] = []
@@ -99,7 +99,7 @@ test('a peer that lost CRDT blocks and state restores them from another peer', a
     await store.close()
     await other.start(['--bootstrap', address])
     expect(other.log()).toContain('is being made anew of the stored blocks')
-    await vi.waitFor(holds, wait)
+    await vi.waitFor(expectAllPins, wait)
   } finally {
     await Promise.all([one.stop(), other.stop()])
     await Promise.all([one.remove(), other.remove()])
@@ -170,9 +170,9 @@ describe('a full disk', () => {
       // Fills the disk completely. Later writes may still succeed at first, because the datastore's log file has some
       // space already allocated.
       spawnSync('dd', ['if=/dev/zero', `of=${ballast}`, 'bs=4096'])
-      let refusal = ''
-      for (let tries = 0; refusal === '' && tries < 20; tries++) refusal = await pin()
-      expect(refusal).toContain('no room left on the disk')
+      let errorOutput = ''
+      for (let tries = 0; errorOutput === '' && tries < 20; tries++) errorOutput = await pin()
+      expect(errorOutput).toContain('no room left on the disk')
       expect(await pin()).toContain('no room left on the disk')
       const listed = await text(peer, 'pin', 'ls')
       for (const cid of acknowledged) expect(listed).toContain(cid)

@@ -47,7 +47,7 @@ async function freeze (page: Page): Promise<() => Promise<void>> {
   }
 }
 
-test('a second tab takes over from a frozen leader, and both can write after it resumes', async ({ browser, cluster, tabs }) => {
+test('a second tab takes over from a frozen leader tab, and both can write once the frozen tab resumes', async ({ browser, cluster, tabs }) => {
   const node = await cluster.peer('node')
   const first = await tabs.open(browser)
   const id = await joinTab(first, { join: await cluster.link([node]) })

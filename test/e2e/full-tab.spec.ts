@@ -1,6 +1,6 @@
 /**
- * The browser reports a 10 GiB quota but accepts only 24 MB, as Chromium does at its real limit. The tab must still
- * restart and keep the content that its user added.
+ * Tests a tab that runs out of storage: the browser reports a 10 GiB quota but rejects writes beyond 24 MB. Chromium
+ * behaves the same way at its real limit. The tab must still restart and keep the content that its user added.
  */
 import { randomBytes } from 'node:crypto'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'

@@ -30,12 +30,12 @@ test('an upload, a download and an event stream survive a reload of the leader t
       for await (const { type } of lab.peer.client.events({ types: ['pin:added'] })) events.push(type)
     })()
     const { promise: go, resolve: resume } = Promise.withResolvers<void>()
-    let isBegun = false
+    let hasStarted = false
     const download = (async () => {
       const parts: Uint8Array<ArrayBuffer>[] = []
       for await (const part of lab.peer.client.cat(given)) {
         parts.push(new Uint8Array(part))
-        isBegun = true
+        hasStarted = true
         await go
       }
       const hash = await crypto.subtle.digest('SHA-256', await new Blob(parts).arrayBuffer())
@@ -46,10 +46,10 @@ test('an upload, a download and an event stream survive a reload of the leader t
       crypto.getRandomValues(bytes.subarray(at, Math.min(at + 65_536, bytes.length)))
     }
     const upload = lab.addBytes('up.bin', bytes)
-    Object.assign(globalThis, { work: { events, upload, download, begun: () => isBegun, resume } satisfies Work })
+    Object.assign(globalThis, { work: { events, upload, download, begun: () => hasStarted, resume } satisfies Work })
   }, cid)
-  const work = <T>(look: (work: Work) => T | Promise<T>): Promise<T> =>
-    second.evaluate(`(${look.toString()})(globalThis.work)`)
+  const work = <T>(read: (work: Work) => T | Promise<T>): Promise<T> =>
+    second.evaluate(`(${read.toString()})(globalThis.work)`)
   await expect.poll(async () => await work(({ begun }) => begun())).toBe(true)
 
   await first.reload()

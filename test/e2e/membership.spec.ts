@@ -1,4 +1,4 @@
-/** Only holders of the cluster secret can connect, on every transport and in both directions. */
+/** Checks that only peers with the cluster secret can connect, on every transport and in both directions. */
 import { multiaddr } from '@multiformats/multiaddr'
 import type { Page } from '@playwright/test'
 import { spawn } from 'node:child_process'
@@ -48,7 +48,7 @@ for (const [name, only] of transports) {
       const node = await lab.stranger()
       try {
         const target = lab.multiaddr(text ?? '')
-        const dialled = await node.dial(target, { signal: AbortSignal.timeout(8_000) }).then(
+        const dialed = await node.dial(target, { signal: AbortSignal.timeout(8_000) }).then(
           () => 'connected',
           (error: unknown) => `refused: ${String(error)}`
         )
@@ -67,9 +67,9 @@ for (const [name, only] of transports) {
             '/ipfs/ping/1.0.0'
           ].map(tryProtocol)
         )
-        const known = (await node.peerStore.all()).flatMap(({ protocols: spoken }) => spoken)
+        const known = (await node.peerStore.all()).flatMap(({ protocols: supported }) => supported)
         return {
-          dialled,
+          dialled: dialed,
           protocols: [...new Set(protocols)],
           known,
           subscribers: node.services.pubsub.getPeers().map(String)

@@ -6,7 +6,7 @@ import { addFor, foundPair, rewardsAt } from '../rewards/processes.ts'
 import { errorsOf, expectAccessible, expectInside } from './support/dashboard.ts'
 import { expect, test } from './support/fixtures.ts'
 
-test('the paying peer admits a storage peer, whose owner then sees the payout and recomputes it', async ({ page }) => {
+test('the paying peer admits a storage peer, whose owner can then see and verify the payout', async ({ page }) => {
   const create = async (name: string) => await createPeerProcess({ name, secret: '18'.repeat(32), ipfs: 'helia' })
   const [payer, owner] = [await create('payer'), await create('attic')]
   try {

@@ -71,7 +71,7 @@ test.describe(`a tab among two Go peers${missing}`, () => {
       .toSorted()
   }
 
-  test('is listed as a peer, adds content to kubo, receives pins and recovers from a partition', async ({ browser, tabs }) => {
+  test('works as a full member: exchanges pins and content with the Go peers, also after a partition', async ({ browser, tabs }) => {
     test.setTimeout(240_000)
     const page = await tabs.open(browser)
     const tab = await joinTab(page, { join: link })
@@ -95,13 +95,13 @@ test.describe(`a tab among two Go peers${missing}`, () => {
       )
     }
 
-    // A Go peer pins: the tab receives the pin, `--wait` completes, and the tab reports its actual status.
+    // A pin added on a Go peer reaches the tab, and `--wait` completes.
     const other = JSON.parse(await addToKubo(kubos[0], 'in kubo only')) as { Hash: string }
     go(1).ctl('pin', 'add', '--wait', '--wait-timeout', '60s', other.Hash)
     await expect.poll(async () => await page.evaluate(async () => await lab.pins())).toContain(other.Hash)
     expect(['tab pinned', 'tab remote']).toContain(statusAtGo(other.Hash).find((line) => line.startsWith('tab')))
 
-    // The tab unpins.
+    // An unpin in the tab reaches the Go peers.
     await page.evaluate(async (cid) => {
       await lab.peer.client.unpin(cid)
     }, added)

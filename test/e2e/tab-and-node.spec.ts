@@ -16,7 +16,7 @@ test('a tab and a Node peer list each other and exchange pins, content and unpin
   await expect.poll(async () => await page.evaluate(async () => await lab.members())).toEqual([id, tab].toSorted())
   await expect.poll(async () => await ctl(node, 'peers', 'ls')).toContain(tab)
 
-  // From the Node peer to the tab
+  // Content added on the Node peer reaches the tab.
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-spec-'))
   try {
     const bytes = randomBytes(3_000_000)
@@ -32,7 +32,7 @@ test('a tab and a Node peer list each other and exchange pins, content and unpin
       size: bytes.length
     })
 
-    // From the tab to the Node peer
+    // Content added in the tab reaches the Node peer.
     const fromTab = await page.evaluate(async () =>
       await lab.addBytes('from-tab.bin', Uint8Array.from({ length: 2_500_000 }, (_, index) => index % 251))
     )

@@ -1,6 +1,6 @@
 /**
- * Runs three peer processes with embedded stores on real files: replicates, kills a peer, repins, restarts, unpins and
- * verifies every byte.
+ * Runs three peer processes with embedded stores on disk, and checks that content stays intact through replication, a
+ * crash, repinning and restarts.
  */
 import { createHash, randomBytes } from 'node:crypto'
 import { createReadStream } from 'node:fs'
@@ -12,8 +12,8 @@ import type { PeerProcess } from '../processes.ts'
 import { createPeerProcess } from '../processes.ts'
 
 /**
- * The size of the big file in bytes. It needs a DAG with two levels of links, because one level holds only 174 blocks
- * of 256 KiB.
+ * The size of the big file in bytes. It is large enough to need a DAG with two levels of links: one level holds only
+ * 174 blocks of 256 KiB.
  */
 const bigSize = 60 * 2 ** 20
 const settings = { timeout: 120_000, interval: 500 }
@@ -116,7 +116,7 @@ test('a tree and a big file are added, replicated twice and read back from every
   expect(await text(peer(2), 'cat', `${treeCid}/d1/file 1.bin`).then((bytes) => bytes.length > 0)).toBe(true)
 })
 
-test('repins the content of a killed peer, and that peer still has its acknowledged pins after a restart', async () => {
+test('repins the content of a killed peer, which loses no acknowledged pins when it restarts', async () => {
   const names = ['alpha', 'beta', 'gamma']
   const lost = names.indexOf((await holders(peer(0), bigCid)).find((name) => name !== 'alpha') ?? '')
   const late = (await text(peer(lost), 'add', '-Q', '--name', 'late', join(files, 'tree', 'd1', 'file 1.bin'))).trim()

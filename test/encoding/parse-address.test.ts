@@ -34,7 +34,7 @@ it('rejects overlong strings before the slow base58 decoding', () => {
   const long = `1${'z'.repeat(120_000)}`
   expect(() => peerIdOfText(long)).toThrow('120001 characters are no peer ID')
   expect(() => addressOfText(`/ip4/1.2.3.4/tcp/1/p2p/${long}`)).toThrow('an address of 120024 characters')
-  // A remote peer can send such a value in a metric.
+  // Also checks the ping decoder, because a remote peer can send such a value in a metric.
   expect(decodePingValue(JSON.stringify({ ipfs_id: long, ipfs_addresses: [`/p2p/${long}`] }))).toMatchObject({
     ipfsId: undefined,
     ipfsAddresses: []
@@ -42,14 +42,14 @@ it('rejects overlong strings before the slow base58 decoding', () => {
 })
 
 it('rejects an overlong peer ID in a binary multiaddr', () => {
-  const ends = (id: Uint8Array): Uint8Array => {
+  const addressWithPeerId = (id: Uint8Array): Uint8Array => {
     const length = varint.encodeTo(id.length, new Uint8Array(varint.encodingLength(id.length)))
     return Uint8Array.of(4, 1, 2, 3, 4, 6, 0, 1, 0xdd, 3, 0xa5, 3, ...length, ...id)
   }
   const long = multiaddr(`/dns4/${'a'.repeat(200)}/tcp/1/ws/p2p/${peer}`)
   expect(multiaddrFromBytes(long.bytes).toString()).toBe(long.toString())
-  expect(multiaddrFromBytes(ends(testPeer(1).toMultihash().bytes)).toString()).toBe(`/ip4/1.2.3.4/tcp/1/ws/p2p/${peer}`)
-  expect(() => multiaddrFromBytes(ends(new Uint8Array(4000).fill(200)))).toThrow('its peer ID is too long')
+  expect(multiaddrFromBytes(addressWithPeerId(testPeer(1).toMultihash().bytes)).toString()).toBe(`/ip4/1.2.3.4/tcp/1/ws/p2p/${peer}`)
+  expect(() => multiaddrFromBytes(addressWithPeerId(new Uint8Array(4000).fill(200)))).toThrow('its peer ID is too long')
 })
 
 it.each(['/p2p/0', '/onion/a', '/ip4/1.2.3.4/udp/1/certhash/x'])('rejects %s, which has no binary form', (text) => {

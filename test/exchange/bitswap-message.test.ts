@@ -37,8 +37,8 @@ it('decodes a want sent by Go, and encodes a block response in the form that Go 
     ...emptyMessage,
     wants: [{ cid: v1, want: 'have', sendDontHave: false, priority: 0x7fffffff }]
   })
-  const answer = encodeMessage({ ...emptyMessage, blocks: [{ prefix: prefixOf(v1), data: block }] })
-  expect(base16.baseEncode(answer)).toBe(
+  const response = encodeMessage({ ...emptyMessage, blocks: [{ prefix: prefixOf(v1), data: block }] })
+  expect(base16.baseEncode(response)).toBe(
     `0a001a1a0a0401701220${'12'}${block.byteLength.toString(16).padStart(2, '0')}${base16.baseEncode(block)}`
   )
 })

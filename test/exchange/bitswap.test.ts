@@ -69,7 +69,7 @@ async function withScript (options = {}) {
   return { self, other, store, exchange, received, send }
 }
 
-it('answers a HAVE want with the block if it is small, with HAVE if it is large, and with DONT_HAVE only on request', async () => {
+it('responds to a HAVE want with the block (small), HAVE (large) or, if requested, DONT_HAVE (missing)', async () => {
   const { store, received, send } = await withScript()
   const [small, large, missing, silent] = [
     await newBlock('small'),
@@ -164,7 +164,7 @@ it('reuses one stream for many messages, and opens a new one if the remote peer 
       }
     })().catch(() => {})
   })
-  const ask = async (text: string): Promise<void> => {
+  const request = async (text: string): Promise<void> => {
     const { cid } = await newBlock(text)
     const abort = new AbortController()
     const fetching = exchange.fetch(cid, { from: [other.peerId], signal: abort.signal })
@@ -177,11 +177,11 @@ it('reuses one stream for many messages, and opens a new one if the remote peer 
       expect(received).toContain(`cancel ${cid.toString()}`)
     })
   }
-  await ask('first')
-  await ask('second')
+  await request('first')
+  await request('second')
   expect(streams.length).toBe(1)
   streams[0]?.abort(new Error('ended'))
-  await ask('third')
+  await request('third')
   expect(streams.length).toBe(2)
 })
 
@@ -242,9 +242,9 @@ it('falls back to another peer if one lacks the block, does not respond or disco
   const serving = others.map(([transport, block]) =>
     bitswapExchange({ transport, blocks: { get: async () => block }, logger: silentLogger })
   )
-  for (const part of [exchange, ...serving]) {
-    await part.start()
-    onTestFinished(() => part.stop())
+  for (const component of [exchange, ...serving]) {
+    await component.start()
+    onTestFinished(() => component.stop())
   }
   await silent.handle(bitswapProtocols[0], () => {})
   await leaving.handle(bitswapProtocols[0], () => {
@@ -314,9 +314,9 @@ it('rejects an `onlyNow` fetch once every peer has reported that it lacks the bl
   const serving = [one, other].map((transport) =>
     bitswapExchange({ transport, blocks: { get: async () => undefined }, logger: silentLogger })
   )
-  for (const part of [exchange, ...serving]) {
-    await part.start()
-    onTestFinished(() => part.stop())
+  for (const component of [exchange, ...serving]) {
+    await component.start()
+    onTestFinished(() => component.stop())
   }
   await expect(exchange.fetch(cid, { onlyNow: true })).rejects.toMatchObject({ name: 'BlockNotFoundError' })
   const waiting = exchange.fetch(cid, { signal: AbortSignal.timeout(10_000) })
@@ -326,7 +326,7 @@ it('rejects an `onlyNow` fetch once every peer has reported that it lacks the bl
   await expect(waiting).rejects.toThrow('exchange stopped')
 })
 
-it('backs off from a peer that the caller suggests for every block but that never responds', async () => {
+it('stops asking an unresponsive peer, even if the caller suggests it for every block', async () => {
   const [self, silent, helpful] = await connected(3) as [Transport, Transport, Transport]
   const blocks = await Promise.all(Array.from({ length: 40 }, async (_, index) => await newBlock(`block ${index}`)))
   const held = new Map(blocks.map(({ cid, bytes }) => [cid.toString(), bytes]))
@@ -339,22 +339,22 @@ it('backs off from a peer that the caller suggests for every block but that neve
     blocks: { get: async (cid) => held.get(cid.toString()) },
     logger: silentLogger
   })
-  for (const part of [exchange, serving]) {
-    await part.start()
-    onTestFinished(() => part.stop())
+  for (const component of [exchange, serving]) {
+    await component.start()
+    onTestFinished(() => component.stop())
   }
-  const asked = new Set<string>()
+  const requested = new Set<string>()
   await silent.handle(bitswapProtocols[0], (stream) => {
     void (async () => {
       for await (const bytes of readMessages(stream.source, 1e7)) {
-        for (const { cid, want } of decodeMessage(bytes).wants) if (want === 'block') asked.add(cid.toString())
+        for (const { cid, want } of decodeMessage(bytes).wants) if (want === 'block') requested.add(cid.toString())
       }
     })().catch(() => {})
   })
   // Fetch sequentially, as when walking a chain, and always suggest only the silent peer.
   for (const { cid, bytes } of blocks) expect(await exchange.fetch(cid, { from: [silent.peerId] })).toEqual(bytes)
-  expect(asked.size).toBeGreaterThan(0)
-  expect(asked.size).toBeLessThanOrEqual(5)
+  expect(requested.size).toBeGreaterThan(0)
+  expect(requested.size).toBeLessThanOrEqual(5)
 })
 
 it('retries on schedule even if the system clock is set back', async () => {
@@ -368,27 +368,27 @@ it('retries on schedule even if the system clock is set back', async () => {
     random: () => 0,
     signal: stop.signal
   })
-  const asked: string[] = []
+  const requested: string[] = []
   for (const number of [2, 3]) {
     wants.addPeer({
       peerId: testPeer(number),
       want: ({ cid, want }: WantEntry) => {
-        if (want === 'block') asked.push(`${number} ${cid.equals(testCid(1)) ? 'one' : 'other'}`)
+        if (want === 'block') requested.push(`${number} ${cid.equals(testCid(1)) ? 'one' : 'other'}`)
       }
     } as unknown as BitswapPeer)
   }
   const from = [testPeer(2)]
   const fetching = [wants.fetch(testCid(1), { from }).catch(() => {})]
   await clock.advance(1500)
-  expect(asked).toEqual(['2 one', '3 one'])
+  expect(requested).toEqual(['2 one', '3 one'])
   const { now } = clock
   clock.now = () => now() - 3_600_000
   await clock.advance(4000)
-  expect(asked.slice(2)).toContain('2 one')
+  expect(requested.slice(2)).toContain('2 one')
   // The peer that timed out is asked again, because its backoff ends after the usual time.
   await clock.advance(60_000)
   fetching.push(wants.fetch(testCid(2), { from }).catch(() => {}))
-  expect(asked.at(-1)).toBe('2 other')
+  expect(requested.at(-1)).toBe('2 other')
   stop.abort()
   wants.stop()
   await Promise.all(fetching)

@@ -30,7 +30,7 @@ async function members (
   clock?: Clock
 ): Promise<{ readonly members: readonly Member[], readonly plain: Transport }> {
   const network = createMemoryNetwork()
-  const made: Member[] = []
+  const created: Member[] = []
   const plain = network.join(await newPeerId())
   await plain.start()
   for (let index = 0; index < count; index++) {
@@ -42,17 +42,17 @@ async function members (
       { retryInterval: 10, ...options }
     )
     await content.start()
-    made.push({ transport, ipfs, content })
+    created.push({ transport, ipfs, content })
   }
   await network.connectAll()
   onTestFinished(async () => {
-    for (const { content, transport } of made) {
+    for (const { content, transport } of created) {
       await content.stop()
       await transport.stop()
     }
     await plain.stop()
   })
-  return { members: made, plain }
+  return { members: created, plain }
 }
 
 const at = (list: readonly Member[], index: number): Member => {
@@ -147,15 +147,15 @@ it('keeps fetching other blocks from a peer that sent one corrupt block', async 
   const { members: all } = await members(2, {}, clock)
   const [requester, provider] = [at(all, 0), at(all, 1)]
   const blocks = await Promise.all(Array.from({ length: 100 }, (_, index) => rawBlock(`block ${index}`)))
-  const [damaged, ...whole] = blocks as [Block, ...Block[]]
+  const [damaged, ...intact] = blocks as [Block, ...Block[]]
   provider.ipfs.addBlock({ cid: damaged.cid, bytes: new TextEncoder().encode('broken') })
-  for (const block of whole) provider.ipfs.addBlock(block)
+  for (const block of intact) provider.ipfs.addBlock(block)
   const from = [provider.transport.peerId]
-  const asked = async (): Promise<readonly unknown[]> =>
+  const fetchAll = async (): Promise<readonly unknown[]> =>
     await Promise.all(blocks.map(({ cid }) => requester.content.fetchNow(cid, { from })))
   // Repeat the requests to check that the corrupt block is requested only once.
   for (let times = 0; times < 10; times++) {
-    expect(await asked()).toEqual([undefined, ...whole.map(({ bytes }) => bytes)])
+    expect(await fetchAll()).toEqual([undefined, ...intact.map(({ bytes }) => bytes)])
   }
   expect(provider.ipfs.calls.filter((call) => call.includes(damaged.cid.toString()))).toHaveLength(1)
   provider.ipfs.addBlock(damaged)
@@ -169,23 +169,23 @@ it('temporarily skips a peer that repeatedly sends corrupt blocks', async () => 
   const [requester, provider] = [at(all, 0), at(all, 1)]
   const blocks = await Promise.all(Array.from({ length: 20 }, (_, index) => rawBlock(`block ${index}`)))
   for (const { cid } of blocks) provider.ipfs.addBlock({ cid, bytes: new TextEncoder().encode('broken') })
-  const whole = await rawBlock('whole')
-  provider.ipfs.addBlock(whole)
+  const intact = await rawBlock('whole')
+  provider.ipfs.addBlock(intact)
   const from = [provider.transport.peerId]
   for (const { cid } of blocks) expect(await requester.content.fetchNow(cid, { from })).toBeUndefined()
   expect(provider.ipfs.calls.length).toBeLessThan(10)
-  expect(await requester.content.fetchNow(whole.cid, { from })).toBeUndefined()
+  expect(await requester.content.fetchNow(intact.cid, { from })).toBeUndefined()
   await clock.advance(30_000)
-  expect(await requester.content.fetchNow(whole.cid, { from })).toEqual(whole.bytes)
+  expect(await requester.content.fetchNow(intact.cid, { from })).toEqual(intact.bytes)
 })
 
 it('does not request a block whose hash it cannot verify', async () => {
   const { members: all } = await members(2)
   const cid = CID.createV1(0x55, Digest.create(0x1234, new Uint8Array(32)))
-  const whole = await rawBlock('whole')
-  for (const block of [{ cid, bytes: whole.bytes }, whole]) at(all, 1).ipfs.addBlock(block)
+  const intact = await rawBlock('whole')
+  for (const block of [{ cid, bytes: intact.bytes }, intact]) at(all, 1).ipfs.addBlock(block)
   expect(await at(all, 0).content.fetchNow(cid)).toBeUndefined()
-  expect(await at(all, 0).content.fetchNow(whole.cid)).toEqual(whole.bytes)
+  expect(await at(all, 0).content.fetchNow(intact.cid)).toEqual(intact.bytes)
 })
 
 it('times out on an unresponsive peer and tries another', async () => {

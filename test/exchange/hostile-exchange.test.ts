@@ -24,7 +24,7 @@ async function open (blocks: LocalBlocks, clock = new ManualClock()) {
   const [self, evil, honest] = await Promise.all(
     [1, 2, 3].map(async () => network.join(peerIdFromPrivateKey(await generateKeyPair('Ed25519'))))
   )
-  if (self === undefined || evil === undefined || honest === undefined) throw new Error('three members')
+  if (self === undefined || evil === undefined || honest === undefined) throw new Error('expected three members')
   const members = [self, evil, honest]
   for (const member of members) await member.start()
   await network.connectAll()
@@ -43,17 +43,17 @@ async function open (blocks: LocalBlocks, clock = new ManualClock()) {
   }
   /** Fetches a block as a well-behaved peer, over both bitswap and the content protocol. */
   const honestFetch = async (cid: CID): Promise<readonly Uint8Array[]> => {
-    const theirs = [
+    const exchanges = [
       bitswapExchange({ transport: honest, blocks: { get: async () => undefined }, logger: silentLogger }),
       new ContentExchange({ transport: honest, blocks: { get: async () => undefined }, logger: silentLogger })
     ]
-    for (const exchange of theirs) await exchange.start()
+    for (const exchange of exchanges) await exchange.start()
     try {
       return await Promise.all(
-        theirs.map(async (exchange) => await exchange.fetch(cid, { signal: AbortSignal.timeout(10_000) }))
+        exchanges.map(async (exchange) => await exchange.fetch(cid, { signal: AbortSignal.timeout(10_000) }))
       )
     } finally {
-      await stopAll(theirs)
+      await stopAll(exchanges)
     }
   }
   return { clock, self, evil, isConnected, send, honestFetch }
@@ -82,7 +82,7 @@ it.each([
 ])('bitswap rejects %s before decoding, and disconnects a peer that keeps sending it', async (_, message) => {
   expect(() => decodeMessage(message)).toThrow('bitswap message')
   const { cid, bytes } = await newBlock('a block')
-  const { send, isConnected, honestFetch } = await open({ get: async (asked) => asked.equals(cid) ? bytes : undefined })
+  const { send, isConnected, honestFetch } = await open({ get: async (requested) => requested.equals(cid) ? bytes : undefined })
   for (let times = 0; times < 12 && isConnected(); times++) {
     const stream = await send(bitswapProtocols[0], frameMessage(message)).catch(() => undefined)
     if (stream !== undefined) {
@@ -99,9 +99,9 @@ it('discards unknown fields of a bitswap message', () => {
   expect(decodeMessage(repeated(Uint8Array.of(0x30, 0), 1_000_000))).toEqual(emptyMessage)
 })
 
-it('bitswap disconnects a peer that sends too many bytes of incomplete messages', async () => {
+it('bitswap disconnects a peer whose incomplete messages exceed the buffer limit', async () => {
   const { cid, bytes } = await newBlock('a block')
-  const { send, isConnected, honestFetch } = await open({ get: async (asked) => asked.equals(cid) ? bytes : undefined })
+  const { send, isConnected, honestFetch } = await open({ get: async (requested) => requested.equals(cid) ? bytes : undefined })
   // Declare a 4 MiB message but send only 3 MiB.
   const almost = concat([Uint8Array.of(...varint(4_194_304)), new Uint8Array(3_145_728)])
   const streams: ByteStream[] = []
@@ -122,8 +122,8 @@ it('limits the blocks loaded for a peer that does not read them, and eventually 
   const small = await newBlock('small')
   let loaded = 0
   const { send, isConnected, honestFetch, clock } = await open({
-    get: async (asked) => {
-      if (asked.equals(small.cid)) return small.bytes
+    get: async (requested) => {
+      if (requested.equals(small.cid)) return small.bytes
       loaded++
       return bytes
     }

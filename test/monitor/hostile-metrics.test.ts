@@ -1,4 +1,4 @@
-/** Tests the limits on the harm that a malicious peer can do through metrics. */
+/** Tests that a malicious peer cannot use metrics to impersonate other peers or to exhaust memory. */
 import type { PeerId } from '@libp2p/interface'
 import { expect, it, onTestFinished } from 'vitest'
 import { encodeMetric } from '../../src/monitor/metric-codec.ts'
@@ -55,7 +55,7 @@ it("rejects metrics sent in another peer's name and disconnects the sender", asy
   expect(self.connectedPeers()).toHaveLength(1)
 })
 
-it('ignores a replayed ping, which neither makes an offline peer look live nor a live peer look offline', async () => {
+it('ignores a replayed old ping, whether its author is online or offline', async () => {
   const { clock, send, nowNs, alive, monitor, warnings } = await open()
   const old = testMetric('ping', testPeer(3), { expire: nowNs() + 30n * second })
   await send('honest', old)

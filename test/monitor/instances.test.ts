@@ -5,9 +5,9 @@ import { testPeer } from '../contract/values.ts'
 const [one, two] = [testPeer(1), testPeer(2)]
 const second = 1000
 
-/** Records a ping from each instance at the given time, in seconds. */
-function recordPings (instances: Instances, heard: ReadonlyArray<readonly [at: number, instance: string]>): void {
-  for (const [at, instance] of heard) instances.record(one, instance, at * second)
+/** Records pings under one peer ID. Each entry has the time in seconds and the ID of the sending process. */
+function recordPings (instances: Instances, pings: ReadonlyArray<readonly [at: number, instance: string]>): void {
+  for (const [at, instance] of pings) instances.record(one, instance, at * second)
 }
 
 it('detects two processes that keep pinging under one identity', () => {

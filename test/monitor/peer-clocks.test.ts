@@ -50,7 +50,7 @@ it('never overestimates how far a clock is behind when pings are lost or extra p
   expect(aheadIn(clocks, 61_000)?.[0]).toBeLessThanOrEqual(30_000)
 })
 
-it('after startup or a local clock jump, returns undefined until a ping arrives or a minute passes', () => {
+it('reports no clock offsets after startup or a local clock jump, until a ping arrives or a minute passes', () => {
   const clocks = new PeerClocks(0)
   expect(clocks.all(59_000)).toBeUndefined()
   expect(clocks.all(61_000)).toEqual([])

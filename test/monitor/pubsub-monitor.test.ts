@@ -41,12 +41,12 @@ describe('pubsub monitor', () => {
 })
 
 /** Sets up a peer that keeps pinging, a peer that pinged once, and the monitor of a third peer. */
-async function pinging () {
+async function setUpPingingPeers () {
   const clock = new ManualClock()
   const network = createMemoryNetwork({ clock })
-  const [alive, dead, sleeper] = [network.join(testPeer(1)), network.join(testPeer(2)), network.join(testPeer(3))]
-  await Promise.all([alive, dead, sleeper].map((member) => member.start()))
-  const monitor = pubsubMonitor({ transport: sleeper, clock })
+  const [alive, dead, observer] = [network.join(testPeer(1)), network.join(testPeer(2)), network.join(testPeer(3))]
+  await Promise.all([alive, dead, observer].map((member) => member.start()))
+  const monitor = pubsubMonitor({ transport: observer, clock })
   await monitor.start()
   onTestFinished(() => monitor.stop())
   await network.connectAll()
@@ -80,7 +80,7 @@ async function pinging () {
 it.each([25, 600])(
   'after a suspension or clock jump of %i s, raises an alert only for the peer that stopped pinging',
   async (seconds) => {
-    const { monitor, dead, present, setAhead, pass } = await pinging()
+    const { monitor, dead, present, setAhead, pass } = await setUpPingingPeers()
     await pass(15)
     setAhead(seconds * 1000)
     expect(present()).toBe(2)
@@ -92,7 +92,7 @@ it.each([25, 600])(
 )
 
 it('raises no false alert after the clock is set back, and still detects a lost peer', async () => {
-  const { monitor, dead, present, setAhead, pass } = await pinging()
+  const { monitor, dead, present, setAhead, pass } = await setUpPingingPeers()
   setAhead(-3_600_000)
   expect(present()).toBe(2)
   await pass(15)

@@ -83,21 +83,21 @@ it('traces an async iterable until it ends, fails or is abandoned', async () => 
   expect(tracer.spans).toHaveLength(3)
 })
 
-it('names a request span host:path:METHOD, records the status but not the query, and ends the span after the last response byte', async () => {
+it('creates a span per HTTP request, which ends after the last response byte', async () => {
   const tracer = new RecordingTracer()
   let body: Body | undefined = 'text'
   let status = 200
   const api = tracedApi({ fetch: async () => new ApiResponse({ status, body }), close: () => {} }, tracer, 'proxy:')
-  const gone = new AbortController()
-  const ask = async (method = 'GET') =>
+  const disconnect = new AbortController()
+  const request = async (method = 'GET') =>
     await api.fetch({
       method,
       url: 'http://localhost/pins/Qm?name=mine',
       headers: new Headers({ host: 'node:9094', traceparent: 'x' }),
       body: null,
-      signal: gone.signal
+      signal: disconnect.signal
     })
-  expect((await ask()).body).toBe('text')
+  expect((await request()).body).toBe('text')
   expect(tracer.spans[0]).toMatchObject({
     name: 'proxy:node:9094:/pins/Qm:GET',
     ended: 1,
@@ -107,7 +107,7 @@ it('names a request span host:path:METHOD, records the status but not the query,
   expect(tracer.spans[0]?.options.kind).toBe('server')
   expect(tracer.spans[0]?.options.headers?.get('traceparent')).toBe('x')
   status = 503
-  await ask('POST')
+  await request('POST')
   expect(tracer.spans[1]).toMatchObject({ ended: 1, error: 'answered 503' })
 
   async function* bytes (): AsyncGenerator<Uint8Array> {
@@ -116,29 +116,29 @@ it('names a request span host:path:METHOD, records the status but not the query,
   }
   status = 200
   body = bytes()
-  const streamed = await ask()
+  const streamed = await request()
   expect(tracer.spans[2]?.ended).toBe(0)
   expect(new Uint8Array(await streamed.response.arrayBuffer())).toEqual(new Uint8Array([1, 2]))
   expect(tracer.spans[2]?.ended).toBe(1)
   body = bytes()
-  await ask('HEAD')
+  await request('HEAD')
   expect(tracer.spans[3]?.ended).toBe(1)
   body = bytes()
-  await ask()
-  gone.abort(new Error('the client is gone'))
+  await request()
+  disconnect.abort(new Error('the client is gone'))
   expect(tracer.spans[4]?.ended).toBe(1)
   expect(tracedApi(api, undefined)).toBe(api)
 })
 
 it('links IPFS requests to the pinset change that caused them', async () => {
   const tracer = new RecordingTracer()
-  const places = new ChangeContexts(tracer)
-  const connector = tracedConnector(new MemoryConnector({ id: testPeer(1) }), tracer, places)
+  const contexts = new ChangeContexts(tracer)
+  const connector = tracedConnector(new MemoryConnector({ id: testPeer(1) }), tracer, contexts)
   tracedNow(tracer, 'change', {}, () => {
-    places.note(testCid(1))
+    contexts.note(testCid(1))
   })
   const [change] = tracer.spans
-  if (change === undefined) throw new Error('there is no span')
+  if (change === undefined) throw new Error('no span was recorded')
   await connector.pin(pinWith(testCid(1))).catch(() => {})
   await connector.pin(pinWith(testCid(1))).catch(() => {})
   await connector.unpin(testCid(2))
@@ -154,13 +154,13 @@ it('links IPFS requests to the pinset change that caused them', async () => {
 
 it('limits the number of span contexts that it keeps for pinset changes', () => {
   const tracer = new RecordingTracer()
-  const places = new ChangeContexts(tracer)
+  const contexts = new ChangeContexts(tracer)
   tracedNow(tracer, 'change', {}, () => {
-    for (let number = 0; number < 10_001; number++) places.note(testCid(number))
+    for (let number = 0; number < 10_001; number++) contexts.note(testCid(number))
   })
-  expect([places.take(testCid(0)), places.take(testCid(10_000))]).toEqual([[], [expect.anything()]])
-  places.note(testCid(5))
-  expect(places.take(testCid(5))).toEqual([])
+  expect([contexts.take(testCid(0)), contexts.take(testCid(10_000))]).toEqual([[], [expect.anything()]])
+  contexts.note(testCid(5))
+  expect(contexts.take(testCid(5))).toEqual([])
 })
 
 it('a peer traces pins, allocations, commits, IPFS requests and adds', async () => {
@@ -205,7 +205,7 @@ it('a peer traces pins, allocations, commits, IPFS requests and adds', async () 
 
 it('traces an RPC call on both ends without changing the wire format', async () => {
   const tracer = new RecordingTracer()
-  const nobody = {
+  const failingStream = {
     [Symbol.asyncIterator]: () => ({
       next: async (): Promise<never> => {
         throw new Error('nobody')
@@ -214,7 +214,7 @@ it('traces an RPC call on both ends without changing the wire format', async () 
   }
   const { client, callee, caller } = await openServed({
     'Cluster.Version': async () => '1',
-    'Cluster.Peers': () => nobody
+    'Cluster.Peers': () => failingStream
   }, tracer)
   expect(await client.call(callee.peerId, 'Cluster.Version', {})).toBe('1')
   await expect((async () => {

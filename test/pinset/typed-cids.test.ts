@@ -11,8 +11,8 @@ import { collect } from '../contract/values.ts'
 import { PinReplica } from '../replica/pin-replica.ts'
 
 /**
- * An invalid CID and peer ID that pinswarm 0.2.0 accepted. `typed` is the user's input, which 0.2.0 kept in the pin's
- * JSON line. `stored` is the valid value that it stored as bytes.
+ * Version 0.2.0 accepted some malformed CIDs and peer IDs. `typed` is the malformed user input, which it kept in the
+ * pin's cached JSON. `stored` is the valid value that it decoded from that input.
  */
 const cid = {
   typed: 'QmYwAPJzv5CZsnA625s3Xf2nemtYgPpHdWEz79ojWnPbd…',

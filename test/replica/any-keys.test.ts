@@ -110,23 +110,23 @@ it('converges in any merge order, also after record repair and a rebuild from th
   for (let seed = 1; seed <= 25; seed++) {
     const random = seededRandom(seed)
     const blocks = history(random)
-    const right = expected(blocks)
+    const expectedState = expected(blocks)
     const store = new MemoryStore()
     const replica = await open(store)
     const order = shuffled(random, blocks)
     for (let at = 0; at < order.length;) await replica.merge(order.slice(at, at += 1 + below(random, 6)))
-    expect(await contents(replica), `seed ${seed}`).toEqual(right)
+    expect(await contents(replica), `seed ${seed}`).toEqual(expectedState)
 
-    const damaged = pick(random, [...Object.keys(right), '/a'])
-    if (right[damaged] !== undefined) {
+    const damaged = pick(random, [...Object.keys(expectedState), '/a'])
+    if (expectedState[damaged] !== undefined) {
       await store.batch([{ type: 'put', key: replica.records.layout.record(damaged), value: Uint8Array.of(1, 2, 3) }])
     }
     replica.records.onDamage()
     await replica.settled()
-    expect(await contents(replica), `seed ${seed}, mended`).toEqual(right)
+    expect(await contents(replica), `seed ${seed}, after repair`).toEqual(expectedState)
 
     await replica.rebuild()
-    expect(await contents(replica), `seed ${seed}, anew`).toEqual(right)
+    expect(await contents(replica), `seed ${seed}, after rebuild`).toEqual(expectedState)
     expect([replica.blocks, replica.wanted.size]).toEqual([blocks.length, 0])
   }
 })

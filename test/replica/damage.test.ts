@@ -126,9 +126,9 @@ describe('a damaged store', () => {
       for (const [at, operations] of store.batches.entries()) if (at !== lost) await after.batch(operations)
       after.mayHaveGaps = true
       const again = await openReplica(after)
-      const here = (await collect(again.order())).flat().length
-      expect(here, `seed ${seed}`).toBe(again.blocks)
-      expect(here, `seed ${seed}`).toBeLessThan(blocks.length)
+      const blockCount = (await collect(again.order())).flat().length
+      expect(blockCount, `seed ${seed}`).toBe(again.blocks)
+      expect(blockCount, `seed ${seed}`).toBeLessThan(blocks.length)
       expect([...await damagedKeys({ store: after, layout, view: pinView })], `seed ${seed}`).toEqual([])
       await again.merge(blocks)
       expect(await contents(after, again), `seed ${seed}`).toEqual(before)
@@ -214,7 +214,7 @@ describe('damaged records', () => {
     expect([replica.pinset.count(), replica.dirty]).toEqual([1, false])
   })
 
-  it('cause a damaged block to be fetched again, and leave the rest of the store unchanged', async () => {
+  it('a corrupt block is fetched again, and nothing else in the store changes', async () => {
     for (const seed of seeds.slice(0, 20)) {
       const random = seededRandom(seed)
       const { store, replica, blocks } = await filled(random)

@@ -12,30 +12,30 @@ async function open () {
   onTestFinished(() => stopAll(members.flatMap(({ transport, consensus }) => [transport, consensus])))
   const [one, other, evil] = members as readonly [CrdtMember, CrdtMember, CrdtMember]
   const isConnected = (): boolean => one.transport.connectedPeers().some((peer) => peer.equals(evil.transport.peerId))
-  const goesOn = async (number: number): Promise<void> => {
+  const expectPinSyncs = async (number: number): Promise<void> => {
     await one.consensus.log.put(testPin(number))
     await vi.waitFor(async () => {
       expect(await linesOf(other.consensus)).toEqual(await linesOf(one.consensus))
     })
     expect(one.consensus.log.pinset.count()).toBe(number)
   }
-  return { one, other, evil, network, isConnected, goesOn }
+  return { one, other, evil, network, isConnected, expectPinSyncs }
 }
 
 it('does not forward malformed broadcasts, and disconnects their author', async () => {
-  const { one, evil, network, isConnected, goesOn } = await open()
-  await goesOn(1)
+  const { one, evil, network, isConnected, expectPinSyncs } = await open()
+  await expectPinSyncs(1)
   for (let number = 0; number < 30; number++) {
     await evil.transport.pubsub.publish(one.consensus.topic, Uint8Array.of(number, 1, 2))
   }
   await network.settled()
   expect(isConnected()).toBe(false)
-  await goesOn(2)
+  await expectPinSyncs(2)
 })
 
 it('disconnects a peer that sends malformed sync requests', async () => {
-  const { one, evil, isConnected, goesOn } = await open()
-  await goesOn(1)
+  const { one, evil, isConnected, expectPinSyncs } = await open()
+  await expectPinSyncs(1)
   for (let number = 0; number < 20 && isConnected(); number++) {
     const stream = await evil.transport.openStream(one.transport.peerId, syncProtocol)
     await stream.write(frame([new Uint8Array(50).fill(255)]))
@@ -44,5 +44,5 @@ it('disconnects a peer that sends malformed sync requests', async () => {
     })
   }
   expect(isConnected()).toBe(false)
-  await goesOn(2)
+  await expectPinSyncs(2)
 })

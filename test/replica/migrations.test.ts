@@ -23,10 +23,10 @@ async function filled (): Promise<MemoryStore> {
   return store
 }
 
-it('migrates step by step, repeats an interrupted step, and does not migrate twice', async () => {
+it('runs migrations in order and resumes at an interrupted step', async () => {
   const store = await filled()
   const steps: string[] = []
-  let cut = true
+  let isInterrupted = true
   const migrations: Migrations = [
     async (of) => {
       steps.push('to 2')
@@ -35,13 +35,13 @@ it('migrates step by step, repeats an interrupted step, and does not migrate twi
     async (of) => {
       steps.push('to 3')
       await of.batch([{ type: 'del', key: '/c/two' }])
-      if (cut) throw new Error('killed')
+      if (isInterrupted) throw new Error('killed')
     }
   ]
   const storage = { store, layout, view: pinView, rules: pinRules, migrations }
   await expect(loadReplica(storage)).rejects.toThrow('killed')
   expect(text(await store.get(layout.format))).toContain('"store":2')
-  cut = false
+  isInterrupted = false
   const { state } = await loadReplica(storage)
   expect([steps, state.items, state.blocks]).toEqual([['to 2', 'to 3', 'to 3'], 3, 3])
   await loadReplica(storage)

@@ -44,7 +44,7 @@ async function openPeer (network: MemoryNetwork, number: number) {
     hooks: { pinned: () => {}, unpinned: () => {} },
     logger: silentLogger
   })
-  const heard: string[] = []
+  const changedKeys: string[] = []
   const ledger = new Replica<Entry>({
     ...shared,
     isTrusted: () => true,
@@ -62,7 +62,7 @@ async function openPeer (network: MemoryNetwork, number: number) {
       }
     },
     onChange: (key) => {
-      heard.push(key)
+      changedKeys.push(key)
     }
   })
   served.add(pins.blocks)
@@ -70,7 +70,7 @@ async function openPeer (network: MemoryNetwork, number: number) {
   const parts = [transport, exchange, pins, ledger]
   for (const part of parts) await part.start()
   onTestFinished(() => stopAll(parts))
-  return { transport, store, pins, ledger, heard }
+  return { transport, store, pins, ledger, changedKeys }
 }
 
 const entriesOf = async (ledger: Replica<Entry>): Promise<readonly string[]> =>
@@ -129,6 +129,6 @@ it("a replica's rules refuse individual changes based only on key and value", as
   await vi.waitFor(async () => {
     expect(await entriesOf(honest.ledger)).toEqual(['good 2', 'kept 1'])
   }, { timeout: 15_000 })
-  expect(honest.heard).toEqual(['/kept', '/good'])
+  expect(honest.changedKeys).toEqual(['/kept', '/good'])
   expect(await honest.ledger.blocks.get(evil.cid)).toEqual(evil.bytes)
 })

@@ -22,7 +22,7 @@ const calls: string[] = []
 let decoded = 0
 
 /** Returns a store that records each call with its number of keys or operations. */
-function notedStore (): Store {
+function recordingStore (): Store {
   const store: Store = new MemoryStore()
   return new Proxy(store, {
     get: (_, name: keyof Store) => {
@@ -44,7 +44,7 @@ async function openReplica (): Promise<PinReplica> {
       return pinView.read(key, value)
     }
   }
-  const replica = new PinReplica({ store: notedStore(), logger: silentLogger.forComponent('crdt') }, { view })
+  const replica = new PinReplica({ store: recordingStore(), logger: silentLogger.forComponent('crdt') }, { view })
   await replica.open()
   calls.length = 0
   decoded = 0

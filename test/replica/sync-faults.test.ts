@@ -1,6 +1,6 @@
 /**
  * Tests a new peer that fetches the DAG block by block over the real exchange while other peers disconnect, stall or
- * lie.
+ * send false responses.
  */
 import * as dagPb from '@ipld/dag-pb'
 import type { CID } from 'multiformats/cid'
@@ -34,7 +34,7 @@ const waitFor = async (check: () => void | Promise<void>): Promise<void> => {
 }
 
 const lastOf = (blocks: readonly DeltaBlock[]): CID => (blocks.at(-1) as DeltaBlock).cid
-const nowhere = (number: number): CID => Cid.createV1(dagPb.code, testCid(number).multihash)
+const missingCid = (number: number): CID => Cid.createV1(dagPb.code, testCid(number).multihash)
 
 /** A clock that runs ten times as fast as real time. */
 const fastClock: Clock = {
@@ -88,29 +88,29 @@ async function openMember (
 }
 
 /** Starts a peer with scripted bitswap responses, and records the blocks requested from it. */
-async function openNuisance (
+async function openScriptedPeer (
   network: MemoryNetwork,
   number: number,
-  answer: (message: BitswapMessage) => Partial<BitswapMessage> | undefined
-): Promise<{ readonly transport: Transport, readonly asked: Set<string> }> {
+  respond: (message: BitswapMessage) => Partial<BitswapMessage> | undefined
+): Promise<{ readonly transport: Transport, readonly requested: Set<string> }> {
   const transport = network.join(testPeer(number))
-  const asked = new Set<string>()
+  const requested = new Set<string>()
   await transport.start()
   onTestFinished(() => transport.stop())
   await transport.handle(bitswapProtocols[0], (stream) => {
     void (async () => {
       for await (const bytes of readMessages(stream.source, 1e7)) {
         const message = decodeMessage(bytes)
-        for (const { cid, want } of message.wants) if (want === 'block') asked.add(cid.toString())
-        const said = answer(message)
-        if (said === undefined) continue
+        for (const { cid, want } of message.wants) if (want === 'block') requested.add(cid.toString())
+        const response = respond(message)
+        if (response === undefined) continue
         const back = await transport.openStream(stream.remotePeer, bitswapProtocols[0])
-        await back.write(frameMessage(encodeMessage({ ...emptyMessage, ...said })))
+        await back.write(frameMessage(encodeMessage({ ...emptyMessage, ...response })))
         await back.closeWrite()
       }
     })().catch(() => {})
   })
-  return { transport, asked }
+  return { transport, requested }
 }
 
 const silent = (): undefined => undefined
@@ -120,21 +120,21 @@ const hasAll = ({ wants }: BitswapMessage): Partial<BitswapMessage> | undefined 
 }
 
 describe('a new peer fetching a chain of blocks', () => {
-  it.each([['answers nothing', silent], ['says that it has everything', hasAll]] as const)(
+  it.each([['never responds', silent], ['falsely claims to have every block', hasAll]] as const)(
     'completes despite a peer that announces the head and %s',
-    async (_what, answer) => {
+    async (_what, respond) => {
       const network = createMemoryNetwork()
       const blocks = chain(300)
       const honest = await openMember(network, 1, blocks)
       const fresh = await openMember(network, 2, [])
-      const nuisance = await openNuisance(network, 3, answer)
+      const scripted = await openScriptedPeer(network, 3, respond)
       await network.connectAll()
-      await nuisance.transport.pubsub.publish(fresh.consensus.topic, encodeBroadcast([lastOf(blocks)]))
+      await scripted.transport.pubsub.publish(fresh.consensus.topic, encodeBroadcast([lastOf(blocks)]))
       await waitFor(() => {
         expect(fresh.consensus.stats()).toMatchObject({ merged: 300, missing: 0, dirty: false })
       })
       expect(await linesOf(fresh.consensus)).toEqual(await linesOf(honest.consensus))
-      expect(nuisance.asked.size).toBeLessThan(60)
+      expect(scripted.requested.size).toBeLessThan(60)
     },
     30_000
   )
@@ -202,7 +202,7 @@ describe('a peer that announces nonexistent blocks', () => {
   const wide = (first: number, links: number): DeltaBlock =>
     encodeBlock(
       { elements: [], tombstones: [], priority: 2 },
-      Array.from({ length: links }, (_, index) => nowhere(first + index))
+      Array.from({ length: links }, (_, index) => missingCid(first + index))
     )
 
   it("does not delay other peers' heads, even if fetches of its blocks hang instead of failing", async () => {
@@ -210,7 +210,7 @@ describe('a peer that announces nonexistent blocks', () => {
     const blocks = chain(200)
     const bad = wide(10_000, 5000)
     peer.has(bad, ...blocks)
-    peer.hear([bad.cid, ...Array.from({ length: 100 }, (_, index) => nowhere(50_000 + index))], testPeer(66))
+    peer.hear([bad.cid, ...Array.from({ length: 100 }, (_, index) => missingCid(50_000 + index))], testPeer(66))
     await waitFor(() => {
       expect(peer.fetching.now).toBe(50)
     })
@@ -222,12 +222,12 @@ describe('a peer that announces nonexistent blocks', () => {
     expect(peer.fetching.most).toBeLessThanOrEqual(100)
   }, 30_000)
 
-  it("cannot delay another peer's head by announcing it first, behind many nonexistent heads", async () => {
+  it('cannot delay a valid head by announcing it first, queued after many nonexistent heads', async () => {
     const peer = await openLonePeer()
     const [block] = chain(1)
     peer.has(block)
     for (let first = 0; first < 1000; first += 100) {
-      peer.hear(Array.from({ length: 100 }, (_, index) => nowhere(first + index)), testPeer(66))
+      peer.hear(Array.from({ length: 100 }, (_, index) => missingCid(first + index)), testPeer(66))
     }
     peer.hear([block.cid], testPeer(66))
     peer.hear([block.cid], testPeer(2))
@@ -256,7 +256,7 @@ describe('a peer that announces nonexistent blocks', () => {
 })
 
 describe('a bulk sync sender', () => {
-  it.each([['bit by bit', 40], ['nothing at all', undefined]] as const)(
+  it.each([['very slowly', 40], ['nothing', undefined]] as const)(
     'that sends %s does not stop blocks from being fetched individually from other peers',
     async (_what, pause) => {
       const network = createMemoryNetwork()
@@ -265,10 +265,10 @@ describe('a bulk sync sender', () => {
       const slow = network.join(testPeer(2))
       await slow.start()
       onTestFinished(() => slow.stop())
-      let asked = 0
+      let requested = 0
       let sent = 0
       await slow.handle(syncProtocol, (stream) => {
-        asked++
+        requested++
         void (async () => {
           if (pause === undefined) return
           await stream.write(encodeSyncResponse({ kind: 'plan', blocks: 1_000_000 }))
@@ -281,7 +281,7 @@ describe('a bulk sync sender', () => {
       })
       await network.connectAll()
       await waitFor(() => {
-        expect(asked).toBe(1)
+        expect(requested).toBe(1)
       })
       // Add a peer without bulk sync. All of its blocks must arrive one by one while the slow sender is still sending.
       await openMember(network, 3, blocks)
@@ -297,13 +297,13 @@ describe('a bulk sync sender', () => {
   it('serves only a few requests per minute from the same peer', async () => {
     const network = createMemoryNetwork()
     const full = await openMember(network, 1, chain(5), { bulk: true })
-    const asker = network.join(testPeer(2))
-    await asker.start()
-    onTestFinished(() => asker.stop())
+    const requester = network.join(testPeer(2))
+    await requester.start()
+    onTestFinished(() => requester.stop())
     await network.connectAll()
     const kinds: Array<number | undefined> = []
     for (let time = 0; time < 15; time++) {
-      const stream = await asker.openStream(full.transport.peerId, syncProtocol)
+      const stream = await requester.openStream(full.transport.peerId, syncProtocol)
       await stream.write(Uint8Array.of(0, 0, 0, 1, 1))
       await stream.closeWrite()
       let first: number | undefined
@@ -325,10 +325,10 @@ describe('a new peer among peers that disconnect and reconnect', () => {
       bulk: random() < 0.5,
       fetching: { maxWaitingBlocks: 1 + below(random, 30), retryPause: 100 }
     })
-    const nuisance = await openNuisance(network, 4, pick(random, [silent, hasAll]))
-    const members = [whole.transport, part.transport, fresh.transport, nuisance.transport]
+    const scripted = await openScriptedPeer(network, 4, pick(random, [silent, hasAll]))
+    const members = [whole.transport, part.transport, fresh.transport, scripted.transport]
     await network.connectAll()
-    await nuisance.transport.pubsub.publish(fresh.consensus.topic, encodeBroadcast([lastOf(history), nowhere(seed)]))
+    await scripted.transport.pubsub.publish(fresh.consensus.topic, encodeBroadcast([lastOf(history), missingCid(seed)]))
     for (let cut = 0; cut < 12; cut++) {
       await systemClock.sleep(below(random, 40))
       network.disconnect(pick(random, members).peerId, fresh.transport.peerId)

@@ -16,16 +16,16 @@ import { createWebPeer } from '../../../web/index.ts'
 import type { WebPeer, WebPeerOptions } from '../../../web/web-peer.ts'
 
 const logs: string[] = []
-const note = (level: string, name: string) => (message: string, ...values: unknown[]): void => {
+const logAt = (level: string, name: string) => (message: string, ...values: unknown[]): void => {
   logs.push(`${Math.round(performance.now())} ${level} ${name} ${message} ${values.map(String).join(' ')}`)
 }
 const logger: ComponentLogger = {
   forComponent: (name) =>
     Object.assign(Object.create(silentLogger.forComponent(name)) as ReturnType<ComponentLogger['forComponent']>, {
-      debug: note('debug', name),
-      info: note('info', name),
-      warn: note('warn', name),
-      error: note('error', name)
+      debug: logAt('debug', name),
+      info: logAt('info', name),
+      warn: logAt('warn', name),
+      error: logAt('error', name)
     })
 }
 
@@ -53,7 +53,6 @@ const lab = {
   logs,
   times: { started: 0, connected: 0, first: 0, listed: 0 },
   stranger,
-  /** The peer of this page. */
   get peer (): WebPeer {
     if (peer === undefined) throw new Error('this page has not joined')
     return peer

@@ -31,7 +31,7 @@ export async function buildInto (folder: string, minify = false): Promise<void> 
 export default async function buildPages (): Promise<() => Promise<void>> {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-pages-'))
   await buildInto(folder)
-  // Builds the dashboard into the folder that this checkout's peers serve it from.
+  // Also builds the dashboard, because the peers started by the tests serve it from the build folder.
   await buildWebui()
   process.env[pagesVariable] = folder
   return async () => {

@@ -1,4 +1,4 @@
-/** A web server for static files on loopback, which browsers count as a secure context. */
+/** A static file server on the loopback address, which browsers treat as a secure context. */
 import { once } from 'node:events'
 import { createReadStream } from 'node:fs'
 import { stat } from 'node:fs/promises'

@@ -85,7 +85,7 @@ const refused = new Set(['peer-id-empty', 'metric-zero', 'id-zero', 'pin-zero'])
 const keptJson = (json: unknown): unknown =>
   JSON.parse(JSON.stringify(json).replaceAll('.123456789Z', '.123Z').replace(':59.000000005Z', ':59Z'))
 
-describe('golden msgpack', () => {
+describe('msgpack test vectors from the Go implementation', () => {
   for (const { name, go_type: type, json, hex } of vectors) {
     if (closed.has(type)) continue
     const codecOf = codecs[type]

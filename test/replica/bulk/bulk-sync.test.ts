@@ -49,7 +49,7 @@ async function openMembers (
   return cluster
 }
 
-const counted = (member: CrdtMember): { opened: number } => {
+const countStreams = (member: CrdtMember): { opened: number } => {
   const streams = { opened: 0 }
   const open = member.transport.openStream.bind(member.transport)
   member.transport.openStream = async (peer, protocol, options) => {
@@ -131,9 +131,9 @@ describe('bulk sync', () => {
       await run
       return sent
     }
-    // At 20 KiB/s, this frame takes 20 s.
+    // At 20 KiB/s the frame takes 20 s, and is received completely.
     expect(await sends(20_480, 1000)).toBe(large.length)
-    // The transfer is aborted at 10 KiB/s, and after 11 s without data.
+    // The transfer is aborted if the rate is only 10 KiB/s, or if no data arrives for 11 s.
     expect(await sends(10_240, 1000)).toBeLessThan(large.length)
     expect(await sends(200_000, 11_000)).toBe(0)
   })
@@ -143,7 +143,7 @@ describe('bulk sync', () => {
     const { members: [full, fresh], network } = await openMembers([blocks, []], {
       consensus: { bulk: { groupBlocks: 500 } }
     }) as { members: readonly [CrdtMember, CrdtMember], network: CrdtCluster['network'] } & CrdtCluster
-    const streams = counted(fresh)
+    const streams = countStreams(fresh)
     const seen: Array<{ synced: number, known: number }> = []
     fresh.consensus.onProgress(() => {
       seen.push(fresh.consensus.progress())
@@ -234,7 +234,7 @@ describe('bulk sync', () => {
     const blocks = chain(20, 0)
     const cluster = await openMembers([blocks, blocks.slice(0, 5)])
     const [full, behind] = cluster.members as readonly [CrdtMember, CrdtMember]
-    const streams = counted(behind)
+    const streams = countStreams(behind)
     await cluster.network.connectAll()
     await full.consensus.log.put(testPin(500))
     await waitFor(() => {
@@ -247,7 +247,7 @@ describe('bulk sync', () => {
     const blocks = chain(400, 0)
     const cluster = await openMembers([blocks, blocks.slice(0, 5)])
     const [full, behind] = cluster.members as readonly [CrdtMember, CrdtMember]
-    const streams = counted(behind)
+    const streams = countStreams(behind)
     await cluster.network.connectAll()
     await full.consensus.log.put(testPin(500))
     await waitFor(() => {
@@ -259,7 +259,7 @@ describe('bulk sync', () => {
   it('does not sync from untrusted peers', async () => {
     const cluster = await openMembers([chain(200, 0), []], { consensus: { trustedPeers: [testPeer(7)] } })
     const [, fresh] = cluster.members as readonly [CrdtMember, CrdtMember]
-    const streams = counted(fresh)
+    const streams = countStreams(fresh)
     await cluster.network.connectAll()
     await fresh.consensus.log.put(testPin(1))
     expect([streams.opened, fresh.consensus.stats().merged]).toEqual([0, 1])
@@ -274,7 +274,7 @@ describe('bulk sync', () => {
     const cluster = await openMembers([blocks.slice(100), [], blocks])
     const [part, fresh, full] = cluster.members as readonly [CrdtMember, CrdtMember, CrdtMember]
     cluster.network.partition([part.peerId, fresh.peerId], [full.peerId])
-    const streams = counted(fresh)
+    const streams = countStreams(fresh)
     await cluster.network.connectAll()
     await waitFor(() => {
       expect(streams.opened).toBe(1)
@@ -297,33 +297,33 @@ describe('bulk sync with a misbehaving sender', () => {
       tombstones: [],
       priority: 1
     }, [])
-  const frames = (...answers: readonly SyncResponse[]) => async (stream: ByteStream): Promise<void> => {
-    for (const answer of answers) await stream.write(encodeSyncResponse(answer))
+  const frames = (...responses: readonly SyncResponse[]) => async (stream: ByteStream): Promise<void> => {
+    for (const response of responses) await stream.write(encodeSyncResponse(response))
   }
   const head = far[299] as DeltaBlock
   const bytesOf = (blocks: readonly DeltaBlock[]): Uint8Array[] => blocks.map(({ bytes }) => bytes)
-  const evil: ReadonlyArray<readonly [what: string, answer: (stream: ByteStream) => Promise<void>]> = [
-    ['no frames', async (stream) => {
+  const hostileSenders: ReadonlyArray<readonly [what: string, answer: (stream: ByteStream) => Promise<void>]> = [
+    ['unframed bytes', async (stream) => {
       await stream.write(new Uint8Array(1000).fill(255))
     }],
-    ['other bytes in frames', async (stream) => {
+    ['a frame with an invalid body', async (stream) => {
       await stream.write(Uint8Array.of(0, 0, 0, 3, 9, 9, 9))
     }],
-    ['nothing', async () => {}],
-    ['blocks that are none', frames({ kind: 'plan', blocks: 5 }, { kind: 'blocks', blocks: [Uint8Array.of(1, 2, 3)] })],
-    ['blocks without a plan', frames({ kind: 'blocks', blocks: bytesOf(far.slice(0, 3)) })],
-    ['more than planned', frames({ kind: 'plan', blocks: 1 }, { kind: 'blocks', blocks: bytesOf(far) })],
+    ['no response', async () => {}],
+    ['invalid blocks', frames({ kind: 'plan', blocks: 5 }, { kind: 'blocks', blocks: [Uint8Array.of(1, 2, 3)] })],
+    ['blocks without a plan frame', frames({ kind: 'blocks', blocks: bytesOf(far.slice(0, 3)) })],
+    ['more blocks than announced', frames({ kind: 'plan', blocks: 1 }, { kind: 'blocks', blocks: bytesOf(far) })],
     [
       'blocks out of order',
       frames({ kind: 'plan', blocks: 3 }, { kind: 'blocks', blocks: bytesOf(far.slice(0, 3).toReversed()) })
     ],
     [
-      'heads and nothing below them',
+      'heads without their ancestors',
       frames({ kind: 'plan', blocks: 3 }, { kind: 'heads', blocks: [head.bytes] }, { kind: 'end' })
     ],
-    ['an end at once', frames({ kind: 'end' })],
+    ['only an end frame', frames({ kind: 'end' })],
     [
-      'blocks that link to nowhere',
+      'blocks with dangling links',
       frames(
         { kind: 'plan', blocks: 300 },
         {
@@ -363,7 +363,7 @@ describe('bulk sync with a misbehaving sender', () => {
         }
       )
     ],
-    ['strays without end', async (stream) => {
+    ['an endless stream of orphan blocks', async (stream) => {
       await stream.write(encodeSyncResponse({ kind: 'plan', blocks: 0xffff_ffff }))
       for (let number = 0; !stream.closed.aborted; number += 100) {
         await stream.write(
@@ -376,22 +376,22 @@ describe('bulk sync with a misbehaving sender', () => {
     }]
   ]
 
-  it.each(evil)('drops a peer that sends %s, and syncs from another', async (_what, answer) => {
+  it.each(hostileSenders)('drops a peer that sends %s, and syncs from another', async (_what, response) => {
     const honest = far.slice(0, 300)
     // Use a timeout that is long enough for the honest peer on a busy machine, because this test never retries a peer
     // that timed out.
     const cluster = await openMembers([[], [], honest], {
       consensus: { bulk: { groupBlocks: 200, answerTimeout: 2000, refusalTime: 60_000 } }
     })
-    const [liar, fresh, full] = cluster.members as readonly [CrdtMember, CrdtMember, CrdtMember]
-    await liar.consensus.stop()
+    const [hostile, fresh, full] = cluster.members as readonly [CrdtMember, CrdtMember, CrdtMember]
+    await hostile.consensus.stop()
     const closed: AbortSignal[] = []
-    await liar.transport.handle(syncProtocol, (stream) => {
+    await hostile.transport.handle(syncProtocol, (stream) => {
       closed.push(stream.closed)
-      void answer(stream).catch(() => {})
+      void response(stream).catch(() => {})
     })
-    const streams = counted(fresh)
-    cluster.network.partition([liar.peerId, fresh.peerId], [full.peerId])
+    const streams = countStreams(fresh)
+    cluster.network.partition([hostile.peerId, fresh.peerId], [full.peerId])
     await cluster.network.connectAll()
     await waitFor(() => {
       expect(closed.map(({ aborted }) => aborted)).toEqual([true])

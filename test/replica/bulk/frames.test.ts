@@ -21,7 +21,7 @@ const ranges: fc.Arbitrary<RangeSummary[]> = fc.uniqueArray(
   { selector: ({ upTo }) => upTo, maxLength: 20 }
 ).map((list) => list.toSorted((one, other) => one.upTo - other.upTo))
 const blocks = fc.array(fc.uint8Array({ minLength: 1, maxLength: 100 }), { minLength: 1, maxLength: 10 })
-const answers: fc.Arbitrary<SyncResponse> = fc.oneof(
+const responses: fc.Arbitrary<SyncResponse> = fc.oneof(
   fc.record({ kind: fc.constant('plan' as const), blocks: fc.nat({ max: 0xffff_ffff }) }),
   fc.record({ kind: fc.constantFrom('heads' as const, 'blocks' as const), blocks }),
   fc.record({ kind: fc.constantFrom('end' as const, 'refusal' as const) })
@@ -32,8 +32,8 @@ it('round-trips sync requests and responses', () => {
   fc.assert(fc.property(ranges, (list) => {
     expect(decodeSyncRequest(bodyOf(encodeSyncRequest(list)))).toEqual(list)
   }))
-  fc.assert(fc.property(answers, (answer) => {
-    expect(decodeSyncResponse(bodyOf(encodeSyncResponse(answer)))).toEqual(answer)
+  fc.assert(fc.property(responses, (response) => {
+    expect(decodeSyncResponse(bodyOf(encodeSyncResponse(response)))).toEqual(response)
   }))
 })
 

@@ -8,14 +8,14 @@ import { PinReplica } from '../pin-replica.ts'
 it('does not blame the sender for missing ancestors of a head that another peer announced', async () => {
   const replica = new PinReplica({ store: new MemoryStore(), logger: silentLogger.forComponent('crdt') })
   await replica.open()
-  const [theirs, others] = [chain(3, 0), chain(3, 10)]
+  const [senderBlocks, otherBlocks] = [chain(3, 0), chain(3, 10)]
   const incoming = new BulkReceiver(replica, 100)
-  await incoming.take({ kind: 'plan', blocks: theirs.length })
+  await incoming.take({ kind: 'plan', blocks: senderBlocks.length })
   // Another peer's head is merged while the sender's head is waiting for the lock.
-  const merging = replica.merge(others.slice(-1))
-  await incoming.take({ kind: 'heads', blocks: theirs.slice(-1).map(({ bytes }) => bytes) })
+  const merging = replica.merge(otherBlocks.slice(-1))
+  await incoming.take({ kind: 'heads', blocks: senderBlocks.slice(-1).map(({ bytes }) => bytes) })
   await merging
-  await incoming.take({ kind: 'blocks', blocks: theirs.map(({ bytes }) => bytes) })
+  await incoming.take({ kind: 'blocks', blocks: senderBlocks.map(({ bytes }) => bytes) })
   expect(await incoming.end()).toBe(3)
-  expect([...replica.wanted.keys()]).toEqual([others[1]?.id])
+  expect([...replica.wanted.keys()]).toEqual([otherBlocks[1]?.id])
 })

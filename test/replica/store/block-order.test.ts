@@ -61,8 +61,8 @@ describe('the block order index', () => {
 })
 
 describe('a block summary', () => {
-  const differ = async (ours: PinReplica, theirs: PinReplica): Promise<number> =>
-    (await difference(ours.order(), await summarize(theirs.order(), theirs.blocks))).blocks
+  const differ = async (local: PinReplica, remote: PinReplica): Promise<number> =>
+    (await difference(local.order(), await summarize(remote.order(), remote.blocks))).blocks
 
   it('identifies the blocks that the other peer is missing, and few others', async () => {
     const blocks = chain(1500, 0)

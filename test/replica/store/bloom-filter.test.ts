@@ -17,25 +17,25 @@ it('the Bloom filter has no false negatives and few false positives', async () =
     { length: 4000 },
     (_, number) => [layout.record(keyOf(number)), layout.block(multihashKey(testCid(number)))]
   ).flat()
-  const [there, later, absent] = [names.slice(0, 2000), names.slice(2000, 4000), names.slice(4000)]
+  const [existing, later, absent] = [names.slice(0, 2000), names.slice(2000, 4000), names.slice(4000)]
   await store.batch(
-    there.filter((key) => key.startsWith(layout.records)).map((key) => ({ type: 'put', key, value: Uint8Array.of(1) }))
+    existing.filter((key) => key.startsWith(layout.records)).map((key) => ({ type: 'put', key, value: Uint8Array.of(1) }))
   )
   const filter = await BloomFilter.of(store, layout, 2000, 2000)
-  for (const key of [...there.filter((name) => name.startsWith(layout.blocks)), ...later]) filter.add(key)
-  expect([...there, ...later].filter((key) => !filter.mayHave(key))).toEqual([])
+  for (const key of [...existing.filter((name) => name.startsWith(layout.blocks)), ...later]) filter.add(key)
+  expect([...existing, ...later].filter((key) => !filter.mayHave(key))).toEqual([])
   expect(absent.filter((key) => filter.mayHave(key)).length).toBeLessThan(40)
   expect(filter.mayHave('/c/t/other')).toBe(true)
-  const asked: string[][] = []
+  const lookups: string[][] = []
   const reading = filter.reading(Object.assign(new MemoryStore(), {
     hasMany: async (keys: readonly string[]) => {
-      asked.push([...keys])
+      lookups.push([...keys])
       return keys.map(() => true)
     }
   }))
-  const [here, away] = [names[0] ?? '', absent.find((key) => !filter.mayHave(key)) ?? '']
-  expect(await reading.hasMany([away, here, away])).toEqual([false, true, false])
-  expect(asked).toEqual([[here]])
+  const [presentKey, absentKey] = [names[0] ?? '', absent.find((key) => !filter.mayHave(key)) ?? '']
+  expect(await reading.hasMany([absentKey, presentKey, absentKey])).toEqual([false, true, false])
+  expect(lookups).toEqual([[presentKey]])
 })
 
 it.each([1, 2, 3, 4])('the Bloom filter does not change the result of merges (seed %i)', async (seed) => {

@@ -26,7 +26,7 @@ describe('conditional changes in one commit', () => {
     expect(drafted([remove(), put('again', (now) => now === undefined)])).toEqual(['again'])
   })
 
-  it('do not see earlier changes that were dropped because their condition failed', () => {
+  it('ignore an earlier change whose own condition failed', () => {
     const never = (): boolean => false
     expect(drafted([remove(never), put('new', (now) => now === 'old')])).toEqual(['new'])
     expect(drafted([put('no', never), put('new', (now) => now === 'old')])).toEqual(['new'])

@@ -55,7 +55,7 @@ function modelled (model: Model): Record<string, string> {
 }
 
 describe('StoredReplica', () => {
-  it.each([['honest', honestHistory], ['wild', wildHistory]] as const)(
+  it.each([['honest', honestHistory], ['misbehaving', wildHistory]] as const)(
     'reaches the same state as the pure CRDT core for %s authors, regardless of merge grouping',
     async (_name, history) => {
       for (let seed = 1; seed <= 25; seed++) {
@@ -63,11 +63,11 @@ describe('StoredReplica', () => {
         const blocks = shuffled(random, history(random))
         const model = new Model()
         const store = new MemoryStore()
-        const told = new Map<string, string>()
+        const reported = new Map<string, string>()
         let replica = await openReplica(store, {
           onChange: (key, pin) => {
-            if (pin === undefined) told.delete(keyToCid(key).toString())
-            else told.set(pin.cid.toString(), pin.name)
+            if (pin === undefined) reported.delete(keyToCid(key).toString())
+            else reported.set(pin.cid.toString(), pin.name)
           }
         })
         for (let at = 0; at < blocks.length;) {
@@ -79,7 +79,7 @@ describe('StoredReplica', () => {
           expect(await stored(store), `seed ${seed}`).toEqual(modelled(model))
         }
         const names = (await collect(replica.pinset.pins())).map(({ cid, name }) => [cid.toString(), name])
-        expect(new Map(names as Array<[string, string]>), `seed ${seed}`).toEqual(told)
+        expect(new Map(names as Array<[string, string]>), `seed ${seed}`).toEqual(reported)
         expect(replica.pinset.count(), `seed ${seed}`).toBe(names.length)
         expect([...replica.heads.keys()].sort(), `seed ${seed}`).toEqual([...model.heads.keys()].sort())
         expect([replica.blocks, replica.wanted.size], `seed ${seed}`).toEqual([blocks.length, 0])
@@ -268,10 +268,10 @@ describe('StoredReplica', () => {
   })
 
   it('reports the surviving value instead of an unpin when the winning element is deleted', async () => {
-    const told: string[] = []
+    const reported: string[] = []
     const replica = await openReplica(new MemoryStore(), {
       onChange: (_key, pin) => {
-        told.push(pin === undefined ? 'unpinned' : `pinned ${pin.name}`)
+        reported.push(pin === undefined ? 'unpinned' : `pinned ${pin.name}`)
       }
     })
     const [one, two] = ['one', 'two'].map((name, index) =>
@@ -282,7 +282,7 @@ describe('StoredReplica', () => {
     await replica.merge([
       encodeBlock({ elements: [], tombstones: [{ key: keyOf(1), id: two.id }], priority: 3 }, [two.cid])
     ])
-    expect(told).toEqual(['pinned one', 'pinned two', 'pinned one'])
+    expect(reported).toEqual(['pinned one', 'pinned two', 'pinned one'])
     await replica.merge([
       encodeBlock({
         elements: [{ key: keyOf(2), value: valueOf(2, 'gone at once') }],
@@ -290,22 +290,22 @@ describe('StoredReplica', () => {
         priority: 4
       }, [])
     ])
-    expect(told).toEqual(['pinned one', 'pinned two', 'pinned one', 'unpinned', 'pinned gone at once'])
+    expect(reported).toEqual(['pinned one', 'pinned two', 'pinned one', 'unpinned', 'pinned gone at once'])
   })
 
   it('continues when a change hook throws', async () => {
-    let told = 0
+    let reported = 0
     const replica = await openReplica(new MemoryStore(), {
       onChange: () => {
-        told++
+        reported++
         throw new Error('hook')
       }
     })
     await replica.commit(() => [putOf(1, 'one'), putOf(2, 'two')])
-    expect([told, replica.pinset.count()]).toEqual([2, 2])
+    expect([reported, replica.pinset.count()]).toEqual([2, 2])
   })
 
-  it('links a new block to no more heads than other peers accept, and keeps the unlinked heads as heads', async () => {
+  it('limits the links of a new block to maxLinks, and keeps the remaining heads', async () => {
     const replica = await openReplica()
     await replica.merge(
       Array.from(
@@ -452,10 +452,10 @@ describe('offline CRDT state', () => {
   })
 
   it('buffers no more of an import than the next delta needs', async () => {
-    const asked: number[] = []
+    const readSizes: number[] = []
     class WatchedStore extends MemoryStore {
       override async getMany (...args: Parameters<MemoryStore['getMany']>): ReturnType<MemoryStore['getMany']> {
-        asked.push(args[0].length)
+        readSizes.push(args[0].length)
         return await super.getMany(...args)
       }
     }
@@ -465,7 +465,7 @@ describe('offline CRDT state', () => {
     })())
     expect(offline.pinset.count()).toBe(30_000)
     expect(offline.info().blocks).toBeGreaterThan(2)
-    expect(Math.max(...asked)).toBeLessThan(1.1 * (asked[0] ?? 0))
+    expect(Math.max(...readSizes)).toBeLessThan(1.1 * (readSizes[0] ?? 0))
   })
 
   it('rejects an imported pin that is too large for a delta, and aborts on the signal', async () => {

@@ -242,9 +242,9 @@ describe('broadcasting heads', () => {
     const [head] = peer.sent[0] ?? []
     expect(peer.sent).toEqual([[head]])
     random = 1
-    await peer.clock.advance(42_001) // 60 s - 30 %: no rebroadcast, because this peer announced the head itself
+    await peer.clock.advance(42_001) // the first interval ends (60 s - 30 % jitter); no rebroadcast, because this peer just announced the head
     expect(peer.sent).toHaveLength(1)
-    await peer.clock.advance(77_000) // 60 s + 30 %
+    await peer.clock.advance(77_000) // the next interval is 78 s (60 s + 30 % jitter), so it has not ended yet
     expect(peer.sent).toHaveLength(1)
     await peer.clock.advance(1001)
     expect(peer.sent).toEqual([[head], [head]])
