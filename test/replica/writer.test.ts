@@ -50,25 +50,25 @@ describe('group commit', () => {
 
   it('announces a block only once it can be served, and acknowledges a write only once it is announced', async () => {
     const served: Array<[string, boolean]> = []
-    let answered = false
-    const { promise: heard, resolve: hear } = Promise.withResolvers<void>()
+    let acknowledged = false
+    const { promise: published, resolve: finishPublish } = Promise.withResolvers<void>()
     const peer = await openLonePeer({
       onPublish: async (heads: readonly CID[]) => {
         for (const cid of heads) served.push([cid.toString(), await peer.consensus.blocks.get(cid) !== undefined])
-        await heard
+        await published
       }
     })
     const put = peer.consensus.log.put(testPin(1, { name: 'one' })).then(() => {
-      answered = true
+      acknowledged = true
     })
     await vi.waitFor(() => {
       expect(served).toHaveLength(1)
     })
     await settle()
-    expect([answered, served[0]?.[1], await namesOf(peer.consensus)]).toEqual([false, true, ['one']])
-    hear()
+    expect([acknowledged, served[0]?.[1], await namesOf(peer.consensus)]).toEqual([false, true, ['one']])
+    finishPublish()
     await put
-    expect(answered).toBe(true)
+    expect(acknowledged).toBe(true)
   })
 
   it('acknowledges a write even if the broadcast fails, and rebroadcasts later', async () => {
@@ -160,7 +160,7 @@ describe('batching', () => {
     await expect(peer.consensus.log.put(testPin(20))).rejects.toThrow()
   })
 
-  it('drops a pin that is unpinned in the same batch, and tombstones the elements that existed at the time of an unpin', async () => {
+  it('does not write a pin that is unpinned in the same batch, but tombstones an earlier pin', async () => {
     const store = new MemoryStore()
     const peer = await openLonePeer({ batching, store })
     await peer.consensus.log.put(testPin(0, { name: 'kept' }))

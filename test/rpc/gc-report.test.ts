@@ -62,34 +62,34 @@ it('streams a large report between peers in parts, with the error in the last pa
 })
 
 it('cancels the garbage collection when the caller aborts', async () => {
-  const left = vi.fn()
+  const onAbort = vi.fn()
   const served = await openServed({
     'Cluster.RepoGCLocal': async function* (_requests, { signal }) {
       await new Promise<void>((resolve) => {
         signal.addEventListener('abort', () => {
-          left()
+          onAbort()
           resolve()
         })
       })
       yield* partsOf(1)
     }
   })
-  const leaving = new AbortController()
+  const controller = new AbortController()
   const outcome = expect(
-    collect(served.client.stream(served.callee.peerId, 'Cluster.RepoGCLocal', [{}], { signal: leaving.signal }))
+    collect(served.client.stream(served.callee.peerId, 'Cluster.RepoGCLocal', [{}], { signal: controller.signal }))
   ).rejects.toThrow('enough')
   setTimeout(() => {
-    leaving.abort(new Error('enough'))
+    controller.abort(new Error('enough'))
   }, 20)
   await outcome
   await vi.waitFor(() => {
-    expect(left).toHaveBeenCalled()
+    expect(onAbort).toHaveBeenCalled()
   })
 })
 
 it.each([
-  ['is cut off', toHex(golden).slice(0, 120)],
-  ['is no map', '93010203'],
+  ['is truncated', toHex(golden).slice(0, 120)],
+  ['is not a map', '93010203'],
   [
     'has a non-array key list',
     '82a170da00260024080112208a88e3dd7409f195fd52db2d3cba5d72ca6709bf1d94121bf3748801b40f6f5ca16b05'

@@ -72,23 +72,23 @@ async function handlersOf (): Promise<RpcHandlers> {
 
 describe('RPC server against golden vectors', () => {
   for (const chunkSize of [1, 13, 65_536]) {
-    for (const { name, client_to_server_hex: request, server_to_client_hex: answer } of streams) {
+    for (const { name, client_to_server_hex: request, server_to_client_hex: response } of streams) {
       it(`responds to ${name} as Go does, in chunks of ${chunkSize} bytes`, async () => {
         const served = await openServed(await handlersOf(), {
           trusted: !name.startsWith('auth error'),
           network: { chunkSize }
         })
-        expect(await exchange(served, request, { halfClose: name.endsWith('streaming') })).toBe(kept(answer))
+        expect(await exchange(served, request, { halfClose: name.endsWith('streaming') })).toBe(kept(response))
       })
     }
   }
 
-  for (const { call, request_hex: request, response_hex: answer } of live.calls_probe_to_go) {
-    const refused = answer.includes('a745727254797065')
+  for (const { call, request_hex: request, response_hex: response } of live.calls_probe_to_go) {
+    const refused = response.includes('a745727254797065')
     const fixed = /RepoStat|SwarmPeers|Version/.test(call)
     if (!refused && !fixed) continue
     it(`responds to the recorded call ${call} as the Go peer did`, async () => {
-      expect(await exchange(await openServed(await handlersOf()), request, { halfClose: false })).toBe(answer)
+      expect(await exchange(await openServed(await handlersOf()), request, { halfClose: false })).toBe(response)
     })
   }
 
@@ -101,8 +101,8 @@ describe('RPC server against golden vectors', () => {
     })
     for (const { call, request_hex: request } of live.calls_go_to_probe) {
       if (call === 'Cluster.RepoGCLocal') continue
-      const answer = await exchange(served, request, { halfClose: /IDStream|StatusAll|RecoverAll|Peers/.test(call) })
-      expect(answer, call).not.toContain('a54572726f72')
+      const response = await exchange(served, request, { halfClose: /IDStream|StatusAll|RecoverAll|Peers/.test(call) })
+      expect(response, call).not.toContain('a54572726f72')
     }
   })
 })
@@ -129,43 +129,43 @@ describe('RPC client against golden vectors', () => {
     ...streams.filter(({ name }) => name.endsWith(' unary') && !name.startsWith('auth')).map((stream) => ({
       call: stream.name,
       request: stream.client_to_server_hex,
-      answer: stream.server_to_client_hex
+      response: stream.server_to_client_hex
     })),
     ...live.calls_probe_to_go.filter(({ call, request_hex: hex }) =>
       calls[call.split(' ')[0] ?? ''] !== undefined && !hex.endsWith('c0') && !/Stream|All/.test(call)
-    ).map((stream) => ({ call: stream.call, request: stream.request_hex, answer: stream.response_hex }))
+    ).map((stream) => ({ call: stream.call, request: stream.request_hex, response: stream.response_hex }))
   ]
-  for (const { call, request, answer } of unary) {
+  for (const { call, request, response } of unary) {
     it(`${call}: sends the same request as Go, keeps the stream open until the reply, and decodes it`, async () => {
       const method = call.split(' ')[0] as RpcMethodName
       const pair = await openPair({ chunkSize: 17 })
-      const recorded = await replay(pair, answer, request.length / 2)
+      const recorded = await replay(pair, response, request.length / 2)
       const argument = request.slice(toHex(callHeader(method)).length)
       const reply = method === 'Cluster.PeerAdd'
         ? await pair.client.call(pair.callee.peerId, method, decode(methodSchemas[method].argument, fromHex(argument)))
         : await calls[method]?.(pair.client, pair.callee.peerId)
       expect(recorded).toEqual({ sent: request, events: ['answer', 'end'] })
-      const [expected] = await repliesOf(answer, methodSchemas[method].reply as Schema<unknown>)
+      const [expected] = await repliesOf(response, methodSchemas[method].reply as Schema<unknown>)
       expect(reply).toEqual(expected)
     })
   }
 
   for (const name of ['Cluster.IDStream', 'PinTracker.StatusAll'] as const) {
     it(`${name}: sends the same request as Go, half-closes the stream, and decodes the replies`, async () => {
-      const { client: request, server: answer } = vector(name)
+      const { client: request, server: response } = vector(name)
       const pair = await openPair({ chunkSize: 17 })
-      const recorded = await replay(pair, answer)
+      const recorded = await replay(pair, response)
       expect(await calls[name]?.(pair.client, pair.callee.peerId)).toEqual(
-        await repliesOf(answer, methodSchemas[name].reply as Schema<unknown>)
+        await repliesOf(response, methodSchemas[name].reply as Schema<unknown>)
       )
       expect(recorded).toEqual({ sent: request, events: ['end', 'answer'] })
     })
   }
 
   it('BlockStream: encodes blocks as Go does', async () => {
-    const { client: request, server: answer } = vector('IPFSConnector.BlockStream')
+    const { client: request, server: response } = vector('IPFSConnector.BlockStream')
     const pair = await openPair()
-    const recorded = await replay(pair, answer)
+    const recorded = await replay(pair, response)
     const node = decode(
       methodSchemas['IPFSConnector.BlockStream'].argument,
       fromHex(request.slice(toHex(callHeader('IPFSConnector.BlockStream')).length))
@@ -188,9 +188,9 @@ describe('RPC client against golden vectors', () => {
       { response_hex: hex }
     ) => hex)
     expect(refusals).toHaveLength(3)
-    for (const [index, answer] of [vector('auth error').server, ...refusals].entries()) {
+    for (const [index, response] of [vector('auth error').server, ...refusals].entries()) {
       const pair = await openPair()
-      await replay(pair, answer, 1)
+      await replay(pair, response, 1)
       const wanted = {
         name: 'RpcError',
         kind: index < 2 ? 'authorization' : 'server',

@@ -1,7 +1,6 @@
 /**
- * Adjusts the hex of a golden vector by removing the details that pinswarm's values cannot represent. These are
- * sub-millisecond times, and empty strings that Go encodes despite `omitempty` because they are behind a non-nil
- * pointer.
+ * Adjusts the hex of a golden vector (bytes recorded from Go) to what pinswarm encodes. Removes sub-millisecond times,
+ * and the empty strings that Go encodes despite `omitempty` because they are behind a non-nil pointer.
  */
 export const kept = (hex: string): string =>
   hex

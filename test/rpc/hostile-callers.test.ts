@@ -1,4 +1,4 @@
-/** Tests the RPC server with a malicious caller that has the secret, alongside an honest caller. */
+/** Tests the RPC server with two callers: an honest one, and a malicious one that has the cluster secret. */
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { expect, it, onTestFinished, vi } from 'vitest'
@@ -89,13 +89,13 @@ it("limits a caller's running and queued calls, and disconnects a caller that ke
 })
 
 it('runs queued calls in order, and skips a call that was aborted', async () => {
-  const turns: string[] = []
+  const completed: string[] = []
   const gate = Promise.withResolvers<void>()
   const { call, evil, self } = await open(
     {
       'Cluster.Version': async () => {
         await gate.promise
-        turns.push('turn')
+        completed.push('turn')
         return '1'
       }
     },
@@ -103,12 +103,12 @@ it('runs queued calls in order, and skips a call that was aborted', async () => 
   )
   const client = createRpcClient({ transport: evil, local: {} })
   const first = client.call(self.peerId, 'Cluster.Version', {})
-  const leaving = await call('Cluster.Version')
+  const aborted = await call('Cluster.Version')
   const last = client.call(self.peerId, 'Cluster.Version', {})
-  leaving.abort(new Error('changed my mind'))
+  aborted.abort(new Error('changed my mind'))
   gate.resolve()
   expect(await Promise.all([first, last])).toEqual(['1', '1'])
-  expect(turns).toHaveLength(2)
+  expect(completed).toHaveLength(2)
 })
 
 it('limits the concurrent listings of one caller', async () => {
@@ -132,7 +132,7 @@ it('limits the concurrent listings of one caller', async () => {
   expect(isConnected()).toBe(true)
 })
 
-it("runs a caller's next listing while the caller is not reading an earlier listing", async () => {
+it('an unread listing does not block the same caller’s next listing', async () => {
   const info: PinInfo = {
     cid: testCid(1),
     name: 'x'.repeat(10_000),
@@ -180,7 +180,7 @@ it("runs a caller's next listing while the caller is not reading an earlier list
   expect(length).toBeGreaterThan(1_000_000)
 })
 
-it("runs a caller's next call while that caller's block upload is stalled", async () => {
+it('a stalled block upload does not block the same caller’s next call', async () => {
   const blocks = new Channel<NodeWithMeta>(10)
   const received: string[] = []
   const { clock, evil, self } = await open(

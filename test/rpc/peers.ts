@@ -73,9 +73,9 @@ export async function exchange (
   const stream = await caller.openStream(callee.peerId, rpcProtocol)
   await stream.write(fromHex(hex))
   if (halfClose) await stream.closeWrite()
-  const answer = await readAll(stream)
+  const response = await readAll(stream)
   if (!halfClose) await stream.closeWrite()
-  return answer
+  return response
 }
 
 export interface Recorded {
@@ -84,25 +84,25 @@ export interface Recorded {
 }
 
 /**
- * Makes the callee respond to every call with the hex-encoded `answer`, and records what the callee receives. It
- * responds once it has received `length` bytes, or at the end of the stream if `length` is omitted.
+ * Makes the callee reply to every call with the hex-encoded `response`, and records what the callee receives. It
+ * replies once it has received `length` bytes, or at the end of the stream if `length` is omitted.
  */
-export async function replay ({ callee }: Pair, answer: string, length?: number): Promise<Recorded> {
+export async function replay ({ callee }: Pair, response: string, length?: number): Promise<Recorded> {
   const recorded: Recorded = { sent: '', events: [] }
   const serve = async (stream: ByteStream): Promise<void> => {
-    let answered = false
+    let responded = false
     const respond = async (): Promise<void> => {
-      answered = true
+      responded = true
       recorded.events.push('answer')
-      await stream.write(fromHex(answer))
+      await stream.write(fromHex(response))
       await stream.closeWrite()
     }
     for await (const bytes of stream.source) {
       recorded.sent += toHex(bytes)
-      if (!answered && length !== undefined && recorded.sent.length >= length * 2) await respond()
+      if (!responded && length !== undefined && recorded.sent.length >= length * 2) await respond()
     }
     recorded.events.push('end')
-    if (!answered) await respond()
+    if (!responded) await respond()
   }
   await callee.handle(rpcProtocol, (stream) => {
     serve(stream).catch(() => {

@@ -38,7 +38,7 @@ const infoOf = (peer: PinInfo['peer'], attemptCount: number): PinInfo => ({
 describe('unary calls', () => {
   it("pass the argument, the reply and the caller's ID", async () => {
     const served = await openServed({
-      'PinTracker.Status': async (asked, { caller }) => ({ ...infoOf(caller, 3), cid: asked })
+      'PinTracker.Status': async (requested, { caller }) => ({ ...infoOf(caller, 3), cid: requested })
     })
     const info = await served.client.call(served.callee.peerId, 'PinTracker.Status', cid)
     expect(info).toEqual(infoOf(served.caller.peerId, 3))
@@ -92,13 +92,13 @@ describe('unary calls', () => {
   })
 
   it('reject with the abort reason and cancel the handler', async () => {
-    const gone = Promise.withResolvers<unknown>()
+    const cancelled = Promise.withResolvers<unknown>()
     const called = Promise.withResolvers<void>()
     const served = await openServed({
       'Cluster.Version': async (_argument, context) => {
         called.resolve()
         return await untilAborted(context).catch((error: unknown) => {
-          gone.resolve(error)
+          cancelled.resolve(error)
           throw error
         })
       }
@@ -109,7 +109,7 @@ describe('unary calls', () => {
     const reason = new Error('enough')
     abort.abort(reason)
     await expect(call).rejects.toBe(reason)
-    expect(await gone.promise).toMatchObject({ name: 'RpcError' })
+    expect(await cancelled.promise).toMatchObject({ name: 'RpcError' })
     await expect(served.client.call(served.callee.peerId, 'Cluster.Version', {}, { signal: abort.signal })).rejects
       .toBe(reason)
   })
@@ -218,7 +218,7 @@ describe('access control', () => {
       { trusted: false, network: { window: 4096 } }
     )
     let taken = 0
-    let left = false
+    let isClosed = false
     function* endless (): Generator<NodeWithMeta> {
       try {
         for (;;) {
@@ -226,13 +226,13 @@ describe('access control', () => {
           yield { cid, bytes: new Uint8Array(65_536), cumulativeSize: 1n }
         }
       } finally {
-        left = true
+        isClosed = true
       }
     }
     await expect(collect(served.client.stream(served.callee.peerId, 'IPFSConnector.BlockStream', endless()))).rejects
       .toMatchObject({ name: 'RpcError', kind: 'authorization' })
     await vi.waitFor(() => {
-      expect(left).toBe(true)
+      expect(isClosed).toBe(true)
     })
     expect(taken).toBeLessThan(100)
   })
@@ -268,12 +268,12 @@ describe('stream calls', () => {
         for await (const filter of filters) yield infoOf(caller, filter)
       }
     })
-    let answered = Promise.withResolvers<void>()
+    let replied = Promise.withResolvers<void>()
     async function* filters (): AsyncGenerator<number> {
       for (let i = 0; i < 3; i++) {
-        answered = Promise.withResolvers<void>()
+        replied = Promise.withResolvers<void>()
         yield i
-        await answered.promise
+        await replied.promise
       }
     }
     const counts: number[] = []
@@ -281,7 +281,7 @@ describe('stream calls', () => {
       const { attemptCount } of served.client.stream(served.callee.peerId, 'PinTracker.StatusAll', filters())
     ) {
       counts.push(attemptCount)
-      answered.resolve()
+      replied.resolve()
     }
     expect(counts).toEqual([0, 1, 2])
   })
@@ -303,11 +303,11 @@ describe('stream calls', () => {
   })
 
   it('reset the stream and cancel the handler when the caller stops iterating', async () => {
-    const gone = Promise.withResolvers<void>()
+    const cancelled = Promise.withResolvers<void>()
     const served = await openServed({
       'PinTracker.StatusAll': async function* (_filters, { caller, signal }) {
         signal.addEventListener('abort', () => {
-          gone.resolve()
+          cancelled.resolve()
         }, { once: true })
         for (let i = 0;; i++) yield infoOf(caller, i)
       }
@@ -315,7 +315,7 @@ describe('stream calls', () => {
     for await (const { attemptCount } of served.client.stream(served.callee.peerId, 'PinTracker.StatusAll', [0])) {
       if (attemptCount === 10) break
     }
-    await gone.promise
+    await cancelled.promise
   })
 
   it('reject with the abort reason', async () => {
@@ -365,10 +365,10 @@ describe('stream calls', () => {
   })
 
   it('deliver batched arguments of any size intact and in order', async () => {
-    const came: number[] = []
+    const received: number[] = []
     const served = await openServed({
       'IPFSConnector.BlockStream': async function* (nodes) {
-        for await (const { bytes } of nodes) came.push(bytes.length)
+        for await (const { bytes } of nodes) received.push(bytes.length)
         yield* []
       }
     })
@@ -377,7 +377,7 @@ describe('stream calls', () => {
     for (const size of sizes) void nodes.add({ cid, bytes: new Uint8Array(size), cumulativeSize: 1n })
     nodes.end()
     await collect(served.client.stream(served.callee.peerId, 'IPFSConnector.BlockStream', nodes))
-    expect(came).toEqual(sizes)
+    expect(received).toEqual(sizes)
   })
 
   it('apply backpressure to the block source', async () => {
@@ -445,7 +445,7 @@ describe('stream calls', () => {
   })
 
   it('bypass the network for the local peer, and end the handler when the caller stops iterating', async () => {
-    let left = false
+    let isClosed = false
     const pair = await openPair(
       {},
       {
@@ -453,7 +453,7 @@ describe('stream calls', () => {
           try {
             for await (const filter of filters) yield infoOf(caller, filter)
           } finally {
-            left = true
+            isClosed = true
           }
         }
       }
@@ -462,10 +462,10 @@ describe('stream calls', () => {
     const counts = (await collect(pair.client.stream(pair.caller.peerId, 'PinTracker.StatusAll', [4, 5]))).map((
       { attemptCount }
     ) => attemptCount)
-    expect([counts, left]).toEqual([[4, 5], true])
-    left = false
+    expect([counts, isClosed]).toEqual([[4, 5], true])
+    isClosed = false
     for await (const _info of pair.client.stream(pair.caller.peerId, 'PinTracker.StatusAll', [4, 5])) break
-    expect(left).toBe(true)
+    expect(isClosed).toBe(true)
     await expect(collect(pair.client.stream(pair.caller.peerId, 'Cluster.IDStream', []))).rejects.toMatchObject({
       name: 'RpcError',
       kind: 'server'

@@ -10,14 +10,14 @@ import { collect, ManualClock, settle, testCid, testPeer } from '../contract/val
 import { MemoryConnector } from '../doubles/memory-connector.ts'
 
 type Step = { readonly kind: 'pin' | 'direct' | 'elsewhere' | 'unpin' | 'lose', readonly number: number } | {
-  readonly kind: 'break' | 'mend' | 'wait'
+  readonly kind: 'break' | 'repair' | 'wait'
 }
 
 const numbered = fc.record({
   kind: fc.constantFrom('pin' as const, 'direct' as const, 'elsewhere' as const, 'unpin' as const, 'lose' as const),
   number: fc.integer({ min: 1, max: 6 })
 })
-const plain = fc.record({ kind: fc.constantFrom('break' as const, 'mend' as const, 'wait' as const) })
+const plain = fc.record({ kind: fc.constantFrom('break' as const, 'repair' as const, 'wait' as const) })
 
 /** Pins several CIDs in one call, but fails midway if the second one is test CID 3. */
 class BatchConnector extends MemoryConnector {
@@ -53,7 +53,7 @@ it.each([['one by one', MemoryConnector], ['several in one call', BatchConnector
               case 'break':
                 for (const operation of ['pin', 'unpin'] as const) connector.fail(operation, new Error('broken'))
                 break
-              case 'mend':
+              case 'repair':
                 for (const operation of ['pin', 'unpin'] as const) connector.fail(operation)
                 break
               case 'wait':

@@ -1,6 +1,6 @@
 /**
- * Tests the tracker of a light peer. It stores as much as it can of the content that is pinned everywhere, and reports
- * `remote` for the content that it does not store.
+ * Tests the tracker of a light peer (a peer in a browser tab). Of the content that is pinned on all peers, it stores as
+ * much as fits, and reports the status `remote` for the remainder.
  */
 import type { PeerId } from '@libp2p/interface'
 import fc from 'fast-check'
@@ -184,7 +184,7 @@ describe('content pinned everywhere, on a light peer', () => {
     expect(fetched).toBeLessThan(max)
   })
 
-  it('retries on schedule after a fetch that took long to fail, even if nothing else happens', async () => {
+  it('retries on schedule after a slow failed fetch, without needing another event', async () => {
     const { connector, clock, track, has, pinCalls } = await setup()
     connector.before('pin', async () => {
       await clock.sleep(5000)
@@ -545,9 +545,9 @@ it('a light peer starts no new pin if it is stopped while reading the pinset', a
   const pin = { ...everywhere(1), cid: block.cid }
   const { connector, pinset, track, tracker } = await setup()
   connector.addBlock(block)
-  let goOn = false
+  let didPin = false
   connector.before('pin', async (_, { signal }) => {
-    goOn = signal?.aborted !== true
+    didPin = signal?.aborted !== true
   })
   const get = pinset.get.bind(pinset)
   let stopping: Promise<void> | undefined
@@ -560,7 +560,7 @@ it('a light peer starts no new pin if it is stopped while reading the pinset', a
     expect(stopping).toBeDefined()
   })
   await stopping
-  expect(goOn).toBe(false)
+  expect(didPin).toBe(false)
 })
 
 describe('FreshPins', () => {
@@ -634,7 +634,7 @@ it(
         'unpin',
         'lose',
         'break',
-        'mend',
+        'repair',
         'full',
         'recover',
         'wait'
@@ -682,7 +682,7 @@ it(
             case 'full':
               connector.fail('pin', full)
               break
-            case 'mend':
+            case 'repair':
               connector.fail('pin')
               break
             case 'recover':

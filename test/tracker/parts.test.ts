@@ -15,7 +15,7 @@ import { WaitingOperations } from '../../src/tracker/waiting.ts'
 import { ManualClock, testCid } from '../contract/values.ts'
 import { MemoryConnector } from '../doubles/memory-connector.ts'
 
-it('Leftovers lists the IPFS pins once for many operations, and lists them again on schedule even if the clock is set back', async () => {
+it('Leftovers caches the list of IPFS pins, and refreshes it even if the clock is set back', async () => {
   const [clock, connector] = [new ManualClock(), new MemoryConnector()]
   const leftovers = new Leftovers({ connector, clock, log: silentLogger.forComponent('test') })
   const listings = async (): Promise<number> => {
@@ -180,7 +180,7 @@ describe('operations', () => {
   }
   const never = new AbortController().signal
 
-  it('wakes an idle worker, limits the length of each queue, and stops waiting when the signal aborts', async () => {
+  it('wakes an idle worker and limits the length of each queue', async () => {
     const { operations, enqueue } = open(1)
     const waiting = operations.take('pin', never)
     expect([enqueue(1)?.phase, (await waiting)?.key]).toEqual(['queued', testCid(1).toString()])
@@ -202,11 +202,11 @@ describe('operations', () => {
     expect(await ending).toBeUndefined()
   })
 
-  it('keeps a failed operation with its error, and makes a replacing operation wait until the cancelled one has ended', async () => {
+  it('keeps the error of a failed operation, and runs a replacement only after the cancelled operation ends', async () => {
     const { operations, changes, enqueue } = open()
     enqueue(1)
     const operation = await operations.take('pin', never)
-    if (operation === undefined) throw new Error('nothing was taken')
+    if (operation === undefined) throw new Error('no operation was dequeued')
     expect(operations.begin(operation, pinWith(operation.cid), 2)?.aborted).toBe(false)
     operations.fail(operation, `cannot pin ${testCid(1)}, that is ${testCid(1)}`, 3)
     expect(operations.get(testCid(1))).toEqual(
@@ -215,7 +215,7 @@ describe('operations', () => {
     expect(operations.byText(testCid(1).toString())).toEqual(operations.get(testCid(1)))
     enqueue(1)
     const again = await operations.take('pin', never)
-    if (again === undefined) throw new Error('nothing was taken')
+    if (again === undefined) throw new Error('no operation was dequeued')
     const ended = Promise.withResolvers<void>()
     again.running = ended.promise
     const signal = operations.begin(again, pinWith(again.cid), 4)

@@ -20,16 +20,16 @@ class BatchConnector extends MemoryConnector {
   /** CIDs whose content is not local. */
   readonly missing = new Set<string>()
   /** The size of each batch. */
-  readonly joint: number[] = []
-  beforeJoint: ((cids: readonly CID[]) => Promise<void>) | undefined
+  readonly batchSizes: number[] = []
+  beforeBatch: ((cids: readonly CID[]) => Promise<void>) | undefined
 
   async pinLocal (cids: readonly CID[], { signal }: AbortOptions = {}): Promise<void> {
-    this.joint.push(cids.length)
+    this.batchSizes.push(cids.length)
     const aborted = Promise.withResolvers<never>()
     signal?.addEventListener('abort', () => {
       aborted.reject(signal.reason as Error)
     }, { once: true })
-    await Promise.race([this.beforeJoint?.(cids), aborted.promise])
+    await Promise.race([this.beforeBatch?.(cids), aborted.promise])
     for (const cid of cids) {
       if (this.missing.has(cid.toString())) throw new Error('block was not found locally')
       await super.pin(pinWith(cid))
@@ -62,12 +62,12 @@ async function setup (count: number, change: (number: number) => Partial<Pin> = 
 }
 
 /**
- * Creates a tracker with a mock kubo that has no pins and responds to `pin/add` with `answer`. Records the CIDs of each
+ * Creates a tracker with a mock kubo that has no pins and handles `pin/add` with `respond`. Records the CIDs of each
  * call.
  */
 async function withKubo (
-  answer: (cids: readonly string[], request: KuboRequest) => Promise<string>,
-  ask = async (_request: KuboRequest): Promise<string> => '{"Message":"path is not pinned"}'
+  respond: (cids: readonly string[], request: KuboRequest) => Promise<string>,
+  respondToList = async (_request: KuboRequest): Promise<string> => '{"Message":"path is not pinned"}'
 ) {
   const clock = new ManualClock()
   const calls: Array<readonly string[]> = []
@@ -78,10 +78,10 @@ async function withKubo (
       pinTimeout: 100,
       requestTimeout: 200,
       post: async (url, request) => {
-        const isQuestion = url.includes('/pin/ls?')
+        const isList = url.includes('/pin/ls?')
         const cids = new URL(url).searchParams.getAll('arg')
-        if (!isQuestion) calls.push(cids)
-        const text = await (isQuestion ? ask(request) : answer(cids, request))
+        if (!isList) calls.push(cids)
+        const text = await (isList ? respondToList(request) : respond(cids, request))
         return {
           status: text.startsWith('{"Message') ? 500 : 200,
           body: (async function* () {
@@ -153,15 +153,15 @@ describe('pin batching against kubo', () => {
   })
 
   it('sends no pin/add request if the pin/ls check fails', async () => {
-    const question = 'pin/ls?stream=true&arg=CID&type=recursive'
+    const listRequest = 'pin/ls?stream=true&arg=CID&type=recursive'
     for (
-      const [ask, error] of [
-        [untilAborted, `IPFS request (${question}) timed out: no answer within 0.2 s`],
+      const [respondToList, error] of [
+        [untilAborted, `IPFS request (${listRequest}) timed out: no answer within 0.2 s`],
         [async () => '', 'IPFS did not say whether CID is pinned'],
-        [async () => '{"Message":"datastore closed"}', `IPFS error (${question}). Code: 500. Message: datastore closed`]
+        [async () => '{"Message":"datastore closed"}', `IPFS error (${listRequest}). Code: 500. Message: datastore closed`]
       ] as const
     ) {
-      const { errors, calls } = await withKubo(async () => '{"Pins":["x"]}', ask)
+      const { errors, calls } = await withKubo(async () => '{"Pins":["x"]}', respondToList)
       expect(await errors()).toEqual(Array.from({ length: 8 }, () => `1 ${error}`))
       expect(calls).toEqual([])
     }
@@ -169,7 +169,7 @@ describe('pin batching against kubo', () => {
 
   it('does not mark any pin as pinned after an empty, malformed or error response', async () => {
     for (
-      const [answer, error] of [
+      const [respond, error] of [
         ['{}', 'IPFS ended the pin of CID without an answer'],
         ['', 'IPFS ended the pin of CID without an answer'],
         ['<html>', 'IPFS answered what is not JSON: <html>'],
@@ -179,7 +179,7 @@ describe('pin batching against kubo', () => {
         ]
       ] as const
     ) {
-      const { errors } = await withKubo(async () => answer)
+      const { errors } = await withKubo(async () => respond)
       expect(await errors()).toEqual(Array.from({ length: 8 }, () => `1 ${error}`))
     }
   })
@@ -195,14 +195,14 @@ describe('pin batching', () => {
     await tracker.start()
     await done()
     expect(await held()).toBe(500)
-    expect(connector.joint[0]).toBe(2)
-    expect(Math.max(...connector.joint)).toBe(32)
-    expect(connector.joint.length).toBeLessThan(50)
+    expect(connector.batchSizes[0]).toBe(2)
+    expect(Math.max(...connector.batchSizes)).toBe(32)
+    expect(connector.batchSizes.length).toBeLessThan(50)
     expect(reported).toEqual(['pinning 1', 'pinned 0'])
     const few = await setup(2)
     await few.tracker.start()
     await few.done()
-    expect(few.connector.joint).toEqual([])
+    expect(few.connector.batchSizes).toEqual([])
   })
 
   it('batches pins that arrive at the same moment', async () => {
@@ -210,10 +210,10 @@ describe('pin batching', () => {
     await tracker.start()
     for (let number = 1; number <= 5; number++) tracker.track(pinset.put(pin(number)))
     await done()
-    expect(connector.joint).toEqual([2])
+    expect(connector.batchSizes).toEqual([2])
   })
 
-  it('retries the pins of a failed batch individually, so that only the unavailable pin fails, with an attempt count of 1', async () => {
+  it('retries the pins of a failed batch individually, so that only the unavailable pin fails', async () => {
     const { connector, tracker, done, held } = await setup(300)
     connector.missing.add(testCid(100).toString())
     connector.before('pin', async (cid) => {
@@ -235,7 +235,7 @@ describe('pin batching', () => {
     await tracker.start()
     await done()
     expect(await held()).toBe(2000)
-    expect(connector.joint.length).toBeLessThan(20)
+    expect(connector.batchSizes.length).toBeLessThan(20)
   })
 
   it('does not batch direct pins or pin updates', async () => {
@@ -245,7 +245,7 @@ describe('pin batching', () => {
         number % 7 === 0 ? { maxDepth: 0, mode: 'direct' } : number % 11 === 0 ? { pinUpdate: testCid(number - 1) } : {}
     )
     const together: string[] = []
-    connector.beforeJoint = async (cids) => {
+    connector.beforeBatch = async (cids) => {
       together.push(...cids.map(String))
     }
     await tracker.start()
@@ -258,14 +258,14 @@ describe('pin batching', () => {
   it('when a pin in a batch is cancelled, unpins it and re-queues the other pins of the batch', async () => {
     const { pinset, connector, tracker, done, held } = await setup(20)
     const first = Promise.withResolvers<readonly CID[]>()
-    connector.beforeJoint = async (cids) => {
-      connector.beforeJoint = undefined
+    connector.beforeBatch = async (cids) => {
+      connector.beforeBatch = undefined
       first.resolve(cids)
       await new Promise<never>(() => {})
     }
     await tracker.start()
     const [cancelled, other] = await first.promise
-    if (cancelled === undefined || other === undefined) throw new Error('there were too few')
+    if (cancelled === undefined || other === undefined) throw new Error('expected at least two CIDs in the batch')
     expect((await tracker.status(cancelled)).status).toBe('pinning')
     pinset.delete(cancelled)
     tracker.untrack(cancelled)
@@ -278,8 +278,8 @@ describe('pin batching', () => {
 
   it('pins a CID again if its options change during the batch', async () => {
     const { pinset, connector, tracker, pin, done } = await setup(20)
-    connector.beforeJoint = async ([cid]) => {
-      connector.beforeJoint = undefined
+    connector.beforeBatch = async ([cid]) => {
+      connector.beforeBatch = undefined
       for (let number = 1; number <= 20; number++) {
         if (cid?.equals(testCid(number)) === true) {
           tracker.track(pinset.put({ ...pin(number), maxDepth: 0, mode: 'direct' }))
@@ -294,13 +294,13 @@ describe('pin batching', () => {
   it('aborts the batch when the tracker stops', async () => {
     const { connector, tracker } = await setup(20)
     const begun = Promise.withResolvers<void>()
-    connector.beforeJoint = async () => {
+    connector.beforeBatch = async () => {
       begun.resolve()
       await new Promise<never>(() => {})
     }
     await tracker.start()
     await begun.promise
     await tracker.stop()
-    expect(connector.joint.length).toBeGreaterThan(0)
+    expect(connector.batchSizes.length).toBeGreaterThan(0)
   })
 })

@@ -1,6 +1,6 @@
 /**
- * Tests the storage budget. The peer orders pins by "rank", a hash of its peer ID and the CID, stores those that fit
- * (its "share"), and reports all other pins as `remote`.
+ * Tests the storage budget. Each peer orders the pins by a hash of its peer ID and the CID, stores them in that order
+ * while they fit, and reports all other pins as `remote`.
  */
 import type { PeerId } from '@libp2p/interface'
 import fc from 'fast-check'
@@ -97,13 +97,13 @@ async function withNewcomer (
 ): Promise<{ readonly parts: Components, readonly newest: CID, readonly others: readonly CID[] }> {
   const parts = await network(count)
   const [newest, ...others] = first(parts.blocks, count)
-  if (newest === undefined) throw new Error('there are pins')
+  if (newest === undefined) throw new Error('expected at least one pin')
   parts.pinset.delete(newest)
   return { parts, newest, others }
 }
 
 describe('a peer with a storage budget', () => {
-  it('stores the pins that come first in its hash order, and reports all other pins as "remote" in status and listings', async () => {
+  it('stores the first pins in its hash order that fit, and reports the others as "remote"', async () => {
     const parts = await network(20)
     const { tracker, holds } = await open(parts, 550)
     const kept = first(parts.blocks, 5)
@@ -178,7 +178,7 @@ describe('a peer with a storage budget', () => {
   it('stores an allocated pin that arrives among many pins that do not fit', async () => {
     const parts = await network(60)
     const [kept, ...others] = first(parts.blocks, 60)
-    if (kept === undefined) throw new Error('there are pins')
+    if (kept === undefined) throw new Error('expected at least one pin')
     for (const cid of others) parts.pinset.delete(cid)
     const { tracker, holds } = await open(parts, 199)
     await holds([kept])
@@ -187,7 +187,7 @@ describe('a peer with a storage budget', () => {
     await holds([owed])
   })
 
-  it('handles a new pin without first waiting for all pins whose root blocks are unreachable', async () => {
+  it('does not let pins with unreachable root blocks delay a new pin', async () => {
     const clock = new ManualClock()
     const parts = await network(60)
     const [newest] = first(parts.blocks, 60) as [CID]
@@ -196,15 +196,15 @@ describe('a peer with a storage budget', () => {
       if (cid?.equals(newest) !== true) await new Promise<void>(() => {})
     })
     const { tracker, held } = await open(parts, 500, { clock })
-    const asked = (): number => parts.connector.calls.filter((call) => call.startsWith('blockGet ')).length
+    const rootRequests = (): number => parts.connector.calls.filter((call) => call.startsWith('blockGet ')).length
     await vi.waitFor(() => {
-      expect(asked()).toBe(8)
+      expect(rootRequests()).toBe(8)
     })
     tracker.track(parts.pinset.put(everywhere(newest)))
     // Pending root requests time out after 30 s.
     for (let times = 0; times < 4 && (await held()).length === 0; times++) await clock.advance(30_000)
     expect(await held()).toEqual([newest.toString()])
-    expect(asked()).toBeLessThan(40)
+    expect(rootRequests()).toBeLessThan(40)
   })
 
   it('retries all pins whose root blocks were unreachable, even if there are more than the retry list can hold', async () => {
@@ -258,7 +258,7 @@ describe('a peer with a storage budget', () => {
     await again.holds(behind)
     expect(again.tracker.budgetLeft()).toBe(0)
     const [one, ...others] = behind
-    if (one === undefined) throw new Error('there are three')
+    if (one === undefined) throw new Error('expected three pins')
     // When the allocated pin is changed to be pinned everywhere, it loses its precedence over other pins.
     again.tracker.track(parts.pinset.put(everywhere(one)))
     await again.holds([...first(parts.blocks, 1), ...others])
@@ -281,7 +281,7 @@ describe('a peer with a storage budget', () => {
     for (const { cid } of parts.blocks) parts.pinset.put(allocated(cid))
     const { tracker, holds } = await open(parts, 350)
     const [one, ...others] = first(parts.blocks, 6)
-    if (one === undefined) throw new Error('there are six')
+    if (one === undefined) throw new Error('expected six pins')
     await holds([one, ...others.slice(0, 2)])
     await vi.waitFor(() => {
       expect(tracker.budgetLeft()).toBe(0)
@@ -374,7 +374,7 @@ describe('a peer with a storage budget', () => {
     })
   })
 
-  it('stores small pins even if many pins larger than the whole budget come before them in its hash order', async () => {
+  it('stores small pins even if many oversized pins precede them in the hash order', async () => {
     const parts = await network(200, (number) => number < 60 ? 1000 : 100)
     const ordered = first(parts.blocks, 200)
     const large = new Set(parts.blocks.slice(0, 60).map(({ cid }) => cid))
@@ -428,7 +428,7 @@ describe('a peer with a storage budget', () => {
     expect((await tracker.status(last)).status).toBe('remote')
   })
 
-  it('fetches a pin again once there is space for it, after it first turned out to be too large', async () => {
+  it('refetches a pin that turned out too large once there is space for it', async () => {
     const parts = await network(3)
     const [kept, gone, larger] = first(parts.blocks, 3) as [CID, CID, CID]
     parts.connector.before('pin', async (cid, { onProgress }) => {

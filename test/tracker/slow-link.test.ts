@@ -15,11 +15,11 @@ import { testTracker } from './test-tracker.ts'
 it('a light peer on a slow link stores a block whose transfer takes longer than the stall timeout', async () => {
   const block = await rawBlock('x'.repeat(80_000))
   const link = createMemoryNetwork({ window: 1000, latency: 5 }) // 400 ms for the block
-  const [giver, self] = [link.join(testPeer(2)), link.join(testPeer(1))]
-  const [serving, members] = [giver, self].map((transport) =>
+  const [provider, self] = [link.join(testPeer(2)), link.join(testPeer(1))]
+  const [serving, members] = [provider, self].map((transport) =>
     new ContentExchange({ transport, blocks: { get: async () => block.bytes }, logger: silentLogger })
   ) as [ContentExchange, ContentExchange]
-  for (const part of [giver, self, serving, members]) {
+  for (const part of [provider, self, serving, members]) {
     await part.start()
     onTestFinished(() => part.stop())
   }

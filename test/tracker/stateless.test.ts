@@ -20,7 +20,7 @@ trackerContract(
 
 // A light peer handles pins allocated to it like any other peer.
 trackerContract(
-  'stateless, of a light peer',
+  'stateless, on a light peer',
   ({ pinset, connector, clock, maxPinQueueSize, concurrentPins }) =>
     statelessTracker(
       { peerId: testPeer(1), pinset, connector, clock, identity },
@@ -46,7 +46,7 @@ describe('a tracker with many queued pins', { timeout: 30_000 }, () => {
   }
   const pinned = ({ calls }: MemoryConnector): number => calls.filter((call) => call.startsWith('pin ')).length
 
-  it('reports and lists queued pins and unpins, and pins the latest version from the pinset', async () => {
+  it('lists queued pins and unpins, and then pins the latest version of each pin', async () => {
     const { pinset, connector, tracker, pin } = await waiting()
     for (const number of [2, 4000, many + 1]) tracker.untrack(testCid(number))
     for (const number of [2, 4000]) pinset.delete(testCid(number))

@@ -1,4 +1,7 @@
-/** Checks that a missing private library property is reported at startup instead of causing a crash later. */
+/**
+ * pinswarm relies on private properties of some libp2p libraries. Checks that a missing property is reported at startup
+ * instead of causing a crash later.
+ */
 import type { GossipSub } from '@libp2p/gossipsub'
 import type { Transport } from '@libp2p/interface'
 import { expect, it } from 'vitest'

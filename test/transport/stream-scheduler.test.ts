@@ -1,4 +1,7 @@
-/** Tests real muxers on a simulated link with an unbounded queue, in simulated time. */
+/**
+ * Tests stream scheduling with real muxers over a simulated link, which has limited bandwidth and an unbounded queue.
+ * Time is simulated.
+ */
 import type { Stream } from '@libp2p/interface'
 import { logger } from '@libp2p/logger'
 import type { SendResult } from '@libp2p/utils'

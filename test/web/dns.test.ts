@@ -1,4 +1,4 @@
-/** Tests /dnsaddr resolution in a page. No public DNS resolver may learn which peers a tab looks for. */
+/** Tests /dnsaddr resolution in a page. A tab must not leak peer host names to a public DNS resolver. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import type { WebPeerOptions } from '../../web/index.ts'

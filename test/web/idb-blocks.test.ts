@@ -280,7 +280,7 @@ it('opens and deletes blocks when the quota is exhausted, and keeps the size cor
   expect([await full.size(), await (await open(name)).size()]).toEqual([200n, 200n])
 })
 
-it('writes a space reserve along with content and frees it on request', async () => {
+it('reserves spare quota when content is first written, and releases it on freeReserve()', async () => {
   const name = newName()
   const storage = await openIdbBlocks(name)
   onTestFinished(() => storage.close())
@@ -299,7 +299,7 @@ it('writes a space reserve along with content and frees it on request', async ()
   expect([await reserve(), await storage.size()]).toEqual([4 * 1024 * 1024, 200n])
 })
 
-it('lets other writers retry for a short time after the browser rejects a content write', async () => {
+it('freeReserve() tells other writers to retry for a short time after a quota error', async () => {
   const storage = await openIdbBlocks(newName())
   onTestFinished(() => storage.close())
   const now = vi.spyOn(Date, 'now').mockReturnValue(1_000_000)

@@ -82,7 +82,7 @@ it('reports pins with evicted blocks as not pinned, and refetches them on recove
   expect(await storage.get(everywhere.root.cid)).toEqual(everywhere.root.bytes)
 }, 30_000)
 
-it('marks a pin with a corrupt root as incomplete, and deletes none of its blocks to make room', async () => {
+it('marks a pin with a corrupt root as incomplete, and does not evict its blocks', async () => {
   const name = `corrupt-${crypto.randomUUID()}`
   const [storage, store] = [await openIdbBlocks(name), await openIdbStore(`${name}-pins`)]
   const network = await kuboNetwork({ sources: () => [], logger: silentLogger })

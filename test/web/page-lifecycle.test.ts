@@ -7,7 +7,7 @@ function setHidden (isHidden: boolean): void {
   document.dispatchEvent(new Event('visibilitychange'))
 }
 
-it('calls woken on the visibilitychange, resume, pageshow and online events, but not when the page is hidden', async () => {
+it('calls the `woken` callback on visibilitychange, resume, pageshow and online, but not when the page is hidden', async () => {
   const woken = vi.fn<() => void>()
   const hidden = vi.fn<(isHidden: boolean) => void>()
   const life = watchLifecycle({ woken, hidden })

@@ -1,6 +1,6 @@
 /**
  * Tests that browser data survives upgrades. Uses database dumps from released versions, and a test-only migration that
- * stands for a future version.
+ * simulates a future version.
  */
 import { openDB } from 'idb'
 import { expect, it, onTestFinished, vi } from 'vitest'
@@ -93,8 +93,8 @@ it('applies several migrations in order, to both existing and new stores', async
   expect(await entriesOf(await open(await copyOf(latest), { steps }))).toEqual(
     again
   )
-  const made = await open(`test-stored-${crypto.randomUUID()}`, { steps })
-  expect(await entriesOf(made)).toEqual(new Map([[formatKey, new Uint8Array([inFront])]]))
+  const created = await open(`test-stored-${crypto.randomUUID()}`, { steps })
+  expect(await entriesOf(created)).toEqual(new Map([[formatKey, new Uint8Array([inFront])]]))
 })
 
 it.each<CutOff['at']>(['change', 0, 2])('resumes a migration interrupted by a closed tab: %s', async (at) => {

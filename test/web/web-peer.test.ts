@@ -50,7 +50,7 @@ const failureOf = async (peer: WebPeer): Promise<Error> =>
 const databases = async (store: string): Promise<readonly string[]> =>
   (await indexedDB.databases()).flatMap(({ name = '' }) => name.startsWith(store) ? [name] : [])
 
-it('persists its identity, name and join link, and also persists the secret unless keepSecret is false', async () => {
+it('persists its identity, name, join link and, unless keepSecret is false, the secret', async () => {
   const store = newStore()
   await expect(createWebPeer({ store })).rejects.toThrow(NotJoinedError)
   await expect(createWebPeer({ store, join: link({ secret: undefined }) })).rejects.toThrow(SecretNeededError)

@@ -3,7 +3,7 @@ import type { LogProgress } from '../../../src/records/progress.ts'
 import { logProgress } from '../../../src/replica/sync/log.ts'
 import { ManualClock } from '../../contract/values.ts'
 
-function watched () {
+function startProgressLog () {
   const clock = new ManualClock()
   const abort = new AbortController()
   const lines: string[] = []
@@ -32,10 +32,10 @@ function watched () {
 }
 
 it('logs the progress of a long sync every few seconds, and its completion once', async () => {
-  const { clock, lines, state } = watched()
+  const { clock, lines, state } = startProgressLog()
   await clock.advance(20_000)
   state.known = 5010
-  for (let look = 0; look < 5; look++) {
+  for (let tick = 0; tick < 5; tick++) {
     state.synced += 1000
     state.queue = 50
     await clock.advance(5_000)
@@ -50,8 +50,8 @@ it('logs the progress of a long sync every few seconds, and its completion once'
 })
 
 it('logs nothing while few blocks are in transit, and logs a stall once a minute', async () => {
-  const { clock, lines, state } = watched()
-  for (let look = 0; look < 20; look++) {
+  const { clock, lines, state } = startProgressLog()
+  for (let tick = 0; tick < 20; tick++) {
     state.synced += 5
     state.known = state.synced + 3
     await clock.advance(5_000)

@@ -144,7 +144,7 @@ it('resolves names again once no peer is connected', async () => {
   })
 })
 
-it('runs one more round if lookNow is called during a round', async () => {
+it('calling lookNow during a dial round schedules exactly one more round', async () => {
   const other = multiaddr('/ip4/127.0.0.1/tcp/1/p2p/12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5')
   const peer = peerOf(other)
   if (peer === undefined) throw new Error('the address names no peer')

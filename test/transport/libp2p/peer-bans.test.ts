@@ -9,26 +9,26 @@ import { testPeer } from '../../contract/values.ts'
 import { createMemoryNetwork } from '../../doubles/memory-network.ts'
 
 const minute = 60_000
-const nothing = (): void => {}
+const noop = (): void => {}
 
 function setUp () {
   let now = 0
   const lines: unknown[][] = []
   const refused: string[] = []
   const log: Logger = {
-    debug: nothing,
-    info: nothing,
-    error: nothing,
+    debug: noop,
+    info: noop,
+    error: noop,
     warn: (_message, ...values) => {
       lines.push(values)
     }
   }
-  const misconduct = new PeerBans({ log, now: () => now })
-  misconduct.onRefused((peer) => {
+  const bans = new PeerBans({ log, now: () => now })
+  bans.onRefused((peer) => {
     refused.push(peer.toString())
   })
   return {
-    misconduct,
+    bans,
     lines,
     refused,
     pass: (ms: number) => {
@@ -37,38 +37,38 @@ function setUp () {
   }
 }
 
-it('bans a peer with too many points, logs the ban once, and makes each further ban longer', () => {
-  const { misconduct, lines, refused, pass } = setUp()
-  for (let times = 0; times < 30; times++) misconduct.report(testPeer(1), 'noise', 5)
+it('bans a peer with too many penalty points, and lengthens each repeated ban', () => {
+  const { bans, lines, refused, pass } = setUp()
+  for (let times = 0; times < 30; times++) bans.report(testPeer(1), 'noise', 5)
   expect(refused).toEqual([testPeer(1).toString()])
   expect(lines).toEqual([[testPeer(1).toString(), 'noise', 60, '']])
   pass(minute)
-  expect(misconduct.isRefused(testPeer(1))).toBe(false)
-  misconduct.report(testPeer(1), 'noise', 100)
+  expect(bans.isRefused(testPeer(1))).toBe(false)
+  bans.report(testPeer(1), 'noise', 100)
   pass(minute)
-  expect(misconduct.isRefused(testPeer(1))).toBe(true)
-  expect(misconduct.isRefused(testPeer(2))).toBe(false)
+  expect(bans.isRefused(testPeer(1))).toBe(true)
+  expect(bans.isRefused(testPeer(2))).toBe(false)
   pass(minute)
-  expect(misconduct.isRefused(testPeer(1))).toBe(false)
+  expect(bans.isRefused(testPeer(1))).toBe(false)
 })
 
 it('lets penalty points decay over time', () => {
-  const { misconduct, refused, pass } = setUp()
+  const { bans, refused, pass } = setUp()
   for (let times = 0; times < 100; times++) {
-    misconduct.report(testPeer(1), 'a slip', 20)
+    bans.report(testPeer(1), 'a slip', 20)
     pass(minute)
   }
   expect(refused).toEqual([])
 })
 
 it('limits the number of tracked peers and of log lines', () => {
-  const { misconduct, lines, refused, pass } = setUp()
-  for (let number = 0; number < 10_000; number++) misconduct.report(testPeer(number), 'noise', 100)
+  const { bans, lines, refused, pass } = setUp()
+  for (let number = 0; number < 10_000; number++) bans.report(testPeer(number), 'noise', 100)
   expect(refused).toHaveLength(10_000)
-  expect(misconduct.size).toBe(4096)
+  expect(bans.size).toBe(4096)
   expect(lines).toHaveLength(10)
   pass(minute)
-  misconduct.report(testPeer(0), 'noise', 100)
+  bans.report(testPeer(0), 'noise', 100)
   expect(lines.at(-1)?.at(-1)).toContain('9990 others')
 })
 
@@ -108,7 +108,7 @@ it('disconnects a banned peer and refuses its connections and messages, without 
   for (const member of members) await member.start()
   await network.connectAll()
   const [evil, one, other] = members
-  if (evil === undefined || one === undefined || other === undefined) throw new Error('three members')
+  if (evil === undefined || one === undefined || other === undefined) throw new Error('expected three members')
   const names = (peers: readonly PeerId[]): string[] => peers.map(String)
   const received: string[] = []
   one.pubsub.subscribe('topic', ({ from }) => {

@@ -36,7 +36,7 @@ function watch (fakes: readonly Fake[]) {
     },
     { bytesPerPeer: 100, bytes: 250, streamsPerPeer: 10, connectionsPerPeer: 2 }
   ).check()
-  return { aborted, guilty: penalties.filter(([, , points]) => points >= 100).map(([peer]) => peer), penalties }
+  return { aborted, banned: penalties.filter(([, , points]) => points >= 100).map(([peer]) => peer), penalties }
 }
 
 it('does not penalize peers within the limits', () => {
@@ -47,18 +47,18 @@ it('does not penalize peers within the limits', () => {
 })
 
 it('bans a peer with too many buffered bytes, summed over its connections and both directions', () => {
-  expect(watch([{ peer: 1, unread: 60 }, { peer: 2, unread: 99 }, { peer: 1, unsent: 41 }]).guilty).toEqual([1])
+  expect(watch([{ peer: 1, unread: 60 }, { peer: 2, unread: 99 }, { peer: 1, unsent: 41 }]).banned).toEqual([1])
 })
 
 it('bans the peers with the most buffered bytes until the total is within the limit', () => {
   expect(
-    watch([{ peer: 1, unread: 40 }, { peer: 2, unread: 90 }, { peer: 3, unread: 95 }, { peer: 4, unread: 80 }]).guilty
+    watch([{ peer: 1, unread: 40 }, { peer: 2, unread: 90 }, { peer: 3, unread: 95 }, { peer: 4, unread: 80 }]).banned
   ).toEqual([3])
 })
 
-it('bans a peer with too many streams, and closes the newest connections of a peer with too many', () => {
-  const { guilty, aborted } = watch([{ peer: 1, streams: 11 }, { peer: 2 }, { peer: 2 }, { peer: 2 }, { peer: 3 }])
-  expect(guilty).toEqual([1])
+it('bans a peer with too many streams, and closes a peer’s newest connections above the connection limit', () => {
+  const { banned, aborted } = watch([{ peer: 1, streams: 11 }, { peer: 2 }, { peer: 2 }, { peer: 2 }, { peer: 3 }])
+  expect(banned).toEqual([1])
   expect(aborted).toEqual([3])
 })
 

@@ -52,7 +52,8 @@ it('applies backpressure to a fast sender for the whole length of a stream', asy
     const before = received
     received += bytes.length
     held = Math.max(held, stream.readBufferLength)
-    // Pause once per 64 KiB. Chunks get smaller on a busy machine, and a browser timer takes at least 4 ms.
+    // Simulates a slow reader by pausing once per 64 KiB. Pausing per chunk would be too slow: chunks get smaller on a
+    // busy machine, and a browser timer takes at least 4 ms.
     if (received >> 16 === before >> 16) continue
     await sleep(0)
   }

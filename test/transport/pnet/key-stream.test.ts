@@ -10,8 +10,8 @@ const key = base16.baseDecode(vectors.pnet.secret_hex)
 const nonce = base16.baseDecode(vectors.pnet.nonce_hex)
 
 /**
- * Creates a keystream that uses either WebAssembly or the cipher library. The library variant includes the fallback for
- * positions past its counter limit.
+ * Creates a keystream that uses either WebAssembly or the cipher library. The library variant switches to a fallback
+ * implementation when the library's 32-bit block counter would overflow.
  */
 const streamBy = (kind: 'library' | 'wasm', position = 0): KeyStream => {
   const salsa = kind === 'wasm' ? wasmSalsa() : undefined

@@ -27,12 +27,12 @@ describe('SecretChoice', () => {
           const choice = new SecretChoice([next, old, older], nonce)
           let at = 0
           for (const size of [...sizes, bytes.length]) {
-            const made = choice.push(bytes.subarray(at, at + size))
+            const result = choice.push(bytes.subarray(at, at + size))
             at = Math.min(at + size, bytes.length)
             if (at < opening.length) {
-              expect(made.state).toBe('open')
+              expect(result.state).toBe('open')
             } else {
-              expect(made).toEqual({ state: 'found', secret: used })
+              expect(result).toEqual({ state: 'found', secret: used })
               return
             }
           }
@@ -46,8 +46,8 @@ describe('SecretChoice', () => {
       const fits = [next, old].some((each) =>
         enciphered(each).subarray(0, bytes.length).every((byte, index) => byte === bytes[index])
       )
-      const made = new SecretChoice([next, old], nonce).push(bytes)
-      expect(made.state === 'none').toBe(!fits)
+      const result = new SecretChoice([next, old], nonce).push(bytes)
+      expect(result.state === 'none').toBe(!fits)
     }))
     const broken = enciphered(old)
     broken[19] = (broken[19] ?? 0) ^ 1
@@ -63,7 +63,7 @@ describe('dialing with several secrets', () => {
     const tried: Uint8Array[] = []
     expect(
       await dialWithSecrets([next, old, older], async (attempt) => {
-        if (attempt === undefined) throw new Error('there are several')
+        if (attempt === undefined) throw new Error('expected a dial attempt with a secret')
         tried.push(attempt.secret)
         attempt.refused = attempt.secret !== old
         if (attempt.refused) throw new Error('refused')
@@ -98,17 +98,17 @@ interface Side {
 }
 
 /** Connects a dialer and a listener with the given secrets, and records what they receive and report. */
-async function meet (dialler: Side, listener: Side) {
+async function connectPair (dialler: Side, listener: Side) {
   const [near, far] = multiaddrConnectionPair()
-  const told: string[] = []
+  const reports: string[] = []
   const protect = ({ library, ...side }: Side, connection: MultiaddrConnection) =>
     (library === true ? pnetProtector : pskProtector)({
       ...side,
       onDifferentSecret: (_, direction) => {
-        told.push(`different, ${direction}`)
+        reports.push(`different, ${direction}`)
       },
       onPreviousSecret: (_, direction) => {
-        told.push(`previous, ${direction}`)
+        reports.push(`previous, ${direction}`)
       }
     })().protect(connection)
   const [one, other] = await Promise.all([protect(dialler, near), protect(listener, far)])
@@ -119,7 +119,7 @@ async function meet (dialler: Side, listener: Side) {
   other.addEventListener('message', ({ data }) => {
     at.other += new TextDecoder().decode(data.subarray())
   })
-  return { one, other, at, told }
+  return { one, other, at, reports }
 }
 
 const header = new TextDecoder().decode(opening)
@@ -134,9 +134,9 @@ describe.each(
     ['an older secret', { secret: older }, { secret: next, previous: [old, older] }, ['previous, inbound']],
     ['only the new secret', { secret: next }, { secret: next, previous: [old] }, []]
   ] as const
-)('a listener with several secrets, dialed by a peer with %s', (_, dialler, listener, told) => {
+)('a listener with several secrets, dialed by a peer with %s', (_, dialler, listener, reports) => {
   it('accepts the connection and responds with the same secret', async () => {
-    const pair = await meet(dialler, listener)
+    const pair = await connectPair(dialler, listener)
     pair.one.send(opening.subarray(0, 5))
     pair.one.send(opening.subarray(5))
     pair.one.send(new TextEncoder().encode('hello'))
@@ -146,25 +146,25 @@ describe.each(
     await vi.waitFor(() => {
       expect(pair.at).toEqual({ one: `${header}welcome`, other: `${header}hello` })
     })
-    expect(pair.told).toEqual(told)
+    expect(pair.reports).toEqual(reports)
   })
 })
 
 it('refuses an unknown or missing secret, and reports it once', async () => {
-  const pair = await meet({ secret: foreign }, { secret: next, previous: [old] })
+  const pair = await connectPair({ secret: foreign }, { secret: next, previous: [old] })
   pair.one.send(opening)
   await vi.waitFor(() => {
     expect([pair.one.status, pair.other.status]).not.toContain('open')
   })
-  expect(pair.told.filter((line) => line.endsWith('inbound'))).toEqual(['different, inbound'])
+  expect(pair.reports.filter((line) => line.endsWith('inbound'))).toEqual(['different, inbound'])
 
   const [near, far] = multiaddrConnectionPair()
-  const told: string[] = []
+  const reports: string[] = []
   const protecting = pskProtector({
     secret: next,
     previous: [old],
     onDifferentSecret: (_, direction) => {
-      told.push(direction)
+      reports.push(direction)
     }
   })().protect(far)
   near.send(opening)
@@ -173,5 +173,5 @@ it('refuses an unknown or missing secret, and reports it once', async () => {
   await vi.waitFor(() => {
     expect(far.status).not.toBe('open')
   })
-  expect(told).toEqual(['inbound'])
+  expect(reports).toEqual(['inbound'])
 })

@@ -91,7 +91,7 @@ it('refetches the visible statuses after the pinset is reloaded', async () => {
   await expect.poll(knowledge).toBe('queried')
 })
 
-it('repeats pending status and peer list requests after a stream interruption', async () => {
+it('repeats pending status and peer list requests after the event stream is interrupted', async () => {
   const { session, pins } = await sessionWith(1)
   const cid = pins[0]?.cid.toString() ?? ''
   const list = await loaded(session)
@@ -179,7 +179,7 @@ it('reloads the pin view if its response was lost with the connection', async ()
   await expect.poll(() => root.querySelector('h1')?.textContent).toBe('pin 0')
 })
 
-it('updates the pin view for an unpin or repin missed during a stream interruption', async () => {
+it('updates the pin view for an unpin or repin that was missed while the event stream was down', async () => {
   const { session, pins: [pin] } = await sessionWith(1)
   if (pin === undefined) throw new Error('a pin was expected')
   const root = draw(<PinView session={session} cid={pin.cid.toString()} />)
@@ -223,7 +223,7 @@ it('the status filter finds changes made on other peers since the pinset was loa
   }
 })
 
-it('retries a failed pinset reload after a stream interruption', async () => {
+it('retries a failed pinset reload after the event stream is interrupted', async () => {
   const { session } = await sessionWith(1)
   const list = await loaded(session)
   await session.cluster.pin(await cidOf('meanwhile'))

@@ -38,7 +38,7 @@ describe('network graph', () => {
 })
 
 describe('peer rows', () => {
-  it('combine peer info with metrics, and include peers that stopped sending pings even before any peer has responded', async () => {
+  it('combine peer info with metrics, and also list peers that stopped sending pings', async () => {
     const infos = []
     for await (const info of cluster.peers()) infos.push(info)
     const member = (id: PeerId, name: string): Member => ({ id: id.toString(), name, isTab: false, state: 'present' })

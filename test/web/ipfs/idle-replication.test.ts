@@ -1,4 +1,7 @@
-/** Tests when a tab may fetch the next block of other peers' pins. */
+/**
+ * Tests the pacing of background replication in a tab: a block is fetched only when the app is idle and the size limit
+ * allows it.
+ */
 import { expect, it } from 'vitest'
 import { StorageFullError } from '../../../src/ipfs/errors.ts'
 import { IdleReplication } from '../../../web/ipfs/idle-replication.ts'

@@ -1,4 +1,4 @@
-/** Content added in a page exists only in that browser until a server has it. */
+/** Tests the tracking of content that was added in a page and is not yet stored on any server. */
 import { expect, it, onTestFinished } from 'vitest'
 import { createApi } from '../../../src/api/api.ts'
 import { ClusterClient, localTransport } from '../../../src/api/client.ts'
@@ -65,7 +65,7 @@ it('waits for a durable copy on request, and does not count a copy in another ta
   await expect(all(tabs.localOnly.add(entries, { durable: true, signal: AbortSignal.timeout(700) }))).rejects.toThrow()
 })
 
-it('yields the entry, throws, and still prompts on close if too few peers stored the content', async () => {
+it('reports the entry but throws if too few peers stored it, and still prompts on close', async () => {
   const { cluster, localOnly } = setup()
   const add = cluster.add.bind(cluster)
   cluster.add = async function* (...args) {

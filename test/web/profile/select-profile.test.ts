@@ -94,7 +94,7 @@ it('two apps on one origin get separate peers, and each rejoins its own cluster'
   expect(await databases()).toEqual([])
 })
 
-it('clusters joined with version 0.1.0 keep their identity and pins, run concurrently, and support leaving one at a time', async () => {
+it('clusters joined with version 0.1.0 keep their identity and pins, and can run side by side', async () => {
   // Version 0.1.0 used only this store, and ran one cluster at a time.
   const [one, two] = [
     await started({ store: 'pinswarm', join: link('a') }),

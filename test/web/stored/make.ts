@@ -34,7 +34,7 @@ export async function makeStored (store: string): Promise<readonly StoredDatabas
   const content = new Blob([stored.text])
   for await (
     const _ of peer.add([{ kind: 'file', path: 'note.txt', content }], { pin: { name: stored.name } })
-  ) { /* one file */ }
+  ) { /* drain the results */ }
   await peer.client.pin(removed)
   await peer.client.pin(stored.absent)
   await peer.client.unpin(removed)

@@ -105,24 +105,24 @@ it('transfers streamed request bodies and large responses intact', async () => {
 
 it('applies backpressure when the reader is slow', async () => {
   const name = newName()
-  let made = 0
+  let produced = 0
   serve(name, async () =>
     new ApiResponse({
       status: 200,
       body: (async function* () {
         while (true) {
-          made++
+          produced++
           yield new Uint8Array(10)
         }
       })()
     }))
   const { transport } = client(name)
   const { body } = await transport(call())
-  await expect.poll(() => made).toBe(window + 1)
+  await expect.poll(() => produced).toBe(window + 1)
   const reader = body[Symbol.asyncIterator]()
   for (let read = 0; read < 100; read++) await reader.next()
-  await expect.poll(() => made).toBeGreaterThan(100)
-  expect(made).toBeLessThanOrEqual(100 + window + 1)
+  await expect.poll(() => produced).toBeGreaterThan(100)
+  expect(produced).toBeLessThanOrEqual(100 + window + 1)
   await reader.return?.()
 })
 
@@ -184,7 +184,7 @@ it('propagates errors from the handler and from the response stream', async () =
   await expect(textOf(body)).rejects.toThrow('half way')
 })
 
-it('waits for a leader; when the leader changes, resends unanswered GETs and fails all other requests', async () => {
+it('when the leader tab changes, resends pending GET requests and fails all other requests', async () => {
   const name = newName()
   const { transport } = client(name)
   const early = transport(call())

@@ -1,4 +1,7 @@
-/** Across a change of leader tab, the caller receives every byte exactly once and in order. */
+/**
+ * Checks that when the leader tab (the tab that runs the peer) changes during a request, the caller still receives
+ * every byte once and in order.
+ */
 import { expect, it } from 'vitest'
 import type { ClientRequest, ClientResponse } from '../../../src/api/client/transport.ts'
 import { LeaderGoneError } from '../../../web/errors.ts'

@@ -140,7 +140,7 @@ it('throws SleepingTabError if a frozen version 0.1.0 page holds the lock', asyn
   expect(await responseOf(tab)).toBe('new')
 })
 
-it('blocks a version 0.1.0 page while this tab runs the peer', async () => {
+it('prevents a version 0.1.0 page from taking the lock while this tab runs the peer', async () => {
   const store = newStore()
   const tab = openTab(store, 'new')
   await tab.session.start()

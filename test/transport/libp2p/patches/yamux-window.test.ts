@@ -9,26 +9,26 @@ import { Libp2pByteStream, unreadBytes } from '../../../../src/transport/libp2p/
 import { testPeer } from '../../../contract/values.ts'
 
 /** Opens a stream between two muxers, and counts the frames that the far end sends. */
-async function stream (): Promise<{ readonly near: Stream, readonly far: Stream, readonly answers: () => number }> {
+async function stream (): Promise<{ readonly near: Stream, readonly far: Stream, readonly framesSent: () => number }> {
   const connections = multiaddrConnectionPair()
   const [near, far] = connections.map((connection) => muxer({})().createStreamMuxer(connection))
-  if (near === undefined || far === undefined) throw new Error('a connection has two ends')
-  let answers = 0
+  if (near === undefined || far === undefined) throw new Error('expected two muxers')
+  let framesSent = 0
   connections[0].addEventListener('message', () => {
-    answers++
+    framesSent++
   })
   const arrival = Promise.withResolvers<Stream>()
   far.addEventListener('stream', ({ detail }) => {
     arrival.resolve(detail)
   })
   const opened = await near.createStream({ signal: AbortSignal.timeout(5_000) })
-  return { near: opened, far: await arrival.promise, answers: () => answers }
+  return { near: opened, far: await arrival.promise, framesSent: () => framesSent }
 }
 
 it.each([[100, 300], [1, 3_000_000]])(
   'delivers %s messages of %s bytes with few window updates',
   async (count, size) => {
-    const { near, far, answers } = await stream()
+    const { near, far, framesSent } = await stream()
     const [sender, reader] = [byteStream(near), byteStream(far)]
     const message = new Uint8Array(size).map((_, index) => index % 251)
     for (let number = 0; number < count; number++) {
@@ -38,7 +38,7 @@ it.each([[100, 300], [1, 3_000_000]])(
     // Expect three initial frames: one accepts the stream, and two are the first ping and its response. After that,
     // expect one window update per half window (initially 131,072 bytes), and at most one ping response per 4,096
     // bytes.
-    expect(answers()).toBeLessThanOrEqual(3 + count * size * (1 / 131_072 + 1 / 4_096))
+    expect(framesSent()).toBeLessThanOrEqual(3 + count * size * (1 / 131_072 + 1 / 4_096))
   }
 )
 
@@ -51,7 +51,7 @@ it.each([1, 16, 64])(
     const counter = new BandwidthCounter(() => 0).counter('test')
     const options = { streamOptions: { maxStreamWindowSize: 2_097_152, maxReadBufferLength: 8_388_608 } }
     const [near, far] = multiaddrConnectionPair().map((connection) => muxer(options)().createStreamMuxer(connection))
-    if (near === undefined || far === undefined) throw new Error('a connection has two ends')
+    if (near === undefined || far === undefined) throw new Error('expected two muxers')
     // A high round-trip time makes the windows grow.
     Object.assign(far, { getRTT: () => 60_000 })
     const uploads: Array<{ readonly stream: Stream, readonly source: AsyncIterator<Uint8Array> }> = []
@@ -65,7 +65,7 @@ it.each([1, 16, 64])(
       const stream = new Libp2pByteStream(await near.createStream(), testPeer(2), counter)
       stream.write(new Uint8Array(16_000_000)).catch(() => {})
     }
-    const allCame = async (): Promise<void> => {
+    const waitForFullWindows = async (): Promise<void> => {
       await vi.waitFor(() => {
         expect(uploads.filter(({ stream }) => granted(stream) === 0)).toHaveLength(count)
       }, 10_000)
@@ -77,14 +77,14 @@ it.each([1, 16, 64])(
       for (let read = 0; read < 4_000_000;) read += ((await source.next()).value as Uint8Array).length
     }))
     for (let times = 0; times < 3; times++) {
-      await allCame()
+      await waitForFullWindows()
       await Promise.all(uploads.map(async ({ stream, source }) => {
         while (granted(stream) === 0) await source.next()
       }))
     }
-    await allCame()
+    await waitForFullWindows()
     const held = uploads.reduce((sum, { stream }) => sum + stream.readBufferLength + unreadBytes(stream), 0)
-    // Each of 64 streams may buffer two windows of 256 KiB, plus the 64 KiB of unread data at which the stream resumes.
+    // In the worst case, each of the 64 streams buffers two 256 KiB windows plus 64 KiB of unread data.
     expect(held).toBeLessThan(defaultStreamLimits.bytesPerPeer * 0.6)
     // A single stream gets the maximum window.
     if (count === 1) {
