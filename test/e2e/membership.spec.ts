@@ -69,7 +69,7 @@ for (const [name, only] of transports) {
         )
         const known = (await node.peerStore.all()).flatMap(({ protocols: supported }) => supported)
         return {
-          dialled: dialed,
+          dialed,
           protocols: [...new Set(protocols)],
           known,
           subscribers: node.services.pubsub.getPeers().map(String)

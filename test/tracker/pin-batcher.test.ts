@@ -169,7 +169,7 @@ describe('pin batching against kubo', () => {
 
   it('does not mark any pin as pinned after an empty, malformed or error response', async () => {
     for (
-      const [respond, error] of [
+      const [body, error] of [
         ['{}', 'IPFS ended the pin of CID without an answer'],
         ['', 'IPFS ended the pin of CID without an answer'],
         ['<html>', 'IPFS answered what is not JSON: <html>'],
@@ -179,7 +179,7 @@ describe('pin batching against kubo', () => {
         ]
       ] as const
     ) {
-      const { errors } = await withKubo(async () => respond)
+      const { errors } = await withKubo(async () => body)
       expect(await errors()).toEqual(Array.from({ length: 8 }, () => `1 ${error}`))
     }
   })

@@ -302,7 +302,7 @@ describe('bulk sync with a misbehaving sender', () => {
   }
   const head = far[299] as DeltaBlock
   const bytesOf = (blocks: readonly DeltaBlock[]): Uint8Array[] => blocks.map(({ bytes }) => bytes)
-  const hostileSenders: ReadonlyArray<readonly [what: string, answer: (stream: ByteStream) => Promise<void>]> = [
+  const hostileSenders: ReadonlyArray<readonly [what: string, respond: (stream: ByteStream) => Promise<void>]> = [
     ['unframed bytes', async (stream) => {
       await stream.write(new Uint8Array(1000).fill(255))
     }],
@@ -376,7 +376,7 @@ describe('bulk sync with a misbehaving sender', () => {
     }]
   ]
 
-  it.each(hostileSenders)('drops a peer that sends %s, and syncs from another', async (_what, response) => {
+  it.each(hostileSenders)('drops a peer that sends %s, and syncs from another', async (_what, respond) => {
     const honest = far.slice(0, 300)
     // Use a timeout that is long enough for the honest peer on a busy machine, because this test never retries a peer
     // that timed out.
@@ -388,7 +388,7 @@ describe('bulk sync with a misbehaving sender', () => {
     const closed: AbortSignal[] = []
     await hostile.transport.handle(syncProtocol, (stream) => {
       closed.push(stream.closed)
-      void response(stream).catch(() => {})
+      void respond(stream).catch(() => {})
     })
     const streams = countStreams(fresh)
     cluster.network.partition([hostile.peerId, fresh.peerId], [full.peerId])
