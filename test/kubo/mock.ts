@@ -13,7 +13,7 @@ import { answerOf, KuboPins, refusal } from './pins.ts'
 export interface MockKuboOptions {
   /** Simulates the DAG walk of a pin. @default resolves immediately */
   readonly walk?: Walk | undefined
-  /** Runs before each call. If it returns a response, that response is sent instead. */
+  /** Runs before each API call. If it returns a response, the mock sends that response instead of handling the call. */
   readonly before?: ((call: string, query: URLSearchParams) => Promise<KuboAnswer | undefined>) | undefined
 }
 
@@ -27,7 +27,7 @@ export function mockKubo ({ walk, before }: MockKuboOptions = {}): MockKubo {
   const pins = new KuboPins(walk)
   let repoSize = 0
 
-  async function answerTo (call: string, query: URLSearchParams, signal: AbortSignal): Promise<KuboAnswer> {
+  async function handleCall (call: string, query: URLSearchParams, signal: AbortSignal): Promise<KuboAnswer> {
     switch (call) {
       case 'id':
         return answerOf({ ID: id, Addresses: [], AgentVersion: 'stand-in' })
@@ -45,24 +45,24 @@ export function mockKubo ({ walk, before }: MockKuboOptions = {}): MockKubo {
   async function serve (request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { pathname, searchParams } = new URL(request.url ?? '/', 'http://stand-in')
     const call = pathname.replace('/api/v0/', '')
-    const left = new AbortController()
+    const disconnect = new AbortController()
     response.once('close', () => {
-      if (!response.writableEnded) left.abort(new Error('context canceled'))
+      if (!response.writableEnded) disconnect.abort(new Error('context canceled'))
     })
-    const given = await before?.(call, searchParams)
-    if (given === undefined && call === 'block/put') {
+    const override = await before?.(call, searchParams)
+    if (override === undefined && call === 'block/put') {
       await putBlocks(request, response, searchParams, (size) => {
         repoSize += size
       })
       return
     }
-    if (given === undefined && call === 'dag/import') {
+    if (override === undefined && call === 'dag/import') {
       for await (const data of request) repoSize += (data as Buffer).length
       response.writeHead(200, { 'content-type': 'application/json' }).end()
       return
     }
     request.resume()
-    const { status, lines } = given ?? await answerTo(call, searchParams, left.signal)
+    const { status, lines } = override ?? await handleCall(call, searchParams, disconnect.signal)
     response.writeHead(status, { 'content-type': 'application/json' })
     // Stream with backpressure, so that a million lines are not buffered in memory.
     if (Array.isArray(lines)) response.end(lines.join(''))

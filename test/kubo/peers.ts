@@ -1,4 +1,6 @@
-/** A cluster of two peers in this process. The first has an in-memory IPFS, and the second a real kubo. */
+/**
+ * A cluster of two peers in this process. The first peer uses an in-memory IPFS node, and the second uses a real kubo.
+ */
 import { multiaddr } from '@multiformats/multiaddr'
 import { base32upper } from 'multiformats/bases/base32'
 import type { CID } from 'multiformats/cid'
@@ -42,10 +44,10 @@ export interface KuboPeers {
   readonly connector: IpfsConnector
   /** The clock of the kubo connector. */
   readonly clock: ManualClock
-  /** Runs `ipfs-cluster-ctl` against the peer with kubo. */
+  /** Runs `ipfs-cluster-ctl` against the kubo-backed peer. */
   readonly ctl: (...args: string[]) => Promise<RunInside>
   readonly infoOf: (cid: CID) => Promise<PinInfoShort | undefined>
-  /** Waits until the pin has this status on the peer with kubo. */
+  /** Waits until the pin has the given status on the kubo-backed peer. */
   readonly hasStatus: (cid: CID, status: string) => Promise<void>
 }
 
@@ -68,7 +70,7 @@ export async function kuboPeers (kubo: Kubo, { onRequest, beforePin }: KuboPeers
     monitorPingInterval: 500,
     components: { clock: systemClock }
   })
-  const fed = withMembers({
+  const baseConnector = withMembers({
     connector: new KuboConnector(multiaddr(`/ip4/127.0.0.1/tcp/${kubo.apiPort}`), { logger, clock }, { post }),
     members: {
       fetchNow: async (cid) => await otherIpfs.blockGetLocal(cid),
@@ -76,14 +78,14 @@ export async function kuboPeers (kubo: Kubo, { onRequest, beforePin }: KuboPeers
     },
     logger
   })
-  const connector = beforePin === undefined ? fed : replacing(fed, {
+  const connector = beforePin === undefined ? baseConnector : replacing(baseConnector, {
     pin: async (pin, options) => {
       await raceSignal(beforePin(), options?.signal)
-      await fed.pin(pin, options)
+      await baseConnector.pin(pin, options)
     },
     pinLocal: async (cids, options) => {
       await raceSignal(beforePin(), options?.signal)
-      await fed.pinLocal?.(cids, options)
+      await baseConnector.pinLocal?.(cids, options)
     }
   })
   const { peer } = cluster.create({ monitorPingInterval: 500, components: { connector, clock: systemClock } })
@@ -130,7 +132,7 @@ export async function addFile (
     peer.add(each([entry]), { pin: defaultPinOptions, chunker: 'size-1000', cidVersion: 1, ...options })
   )
   const cid = added.findLast(({ name }) => name === 'file')?.cid
-  if (cid === undefined) throw new Error('the add has no root')
+  if (cid === undefined) throw new Error('the add operation returned no root CID')
   return cid
 }
 
@@ -139,6 +141,6 @@ export async function blockFile (kubo: Kubo, cid: CID): Promise<string> {
   const { RepoPath } = JSON.parse(await kubo.call('repo/stat')) as { readonly RepoPath: string }
   const name = `${base32upper.encode(cid.multihash.bytes).slice(1)}.data`
   const found = (await readdir(join(RepoPath, 'blocks'), { recursive: true })).find((path) => path.endsWith(name))
-  if (found === undefined) throw new Error(`no file of ${cid}`)
+  if (found === undefined) throw new Error(`block file not found for ${cid}`)
   return join(RepoPath, 'blocks', found)
 }

@@ -1,7 +1,7 @@
 /**
- * The pins of the mock kubo, which behave as in kubo (boxo, `pinning/pinner/dspinner/pin.go`). `pin/add` removes an
- * existing recursive pin, walks the whole DAG, and only then pins the CID. If the client disconnects or the walk fails,
- * the CID is no longer pinned.
+ * The pinset of the mock kubo. As in kubo (boxo, `pinning/pinner/dspinner/pin.go`), `pin/add` removes an existing
+ * recursive pin, walks the whole DAG, and only then pins the CID. If the client disconnects or the walk fails, the CID
+ * is therefore no longer pinned.
  */
 
 export interface KuboAnswer {
@@ -70,10 +70,10 @@ export class KuboPins {
   }
 
   async #add (cid: string, type: PinType, signal: AbortSignal): Promise<void> {
-    const held = this.#pins.get(cid)
-    if (type === 'direct' && held === 'recursive') throw new Error(`pin: ${cid} already pinned recursively`)
+    const pinType = this.#pins.get(cid)
+    if (type === 'direct' && pinType === 'recursive') throw new Error(`pin: ${cid} already pinned recursively`)
     if (type === 'recursive') {
-      if (held === 'recursive') this.#pins.delete(cid)
+      if (pinType === 'recursive') this.#pins.delete(cid)
       await this.#fetch(signal)
     }
     this.#pins.set(cid, type)
@@ -96,9 +96,9 @@ export class KuboPins {
   /** Lists the given CIDs. The whole call fails if any of them is not pinned. */
   #named (cids: readonly string[], type: string): readonly string[] {
     return cids.map((cid) => {
-      const held = this.#pins.get(cid)
-      if (held === undefined || (type !== 'all' && type !== held)) throw new Error(`path '${cid}' is not pinned`)
-      return line({ Cid: cid, Type: held })
+      const pinType = this.#pins.get(cid)
+      if (pinType === undefined || (type !== 'all' && type !== pinType)) throw new Error(`path '${cid}' is not pinned`)
+      return line({ Cid: cid, Type: pinType })
     })
   }
 

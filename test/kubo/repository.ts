@@ -4,7 +4,7 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 
-/** Dotted configuration keys and their values. */
+/** A list of kubo settings, each a key such as `Routing.Type` and its value. */
 export type KuboConfig = ReadonlyArray<readonly [key: string, value: unknown]>
 
 interface Section {
@@ -37,7 +37,7 @@ export const kuboEnv = (folder: string): NodeJS.ProcessEnv => ({ IPFS_PATH: fold
 /** Creates a repository whose API and swarm listen on loopback. */
 export async function initKubo (folder: string, settings: KuboConfig): Promise<void> {
   await promisify(execFile)('ipfs', ['init', '--profile=test'], { env: { ...process.env, ...kuboEnv(folder) } })
-  // Editing the file saves one `ipfs config` process per key.
+  // Edit the config file directly, which is faster than running `ipfs config` once per key.
   const path = join(folder, 'config')
   const config = JSON.parse(await readFile(path, 'utf8')) as Section
   for (const [key, value] of [...isolated, ...settings]) {

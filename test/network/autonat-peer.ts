@@ -1,6 +1,6 @@
 /**
- * A libp2p node with the AutoNAT client and server of pinswarm 0.2.0. Its server closes the connection on which it
- * receives a request. Connects to the given address and prints a line for each connection event.
+ * A libp2p node that runs the AutoNAT client and server of pinswarm 0.2.0. That server closes any connection on which
+ * it receives a request. The node connects to the given address and prints a line for each connection event.
  *
  * Usage: CLUSTER_SECRET=… node autonat-peer.ts <multiaddr>
  */

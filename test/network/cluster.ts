@@ -114,7 +114,10 @@ export class Cluster {
     }
   }
 
-  /** Tests replication by push (the first daemon sends blocks) and by pull (the others fetch from the last daemon). */
+  /**
+   * Tests replication in both directions: the first daemon pushes added blocks to the other peers, and then the other
+   * peers pull blocks that were added locally on the last daemon.
+   */
   async mainJob (megabytes = 2): Promise<void> {
     const [first] = this.#running
     const last = this.#running.at(-1)

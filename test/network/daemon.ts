@@ -21,7 +21,9 @@ export interface PeerJson {
 
 export class Daemon {
   readonly name: string
-  /** The daemon's host. To move the daemon, as an orchestrator moves a pod, change this while it is stopped. */
+  /**
+   * The host that the daemon runs on. To simulate a rescheduled pod, assign another host while the daemon is stopped.
+   */
   host: Host
   /** The combined stdout and stderr of every run of this daemon. */
   log = ''
@@ -100,7 +102,8 @@ export class Daemon {
   }
 
   /**
-   * Returns an invitation. The kind `command` is for another daemon; `link` takes it from the join link for a browser.
+   * Returns an invitation to the cluster: for another daemon if `kind` is `command`, or for a browser tab if it is
+   * `link`.
    */
   async invitation (kind: 'command' | 'link' = 'command'): Promise<string> {
     const [invitation] = (kind === 'link' ? /(?<=#join=)[\w-]+/ : /\beyJ[\w-]+/).exec(await this.service('invite'))

@@ -16,7 +16,7 @@ export class Host {
     this.#holder = holder
   }
 
-  /** Creates a host with only a loopback interface. It resolves names from `hostsFile` alone. */
+  /** Creates a host that has only a loopback interface and resolves host names only from `hostsFile`. */
   static async create (name: string, hostsFile: string): Promise<Host> {
     // `cat` exits when the test process does, which removes the namespaces.
     const script = `echo ${name} > /proc/sys/kernel/hostname && mount --bind ${hostsFile} /etc/hosts

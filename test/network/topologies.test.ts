@@ -27,8 +27,8 @@ const allTimers = 5.25
 const secret = randomBytes(32).toString('hex')
 
 /**
- * Sets up a cluster. It may return a function with further steps, which runs once the other scenarios leave the CPU
- * idle.
+ * The steps of a test scenario. They may return a function with further steps, which runs once no other scenario is
+ * doing CPU-heavy work.
  */
 type Steps = (cluster: Cluster, internet: Internet) => Promise<void | (() => Promise<void>)>
 
@@ -264,7 +264,7 @@ describe.runIf(has('network')).concurrent(`network topologies${needs('network')}
         const home = await cluster.join(await lan.host('home'), first)
         await cluster.mainJob()
         return async () => {
-          // With Raft, cut off only the home peer, because accepting pins needs a majority.
+          // With Raft, cut off only the home peer, because the other peers need a majority to accept pins.
           await internet.partition(...consensus === 'crdt' ? [lan.router, third] : [lan.router])
           await eventually(async () => expect(await first.ctl('health', 'alerts')).toContain(await home.peerId()))
           const added = [await cluster.add(first, 1, '--local')]

@@ -12,20 +12,20 @@ const [name, found] = [
   `/dnsaddr/cluster.example/p2p/${self.toString()}`,
   `/dns4/one.cluster.example/tcp/443/wss/p2p/${self.toString()}`
 ].map((text) => multiaddr(text))
-if (name === undefined || found === undefined) throw new Error('two addresses')
+if (name === undefined || found === undefined) throw new Error('expected two addresses')
 
-it('resolves announced dnsaddr names for join links, because a page cannot resolve them', async () => {
-  const asked: string[] = []
+it('resolves announced dnsaddr names for join links, because a browser cannot resolve them', async () => {
+  const lookups: string[] = []
   const resolve = async (address: typeof name): Promise<readonly [typeof found]> => {
-    asked.push(address.toString())
+    lookups.push(address.toString())
     return [found]
   }
   const announcing = { ...config, cluster: { ...config.cluster, announceMultiaddress: [name] } }
   expect((await resolvedInvitation(announcing, self, [name], resolve)).addresses.map(String)).toEqual([
     found.toString()
   ])
-  expect(new Set(asked)).toEqual(new Set([name.toString()]))
-  // The `invite` command uses this function while the peer is stopped.
+  expect(new Set(lookups)).toEqual(new Set([name.toString()]))
+  // `configuredAddresses` is what the `invite` command calls when the peer is not running.
   expect((await configuredAddresses(announcing, self, {}, resolve)).map(String)).toEqual([found.toString()])
 })
 

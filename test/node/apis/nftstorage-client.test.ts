@@ -11,17 +11,17 @@ import { createPeerProcess } from '../../processes.ts'
 
 let peer: PeerProcess
 let client: Cluster
-const login = 'user:word'
+const credentials = 'user:word'
 
 beforeAll(async () => {
   peer = await createPeerProcess({
     name: 'served',
     secret: 'ab'.repeat(32),
     ipfs: 'helia',
-    env: { CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: login }
+    env: { CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: credentials }
   })
   await peer.start()
-  client = new Cluster(peer.base, { headers: { Authorization: `Basic ${btoa(login)}` } })
+  client = new Cluster(peer.base, { headers: { Authorization: `Basic ${btoa(credentials)}` } })
   return async () => {
     await peer.stop()
     await peer.remove()

@@ -19,7 +19,7 @@ const secret = 'c0ffee'.repeat(10) + 'c0fe'
 const description = JSON.parse(encodeJson(openApiOf(serverEndpoints, { isSecured: false }))) as OpenApi
 
 /** Patterns for the error messages that the daemon is expected to return with a 5xx status. */
-const named = [
+const expectedErrors = [
   /^cluster\.replication_factor_m(?:in|ax) is (?:larger than max|wrong)$/,
   /^cluster\.replication_factor_min and max must be -1 when one of them is$/,
   /^pin\.ExpireAt set before current time$/,
@@ -33,7 +33,7 @@ const named = [
 
 let peer: PeerProcess
 const roots: string[] = []
-let where: { readonly host: string, readonly port: number }
+let target: { readonly host: string, readonly port: number }
 beforeAll(async () => {
   peer = await createPeerProcess({ name: 'described', secret, ipfs: 'helia' })
   await peer.start()
@@ -42,10 +42,10 @@ beforeAll(async () => {
 // would search until the client disconnects.
 beforeEach(async () => {
   const body = upload(['d/a.txt', 'abc'], ['d/a/b', 'x'])
-  const answer = await fetch(`${peer.base}/add?stream-channels=false`, { method: 'POST', headers: multipart, body })
-  roots.splice(0, 4, ...(await answer.json() as Array<{ cid: string }>).map(({ cid }) => cid))
+  const response = await fetch(`${peer.base}/add?stream-channels=false`, { method: 'POST', headers: multipart, body })
+  roots.splice(0, 4, ...(await response.json() as Array<{ cid: string }>).map(({ cid }) => cid))
   expect(roots).toHaveLength(4)
-  where = { host: '127.0.0.1', port: Number(new URL(peer.base).port) }
+  target = { host: '127.0.0.1', port: Number(new URL(peer.base).port) }
 })
 afterAll(async () => {
   await peer.stop()
@@ -57,14 +57,14 @@ describe('requests generated from the OpenAPI document, sent to a daemon', () =>
     expect(await (await fetch(`${peer.base}/openapi.json`)).json()).toEqual(description)
   })
 
-  const described = new ResponseValidator(description)
+  const validator = new ResponseValidator(description)
   test.each(operationsOf(description))('%s %s', async (template, method, operation) => {
     await fc.assert(
       fc.asyncProperty(requestsTo(template, method, operation, fc.constantFrom(...roots)), async (request) => {
-        const answer = await ask(where, false, request)
-        expect(described.wrong(request.method, request.path, answer), answer.text.slice(0, 300)).toBeUndefined()
-        if (answer.status >= 500) {
-          expect(named.some((text) => text.test((JSON.parse(answer.text) as { message: string }).message)), answer.text)
+        const response = await ask(target, false, request)
+        expect(validator.wrong(request.method, request.path, response), response.text.slice(0, 300)).toBeUndefined()
+        if (response.status >= 500) {
+          expect(expectedErrors.some((text) => text.test((JSON.parse(response.text) as { message: string }).message)), response.text)
             .toBe(true)
         }
       }),

@@ -23,7 +23,7 @@ test('serves a renewed certificate once its matching key is also present', async
   await write('cert', old.cert)
   await write('key', old.key)
   const { restapi } = defaultConfig({ peername: 'a', secret: '', ipfs: 'helia' }).api
-  if (restapi === undefined) throw new Error('no section')
+  if (restapi === undefined) throw new Error('missing restapi section')
   const config = {
     ...restapi,
     sslCertFile: 'cert.pem',
@@ -38,7 +38,7 @@ test('serves a renewed certificate once its matching key is also present', async
   await server.start()
   onTestFinished(() => server.stop())
 
-  const shown = async (): Promise<string> => {
+  const servedFingerprint = async (): Promise<string> => {
     const socket = connect({
       port: Number(server.addresses()[0]?.split('/')[4]),
       host: '127.0.0.1',
@@ -49,11 +49,11 @@ test('serves a renewed certificate once its matching key is also present', async
     socket.destroy()
     return fingerprint256
   }
-  const first = await shown()
+  const first = await servedFingerprint()
   await write('cert', renewed.cert)
-  for (let count = 0; count < 5; count++) expect(await shown()).toBe(first)
+  for (let count = 0; count < 5; count++) expect(await servedFingerprint()).toBe(first)
   await write('key', renewed.key)
   await vi.waitFor(async () => {
-    expect(await shown()).not.toBe(first)
+    expect(await servedFingerprint()).not.toBe(first)
   })
 })

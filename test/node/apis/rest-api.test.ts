@@ -20,7 +20,7 @@ import { ask } from '../http/ask.ts'
 import { certificate } from '../http/certificate.ts'
 import { serveApi } from '../http/serve-api.ts'
 
-const patience = { timeout: 20_000, interval: 20 }
+const waitOptions = { timeout: 20_000, interval: 20 }
 let folder = ''
 const tls = certificate()
 
@@ -48,7 +48,7 @@ const over =
       stop: async () => {
         await server.stop()
       },
-      ask: async (question) => await ask(target, settings.tls !== undefined, question)
+      ask: async (request) => await ask(target, settings.tls !== undefined, request)
     }
   }
 const tcp = (address: string): RequestOptions => ({ host: '127.0.0.1', port: Number(address.split('/')[4]) })
@@ -73,9 +73,9 @@ describe('misbehaving clients', () => {
       socket.on('error', () => {})
       return socket
     }
-    const answers = async (): Promise<boolean> =>
+    const isResponsive = async (): Promise<boolean> =>
       (await ask(where, false, { method: 'GET', path: '/version' })).status === 200
-    return { cluster, open, answers }
+    return { cluster, open, answers: isResponsive }
   }
   const endpointsWithBodies = [
     ['POST', '/peers'],
@@ -127,7 +127,7 @@ describe('misbehaving clients', () => {
           await once(socket, 'ready')
           if (end === 'end') {
             socket.end()
-            // The response must never look complete.
+            // The response to a truncated request must not look like a complete, successful response.
             expect(await text(socket)).not.toMatch(/^HTTP\/1\.1 200 [^]*\r\n0\r\n(?:X-Stream-Error: )?\r\n\r\n$/)
           } else socket.destroy()
         }
@@ -149,11 +149,11 @@ describe('misbehaving clients', () => {
     await once(socket, 'data')
     await vi.waitFor(() => {
       expect(cluster.listeners).toBeGreaterThan(0)
-    }, patience)
+    }, waitOptions)
     socket.destroy()
     await vi.waitFor(() => {
       expect(cluster.listeners).toBe(0)
-    }, patience)
+    }, waitOptions)
   })
 
   test('rejects invalid HTTP and oversized headers', async () => {

@@ -40,9 +40,9 @@ async function serve (
 async function raw (port: number, path: string): Promise<string> {
   const socket = connect(port, '127.0.0.1')
   socket.write(`GET ${path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n`)
-  let answer = ''
-  for await (const data of socket) answer += String(data)
-  return answer
+  let response = ''
+  for await (const data of socket) response += String(data)
+  return response
 }
 
 test('serves the dashboard without credentials, but requires them for API calls', async () => {
@@ -108,23 +108,23 @@ test('serves nothing outside the dashboard folder', async () => {
     '/webui/%00',
     `/webui/${'a'.repeat(3000)}`
   ]) {
-    const answer = await raw(port, path)
-    expect(answer, path).toMatch(/^HTTP\/1\.1 404 /)
-    expect(answer, path).not.toContain('not for the world')
+    const response = await raw(port, path)
+    expect(response, path).toMatch(/^HTTP\/1\.1 404 /)
+    expect(response, path).not.toContain('not for the world')
   }
 })
 
 test('explains how to build the dashboard if it is missing', async () => {
   const missing = webUi(join(await temporaryFolder(), 'webui'))
-  const answer = await missing({
+  const response = await missing({
     method: 'GET',
     url: 'http://x/webui/',
     headers: new Headers(),
     body: null,
     signal: new AbortController().signal
   }, '/webui/')
-  expect(answer?.status).toBe(404)
-  expect(answer?.body).toContain('npm run build:webui')
+  expect(response?.status).toBe(404)
+  expect(response?.body).toContain('npm run build:webui')
 })
 
 test('locates the dashboard folder relative to the package root', async () => {

@@ -9,7 +9,7 @@ import { run } from '../../processes.ts'
 
 const programs = ['ipfs-cluster-ctl', 'ipfs-cluster-service'] as const
 const shells = ['bash', 'zsh', 'fish'] as const
-const isThere = (name: string): boolean =>
+const isInstalled = (name: string): boolean =>
   (process.env['PATH'] ?? '').split(delimiter).some((path) => existsSync(join(path, name)))
 let folder = ''
 
@@ -47,25 +47,25 @@ const output = (shell: string, args: readonly string[]): readonly string[] => {
   return stdout.split('\n').map((line) => line.split('\t')[0] ?? '').filter((line) => line !== '').toSorted()
 }
 
-test.skipIf(!isThere('bash'))('bash completes commands, options and values', () => {
+test.skipIf(!isInstalled('bash'))('bash completes commands, options and values', () => {
   const script =
     'source "$1.bash"; f=_${1//-/_}; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); $f; printf "%s\\n" "${COMPREPLY[@]}"'
-  for (const [words, offered] of cases) {
-    expect(output('bash', ['--norc', '-c', script, 'bash', ...words]), words.join(' ')).toEqual(offered)
+  for (const [words, completions] of cases) {
+    expect(output('bash', ['--norc', '-c', script, 'bash', ...words]), words.join(' ')).toEqual(completions)
   }
   expect(output('bash', ['--norc', '-c', script, 'bash', 'ipfs-cluster-ctl', '--enc', '=', 'j'])).toEqual(['json'])
 })
 
-test.skipIf(!isThere('fish'))('fish completes commands, options and values', () => {
-  for (const [words, offered] of cases) {
+test.skipIf(!isInstalled('fish'))('fish completes commands, options and values', () => {
+  for (const [words, completions] of cases) {
     expect(
       output('fish', ['--no-config', '-c', `source ${words[0] ?? ''}.fish; complete -C '${words.join(' ')}'`]),
       words.join(' ')
-    ).toEqual(offered)
+    ).toEqual(completions)
   }
 })
 
-test.skipIf(!isThere('zsh'))('zsh accepts the syntax of the scripts', () => {
+test.skipIf(!isInstalled('zsh'))('zsh accepts the syntax of the scripts', () => {
   for (const program of programs) expect(output('zsh', ['-f', '-n', `${program}.zsh`])).toEqual([])
 })
 

@@ -35,7 +35,7 @@ async function refused (
   expect([args.join(' '), code, stdout, stderr]).toEqual([args.join(' '), 1, '', expect.stringContaining(text)])
 }
 
-/** Defines a test for each command of a program, which passes an invalid value to each flag. */
+/** Defines one test per command of a program. Each test passes an invalid value to every flag of that command. */
 function testFlags (program: Program, refuse: (args: readonly string[], text: string) => Promise<void>): void {
   test.each(allCommands(program).map(([words, command]) => [words.join(' '), words, command] as const))(
     'rejects invalid flags of "%s"',
@@ -53,7 +53,7 @@ function testFlags (program: Program, refuse: (args: readonly string[], text: st
 }
 
 describe('ipfs-cluster-ctl', () => {
-  // Nothing listens on this port, so a request would print an error to stdout.
+  // Nothing listens on this port, so an unexpected request would print an error to stdout and fail the test.
   const ctl = async (args: readonly string[], text: string): Promise<void> => {
     await refused(runCtl, ['--host', '/ip4/127.0.0.1/tcp/1', ...args], text)
   }
@@ -124,7 +124,7 @@ describe('ipfs-cluster-service', () => {
     expect((await init('-force=false')).stdout).toMatch(/^The configuration file will be overwritten/)
     expect(await init('-force=T')).toMatchObject({ code: 0, stdout: '' })
     expect(await init('-f=true')).toMatchObject({ code: 0, stdout: '' })
-    const login = { ...env, CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'ana:secret' }
+    const withCredentials = { ...env, CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'ana:secret' }
     for (
       const [flags, text] of [
         [['--expires', 'soon'], '--expires'],
@@ -133,7 +133,7 @@ describe('ipfs-cluster-service', () => {
         [['--scope', 'all'], '--scope']
       ] as const
     ) {
-      expect(await runInside(runService, ['token', 'create', '--scope', 'read', ...flags, 'ana'], { env: login }))
+      expect(await runInside(runService, ['token', 'create', '--scope', 'read', ...flags, 'ana'], { env: withCredentials }))
         .toEqual({ code: 1, stdout: '', stderr: expect.stringContaining(text) as string })
     }
   })

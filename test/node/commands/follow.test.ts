@@ -17,7 +17,7 @@ import { lockFolder } from '../../../node/folder/lock.ts'
 import type { Output, PeerProcess } from '../../processes.ts'
 import { createPeerProcess, end, programPath, run } from '../../processes.ts'
 
-const patience = { timeout: 60_000, interval: 300 }
+const waitOptions = { timeout: 60_000, interval: 300 }
 let home = ''
 let server: Server
 let url = ''
@@ -205,7 +205,7 @@ describe('a follower', () => {
    * Waits until `list` shows eight CIDs, of which `pinned` have the status pinned and all others are remote. Returns
    * the pinned CIDs.
    */
-  const lists = async (pinned: number, log: () => string): Promise<readonly string[]> =>
+  const waitForPins = async (pinned: number, log: () => string): Promise<readonly string[]> =>
     await vi.waitFor(async () => {
       const lines = (await printed('birds', 'list')).trim().split('\n').map((line) => line.split(/\s+/))
       const held = lines.filter(([status]) => status === 'pinned').map(([, cid]) => cid ?? '').sort()
@@ -215,12 +215,12 @@ describe('a follower', () => {
         8 - pinned
       ])
       return held
-    }, patience)
+    }, waitOptions)
   const socket = (): string => `/unix/${join(folder(), 'birds', 'api-socket')}`
 
   test('stays within its storage budget across restarts and budget changes, and rejects writes', async () => {
     const first = launch('--init', `${url}/service.json`, '--ipfs', 'helia', '--max-storage', '700KB')
-    const share = await lists(3, first.log)
+    const share = await waitForPins(3, first.log)
     expect(await printed('birds', 'info')).toMatch(
       /Cluster Peer online: true\nIPFS peer online: true.*\nStorage budget: 700000 bytes\n/
     )
@@ -240,15 +240,15 @@ describe('a follower', () => {
     const again = launch()
     await vi.waitFor(() => {
       expect(again.log()).toContain('Another program uses the folder')
-    }, patience)
+    }, waitOptions)
     await lock.release()
-    expect(await lists(3, again.log)).toEqual(share)
+    expect(await waitForPins(3, again.log)).toEqual(share)
     await again.stop()
     const smaller = launch('--max-storage', '450KB')
-    for (const cid of await lists(2, smaller.log)) expect(share).toContain(cid)
+    for (const cid of await waitForPins(2, smaller.log)) expect(share).toContain(cid)
     await smaller.stop()
     const larger = launch('--max-storage', '1.3MB')
-    expect(await lists(6, larger.log)).toEqual(expect.arrayContaining([...share]))
+    expect(await waitForPins(6, larger.log)).toEqual(expect.arrayContaining([...share]))
     await larger.stop()
   }, 240_000)
 
@@ -260,10 +260,10 @@ describe('a follower', () => {
       const { stop, log, hangUp } = launchAs('bees', '--init', `${url}/service.json`)
       await vi.waitFor(() => {
         expect(log()).toMatch(/^Using the embedded store/m)
-      }, patience)
+      }, waitOptions)
       await vi.waitFor(() => {
         expect(log()).toContain('listening on:')
-      }, patience)
+      }, waitOptions)
       served = JSON.stringify({
         ...document,
         ipfs_connector: { helia: {} },
@@ -272,7 +272,7 @@ describe('a follower', () => {
       hangUp()
       await vi.waitFor(() => {
         expect(log()).toContain('consensus.crdt.trusted_peers: not trusted any more: 12D3')
-      }, patience)
+      }, waitOptions)
       await stop()
     },
     90_000

@@ -1,6 +1,6 @@
 /**
- * Tests the `pinswarm` program: everyday commands, the startup banner, `invite` on a terminal, and the connection
- * report of `join`.
+ * Tests the `pinswarm` program: its client commands, the startup banner, the terminal output of `invite`, and the
+ * connection status that `join` prints.
  */
 import { multiaddr } from '@multiformats/multiaddr'
 import { spawn, spawnSync } from 'node:child_process'
@@ -28,7 +28,7 @@ import { certificate } from '../http/certificate.ts'
 import type { RunInside } from './run-inside.ts'
 import { runInside } from './run-inside.ts'
 
-type Variables = Readonly<Record<string, string>>
+type Env = Readonly<Record<string, string>>
 
 const anyPort = '/ip4/127.0.0.1/tcp/0'
 const quiet = {
@@ -56,13 +56,13 @@ async function pinswarm (args: readonly string[], outIsTerminal = false): Promis
   })
 }
 
-async function init (env: Variables, ...args: readonly string[]): Promise<void> {
+async function init (env: Env, ...args: readonly string[]): Promise<void> {
   const { code, stderr } = await runInside(runService, ['-c', folder, 'init', '--ipfs', 'helia', ...args], { env })
   expect(code, stderr).toBe(0)
 }
 
 describe('commands', () => {
-  test('--help lists the daily commands, and --version prints the version', async () => {
+  test('--help lists the common commands, and --version prints the version', async () => {
     const { stdout } = await pinswarm(['--help'])
     for (const name of ['add', 'cat', 'get', 'pin', 'status', 'peers', 'id', 'invite', 'join', '--version, -v']) {
       expect(stdout).toMatch(new RegExp(`^  ${name} `, 'm'))
@@ -94,7 +94,7 @@ describe('commands', () => {
     expect(isClientCommand(['-c', 'join', '--enc', 'json', 'status'])).toBe(true)
   })
 
-  test('suggested commands use the name pinswarm if it is on the PATH, or else the full program path, but never npx', async () => {
+  test('suggested commands use "pinswarm" if it is on the PATH, and the full program path otherwise', async () => {
     const [global, local] = [join(home, 'bin'), join(home, 'node_modules/.bin')]
     for (const bin of [global, local]) {
       await mkdir(bin, { recursive: true })
@@ -107,7 +107,7 @@ describe('commands', () => {
 
 test('pinswarm and ipfs-cluster-service warn at their default log level about an exposed API without credentials', async () => {
   await init(quiet)
-  // Holding the lock aborts the startup before anything listens.
+  // Hold the folder lock, so that startup aborts before any port is opened.
   onTestFinished((await lockFolder(folder)).release)
   const env = { IPFS_CLUSTER_PATH: folder, CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: '/ip4/0.0.0.0/tcp/9094' }
   for (const command of [[programPath('pinswarm')], [programPath('ipfs-cluster-service'), 'daemon']]) {
@@ -118,20 +118,20 @@ test('pinswarm and ipfs-cluster-service warn at their default log level about an
 })
 
 test(
-  'commands connect to a local peer that uses TLS, credentials and a random port, and join reports the connection',
+  'client commands connect to a local peer that uses TLS, credentials and a random port',
   async () => {
-    const launch = (args: readonly string[], env: Variables) => {
+    const launch = (args: readonly string[], env: Env) => {
       const child = spawn(process.execPath, [programPath('pinswarm'), ...args], {
         env: { HOME: home, ...quiet, ...env }
       })
       onTestFinished(async () => await end(child, 'SIGKILL'))
       let log = ''
       for (const stream of [child.stdout, child.stderr]) stream.on('data', (data: Buffer) => log += data.toString())
-      const shows = async (text: string): Promise<string> => {
+      const waitForLog = async (text: string): Promise<string> => {
         await vi.waitFor(() => expect(log).toContain(text), { timeout: 60_000, interval: 100 })
         return log
       }
-      return { child, shows }
+      return { child, shows: waitForLog }
     }
     const { cert, key } = certificate('pins.example')
     await writeFile(join(home, 'cert.pem'), cert)
@@ -162,8 +162,8 @@ test(
     expect((await pinswarm([...host, '--no-check-certificate', 'id'])).stdout).toContain('Code: 401')
 
     const { stdout } = await pinswarm(['invite'], true)
-    // The output has a join link only if `invite` queried the running peer, because the WebSocket port is chosen at
-    // startup.
+    // The WebSocket port is chosen at startup, so a join link in the output proves that `invite` queried the running
+    // peer.
     expect(stdout).toContain('#join=')
     const second = launch(['-c', join(home, 'second'), 'join', /pinswarm join (\S+)/.exec(stdout)?.[1] ?? ''], {})
     await second.shows('Connected to 1 peer.\n')
@@ -179,11 +179,11 @@ test(
 )
 
 describe('invite', () => {
-  const listen = (ip: string): Variables => ({
+  const listen = (ip: string): Env => ({
     CLUSTER_LISTENMULTIADDRESS: `/ip4/${ip}/tcp/9096,/ip4/${ip}/tcp/9098/ws`
   })
 
-  test('prints one command and one link on a terminal, and the full instructions to a pipe', async () => {
+  test('prints a short form (one command and one link) on a terminal, and the full instructions to a pipe', async () => {
     await init(listen('203.0.113.1'))
     const { stdout } = await pinswarm(['invite'], true)
     expect(stdout.match(/^ {2}\S+/gm)).toEqual(['  pinswarm', expect.stringContaining('/webui/#join=')])
@@ -220,10 +220,10 @@ describe('invite', () => {
   })
 })
 
-describe('the connection report of join', () => {
+describe('the connection status printed by join', () => {
   const member = (number: number, error = ''): PeerInfo => ({ id: testPeer(number), error }) as PeerInfo
   function report (ip: string, members: readonly PeerInfo[] | undefined) {
-    const told: string[] = []
+    const messages: string[] = []
     const clock = new ManualClock()
     const done = reportJoin({
       addresses: [multiaddr(`/ip4/${ip}/tcp/9096/p2p/${testPeer(2).toString()}`)],
@@ -235,12 +235,12 @@ describe('the connection report of join', () => {
           }
         },
       clock,
-      tell: (text) => told.push(text)
+      tell: (text) => messages.push(text)
     })
-    return { told, clock, done }
+    return { told: messages, clock, done }
   }
 
-  test('lists the addresses, errors and hints once, and reports a later connection', async () => {
+  test('lists the attempted addresses and hints once if no peer is reachable, and reports a later connection', async () => {
     const members = [member(1), member(2, 'it has another cluster secret')]
     const { told, clock, done } = report('203.0.113.1', members)
     await clock.advance(19_000)

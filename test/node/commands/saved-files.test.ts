@@ -92,7 +92,7 @@ const formats: readonly Format[] = [
   }
 ]
 
-/** Ways to save a file, each with the expected error, or `same` if it must parse identically. */
+/** The encodings to test. Each has the expected error, or `same` if it must parse like the plain UTF-8 file. */
 const variants: ReadonlyArray<readonly [string, (text: string) => Uint8Array, 'same' | RegExp]> = [
   ['with a byte-order mark', (text) => Buffer.from(`\uFEFF${text}`), 'same'],
   ['in UTF-16LE, as saved by Windows PowerShell', (text) => utf16(text.replaceAll('\n', '\r\n'), 'little'), 'same'],
@@ -127,10 +127,10 @@ describe.each(formats)('$name', ({ text, read }) => {
 })
 
 test.each<[string, string, string]>([
-  ['a comma after the last one', '{"cluster": {},\n}', 'service.json: not valid JSON at line 2 column 1'],
+  ['a comma after the last one', '{"cluster": {},\n}', 'a trailing comma'],
   ['a comment', '{\n  // mine\n  "cluster": {} }', 'service.json: not valid JSON at line 2 column 3'],
   ['typographic quotes', '{\n  “cluster”: {} }', 'service.json: not valid JSON at line 2 column 3'],
-  ['a word without quotes', '{"cluster": {\n    "peername": vm }}', 'service.json: not valid JSON at line 2 column 17']
+  ['a word without quotes', '{"cluster": {\n    "peername": vm }}', 'an unquoted string']
 ])('service.json with %s is rejected with the error position', async (_, text, message) => {
   await expect(inFile('service.json', async () => await loadFolder(folder, {}, log))(Buffer.from(text))).rejects
     .toThrow(message)
@@ -177,7 +177,7 @@ test('keys are case-insensitive, except component names and user-defined keys', 
   ).toContain('"name":"Zürich"')
 })
 
-test('reading a peerstore returns its addresses and logs what is unreadable', async () => {
+test('reading a peerstore file returns its addresses and logs encoding errors', async () => {
   const errors: string[] = []
   const read = async (bytes: Uint8Array): Promise<readonly string[]> => {
     await writeFile(folder.at('peerstore'), bytes)

@@ -1,6 +1,6 @@
 /**
- * Tests that `ipfs-cluster-ctl add` either adds its input completely or, before uploading, fails with an error that
- * names the input.
+ * Tests that `ipfs-cluster-ctl add` never drops input silently: it either adds everything or reports which input
+ * failed.
  */
 import { execFileSync } from 'node:child_process'
 import { appendFileSync, rmSync } from 'node:fs'
@@ -49,13 +49,13 @@ beforeEach(async () => {
   }
 })
 
-interface Ended {
+interface CtlResult {
   readonly code: number
   readonly out: string
   readonly error: string
 }
 
-async function add (...args: readonly string[]): Promise<Ended> {
+async function add (...args: readonly string[]): Promise<CtlResult> {
   let [out, error] = ['', '']
   const code = await runCtl(['--host', host, 'add', ...args], {
     environment: {},
@@ -92,7 +92,7 @@ describe('inputs with the same name', () => {
   test('are rejected before uploading, with both paths in the error', async () => {
     const paths = await files({ 'a/x.txt': 'one', 'b/x.txt': 'two', 'a/d/1': '1', 'b/d/2': '2' })
     onUpload = () => {
-      throw new Error('it was sent')
+      throw new Error('unexpected upload')
     }
     const [one = '', other = ''] = paths
     const folders = [join(folder, 'a/d'), join(folder, 'b/d')] as const
@@ -122,12 +122,12 @@ test.runIf(process.platform === 'linux')(
       'sh',
       folder
     ])
-    // Matches the output of `ipfs add`.
+    // The expected output matches that of `ipfs add`.
     expect(await add('-r', folder)).toMatchObject({
       code: 0,
       out: expect.stringMatching(/added \w+ .*\/Z\ufffdrich\.txt\n/) as string
     })
-    // This is the argument that the program sees when a shell expands `*.txt`.
+    // When a shell expands `*.txt`, Node.js passes the name with U+FFFD in place of the invalid byte.
     expect(await add(join(folder, 'Z\ufffdrich.txt'))).toMatchObject({
       code: 0,
       out: expect.stringMatching(/^added \w+ Z\ufffdrich\.txt\n$/) as string
@@ -143,10 +143,10 @@ test.runIf(process.platform === 'linux')(
 describe('files that change during an upload', () => {
   test('are reported as removed or changed', async () => {
     await files({ 'd/1': 'one', 'd/2': 'two', 'd/large': 'x'.repeat(2_000_000), 'd/z': 'z' })
-    const told: string[] = []
+    const reports: string[] = []
     const names: string[] = []
     for await (const entry of entriesAt(join(folder, 'd'), 'd', { recursive: true, hidden: false }, (path, what) => {
-      told.push(`${path.slice(folder.length + 1)} ${what}`)
+      reports.push(`${path.slice(folder.length + 1)} ${what}`)
     })) {
       names.push(entry.path)
       if (entry.path === 'd/1') rmSync(join(folder, 'd/2'))
@@ -155,12 +155,13 @@ describe('files that change during an upload', () => {
       for await (const _ of entry.content as AsyncIterable<Uint8Array>);
     }
     expect(names).toEqual(['d', 'd/1', 'd/large', 'd/z'])
-    expect(told).toEqual(['d/2 removed', 'd/large changed'])
+    expect(reports).toEqual(['d/2 removed', 'd/large changed'])
   })
 
   test('are reported after the other files have been added', async () => {
     await files({ 'd/b': 'two', 'd/c': 'three' })
-    // Larger than the socket buffers, so the other files are read after the upload has started.
+    // Make the first file larger than the socket buffers, so that the other files are read after the upload has
+    // started.
     await writeFile(join(folder, 'd/a'), new Uint8Array(30_000_000))
     await symlink('nowhere', join(folder, 'd/dangling'))
     onUpload = () => {

@@ -25,7 +25,7 @@ import type { Output } from '../../../processes.ts'
 import { programPath, run } from '../../../processes.ts'
 import transcripts from '../../../vectors/ctl/transcripts.json' with { type: 'json' }
 
-const kept = 'QmT78zSuBmuS4z925WZfrqQ1qHaJ56DQaTfyMUF7F8ff5o'
+const pinCid = 'QmT78zSuBmuS4z925WZfrqQ1qHaJ56DQaTfyMUF7F8ff5o'
 let folder = ''
 let server: HttpServer
 let cluster: MemoryCluster
@@ -61,7 +61,7 @@ const ctl = async (
   options: { readonly stdin?: Buffer, readonly env?: NodeJS.ProcessEnv } = {}
 ): Promise<Output> => await run('ipfs-cluster-ctl', ['--host', host, ...args], { cwd: folder, ...options })
 
-/** Runs the program in this process, which is much faster. */
+/** Runs the program in this process, which is much faster than spawning it. */
 async function inProcess (args: readonly string[], environment: NodeJS.ProcessEnv = {}): Promise<Output> {
   const stdout: Buffer[] = []
   let stderr = ''
@@ -101,8 +101,8 @@ const masked = (text: string): string =>
     )
 
 /**
- * Recorded runs for which only the exit code is compared, because the output depends on the cluster or is worded
- * differently.
+ * Commands for which only the exit code is compared with the recorded Go run, because their output depends on the
+ * cluster or is worded differently.
  */
 const codeOnly = new Set([
   'add --replication 1 hello.txt',
@@ -128,7 +128,10 @@ const codeOnly = new Set([
   '--basic-auth a:b id',
   'pin add --mode direct bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyku'
 ])
-/** With an unknown filter, the Go implementation lists everything, whereas pinswarm reports an error. */
+/**
+ * Commands that are not compared with the recorded Go run. For an unknown filter, Go lists all pins, whereas pinswarm
+ * reports an error.
+ */
 const stricter = new Set(['pin ls --filter bogus'])
 /** Removes the Go implementation's log lines from stderr. */
 const withoutLogs = (stderr: string): string =>
@@ -139,7 +142,7 @@ const recorded = transcripts.filter(({ program, args }) =>
 )
 
 test('matches the exit codes and output of recorded runs of the Go implementation', async () => {
-  await cluster.pin(CID.parse(kept))
+  await cluster.pin(CID.parse(pinCid))
   for (const { args, stdout, stderr, exit } of recorded) {
     const line = args.join(' ')
     const output = await inProcess(args)
@@ -153,7 +156,7 @@ test('matches the exit codes and output of recorded runs of the Go implementatio
 test('prints the expected output and exit codes when run as a process', async () => {
   const cases: ReadonlyArray<readonly [args: readonly string[], code: number, stdout: string, stderr: string]> = [
     [['version'], 0, '1.1.6\n', ''],
-    [['pin', 'rm', kept], 2, 'An error occurred:\n  Code: 404\n  Message: pin is not part of the pinset\n', ''],
+    [['pin', 'rm', pinCid], 2, 'An error occurred:\n  Code: 404\n  Message: pin is not part of the pinset\n', ''],
     [['nosuch'], 3, '', "No help topic for 'nosuch'\n"],
     [['pin', 'add', 'x'], 1, '', 'error : invalid path "/ipfs/x": invalid cid: cid too short\n']
   ]
@@ -166,7 +169,7 @@ test('prints the expected output and exit codes when run as a process', async ()
 test('exits with 125 on Ctrl-C, and with 0 if stdout is closed early', async () => {
   cluster.statusOfPins = 'pinning'
   const program = programPath('ipfs-cluster-ctl')
-  const waiting = spawn(process.execPath, [program, '--host', host, 'pin', 'add', '--wait', kept])
+  const waiting = spawn(process.execPath, [program, '--host', host, 'pin', 'add', '--wait', pinCid])
   await vi.waitFor(() => {
     expect(cluster.pinset.size).toBe(1)
   }, 20_000)
@@ -187,7 +190,7 @@ test('exits with 125 on Ctrl-C, and with 0 if stdout is closed early', async () 
 })
 
 test('formats sizes, times and pin types as the Go implementation does', async () => {
-  await cluster.pin(CID.parse(kept), {
+  await cluster.pin(CID.parse(pinCid), {
     mode: 'direct',
     name: 'n',
     replicationFactorMin: 1,
@@ -196,7 +199,7 @@ test('formats sizes, times and pin types as the Go implementation does', async (
     expireAt: Date.parse('2099-01-01T00:00:00Z')
   })
   const text = async (...args: string[]): Promise<string> => (await inProcess(args)).stdout.toString()
-  expect(masked(await text('pin', 'ls', kept))).toBe(
+  expect(masked(await text('pin', 'ls', pinCid))).toBe(
     'CID | n | PIN-DIRECT | Repl. Factor: 1--2 | Allocations: [12D3KooWFykm5gndKjXgNgAF2shsNfKvoDhEunPQF2XeWSkQrX4H 12D3KooWRWTQEAfTUiRJnXDJ3gH6NP7jqgwFYSzrVmwKLMzV4Cay] | Direct | Metadata: yes | Exp: TIME | Added: TIME\n'
   )
   expect(await text('health', 'bandwidth')).toContain(
@@ -246,22 +249,22 @@ test('filters and paginates pin ls and status', async () => {
     }
     expect(new Set(seen).size).toBe(7)
     for (
-      const [flags, told] of [
+      const [flags, message] of [
         ['--limit -1', '--limit is less than 1'],
         ['--after x', 'error parsing after: invalid cid: cid too short'],
         ['--metadata x', 'error parsing metadata'],
-        [`--owner ana ${kept}`, '--owner does not go with a CID']
+        [`--owner ana ${pinCid}`, '--owner does not go with a CID']
       ] as const
     ) {
       const { code, stderr } = await inProcess([...command.split(' '), ...flags.split(' ')])
-      expect([code, stderr]).toEqual([1, expect.stringContaining(told)])
+      expect([code, stderr]).toEqual([1, expect.stringContaining(message)])
     }
   }
 })
 
 test('--wait returns when enough peers have pinned, a peer fails, or the timeout expires', async () => {
   cluster.statusOfPins = 'pinning'
-  const late = await inProcess(['pin', 'add', '--wait', '--wait-timeout', '100ms', kept])
+  const late = await inProcess(['pin', 'add', '--wait', '--wait-timeout', '100ms', pinCid])
   expect([late.code, late.stderr]).toEqual([
     62,
     'error waiting for pin status: context deadline exceeded: not pinned after 0.1 seconds\n'
@@ -269,17 +272,17 @@ test('--wait returns when enough peers have pinned, a peer fails, or the timeout
   cluster.onStatus = () => {
     cluster.statusOfPins = 'pinned'
   }
-  expect((await inProcess(['pin', 'add', '-w', '-wl', '1', kept])).code).toBe(0)
+  expect((await inProcess(['pin', 'add', '-w', '-wl', '1', pinCid])).code).toBe(0)
   cluster.onStatus = () => {}
   cluster.statusOfPins = 'pin_error'
-  const failed = await inProcess(['pin', 'add', '--wait', kept])
+  const failed = await inProcess(['pin', 'add', '--wait', pinCid])
   expect([failed.code, failed.stderr]).toEqual([
     1,
     'error waiting for pin status: error has occurred while attempting to reach status: pinned\n'
   ])
   cluster.statusOfPins = 'pinned'
   expect((await inProcess(['add', '--wait', '-Q', 'hello.txt'])).code).toBe(0)
-  expect((await inProcess(['pin', 'rm', '--wait', kept])).code).toBe(0)
+  expect((await inProcess(['pin', 'rm', '--wait', pinCid])).code).toBe(0)
 })
 
 test('add and get round-trip symlinks, empty files, dotfiles and unusual names', async () => {
@@ -325,11 +328,11 @@ test('get can download the same directory twice when its file names have the max
   }
 })
 
-test('get downloads many directories that the peer reports as files', async () => {
+test('get downloads many subdirectories that the directory listing mislabels as files', async () => {
   const root = (await inProcess(['add', '-r', '-Q', 'd'])).stdout.toString().trim()
   const stored = cluster.contents.get(root)
   const sub = stored?.kind === 'directory' ? stored.entries.find(({ kind }) => kind === 'directory') : undefined
-  if (sub === undefined) throw new Error('no folder inside')
+  if (sub === undefined) throw new Error('subdirectory not found')
   const names = Array.from({ length: 20 }, (_, number) => `sub-${number}`)
   cluster.contents.set(root, { kind: 'directory', entries: names.map((name) => ({ ...sub, name, kind: 'file' })) })
   expect((await inProcess(['get', root, '-o', 'many'])).code).toBe(0)
@@ -340,7 +343,7 @@ test('a failed download leaves no partial files', async () => {
   const root = (await inProcess(['add', '-r', '-Q', 'd'])).stdout.toString().trim()
   const stored = cluster.contents.get(root)
   const file = stored?.kind === 'directory' ? stored.entries.find(({ kind }) => kind === 'file') : undefined
-  if (file === undefined) throw new Error('no file inside')
+  if (file === undefined) throw new Error('file entry not found')
   const { cid } = file
   const parts = async (): Promise<readonly string[]> => await readdir(join(folder, 'parts')).catch(() => [])
   cluster.content = async (path, options) =>
@@ -378,7 +381,7 @@ test('get never writes outside the output folder for a malicious directory', asy
   const stored = cluster.contents.get(root)
   if (stored?.kind !== 'directory') throw new Error('not a directory')
   const sub = stored.entries.find(({ kind }) => kind === 'directory')
-  if (sub === undefined) throw new Error('no folder inside')
+  if (sub === undefined) throw new Error('subdirectory not found')
   cluster.contents.set(root, { kind: 'directory', entries: [{ ...sub, name: '../escaped' }] })
   const outside = await inProcess(['get', root, '-o', 'trap'])
   expect([outside.code, outside.stdout.toString()]).toEqual([
@@ -422,20 +425,20 @@ test('supports stdin, multiple paths and Go-style flags', async () => {
   expect((await inProcess(['cat', piped.stdout.toString().split(' ')[1] ?? ''])).stdout.toString()).toBe('piped')
   expect((await inProcess(['add', 'hello.txt', 'd/a.txt'])).stdout.toString().trim().split('\n')).toHaveLength(3)
   for (const args of [
-    ['pin', 'add', '-replication=1', '-name', 'one dash', '--ns', kept],
-    ['pin', 'add', '--rmin', '1', '--rmax=1', '-no-status=true', '--n=one dash', kept]
+    ['pin', 'add', '-replication=1', '-name', 'one dash', '--ns', pinCid],
+    ['pin', 'add', '--rmin', '1', '--rmax=1', '-no-status=true', '--n=one dash', pinCid]
   ]) {
     expect(masked((await inProcess(args)).stdout.toString())).toBe(
       'CID | one dash | PIN | Repl. Factor: 1--1 | Allocations: [12D3KooWFykm5gndKjXgNgAF2shsNfKvoDhEunPQF2XeWSkQrX4H] | Recursive | Metadata: no | Exp: ∞ | Added: TIME\n'
     )
   }
-  expect((await inProcess(['pin', 'add', '-r', '-1', kept])).code).toBe(0)
+  expect((await inProcess(['pin', 'add', '-r', '-1', pinCid])).code).toBe(0)
   expect((await inProcess(['add', '--no-pin', '-Q', 'd/a.txt'])).code).toBe(0)
   for (const args of [
-    ['pin', 'add', '--metadata', 'novalue', kept],
-    ['pin', 'add', '-r', 'x', kept],
-    ['pin', 'add', '--expire-in', 'soon', kept],
-    ['pin', 'add', '--allocations', 'nobody', kept],
+    ['pin', 'add', '--metadata', 'novalue', pinCid],
+    ['pin', 'add', '-r', 'x', pinCid],
+    ['pin', 'add', '--expire-in', 'soon', pinCid],
+    ['pin', 'add', '--allocations', 'nobody', pinCid],
     ['add'],
     ['add', '--format', 'car', '-w', 'hello.txt'],
     ['pin', 'ls', '--filter'],
@@ -506,7 +509,7 @@ test('prints help with an example for every command', async () => {
 })
 
 test('prints the received items and then an error if a listing fails midway', async () => {
-  await cluster.pin(CID.parse(kept))
+  await cluster.pin(CID.parse(pinCid))
   await cluster.pin(CID.parse('QmX9skq5gAxy9CNxAtR66rw4paPNtTjkb5EmjkSqYPSZke'))
   cluster.breakAfter = 1
   const broken = await inProcess(['pin', 'ls'])

@@ -50,7 +50,7 @@ function treeOf (root: string, { metadata = false } = {}, below = ''): Record<st
   return Object.fromEntries([[below, `directory${about}`], ...children.flatMap((child) => Object.entries(child))])
 }
 
-test.runIf(process.platform === 'linux')('names and link targets keep their bytes', async () => {
+test.runIf(process.platform === 'linux')('preserves the exact bytes of file names and symlink targets', async () => {
   const { ctl, folder } = await setUp()
   const [source, out] = [join(folder, 'in'), join(folder, 'out')]
   const bom = '\xef\xbb\xbf'
@@ -136,10 +136,10 @@ test.runIf(has('kubo') && process.platform === 'linux')(
     ], { cwd: folder, env: { ...process.env, ...kuboEnv(repository) } })
     const root = (await ctl('add', '-Q', '--format', 'car', join(folder, 'in.car'))).out.trim()
     const { code } = await ctl('get', root, '-o', join(folder, 'out'))
-    const [ours, kubos] = ['out', 'expected'].map((name) => treeOf(join(folder, name), { metadata: true }))
+    const [actual, fromKubo] = ['out', 'expected'].map((name) => treeOf(join(folder, name), { metadata: true }))
     for (const name of ['in', 'out', 'expected']) chmodSync(join(folder, name, 'readonly'), 0o700)
     expect(code).toBe(0)
-    expect(kubos?.['/setuid']).toMatch(/ 4755 -\d+$/)
-    expect(ours).toEqual(kubos)
+    expect(fromKubo?.['/setuid']).toMatch(/ 4755 -\d+$/)
+    expect(actual).toEqual(fromKubo)
   }
 )

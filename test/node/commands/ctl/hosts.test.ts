@@ -26,12 +26,12 @@ afterEach(async () => {
   await rm(folder, { recursive: true, force: true })
 })
 
-const login = { ana: 'pa:ss"wörd' }
-const given = 'ana:pa:ss"wörd'
+const users = { ana: 'pa:ss"wörd' }
+const basicAuth = 'ana:pa:ss"wörd'
 
 async function serve (listen: string, tls?: ReturnType<typeof certificate>): Promise<string> {
   const server = createHttpServer(
-    { api: createApi(new MemoryCluster(), { login: loginWith(login) }), logger: silentLogger },
+    { api: createApi(new MemoryCluster(), { login: loginWith(users) }), logger: silentLogger },
     { listen: [listen], accessLog: () => {}, stopTimeout: 100, ...tls === undefined ? {} : { tls } }
   )
   await server.start()
@@ -47,24 +47,24 @@ const version = '1.1.6\n'
 test('connects over a Unix socket', async () => {
   const host = await serve(`/unix/${join(folder, 'api')}`)
   for (const address of [host, host.replace('/unix/', '/unix//')]) {
-    const { code, stdout, stderr } = await ctl(['--host', address, '-f', '--basic-auth', given, 'version'])
+    const { code, stdout, stderr } = await ctl(['--host', address, '-f', '--basic-auth', basicAuth, 'version'])
     expect([code, stdout.toString(), stderr]).toEqual([0, version, ''])
   }
 })
 
 test('tries hosts in order and stops at the first that responds', async () => {
   const host = await serve('/ip4/127.0.0.1/tcp/0')
-  const nobody = `/ip4/127.0.0.1/tcp/${await freePort()}`
+  const closedPort = `/ip4/127.0.0.1/tcp/${await freePort()}`
   const missing = `/unix/${join(folder, 'nothing')}`
   const named = host.replace('/ip4/127.0.0.1', '/dns/localhost')
-  const found = await ctl(['--host', `${nobody},${missing}, ${named}`, '-f', 'version'], { CLUSTER_CREDENTIALS: given })
+  const found = await ctl(['--host', `${closedPort},${missing}, ${named}`, '-f', 'version'], { CLUSTER_CREDENTIALS: basicAuth })
   expect([found.code, found.stdout.toString()]).toEqual([0, version])
-  const refused = await ctl(['--host', `${host},${nobody}`, 'version'])
+  const refused = await ctl(['--host', `${host},${closedPort}`, 'version'])
   expect([refused.code, refused.stdout.toString()]).toEqual([
     2,
     'An error occurred:\n  Code: 401\n  Message: unauthorized: no auth provided\n'
   ])
-  const none = await ctl(['--host', `${nobody},${missing}`, 'version'])
+  const none = await ctl(['--host', `${closedPort},${missing}`, 'version'])
   expect([none.code, none.stdout.toString()]).toEqual([
     1,
     expect.stringMatching(/^An error occurred:\n {2}Code: 0\n {2}Message: .*ECONNREFUSED[\s\S]*ENOENT/)
@@ -75,15 +75,15 @@ test('verifies the TLS certificate unless disabled, and enables TLS if credentia
   const host = await serve('/ip4/127.0.0.1/tcp/0', certificate())
   const strict = await ctl(['--host', host, '--https', 'version'])
   expect([strict.code, strict.stdout.toString()]).toEqual([1, expect.stringContaining('certificate') as string])
-  for (const flags of [['--https', '--basic-auth', given], ['--basic-auth', given], ['-s', '--basic-auth', given]]) {
+  for (const flags of [['--https', '--basic-auth', basicAuth], ['--basic-auth', basicAuth], ['-s', '--basic-auth', basicAuth]]) {
     const { code, stdout } = await ctl(['--host', host, '--no-check-certificate', ...flags, 'version'])
     expect([code, stdout.toString()], flags.join(' ')).toEqual([0, version])
   }
-  expect((await ctl(['--host', host, '--no-check-certificate', 'version'], { CLUSTER_CREDENTIALS: given })).code).toBe(
+  expect((await ctl(['--host', host, '--no-check-certificate', 'version'], { CLUSTER_CREDENTIALS: basicAuth })).code).toBe(
     0
   )
   // Plain HTTP to a TLS port gets no response.
-  expect((await ctl(['--host', host, '-f', '--basic-auth', given, 'version'])).code).toBe(1)
+  expect((await ctl(['--host', host, '-f', '--basic-auth', basicAuth, 'version'])).code).toBe(1)
 })
 
 test('accepts a TLS certificate for the host name from a trusted issuer', async () => {
@@ -91,7 +91,7 @@ test('accepts a TLS certificate for the host name from a trusted issuer', async 
   const trusted = join(folder, 'trusted.pem')
   await writeFile(trusted, tls.cert)
   const host = (await serve('/ip4/127.0.0.1/tcp/0', tls)).replace('/ip4/127.0.0.1', '/dns4/localhost')
-  const args = ['--host', host, '--basic-auth', given, 'version']
+  const args = ['--host', host, '--basic-auth', basicAuth, 'version']
   const { code, stdout } = await ctl(args, { SSL_CERT_FILE: trusted })
   expect([code, stdout.toString()]).toEqual([0, version])
   expect((await ctl(args)).stdout.toString()).toContain('self-signed certificate')
@@ -99,7 +99,7 @@ test('accepts a TLS certificate for the host name from a trusted issuer', async 
 
 test('--debug logs requests and responses without credentials', async () => {
   const host = await serve('/ip4/127.0.0.1/tcp/0')
-  for (const credentials of [given, 'ana:wrong']) {
+  for (const credentials of [basicAuth, 'ana:wrong']) {
     const { stdout, stderr } = await ctl(['--debug', '--host', host, '-f', '--basic-auth', credentials, 'version'])
     expect(stderr).toMatch(
       /^GET: http:\/\/127\.0\.0\.1:\d+\/version\n(200\n\{"version":"1\.1\.6"\}|401\n\{"code":401,"message":"unauthorized: access denied"\})\n$/
@@ -136,7 +136,7 @@ test('a plain HTTP request does not load the slow fetch and TLS modules', async 
       "process.on('exit', () => { process.stderr.write(process.moduleLoadList.filter((name) => /undici|NativeModule (tls|https)$/.test(name)).join()) })"
     )
   }`
-  const { code, stderr } = await ctl(['--host', host, '-f', '--basic-auth', given, 'version'], {
+  const { code, stderr } = await ctl(['--host', host, '-f', '--basic-auth', basicAuth, 'version'], {
     NODE_OPTIONS: `--import=${listing}`
   })
   expect([code, stderr]).toEqual([0, ''])

@@ -59,12 +59,12 @@ beforeEach(async () => {
   }
 })
 
-interface Ended {
+interface CtlResult {
   readonly code: number
   readonly stdout: string
   readonly stderr: string
 }
-async function ctl (...args: readonly string[]): Promise<Ended> {
+async function ctl (...args: readonly string[]): Promise<CtlResult> {
   let [stdout, stderr] = ['', '']
   const code = await runCtl(['--host', host, ...args], {
     environment: {},
@@ -236,7 +236,7 @@ describe('a pin list given with --from', () => {
     expect(cluster.pinset.size).toBe(0)
   })
 
-  it('is required for --dry-run: without a list, the command fails and changes no pins', async () => {
+  it('is required by --dry-run, which otherwise fails without changing any pins', async () => {
     await ctl('pin', 'add', one)
     for (const command of ['add', 'rm']) {
       expect(await ctl('pin', command, '--dry-run', one), command).toMatchObject({
@@ -275,7 +275,7 @@ describe('a pin list given with --from', () => {
     expect([...cluster.pinset.keys()]).toEqual([one])
   })
 
-  it('made by pin ls unpins only the listed pin, even if the pin name contains another CID', async () => {
+  it('may be the output of pin ls, and a CID inside a pin name is not unpinned', async () => {
     await ctl('pin', 'add', two)
     for (const name of [two, `old\n${two}`, `a | ${two}`, `a\r${two} recursive`]) {
       await ctl('pin', 'add', '--name', name, one)
@@ -284,7 +284,7 @@ describe('a pin list given with --from', () => {
     }
   })
 
-  it('restores all pin options from pin ls JSON, unless flags override them', async () => {
+  it('may be JSON from pin ls, whose pin options are restored unless flags override them', async () => {
     await cluster.pin(testCid(0), {
       name: ` "${two}"\n`,
       mode: 'direct',
@@ -346,7 +346,7 @@ describe('pin import', () => {
   it('imports all pages of pins with their names and metadata', async () => {
     const remote = new MemoryCluster()
     let created = Date.parse('2026-01-01T00:00:00Z')
-    // Create several pins per second, because the service reports only whole seconds.
+    // Create several pins per second, so that they share a timestamp: the service reports only whole seconds.
     remote.now = () => created += 100
     for (const [number, cid] of texts.entries()) {
       await remote.pin(testCid(number), { name: `pin ${number}`, metadata: { cid } })
@@ -394,7 +394,7 @@ describe('pin import', () => {
   })
 
   it('retries after rate limits and server errors, but not after a rejected token', async () => {
-    const answers: ReadonlyArray<readonly [status: number, headers: Readonly<Record<string, string>>, body: string]> = [
+    const responses: ReadonlyArray<readonly [status: number, headers: Readonly<Record<string, string>>, body: string]> = [
       [429, { 'Retry-After': '3' }, ''],
       [503, {}, 'busy'],
       [
@@ -412,10 +412,10 @@ describe('pin import', () => {
       ],
       [401, {}, '']
     ]
-    let asked = 0
+    let requestCount = 0
     const server = createServer((request, response) => {
       expect(request.headers.authorization).toBe('Bearer secret')
-      const [status, headers, body] = answers[asked++] ?? [500, {}, '']
+      const [status, headers, body] = responses[requestCount++] ?? [500, {}, '']
       response.writeHead(status, headers).end(body)
     })
     await new Promise<void>((resolve) => {
@@ -424,21 +424,21 @@ describe('pin import', () => {
     onTestFinished(() => {
       server.close()
     })
-    const pauses: number[] = []
+    const delays: number[] = []
     const options = {
       service: `http://127.0.0.1:${(server.address() as AddressInfo).port}/psa`,
       token: 'secret',
       signal: new AbortController().signal,
       fetch,
       onPause: (_: string, ms: number) => {
-        pauses.push(ms)
+        delays.push(ms)
       },
       clock: { now: Date.now, sleep: async () => {} }
     }
     expect((await remotePins(options)).pins).toEqual([{ cid: one, name: '', metadata: {}, origins: [] }])
-    expect(pauses).toEqual([3000, 2000])
+    expect(delays).toEqual([3000, 2000])
     await expect(remotePins(options)).rejects.toThrow('refuses this token')
-    const withLogin = { ...options, service: 'http://ana:s3cret@127.0.0.1:1' }
-    await expect(remotePins(withLogin)).rejects.toThrow('--service must hold no user or password')
+    const withCredentials = { ...options, service: 'http://ana:s3cret@127.0.0.1:1' }
+    await expect(remotePins(withCredentials)).rejects.toThrow('--service must hold no user or password')
   })
 })

@@ -1,4 +1,6 @@
-/** Tests that progress bars are shown on a terminal (simulated with `script`, if installed) and nowhere else. */
+/**
+ * Tests that progress bars are shown only on a terminal. The `script` utility, if installed, simulates the terminal.
+ */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
@@ -15,7 +17,7 @@ import { MemoryCluster } from '../../../api/memory-cluster.ts'
 import { programPath, run } from '../../../processes.ts'
 
 const cid = 'QmT78zSuBmuS4z925WZfrqQ1qHaJ56DQaTfyMUF7F8ff5o'
-const isThere = (name: string): boolean =>
+const isInstalled = (name: string): boolean =>
   (process.env['PATH'] ?? '').split(delimiter).some((path) => existsSync(join(path, name)))
 
 test('progress bars show the current progress', () => {
@@ -66,14 +68,14 @@ async function prepare (): Promise<{ readonly cluster: MemoryCluster, readonly h
   })
   await writeFile(join(folder, 'big'), Buffer.alloc(20_000_000))
   cluster.statusOfPins = 'pinning'
-  let asked = 0
+  let polls = 0
   cluster.onStatus = () => {
-    if (++asked > 1) cluster.statusOfPins = 'pinned'
+    if (++polls > 1) cluster.statusOfPins = 'pinned'
   }
   return { cluster, host: server.addresses()[0] ?? '', file: join(folder, 'big') }
 }
 
-test.skipIf(!isThere('script'))('progress bars are shown and cleared on a terminal', async () => {
+test.skipIf(!isInstalled('script'))('progress bars are shown and cleared on a terminal', async () => {
   const { host } = await prepare()
   const program = programPath('ipfs-cluster-ctl')
   const child = spawn('script', [

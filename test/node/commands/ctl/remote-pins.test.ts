@@ -67,16 +67,16 @@ const bursts = (number: number): number => Math.floor(number / 700) * 1000 + num
 
 describe.each(['newest', 'oldest', 'none'] as const)('with results in sort order "%s"', (order) => {
   it.each<[string, Service]>([
-    ['pins over hours', { timeOf: spread }],
-    ['inclusive bounds', { timeOf: spread, isInclusive: true, truncates: 'all' }],
+    ['pins spread over several hours', { timeOf: spread }],
+    ['inclusive time filters', { timeOf: spread, isInclusive: true, truncates: 'all' }],
     ['700 pins per second', { timeOf: bursts, truncates: 'all' }],
-    ['700 pins per second and inclusive bounds', { timeOf: (number) => toSecond(bursts(number)), isInclusive: true }],
-    ['one second that the filter subdivides', { timeOf: (number) => number % 1000, truncates: 'results' }],
-    ['one instant and a limit that can be raised', { timeOf: () => 0, overLimit: 'accept' }],
+    ['700 pins per second and inclusive time filters', { timeOf: (number) => toSecond(bursts(number)), isInclusive: true }],
+    ['all pins in one second, but millisecond time filters', { timeOf: (number) => number % 1000, truncates: 'results' }],
+    ['identical timestamps and no maximum page size', { timeOf: () => 0, overLimit: 'accept' }],
     ['pages of 100', { timeOf: spread, overLimit: 'cap', cap: 100 }],
     ['a count that is always one too high', { timeOf: spread, countOf: (matching) => matching + 1 }],
     ['a count that ignores the filter', { timeOf: spread, countOf: () => cids.length }],
-    ['a count of the page only', { timeOf: spread, countOf: (_, returned) => returned }]
+    ['a count that covers only the current page', { timeOf: spread, countOf: (_, returned) => returned }]
   ])('lists every pin from a service with %s', async (_, service) => {
     const { pins, received, count, requests } = await list({ ...service, order })
     expect([pins.length, received >= count]).toEqual([cids.length, true])
@@ -85,9 +85,9 @@ describe.each(['newest', 'oldest', 'none'] as const)('with results in sort order
 })
 
 it.each<[string, Service, number]>([
-  ['more pins in one instant than fit a page', { timeOf: () => 0 }, 1000],
-  ['an overfull second and inclusive bounds', { timeOf: () => 0, isInclusive: true, truncates: 'all' }, 1000],
-  ['ignored bounds', { timeOf: spread, ignoresBounds: true }, 1000],
+  ['more than one page of pins with identical timestamps', { timeOf: () => 0 }, 1000],
+  ['more than one page of pins in one second, and inclusive time filters', { timeOf: () => 0, isInclusive: true, truncates: 'all' }, 1000],
+  ['no support for time filters', { timeOf: spread, ignoresBounds: true }, 1000],
   ['one pin that is counted but never listed', { timeOf: spread, countOf: (all) => all === 2500 ? 2501 : all }, 2500]
 ])('reports missing pins for a service with %s', async (_, service, expected) => {
   const { received, count, requests } = await list(service)

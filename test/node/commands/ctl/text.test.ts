@@ -1,4 +1,7 @@
-/** Tests the escaping of names in the text output of `ipfs-cluster-ctl`, and its output before a wait times out. */
+/**
+ * Tests that `ipfs-cluster-ctl` escapes names in its text output, and that `add --wait` prints the CID even if it times
+ * out.
+ */
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'

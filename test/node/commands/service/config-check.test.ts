@@ -50,7 +50,7 @@ test('reports no findings for a valid configuration and does not modify it', asy
   expect(await readFile(join(folder, 'service.json'), 'utf8')).toBe(before)
 })
 
-test('reports all findings with value and origin, errors first, and daemon fails with the same errors', async () => {
+test('lists errors before warnings, each with its value and source, and the daemon fails with the same errors', async () => {
   await edit(({ cluster }) => {
     Object.assign(cluster ?? {}, {
       dial_peer_timeout: 'soon',
@@ -157,7 +157,7 @@ test('warns if CLUSTER_SECRET differs from the secret in the file', async () => 
   expect(await check({ CLUSTER_SECRET: other })).toMatchObject({ code: 0, stdout: '' })
 })
 
-test('reports the state of a Go peer as an error unless --resync is given', async () => {
+test('reports an error if the folder contains the datastore of a Go peer, unless --resync is given', async () => {
   await mkdir(join(folder, 'pebble'))
   await writeFile(join(folder, 'pebble/CURRENT'), '')
   const found = await check()
@@ -192,8 +192,8 @@ test('reports an address in use, unless a peer is running in the folder', async 
   })
 })
 
-test('warns about each API that listens beyond loopback without credentials', async () => {
-  // While the folder is locked, the check does not open the listeners.
+test('warns about each API that listens on a non-loopback address without credentials', async () => {
+  // Lock the folder, so that `config check` does not try to bind these addresses.
   const lock = await lockFolder(folder)
   onTestFinished(lock.release)
   const warned = async (address: string, env: Readonly<Record<string, string>> = {}): Promise<readonly string[]> =>

@@ -12,7 +12,7 @@ import { decodeJoinLink } from '../../../../src/join/join-link.ts'
 import { end, freePort, programPath, run } from '../../../processes.ts'
 
 const root = join(import.meta.dirname, '../../../..')
-const patience = { timeout: 30_000, interval: 100 }
+const waitOptions = { timeout: 30_000, interval: 100 }
 const secret = 'c0ffee'.repeat(10) + 'c0fe'
 
 let home = ''
@@ -95,19 +95,19 @@ function launch (
   const exited = once(child, 'close').then(([code]) => code as number | null)
   return { child, log: () => log, exited }
 }
-const shows = async (daemon: Daemon, text: string | RegExp): Promise<void> => {
+const waitForLog = async (daemon: Daemon, text: string | RegExp): Promise<void> => {
   await vi.waitFor(() => {
     expect(daemon.log()).toMatch(text)
-  }, patience)
+  }, waitOptions)
 }
 const ready = '** IPFS Cluster is READY **'
 
 describe('a daemon', () => {
-  test('logs the lines that scripts rely on, restarts after a kill and stops on a signal', async () => {
+  test('logs the lines that scripts rely on, restarts after SIGKILL, and exits cleanly on SIGTERM', async () => {
     const peer = await makePeer('alpha')
     const daemon = launch(peer)
-    await shows(daemon, ready)
-    await shows(daemon, /PINSVCAPI \(HTTP\): \/ip4\/127\.0\.0\.1\/tcp\/\d+\n/)
+    await waitForLog(daemon, ready)
+    await waitForLog(daemon, /PINSVCAPI \(HTTP\): \/ip4\/127\.0\.0\.1\/tcp\/\d+\n/)
     for (const marker of [
       `IPFS Cluster v1.1.6+pinswarm.`,
       ' listening on:',
@@ -128,7 +128,7 @@ describe('a daemon', () => {
     await daemon.exited
     expect(await readdir(peer.folder)).toContain('cluster.lock')
     const again = launch(peer)
-    await shows(again, ready)
+    await waitForLog(again, ready)
     again.child.kill('SIGTERM')
     expect(await again.exited).toBe(0)
     expect(await readdir(peer.folder)).not.toContain('cluster.lock')
@@ -138,27 +138,27 @@ describe('a daemon', () => {
   test('writes the peerstore on shutdown and uses it to reconnect after a restart', async () => {
     const [alpha, beta] = [await makePeer('alpha'), await makePeer('beta')]
     const first = launch(alpha)
-    await shows(first, ready)
+    await waitForLog(first, ready)
     const second = launch(beta, ['daemon', '--bootstrap', alpha.swarm])
     const members = async (peer: Peer): Promise<number> =>
       (await (await fetch(`${peer.url}/id`)).json() as { cluster_peers: string[] }).cluster_peers.length
     await vi.waitFor(async () => {
       expect([await members(alpha), await members(beta)]).toEqual([2, 2])
-    }, patience)
+    }, waitOptions)
     second.child.kill('SIGINT')
     expect(await second.exited).toBe(0)
     expect(await readFile(join(beta.folder, 'peerstore'), 'utf8')).toContain(`${alpha.swarm}\n`)
     const third = launch(beta)
-    await shows(third, ready)
+    await waitForLog(third, ready)
     await vi.waitFor(async () => {
       expect(await members(beta)).toBe(2)
-    }, patience)
+    }, waitOptions)
   })
 
   test('exits immediately on a second signal', async () => {
     const peer = await makePeer('alpha')
     const daemon = launch(peer)
-    await shows(daemon, ready)
+    await waitForLog(daemon, ready)
     // Send two different signals, because identical pending signals are merged.
     daemon.child.kill('SIGINT')
     daemon.child.kill('SIGTERM')
@@ -169,11 +169,11 @@ describe('a daemon', () => {
   test('rejects a peer with a different secret, logging one line on each side', async () => {
     const [alpha, beta] = [await makePeer('alpha'), await makePeer('beta', { CLUSTER_SECRET: '11'.repeat(32) })]
     const first = launch(alpha)
-    await shows(first, ready)
+    await waitForLog(first, ready)
     const second = launch(beta, ['daemon', '-j', alpha.swarm])
-    await shows(second, /different cluster secret\?/)
-    await shows(second, /bootstrap to .* failed/)
-    await shows(first, /different cluster secret\?/)
+    await waitForLog(second, /different cluster secret\?/)
+    await waitForLog(second, /bootstrap to .* failed/)
+    await waitForLog(first, /different cluster secret\?/)
     expect((await (await fetch(`${beta.url}/id`)).json() as { cluster_peers: string[] }).cluster_peers).toHaveLength(1)
     for (const { log } of [first, second]) expect(log().match(/refused: different cluster secret\?/g)).toHaveLength(1)
     const peersAt = async ({ url }: Peer) =>
@@ -192,10 +192,10 @@ describe('a daemon', () => {
     const port = await freePort()
     const peer = await makePeer('alpha', { CLUSTER_IPFSHTTP_NODEMULTIADDRESS: `/ip4/127.0.0.1/tcp/${port}` }, [])
     const daemon = launch(peer)
-    await shows(daemon, 'waiting for IPFS, which does not answer')
+    await waitForLog(daemon, 'waiting for IPFS, which does not answer')
     await vi.waitFor(async () => {
       expect((await (await fetch(`${peer.url}/id`)).json() as { ipfs: { error: string } }).ipfs.error).not.toBe('')
-    }, patience)
+    }, waitOptions)
     expect((await fetch(`${peer.url}/allocations`)).status).toBeLessThan(300)
     expect(daemon.log()).not.toContain(ready)
     const kubo = createServer((request, response) => {
@@ -209,7 +209,7 @@ describe('a daemon', () => {
         )
       )
     }).listen(port, '127.0.0.1')
-    await shows(daemon, ready)
+    await waitForLog(daemon, ready)
     kubo.closeAllConnections()
     kubo.close()
     daemon.child.kill('SIGTERM')
@@ -254,7 +254,7 @@ describe('a daemon', () => {
     )
     await writeFile(path, text)
     const daemon = launch(peer, ['daemon', '--upgrade'])
-    await shows(daemon, ready)
+    await waitForLog(daemon, ready)
     for (const warning of [
       'cluster.colour is not a known key',
       'observations.tracing.jaeger_agent_endpoint has no effect: traces go to otlp_endpoint',
@@ -278,7 +278,7 @@ describe('a daemon', () => {
     expect(refused.log()).toContain('error loading configurations: source: unsuccessful request (404): not here')
     await run('ipfs-cluster-service', ['init', '-f', `${base}/here`], { env: peer.env })
     const daemon = launch(peer)
-    await shows(daemon, ready)
+    await waitForLog(daemon, ready)
     expect(await readFile(join(peer.folder, 'service.json'), 'utf8')).toBe(`{\n  "source": "${base}/here"\n}`)
     server.closeAllConnections()
     server.close()
@@ -300,8 +300,8 @@ describe('npm start', () => {
     }
     const [plain = ''] = env.CLUSTER_LISTENMULTIADDRESS.split(',')
     const start = launch({ env }, [], 'start')
-    await shows(start, /is ready/)
-    await shows(start, /A second peer.*invite/)
+    await waitForLog(start, /is ready/)
+    await waitForLog(start, /A second peer.*invite/)
     for (const text of [
       `${plain}/p2p/12D3Koo`,
       env.CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS.replace('/ip4/', 'http://').replace('/tcp/', ':'),

@@ -1,4 +1,4 @@
-/** `ipfs-cluster-service identity new`. */
+/** Tests `ipfs-cluster-service identity new`. */
 import { cp, mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

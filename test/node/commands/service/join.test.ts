@@ -25,11 +25,11 @@ afterEach(async () => {
   await rm(home, { recursive: true, force: true })
 })
 
-interface Given {
+interface RunOptions {
   readonly env?: Readonly<Record<string, string>>
   readonly stdin?: string
 }
-const service = async (name: string, args: readonly string[], { env, stdin }: Given = {}): Promise<RunInside> =>
+const service = async (name: string, args: readonly string[], { env, stdin }: RunOptions = {}): Promise<RunInside> =>
   await runInside(runService, args, { env: { IPFS_CLUSTER_PATH: join(home, name), ...env }, stdin })
 const configOf = async (name: string) =>
   JSON.parse(await readFile(join(home, name, 'service.json'), 'utf8')) as {
@@ -83,29 +83,29 @@ describe('join', () => {
   test('lists the changes to an existing peer, applies them after confirmation and keeps a backup', async () => {
     await withPin('b')
     const before = await readFile(join(home, 'b/service.json'), 'utf8')
-    const asked = await service('b', ['join', member], { stdin: `${secret}\nn\n` })
-    expect(asked.code).toBe(1)
+    const declined = await service('b', ['join', member], { stdin: `${secret}\nn\n` })
+    expect(declined.code).toBe(1)
     for (const text of ['cluster.secret\n', member, 'Pins in it: 1', 'nothing was changed']) {
-      expect(asked.stderr).toContain(text)
+      expect(declined.stderr).toContain(text)
     }
-    expect(asked.stdout).toMatch(/Continue\? \[y\/n\]: $/)
+    expect(declined.stdout).toMatch(/Continue\? \[y\/n\]: $/)
     expect(await readFile(join(home, 'b/service.json'), 'utf8')).toBe(before)
 
     const done = await service('b', ['join'], { stdin: `${member}\n${secret}\ny\n` })
     expect(done.code, done.stderr).toBe(0)
     expect(done.stdout + done.stderr).not.toContain(secret)
     expect(await configOf('b')).toMatchObject({ cluster: { secret }, datastore: { leveldb: { folder: 'leveldb-2' } } })
-    const aside = join(home, 'b/before-join-1')
-    expect((await readdir(aside)).toSorted()).toEqual(['peerstore', 'pins.json', 'service.json'])
-    expect(await readFile(join(aside, 'service.json'), 'utf8')).toBe(before)
-    if (process.platform !== 'win32') expect((await stat(join(aside, 'service.json'))).mode & 0o077).toBe(0)
-    expect(await readFile(join(aside, 'pins.json'), 'utf8')).toContain(cid)
+    const backup = join(home, 'b/before-join-1')
+    expect((await readdir(backup)).toSorted()).toEqual(['peerstore', 'pins.json', 'service.json'])
+    expect(await readFile(join(backup, 'service.json'), 'utf8')).toBe(before)
+    if (process.platform !== 'win32') expect((await stat(join(backup, 'service.json'))).mode & 0o077).toBe(0)
+    expect(await readFile(join(backup, 'pins.json'), 'utf8')).toContain(cid)
     // The new pinset is empty, and the old store is intact.
     expect((await service('b', ['state', 'export'])).stdout).toBe('')
     expect((await service('b', ['state', 'export'], { env: { CLUSTER_LEVELDB_FOLDER: 'leveldb' } })).stdout).toContain(
       cid
     )
-    // The pins of the original cluster are still on record after a second join.
+    // After a second join, `--drop-pins` still knows about the pins of the original cluster.
     expect((await service('b', ['join', '--yes', '--cluster-name', 'third', member], { stdin: secret })).code).toBe(0)
     expect((await service('b', ['join', '--drop-pins'])).stderr).toContain('gives up the content of the former pins')
   })
@@ -139,7 +139,7 @@ describe('join', () => {
     expect(await readdir(home)).toEqual([])
   })
 
-  test('warns about environment variables that would override the new membership, and does not start the peer while they are set', async () => {
+  test('warns about environment variables that override the new cluster settings, and does not start the peer', async () => {
     const env = { CLUSTER_SECRET: 'ab'.repeat(32) }
     expect((await service('b', ['join', member], { stdin: secret, env })).stderr).toMatch(
       /stronger than service\.json at the next start: CLUSTER_SECRET\./
@@ -164,7 +164,7 @@ describe('two previously separate peers', () => {
     )
   })
 
-  test('form one cluster after a join, at every start and without flags', async () => {
+  test('form one cluster after a join, and reconnect after each restart without flags', async () => {
     const peers = new Map<string, { readonly env: Record<string, string>, readonly url: string }>()
     for (const name of ['a', 'b']) {
       const rest = await freePort()

@@ -19,7 +19,7 @@ import { testPeer } from '../../../contract/values.ts'
 import type { PeerProcess, PeerSettings } from '../../../processes.ts'
 import { createPeerProcess, editConfig } from '../../../processes.ts'
 
-const patience = { timeout: 30_000, interval: 50 }
+const waitOptions = { timeout: 30_000, interval: 50 }
 
 async function create (settings: Omit<PeerSettings, 'ipfs'>): Promise<PeerProcess & { readonly id: string }> {
   const peer = await createPeerProcess({ ...settings, ipfs: 'helia' })
@@ -35,10 +35,10 @@ const fileOf = ({ folder }: PeerProcess): string => join(folder, 'service.json')
 const trustOnly = async (peer: PeerProcess, ...ids: readonly string[]): Promise<void> => {
   await editConfig(peer, 'consensus.crdt', { trusted_peers: ids })
 }
-const logs = async (peer: PeerProcess, text: string | RegExp): Promise<void> => {
+const waitForLog = async (peer: PeerProcess, text: string | RegExp): Promise<void> => {
   await vi.waitFor(() => {
     expect(peer.log()).toMatch(text)
-  }, patience)
+  }, waitOptions)
 }
 
 test('reloads trusted peers: syncs the pins of a newly trusted peer, and ignores its new pins after trust is removed', async () => {
@@ -56,18 +56,18 @@ test('reloads trusted peers: syncs the pins of a newly trusted peer, and ignores
   const has = async (cid: string): Promise<boolean> =>
     (await call(alpha.base, 'GET', `/allocations/${cid}`)).status === 200
   /** Waits until alpha receives a new ping from beta, which implies that beta's earlier messages have arrived. */
-  const heard = async (): Promise<void> => {
+  const waitForPing = async (): Promise<void> => {
     const since = Date.now()
     await vi.waitFor(async () => {
       const pings = JSON.parse((await call(alpha.base, 'GET', '/monitor/metrics/ping')).body) as ReadonlyArray<
         { peer: string, received_at: number }
       >
       expect((pings.find(({ peer }) => peer === beta.id)?.received_at ?? 0) / 1e6).toBeGreaterThan(since + 1100)
-    }, patience)
+    }, waitOptions)
   }
 
   const first = await pin()
-  await heard()
+  await waitForPing()
   expect(await has(first)).toBe(false)
   await trustOnly(alpha, beta.id)
   process.kill(alpha.pid(), 'SIGHUP')
@@ -78,22 +78,22 @@ test('reloads trusted peers: syncs the pins of a newly trusted peer, and ignores
 
   const good = await readFile(fileOf(alpha))
   await writeFile(fileOf(alpha), '{')
-  await logs(alpha, /everything stays as it was: service\.json: not valid JSON/)
+  await waitForLog(alpha, /everything stays as it was: service\.json: not valid JSON/)
   await writeFile(fileOf(alpha), good)
   await trustOnly(alpha, 'nobody')
-  await logs(alpha, /everything stays as it was: consensus\.crdt\.trusted_peers: "nobody" is not a peer ID/)
+  await waitForLog(alpha, /everything stays as it was: consensus\.crdt\.trusted_peers: "nobody" is not a peer ID/)
   const second = await pin()
   await vi.waitFor(async () => {
     expect(await has(second)).toBe(true)
-  }, patience)
+  }, waitOptions)
 
   // Send no SIGHUP: the peer detects the file change itself.
   await editConfig(alpha, 'cluster', { replication_factor_min: 1, replication_factor_max: 2 })
   await trustOnly(alpha)
-  await logs(alpha, `consensus.crdt.trusted_peers: not trusted any more: ${beta.id}`)
-  await logs(alpha, /counts from the next start on: cluster\.replication_factor_min, cluster\.replication_factor_max/)
+  await waitForLog(alpha, `consensus.crdt.trusted_peers: not trusted any more: ${beta.id}`)
+  await waitForLog(alpha, /counts from the next start on: cluster\.replication_factor_min, cluster\.replication_factor_max/)
   const third = await pin()
-  await heard()
+  await waitForPing()
   expect([await has(first), await has(second), await has(third)]).toEqual([true, true, false])
   const status = JSON.parse((await call(beta.base, 'GET', `/pins/${first}`)).body) as {
     peer_map: Record<string, unknown>
@@ -109,29 +109,29 @@ test('reloads API credentials, and logs an environment variable that overrides t
     secret: randomBytes(32).toString('hex'),
     env: { CLUSTER_CRDT_TRUSTEDPEERS: trusted }
   })
-  const login = async (credentials: Readonly<Record<string, string>> | null): Promise<void> => {
+  const setCredentials = async (credentials: Readonly<Record<string, string>> | null): Promise<void> => {
     await editConfig(peer, 'api.pinsvcapi', { basic_auth_credentials: credentials })
   }
-  await login({ ana: 'first-word' })
+  await setCredentials({ ana: 'first-word' })
   await peer.start()
   const [, port] = /PINSVCAPI.*\/tcp\/(\d+)/.exec(peer.log()) ?? []
   const statusWith = async (password: string): Promise<number> =>
     (await fetch(`http://127.0.0.1:${port}/pins`, { headers: { Authorization: `Basic ${btoa(`ana:${password}`)}` } }))
       .status
   expect([await statusWith('first-word'), await statusWith('second-word')]).toEqual([200, 401])
-  await login({ ana: 'second-word' })
+  await setCredentials({ ana: 'second-word' })
   process.kill(peer.pid(), 'SIGHUP')
   await vi.waitFor(async () => {
     expect([await statusWith('first-word'), await statusWith('second-word')]).toEqual([401, 200])
-  }, patience)
-  await logs(peer, 'CLUSTER_CRDT_TRUSTEDPEERS is set')
-  await login(null)
-  await logs(peer, /counts from the next start on: api\.pinsvcapi\.basic_auth_credentials/)
+  }, waitOptions)
+  await waitForLog(peer, 'CLUSTER_CRDT_TRUSTEDPEERS is set')
+  await setCredentials(null)
+  await waitForLog(peer, /counts from the next start on: api\.pinsvcapi\.basic_auth_credentials/)
   expect([await statusWith('second-word'), (await fetch(`http://127.0.0.1:${port}/pins`)).status]).toEqual([200, 401])
   expect(peer.log()).not.toContain('-word')
 })
 
-test('the file version changes when the permissions change', async () => {
+test('fileVersion changes when only the file permissions change', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-reload-'))
   onTestFinished(async () => {
     await rm(folder, { recursive: true, force: true })
@@ -162,7 +162,7 @@ test('stopping the reloader does not wait for an unresponsive configuration sour
   const peer = {
     config: defaultConfig({ peername: 'a', secret: '', ipfs: 'helia' }),
     reconfigure: () => {
-      throw new Error('there was nothing to take over')
+      throw new Error('unexpected reconfigure call')
     }
   }
   const reloader = new Reloader({
@@ -194,9 +194,9 @@ test('logs only the trusted peers that were added or removed, and lists at most 
   const peer = {
     config: withTrusted(2999),
     reconfigure: (next: Config) => {
-      const taken = reloadConfig(peer.config, next)
-      peer.config = taken.config
-      return taken
+      const reloaded = reloadConfig(peer.config, next)
+      peer.config = reloaded.config
+      return reloaded
     }
   }
   let trusted = 3000
