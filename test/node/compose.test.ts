@@ -23,7 +23,7 @@ async function spyOnBatches (path: string) {
 }
 
 it.each([[true, {}], [false, { sync: false }], [false, { leveldbOptions: { no_sync: true } }]] as const)(
-  'pins are fsynced: %s, for %o',
+  'the fsync option of pin writes is %s with the LevelDB settings %o',
   async (expected, leveldb) => {
     const path = await mkdtemp(join(tmpdir(), 'pinswarm-compose-'))
     onTestFinished(() => rm(path, { recursive: true, force: true }))

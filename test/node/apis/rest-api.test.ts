@@ -75,7 +75,7 @@ describe('misbehaving clients', () => {
     }
     const isResponsive = async (): Promise<boolean> =>
       (await ask(where, false, { method: 'GET', path: '/version' })).status === 200
-    return { cluster, open, answers: isResponsive }
+    return { cluster, open, isResponsive }
   }
   const endpointsWithBodies = [
     ['POST', '/peers'],
@@ -85,7 +85,7 @@ describe('misbehaving clients', () => {
   ] as const
 
   test('responds to a client that half-closes the connection after its request', async () => {
-    const { cluster, open, answers } = await serve()
+    const { cluster, open, isResponsive } = await serve()
     for (
       const [head, status] of [
         ['GET /version', 200],
@@ -108,11 +108,11 @@ describe('misbehaving clients', () => {
     )
     expect(await text(socket)).toMatch(/^HTTP\/1\.1 200 [^]*"name":"a\.txt"/)
     expect(cluster.pinset.size).toBe(1)
-    expect(await answers()).toBe(true)
+    expect(await isResponsive()).toBe(true)
   })
 
   test('changes nothing if the client disconnects in the middle of a request', async () => {
-    const { cluster, open, answers } = await serve()
+    const { cluster, open, isResponsive } = await serve()
     for (const [method, path] of endpointsWithBodies.slice(0, 3)) {
       for (const framing of ['Content-Length: 100000', 'Transfer-Encoding: chunked']) {
         for (const end of ['end', 'destroy'] as const) {
@@ -139,7 +139,7 @@ describe('misbehaving clients', () => {
       expect(await text(socket), half).toMatch(/^(?:HTTP\/1\.1 400 [^]*)?$/)
     }
     expect(cluster.pinset.size).toBe(0)
-    expect(await answers()).toBe(true)
+    expect(await isResponsive()).toBe(true)
   })
 
   test('removes the event listeners when a client disconnects from the event stream', async () => {
@@ -157,7 +157,7 @@ describe('misbehaving clients', () => {
   })
 
   test('rejects invalid HTTP and oversized headers', async () => {
-    const { cluster, open, answers } = await serve()
+    const { cluster, open, isResponsive } = await serve()
     const bad: ReadonlyArray<readonly [string, number]> = [
       [`GET /pins?x=${'y'.repeat(140_000)} HTTP/1.1\r\nHost: x\r\n\r\n`, 431],
       [`POST /pins/${cid} HTTP/1.1\r\nHost: x\r\nX: ${'y'.repeat(9000)}\r\n\r\n`, 431],
@@ -173,6 +173,6 @@ describe('misbehaving clients', () => {
       expect(await text(socket), JSON.stringify(head.slice(0, 80))).toMatch(new RegExp(`^HTTP/1\\.1 ${status} `))
     }
     expect(cluster.pinset.size).toBe(0)
-    expect(await answers()).toBe(true)
+    expect(await isResponsive()).toBe(true)
   })
 })

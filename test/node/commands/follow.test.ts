@@ -178,7 +178,7 @@ describe('a follower', () => {
   const launchAs = (
     name: string,
     ...args: readonly string[]
-  ): { readonly stop: () => Promise<void>, readonly log: () => string, readonly hangUp: () => void } => {
+  ): { readonly stop: () => Promise<void>, readonly log: () => string, readonly sendSighup: () => void } => {
     const child = spawn(process.execPath, [programPath('ipfs-cluster-follow'), '-c', folder(), name, 'run', ...args], {
       env: { ...process.env, ...settings },
       stdio: ['ignore', 'pipe', 'pipe']
@@ -195,7 +195,7 @@ describe('a follower', () => {
         await end(child)
       },
       log: () => log,
-      hangUp: () => {
+      sendSighup: () => {
         child.kill('SIGHUP')
       }
     }
@@ -257,7 +257,7 @@ describe('a follower', () => {
     async () => {
       const document = JSON.parse(served ?? '') as Readonly<Record<string, object>>
       served = JSON.stringify({ ...document, ipfs_connector: { helia: {} } })
-      const { stop, log, hangUp } = launchAs('bees', '--init', `${url}/service.json`)
+      const { stop, log, sendSighup } = launchAs('bees', '--init', `${url}/service.json`)
       await vi.waitFor(() => {
         expect(log()).toMatch(/^Using the embedded store/m)
       }, waitOptions)
@@ -269,7 +269,7 @@ describe('a follower', () => {
         ipfs_connector: { helia: {} },
         consensus: { crdt: { ...(document['consensus'] as { crdt: object }).crdt, trusted_peers: [] } }
       })
-      hangUp()
+      sendSighup()
       await vi.waitFor(() => {
         expect(log()).toContain('consensus.crdt.trusted_peers: not trusted any more: 12D3')
       }, waitOptions)

@@ -237,28 +237,28 @@ describe('the connection status printed by join', () => {
       clock,
       tell: (text) => messages.push(text)
     })
-    return { told: messages, clock, done }
+    return { messages, clock, done }
   }
 
   test('lists the attempted addresses and hints once if no peer is reachable, and reports a later connection', async () => {
     const members = [member(1), member(2, 'it has another cluster secret')]
-    const { told, clock, done } = report('203.0.113.1', members)
+    const { messages, clock, done } = report('203.0.113.1', members)
     await clock.advance(19_000)
-    expect(told).toEqual([])
+    expect(messages).toEqual([])
     await clock.advance(60_000)
-    expect(told).toEqual([
+    expect(messages).toEqual([
       expect.stringMatching(
         /^No peer was reached[^]*\/ip4\/203\.0\.113\.1\/tcp\/9096\n[^]*another cluster secret[^]*firewall/
       )
     ])
-    expect(told[0]).not.toContain('announce_multiaddress')
+    expect(messages[0]).not.toContain('announce_multiaddress')
     for (const number of [3, 4]) {
       members.push(member(number))
       await clock.advance(1000)
     }
     await clock.advance(1000)
     await done
-    expect(told.slice(1)).toEqual(['Connected to 2 peers.\n'])
+    expect(messages.slice(1)).toEqual(['Connected to 2 peers.\n'])
   })
 
   test('is printed by a Raft peer that gives up after reaching no member', async () => {
@@ -274,9 +274,9 @@ describe('the connection status printed by join', () => {
   })
 
   test('is printed if the peer never becomes ready, and mentions private addresses', async () => {
-    const { told, clock } = report('10.1.2.3', undefined)
+    const { messages, clock } = report('10.1.2.3', undefined)
     await clock.advance(20_000)
-    expect(told).toEqual([expect.stringMatching(/not ready[^]*10\.1\.2\.3[^]*announce_multiaddress/)])
-    expect(told[0]).not.toContain('keeps trying')
+    expect(messages).toEqual([expect.stringMatching(/not ready[^]*10\.1\.2\.3[^]*announce_multiaddress/)])
+    expect(messages[0]).not.toContain('keeps trying')
   })
 })

@@ -73,8 +73,8 @@ const formats: readonly Format[] = [
     text: identityText(identity).replace('{', '{ "note": "Büro",'),
     read: inFile('identity-of.json', async (path) => (await loadIdentity(path, {}))?.peerId.toString())
   },
-  { name: 'pins, one a line', text: `${pin('Zürich')}\n${pin('Öland')}\n`, read: inFile('pins.json', imported) },
-  { name: 'pins, a list', text: `[\n  ${pin('Zürich')},\n  ${pin('Öland')}\n]\n`, read: inFile('pins.json', imported) },
+  { name: 'pins as JSON lines', text: `${pin('Zürich')}\n${pin('Öland')}\n`, read: inFile('pins.json', imported) },
+  { name: 'pins as a JSON array', text: `[\n  ${pin('Zürich')},\n  ${pin('Öland')}\n]\n`, read: inFile('pins.json', imported) },
   {
     name: 'tokens.json',
     text: encodeTokens([record]),

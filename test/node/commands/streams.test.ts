@@ -17,8 +17,8 @@ test.runIf(existsSync(full))('a command reports the error and fails if stdout is
     stdio: ['ignore', stdout, 'pipe']
   })
   closeSync(stdout)
-  const [said, [code]] = await Promise.all([text(child.stderr ?? Readable.from([])), once(child, 'exit')])
-  expect([said, code]).toEqual(['what is printed cannot be written: ENOSPC: no space left on device, write\n', 1])
+  const [stderr, [code]] = await Promise.all([text(child.stderr ?? Readable.from([])), once(child, 'exit')])
+  expect([stderr, code]).toEqual(['what is printed cannot be written: ENOSPC: no space left on device, write\n', 1])
 })
 
 test.runIf(existsSync(full))('a follower continues starting if stdout is on a full disk', async () => {
@@ -27,7 +27,7 @@ test.runIf(existsSync(full))('a follower continues starting if stdout is on a fu
     await rm(folder, { recursive: true, force: true })
   })
   await mkdir(join(folder, 'cows'))
-  // Nothing listens on this port, so the follower exits right after starting.
+  // Nothing listens at the configuration URL, so the follower exits right after starting.
   await writeFile(join(folder, 'cows/service.json'), '{"source":"http://127.0.0.1:1/"}')
   const log = openSync(full, 'w')
   const child = spawn(process.execPath, [programPath('ipfs-cluster-follow'), 'cows', 'run', '--ipfs', 'helia'], {

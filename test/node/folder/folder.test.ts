@@ -21,7 +21,7 @@ afterEach(async () => {
   await rm(join(folder.path, '..'), { recursive: true, force: true })
 })
 
-test('the folder is private, and its saved configuration loads with environment overrides', async () => {
+test('creates a folder with owner-only permissions, and loads its configuration with environment overrides', async () => {
   expect((await stat(folder.path)).mode & 0o777).toBe(0o700)
   await saveConfig(folder, config)
   await writeFile(folder.identity, identityText(await createIdentity()))
@@ -33,7 +33,7 @@ test('the folder is private, and its saved configuration loads with environment 
   expect(defaultFolder({ HOME: '/home/u' })).toBe('/home/u/.ipfs-cluster')
 })
 
-test('loading a folder names the missing file', async () => {
+test('loading an incomplete folder fails with an error that names the missing file', async () => {
   await expect(loadFolder(folder, {}, log)).rejects.toThrow(`open ${folder.config}: no such file or directory`)
   await saveConfig(folder, config)
   await expect(loadFolder(folder, {}, log)).rejects.toThrow(`open ${folder.identity}: no such file or directory`)

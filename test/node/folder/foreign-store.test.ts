@@ -27,7 +27,7 @@ const names = async (): Promise<readonly string[]> => (await readdir(folder)).to
 const peer = async (resync: boolean): Promise<NodePeer> =>
   await createNodePeer({ folder, restApi: false, environment: quiet, resync })
 
-/** A file that each storage engine creates on first use. */
+/** Each storage engine of the Go implementation, with its folder and a file that it creates on first use. */
 const engines: ReadonlyArray<readonly [engine: string, path: string, file: string]> = [
   ['pebble', 'pebble', 'MANIFEST-000001'],
   ['badger3', 'badger3', '000001.vlog'],
@@ -46,11 +46,11 @@ test('rejects the store of each Go engine with migration instructions, and leave
     )
     const refused = await service(['state', 'export'])
     expect([refused.code, refused.stdout.toString()], engine).toEqual([1, ''])
-    for (const way of [
+    for (const instruction of [
       '`ipfs-cluster-service state export -f pins.json` with the Go program',
       '`ipfs-cluster-service state import pins.json`',
       '`ipfs-cluster-service daemon --resync`'
-    ]) expect(refused.stderr).toContain(way)
+    ]) expect(refused.stderr).toContain(instruction)
     expect((await service(['state', 'crdt', 'info'])).code).toBe(1)
     expect((await service(['state', 'import', '-f'], '{"cid":"x"}')).code).toBe(1)
     expect(await names(), engine).toEqual(before)
@@ -104,7 +104,7 @@ async function writeGoLevel (): Promise<void> {
   await store.close()
 }
 
-test("a Go peer's LevelDB is rejected, moved aside by an import or resync, and kept if the import fails", async () => {
+test("a Go peer's LevelDB is rejected at startup, and is moved to a backup only by a successful import or a resync", async () => {
   expect((await service(['init', '--ipfs', 'helia'])).code).toBe(0)
   await writeGoLevel()
   await expect((await peer(false)).start()).rejects.toThrow('another IPFS Cluster program')
@@ -128,7 +128,7 @@ test("a Go peer's LevelDB is rejected, moved aside by an import or resync, and k
 
 test("an interrupted import does not replace a Go peer's state with an empty pinset", async () => {
   expect((await service(['init', '--ipfs', 'helia'])).code).toBe(0)
-  const cutOff = async (place: string): Promise<void> => {
+  const interruptImport = async (storeFolder: string): Promise<void> => {
     const program = spawn(process.execPath, [
       programPath('ipfs-cluster-service'),
       '-c',
@@ -139,20 +139,20 @@ test("an interrupted import does not replace a Go peer's state with an empty pin
     ], { env: { ...process.env, ...quiet }, stdio: ['pipe', 'ignore', 'ignore'] })
     program.stdin.write(pin)
     await vi.waitFor(async () => {
-      expect(await readdir(join(folder, place, 'new'))).toContain('CURRENT')
+      expect(await readdir(join(folder, storeFolder, 'new'))).toContain('CURRENT')
     }, { timeout: 30_000 })
     await end(program, 'SIGINT')
   }
   await mkdir(join(folder, 'pebble'))
   await writeFile(join(folder, 'pebble/MANIFEST-000001'), '')
-  await cutOff('leveldb')
+  await interruptImport('leveldb')
   await expect((await peer(false)).start()).rejects.toThrow(
     `${join(folder, 'pebble')} holds the state of a Go peer (pebble)`
   )
   await rm(join(folder, 'pebble'), { recursive: true })
   await rm(join(folder, 'leveldb'), { recursive: true })
   await writeGoLevel()
-  await cutOff('leveldb.new')
+  await interruptImport('leveldb.new')
   await expect((await peer(false)).start()).rejects.toThrow('another IPFS Cluster program')
   expect((await service(['state', 'import', '-f'], pin)).code).toBe(0)
   expect((await service(['state', 'export'])).stdout.toString()).toContain('"name":"x"')

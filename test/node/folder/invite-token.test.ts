@@ -43,7 +43,7 @@ test('the invite token is shown only on a private terminal, and only if the API 
     expect(await shownToken({ folder, outIsPrivate }, config)).toBeUndefined()
   }
   const { restapi } = config.api
-  if (restapi === undefined) throw new Error('no API by default')
+  if (restapi === undefined) throw new Error('the default configuration has no restapi section')
   expect(
     await shownToken(
       { folder, outIsPrivate: true },

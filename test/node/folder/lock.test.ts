@@ -62,7 +62,7 @@ test('a lock file that is empty, invalid or names a reused process ID counts as 
   expect(await readdir(folder)).toEqual([])
 })
 
-test('if the lock file has no start time, a process that started after the file was written is not its owner', async () => {
+test('a lock file without a start time is stale if the process with its PID is newer than the file', async () => {
   const path = join(folder, 'cluster.lock')
   const other = spawn(process.execPath, ['-e', 'setInterval(() => {}, 1000)'])
   onTestFinished(() => {
@@ -76,7 +76,7 @@ test('if the lock file has no start time, a process that started after the file 
 })
 
 test.runIf(hasNamespaces)(
-  'a lock from an earlier boot is stale, even if /proc hides the process that reuses the recorded process ID',
+  'a lock from an earlier boot is stale, even if its PID belongs to a process that is hidden in /proc',
   () => {
     const path = join(folder, 'cluster.lock')
     const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()

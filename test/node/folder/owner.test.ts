@@ -1,4 +1,4 @@
-/** Tests that a service can use the files that root creates in its folder. */
+/** Tests that files created by root get the owner of the folder, so that an unprivileged daemon can still use them. */
 import { chown, readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -32,6 +32,6 @@ test.skipIf(process.getuid?.() !== 0)('new files get the owner of the folder [as
     await expectOwner(args.join(' '))
   }
   const lock = await lockFolder(folder)
-  await expectOwner('the lock')
+  await expectOwner('taking the lock')
   await lock.release()
 })

@@ -112,7 +112,8 @@ test('daemon reports a port that is in use and suggests --randomports, which rep
     `Another program has the port of /ip4/127.0.0.1/udp/${port}/webrtc-direct (cluster.listen_multiaddress)`
   )
   expect(refused.stderr).toContain('daemon --randomports')
-  // A port set by an environment variable cannot be replaced, so startup fails again, but the file is updated.
+  // Startup fails again, because `--randomports` cannot replace a port that is set by an environment variable. The
+  // ports in service.json are still replaced.
   const again = await runInside(runService, ['daemon', '--randomports'], {
     env: { ...own, CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: `/ip4/127.0.0.1/tcp/${await takeTcp()}` }
   })

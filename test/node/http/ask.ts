@@ -13,13 +13,13 @@ const lower = (pairs: ReadonlyArray<readonly [string, string]>): TestResponse['h
 
 /** Sends a request and returns the response. For an endless response, returns only the first chunk. */
 export async function ask (
-  where: RequestOptions,
+  target: RequestOptions,
   isSecure: boolean,
   { method, path, headers, body, isEndless = false }: TestRequest,
   signal?: AbortSignal
 ): Promise<TestResponse> {
   const outgoing = (isSecure ? secureRequest : request)({
-    ...where,
+    ...target,
     method,
     path,
     headers: { ...headers, ...method === 'POST' && body === undefined ? { 'content-length': '0' } : {} },
@@ -29,15 +29,15 @@ export async function ask (
   })
   outgoing.end(body)
   const [incoming] = await once(outgoing, 'response') as [IncomingMessage]
-  const answer = (content: string): TestResponse => ({
+  const toResponse = (content: string): TestResponse => ({
     status: incoming.statusCode ?? 0,
     headers: lower(pairsOf(incoming.rawHeaders)),
     text: content,
     trailers: lower(pairsOf(incoming.rawTrailers))
   })
-  if (!isEndless || incoming.statusCode !== 200) return answer(await text(incoming))
+  if (!isEndless || incoming.statusCode !== 200) return toResponse(await text(incoming))
   const [chunk] = await once(incoming, 'data') as [Buffer]
   incoming.on('error', () => {})
   outgoing.destroy()
-  return answer(chunk.toString())
+  return toResponse(chunk.toString())
 }

@@ -33,7 +33,7 @@ test('delivers each event immediately, and ends the stream when the server stops
       expect(events).toHaveLength(count)
     })
   }
-  // If the stream did not end, the server would wait a minute for it.
+  // `stopTimeout` is one minute, so this call would hang if the event stream stayed open.
   await server.stop()
   await reading
   expect(cluster.listeners).toBe(0)
@@ -96,7 +96,7 @@ test('drops events for a client that does not read, and notifies it with events:
   })
   socket.pause()
   const before = process.memoryUsage().arrayBuffers
-  // Emit a few events per event loop turn, 30 MB in total.
+  // Emit 30 MB of events in total, 100 per event loop turn.
   for (let round = 0; round < 3_000; round++) {
     for (let count = 0; count < 100; count++) cluster.emitter.emit('pin:removed', cid)
     await new Promise((resolve) => setImmediate(resolve))

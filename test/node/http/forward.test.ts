@@ -125,20 +125,20 @@ test('streams the response while the upload is still in progress', async () => {
 })
 
 test('propagates a client disconnect to the upstream, and an upstream failure to the client', async () => {
-  const left = Promise.withResolvers<void>()
+  const upstreamClosed = Promise.withResolvers<void>()
   const port = await serve((incoming, outgoing) => {
     outgoing.write('first')
     if (incoming.url === '/break') {
       setImmediate(() => {
         outgoing.destroy()
       })
-    } else outgoing.on('close', left.resolve)
+    } else outgoing.on('close', upstreamClosed.resolve)
   })
   const outgoing = httpRequest({ host: '127.0.0.1', port, method: 'POST', path: '/wait' }).on('error', () => {})
   outgoing.end()
   const [incoming] = await once(outgoing, 'response') as [IncomingMessage]
   incoming.on('error', () => {})
   outgoing.destroy()
-  await left.promise
+  await upstreamClosed.promise
   await expect(call(port, 'POST', '/break')).rejects.toThrow()
 })

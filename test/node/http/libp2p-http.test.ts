@@ -153,18 +153,18 @@ test('retries a failed name lookup and caches a successful one', async () => {
 
 test('aborting one request does not cancel the name lookup that it shares with others', async () => {
   const { address } = await serve()
-  const { promise: named, resolve: name } = Promise.withResolvers<void>()
+  const { promise: lookupDone, resolve: name } = Promise.withResolvers<void>()
   const raw = await connectLibp2pHttp('/dnsaddr/api.example', undefined, async (_name, { signal } = {}) => {
-    await named
+    await lookupDone
     signal?.throwIfAborted()
     return [multiaddr(address)]
   })
   onTestFinished(() => raw.close())
   const first = new AbortController()
-  const given = expect(raw.open(first.signal)).rejects.toThrow('no more')
+  const aborted = expect(raw.open(first.signal)).rejects.toThrow('no more')
   const other = raw.open(new AbortController().signal)
   first.abort(new Error('no more'))
-  await given
+  await aborted
   name()
   const stream = await other
   stream.on('error', () => {}).destroy(new Error('enough'))

@@ -1,6 +1,6 @@
 /**
- * A mock reverse proxy that handles uploads like nginx: it buffers the whole upload unless configured otherwise, and
- * stops sending it once the response headers arrive.
+ * A mock reverse proxy that handles uploads like nginx: it optionally buffers the whole upload, and it stops forwarding
+ * the upload once the response headers arrive.
  */
 import { once } from 'node:events'
 import type { AddressInfo, Socket } from 'node:net'
@@ -48,16 +48,16 @@ async function serve (client: Socket, port: number, { version, isBuffering }: Ng
   const upstream = connect(port, '127.0.0.1').on('error', () => {
     client.destroy()
   })
-  let isAnswered = false
+  let hasResponse = false
   upstream.once('data', () => {
-    isAnswered = true
+    hasResponse = true
   })
   upstream.pipe(client)
   const [first = '', ...headers] = head.split('\r\n')
   const passed = headers.filter((line) => !/^(?:connection|expect|te|transfer-encoding|keep-alive):/i.test(line))
   upstream.write([first.replace(/1\.1$/, version), ...passed, 'Connection: close', '', ''].join('\r\n'))
   for await (const chunk of body) {
-    if (isAnswered) return
+    if (hasResponse) return
     if (!upstream.write(chunk)) await drained(upstream)
   }
 }

@@ -27,7 +27,7 @@ describe('proxy selection', () => {
   const route = (url: string, environment: Record<string, string>): string =>
     proxyFor(new URL(url), environment)?.host ?? 'direct'
 
-  it('selects by URL scheme, prefers uppercase variables, ignores empty ones and defaults to http://', () => {
+  it('selects the proxy from HTTP_PROXY or HTTPS_PROXY according to the URL scheme', () => {
     expect([route('http://example.com', proxies), route('https://example.com', proxies)]).toEqual([
       'web-proxy:3128',
       'tls-proxy:3129'
@@ -143,12 +143,12 @@ describe('CLI programs behind a proxy', () => {
       vi.unstubAllEnvs()
     })
     expect(await runInside(runService, ['init', 'http://config.invalid/moved'], { env })).toMatchObject({ code: 0 })
-    const login = `Basic ${btoa('ana:pw')}`
+    const authorization = `Basic ${btoa('ana:pw')}`
     for (const command of [['config', 'export'], ['identity', 'new']]) {
       expect(await runInside(runService, command, { env })).toMatchObject({ code: 0 })
       expect(requests.splice(0)).toEqual([
-        `GET http://config.invalid/moved ${login}`,
-        `GET http://elsewhere.invalid/service.json ${login}`
+        `GET http://config.invalid/moved ${authorization}`,
+        `GET http://elsewhere.invalid/service.json ${authorization}`
       ])
     }
   })
@@ -175,7 +175,7 @@ describe('CLI programs behind a proxy', () => {
         'proxy' in endpoint ? `${endpoint.host} by ${endpoint.proxy.host}` : 'host' in endpoint ? endpoint.host : ''
       )
     ).toEqual(['10.1.2.3', 'fd00::1', '127.0.0.1', '', 'fd00::1 by web-proxy:3128'])
-    const behind = (protocol: 'http' | 'https', proxy = `http://ana:pw@127.0.0.1:${port}`): ClusterClient =>
+    const proxiedClient = (protocol: 'http' | 'https', proxy = `http://ana:pw@127.0.0.1:${port}`): ClusterClient =>
       new ClusterClient({
         transport: nodeTransport({
           endpoints: [
@@ -184,11 +184,11 @@ describe('CLI programs behind a proxy', () => {
           ]
         })
       })
-    expect((await behind('http').json.id())['cluster']).toBeDefined()
+    expect((await proxiedClient('http').json.id())['cluster']).toBeDefined()
     expect(requests.splice(0)).toEqual([`GET http://member.invalid:9094/id Basic ${btoa('ana:pw')}`])
-    await expect(behind('https').json.id()).rejects.toThrow(/ECONNREFUSED.*; by the proxy 127\.0\.0\.1:\d+: .*502/)
+    await expect(proxiedClient('https').json.id()).rejects.toThrow(/ECONNREFUSED.*; by the proxy 127\.0\.0\.1:\d+: .*502/)
     expect(requests.splice(0)).toEqual(['CONNECT member.invalid:9094'])
-    await expect(behind('http', 'http://127.0.0.1:1').json.id()).rejects.toThrow(
+    await expect(proxiedClient('http', 'http://127.0.0.1:1').json.id()).rejects.toThrow(
       'by the proxy 127.0.0.1:1: connect ECONNREFUSED'
     )
   })

@@ -8,7 +8,7 @@ import { serveApi } from './serve-api.ts'
 
 const pieces = 100
 const piece = new Uint8Array(20_000).fill(10)
-const turn = async (): Promise<void> => {
+const nextTick = async (): Promise<void> => {
   await new Promise((resolve) => {
     setImmediate(resolve)
   })
@@ -27,7 +27,7 @@ test('a streamed response waits until all short requests are complete', async ()
   })
   await expect.poll(() => turns.waiting).toBe(2)
   first()
-  await turn()
+  await nextTick()
   expect(resumed).toBe(0)
   second()
   await Promise.all(going)
@@ -42,13 +42,13 @@ test('only a few streamed responses continue per event loop turn, however many a
     resumed++
   }))
   for (let before = 0; resumed < 100; before = resumed) {
-    await turn()
+    await nextTick()
     expect(resumed - before).toBeLessThanOrEqual(8)
   }
   await all
 })
 
-test('a streamed response waits at most `patience` ms, and does not wait for long-running requests', async () => {
+test('a streamed response is delayed only up to the maximum wait, and not at all by long-running requests', async () => {
   const impatient = new ResponseScheduler({ patience: 1, short: long })
   impatient.begin()
   await impatient.next()
@@ -59,7 +59,10 @@ test('a streamed response waits at most `patience` ms, and does not wait for lon
   await used.next()
 })
 
-/** Starts a server on which `/long` streams chunks until `mayEnd` returns true, and other paths wait for `respond`. */
+/**
+ * Starts a test server. `/long` streams chunks until `mayEnd` returns true. Any other path responds once `respond`
+ * resolves.
+ */
 async function serve (respond: () => Promise<void>, mayEnd: (pieces: number) => boolean, turns?: TurnsOptions) {
   const started = Promise.withResolvers<void>()
   const made = { pieces: 0 }
@@ -86,13 +89,13 @@ async function serve (respond: () => Promise<void>, mayEnd: (pieces: number) => 
 }
 
 test('a streamed response produces no chunks while a short request is running', async () => {
-  const asked = Promise.withResolvers<void>()
-  const answered = Promise.withResolvers<void>()
+  const requested = Promise.withResolvers<void>()
+  const responded = Promise.withResolvers<void>()
   let mayEnd = false
   const { made, started, get } = await serve(
     async () => {
-      asked.resolve()
-      await answered.promise
+      requested.resolve()
+      await responded.promise
     },
     () => mayEnd,
     { patience: long, short: long }
@@ -100,12 +103,12 @@ test('a streamed response produces no chunks while a short request is running', 
   const whole = get('/long')
   await started
   const short = get('/short')
-  await asked.promise
+  await requested.promise
   const before = made.pieces
-  for (let turns = 0; turns < 50; turns++) await turn()
-  // One chunk may already have been requested.
+  for (let turns = 0; turns < 50; turns++) await nextTick()
+  // Allow for one chunk that was requested before the short request started.
   expect(made.pieces).toBeLessThanOrEqual(before + 1)
-  answered.resolve()
+  responded.resolve()
   await short
   await expect.poll(() => made.pieces).toBeGreaterThan(before + 1)
   mayEnd = true
@@ -114,16 +117,16 @@ test('a streamed response produces no chunks while a short request is running', 
 
 test('a streamed response completes despite a constant stream of short requests', async () => {
   const { started, get } = await serve(async () => {
-    for (let turns = 0; turns < 3; turns++) await turn()
+    for (let turns = 0; turns < 3; turns++) await nextTick()
   }, (made) => made === pieces)
   let done = false
   const whole = get('/long').finally(() => {
     done = true
   })
   await started
-  const asking = Array.from({ length: 8 }, async () => {
+  const clients = Array.from({ length: 8 }, async () => {
     while (!done) await get('/short')
   })
   expect(await whole).toBe(pieces * piece.length)
-  await Promise.all(asking)
+  await Promise.all(clients)
 })

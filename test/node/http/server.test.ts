@@ -75,12 +75,12 @@ test('a listing over HTTP/1.0 has no trailers and ends when the connection close
   expect(JSON.parse(reply.slice(reply.indexOf('\r\n\r\n')))).toMatchObject({ cid })
 })
 
-test.each(['before its end', 'at its end'])(
+test.each(['mid-stream', 'in its trailers'])(
   'resets the connection if a listing over HTTP/1.0 fails %s, so that it does not look complete',
   async (where) => {
     const body = async function* (): AsyncGenerator<Uint8Array> {
       yield new Uint8Array(100)
-      if (where === 'before its end') throw new Error('broken')
+      if (where === 'mid-stream') throw new Error('broken')
     }
     const { port } = await serve(
       {},
@@ -100,7 +100,7 @@ test.each(['before its end', 'at its end'])(
   }
 )
 
-test('listings end with trailers, and small responses have a Content-Length and keep the connection open', async () => {
+test('sends listings chunked with trailers, and small responses with a Content-Length, on one keep-alive connection', async () => {
   const { port } = await serve()
   const reply = await raw(
     port,
@@ -202,7 +202,8 @@ test('applies backpressure to an upload', async () => {
   const chunk = Buffer.alloc(1 << 20)
   let sent = 0
   while (sent < 256 && outgoing.write(chunk)) sent++
-  // The pending data is in kernel buffers, not in this process.
+  // Backpressure leaves the remaining data in the kernel's socket buffers, so the server reads only a little more than
+  // 1 MB.
   await vi.waitFor(() => {
     expect(taken).toBeGreaterThan(1_000_000)
   })
@@ -321,16 +322,16 @@ test('destroys the connection if the response body fails, so that it never looks
 
 test('responds with a 431 that states the limits if the URL or headers are too large', async () => {
   const { port } = await serve()
-  const ask = async (urlBytes: number, headerBytes: number): Promise<string> =>
+  const sendWithSizes = async (urlBytes: number, headerBytes: number): Promise<string> =>
     await raw(
       port,
       `GET ${'/version?x='.padEnd(urlBytes, 'y')} HTTP/1.1\r\nHost: x\r\nConnection: close\r\nX: ${
         'y'.repeat(headerBytes - 21)
       }\r\n\r\n`
     )
-  expect(await ask(131_072, 8192)).toMatch(/^HTTP\/1\.1 200 /)
+  expect(await sendWithSizes(131_072, 8192)).toMatch(/^HTTP\/1\.1 200 /)
   for (const [url, headers] of [[131_073, 100], [100, 8193], [2 ** 20, 100], [100, 2 ** 20]] as const) {
-    const [head, body = ''] = (await ask(url, headers)).split('\r\n\r\n')
+    const [head, body = ''] = (await sendWithSizes(url, headers)).split('\r\n\r\n')
     expect(head).toMatch(/^HTTP\/1\.1 431 /)
     expect(JSON.parse(body)).toEqual({
       code: 431,
@@ -340,10 +341,10 @@ test('responds with a 431 that states the limits if the URL or headers are too l
   expect(await raw(port, 'not http\r\n\r\n')).toMatch(/^HTTP\/1\.1 400 /)
 })
 
-test('a Pinning Service query accepts 1,000 CIDs, and errors for more state the limit', async () => {
+test('a Pinning Service query accepts 1,000 CIDs, and rejects more with an error that states the limit', async () => {
   const { base } = await serve({ problem: pinsvcProblem }, createPinsvcApi(new MemoryCluster()))
   const query = async (count: number): Promise<readonly [number, unknown]> => {
-    // Each CID has the length of one with a 512-bit hash.
+    // Pad the digests to 64 bytes, so that each CID is as long as a CID with a 512-bit hash.
     const cids = Array.from(
       { length: count },
       (_, index) => CID.createV1(0x55, identity.digest(Buffer.from(String(index).padEnd(64))))
@@ -399,7 +400,7 @@ test('closes a connection that is passed to accept() after the server has stoppe
   expect(socket.destroyed).toBe(true)
 })
 
-test('listens on a Unix socket alongside TCP, replacing a stale socket but not one in use', async () => {
+test('listens on a Unix socket alongside TCP, replaces a stale socket file, and fails if the socket is in use', async () => {
   const folder = await temporaryFolder()
   const path = join(folder, 'api')
   // A killed process leaves its socket file behind.
@@ -508,7 +509,7 @@ test('the client fails over to the next address only if connecting fails', async
   const http = (at: number) => ({ protocol: 'http' as const, host: '127.0.0.1', port: at })
   const client = new ClusterClient({ transport: nodeTransport({ endpoints: [http(dead), http(port)] }) })
   expect(await client.version()).toBe('1.1.6')
-  // The body is read only after connecting, so failover loses none of it.
+  // The client reads an upload body only after it has connected, so failing over loses no data.
   const content = async function* (): AsyncGenerator<Uint8Array> {
     yield Buffer.from('once')
   }

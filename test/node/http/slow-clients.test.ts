@@ -59,7 +59,7 @@ async function serve (options: Partial<HttpServerOptions> = {}, create: (cluster
 }
 
 describe('a client that reads slowly', () => {
-  test('slows down a long listing, does not block other clients, and ends the listing by disconnecting', async () => {
+  test('applies backpressure to a long listing without blocking other clients', async () => {
     const { cluster, open, ask: get } = await serve()
     const line = new Uint8Array(1000).fill(0x20)
     const lines = Array.from({ length: 100 }, () => line)
@@ -158,9 +158,9 @@ describe('a client that sends nothing or sends slowly', () => {
 })
 
 describe('a client that disconnects during an upload', () => {
-  const behind = (seen: string[]): (cluster: MemoryCluster) => Api => (cluster) => createProxy(cluster, {
+  const proxyApi = (seen: string[]): (cluster: MemoryCluster) => Api => (cluster) => createProxy(cluster, {
     resolve: async () => {
-      throw new Error('not asked for')
+      throw new Error('unexpected resolve call')
     },
     forward: async ({ url, body }) => {
       if (!url.includes('/put')) return new ApiResponse({ status: 200 })
@@ -185,7 +185,7 @@ describe('a client that disconnects during an upload', () => {
     ['the pinning service', `/pins/${unknown}`, json]
   ])('leaves the pinset unchanged (%s, %s)', async (where, path, begun) => {
     const seen: string[] = []
-    const { cluster, open, ask: get } = await serve({}, where === 'the proxy' ? behind(seen) : createPinsvcApi)
+    const { cluster, open, ask: get } = await serve({}, where === 'the proxy' ? proxyApi(seen) : createPinsvcApi)
     for (const leave of ['end', 'destroy'] as const) {
       for (const framing of ['Content-Length: 100000', 'Transfer-Encoding: chunked']) {
         const socket = open(

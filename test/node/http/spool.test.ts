@@ -6,7 +6,7 @@ import { Spool } from '../../../node/http/spool.ts'
 const filesNow = async (): Promise<readonly string[]> =>
   (await readdir(tmpdir())).filter((name) => /^pinswarm-[\da-f]{8}-/.test(name))
 
-test('returns all bytes in order, from memory and from its file, while more are written', async () => {
+test('a spool returns all bytes in order, from memory and from its temporary file, while writes continue', async () => {
   const spool = new Spool({ maxHeld: 100_000 })
   let [wanted, got] = ['', '']
   const take = async (): Promise<number> => {

@@ -1,6 +1,6 @@
 /**
- * Tests the moment at which the response to an upload starts. It matters because proxies stop sending the upload once
- * the response starts, and some clients read nothing until they have sent everything.
+ * Tests when the server starts its response to an upload. The timing matters because proxies stop forwarding the upload
+ * once the response starts, and some clients read nothing until they have sent the whole upload.
  */
 import { once } from 'node:events'
 import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http'
@@ -228,7 +228,7 @@ test('sends a single response at the end if stream-channels is false', async () 
 
 test('with Expect: 100-continue, refuses an unauthorized upload up front and accepts an authorized one', async () => {
   const { port } = await serve((cluster) => createApi(cluster, { login: loginWith(() => ({ ana: 'secret' })) }))
-  const ask = (headers: OutgoingHttpHeaders): ReturnType<typeof request> => {
+  const startUpload = (headers: OutgoingHttpHeaders): ReturnType<typeof request> => {
     const outgoing = request({
       host: '127.0.0.1',
       port,
@@ -239,16 +239,16 @@ test('with Expect: 100-continue, refuses an unauthorized upload up front and acc
     outgoing.flushHeaders()
     return outgoing
   }
-  const refused = ask({})
+  const refused = startUpload({})
   const onContinue = vi.fn()
   refused.on('continue', onContinue).on('error', () => {})
   const [refusal] = await once(refused, 'response') as [IncomingMessage]
   expect([refusal.statusCode, refusal.headers.connection, onContinue.mock.calls.length]).toEqual([401, 'close', 0])
   refused.destroy()
-  const welcome = ask({ authorization: `Basic ${btoa('ana:secret')}` })
-  await once(welcome, 'continue')
-  welcome.end(part('a', 'x') + end)
-  const [response] = await once(welcome, 'response') as [IncomingMessage]
+  const authorized = startUpload({ authorization: `Basic ${btoa('ana:secret')}` })
+  await once(authorized, 'continue')
+  authorized.end(part('a', 'x') + end)
+  const [response] = await once(authorized, 'response') as [IncomingMessage]
   expect(namesIn(await text(response))).toEqual(['a'])
 })
 
@@ -262,11 +262,11 @@ test('sends keep-alive newlines while an add produces no output', async () => {
     yield { name: 'a', allocations: [] }
   }
   const response = await upload(port, '/add', part('a', 'x') + end)
-  const silence = once(response, 'data')
+  const firstChunk = once(response, 'data')
   await vi.waitFor(async () => {
     await clock.advance(20_000)
   })
-  expect(String((await silence)[0])).toMatch(/^\n+$/)
+  expect(String((await firstChunk)[0])).toMatch(/^\n+$/)
   pinned.resolve()
   expect(namesIn(await text(response))).toEqual(['a'])
 })

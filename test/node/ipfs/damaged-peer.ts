@@ -1,4 +1,4 @@
-/** An embedded store on a real disk with its tracker, for tests that damage block files. */
+/** A test fixture for damaging block files: an embedded store on a real disk, together with its pin tracker. */
 import type { CID } from 'multiformats/cid'
 import { mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -37,7 +37,7 @@ export class DamagedPeer {
   readonly pinset = Object.assign(new TestPinset(), { count: () => 0 })
   /** Status events of the tracker, as `<CID> <status> <error>`. */
   readonly events: string[] = []
-  readonly #elsewhere = new Map<string, Uint8Array>()
+  readonly #remoteBlocks = new Map<string, Uint8Array>()
   readonly #storageMax: bigint
   #folder = ''
   #running: { readonly connector: HeliaConnector, readonly tracker: ReturnType<typeof statelessTracker> } | undefined
@@ -63,7 +63,7 @@ export class DamagedPeer {
   async start (): Promise<this> {
     await this.stop()
     this.#folder ||= await mkdtemp(join(tmpdir(), 'pinswarm-damage-'))
-    const fetchNow = async (cid: CID) => this.#elsewhere.get(blockKey(cid))
+    const fetchNow = async (cid: CID) => this.#remoteBlocks.get(blockKey(cid))
     const connector = new HeliaConnector({
       storage: await FileBlocks.open(this.#folder, this.#storageMax, silentLogger.forComponent(''), { sync: false }),
       store: this.store,
@@ -94,8 +94,8 @@ export class DamagedPeer {
 
   /** Sets the blocks that other cluster peers can supply. */
   othersHave (blocks: readonly Block[]): void {
-    this.#elsewhere.clear()
-    for (const { cid, bytes } of blocks) this.#elsewhere.set(blockKey(cid), bytes)
+    this.#remoteBlocks.clear()
+    for (const { cid, bytes } of blocks) this.#remoteBlocks.set(blockKey(cid), bytes)
   }
 
   allocate ({ root }: Dag, maxDepth = -1): Pin {
@@ -117,8 +117,8 @@ export class DamagedPeer {
 
   async verify (repair: boolean) {
     const { connector, tracker, pinset } = this
-    const parts = { self, connector, tracker, clock: systemClock, consensus: { log: { pinset } } }
-    return await collect(verifyPins(parts as unknown as Parameters<typeof verifyPins>[0], { full: true, repair }))
+    const components = { self, connector, tracker, clock: systemClock, consensus: { log: { pinset } } }
+    return await collect(verifyPins(components as unknown as Parameters<typeof verifyPins>[0], { full: true, repair }))
   }
 
   #file (cid: CID): string {

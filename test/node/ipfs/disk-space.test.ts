@@ -21,7 +21,7 @@ async function smallDisk (context: TestContext, mebibytes: number): Promise<stri
   onTestFinished(async () => {
     if (isMounted) spawnSync('umount', ['--lazy', folder])
   })
-  if (!isMounted) context.skip('this user may not mount a small file system')
+  if (!isMounted) context.skip('no permission to mount a small file system')
   return folder
 }
 
@@ -80,7 +80,8 @@ it.runIf(has('kubo'))(
     onTestFinished(() => kubo.stop())
     const free = async (freeAt = diskFree): Promise<number> =>
       Number((await new KuboConnector(kubo.api, { logger: silentLogger }, { freeAt }).repoStat()).storageMax) / 2 ** 20
-    // Test both cases: `diag/sys` fails if ~/.ipfs is missing, and reports the wrong disk if it exists.
+    // Check without and with ~/.ipfs: kubo's `diag/sys` fails if that folder is missing, and reports the wrong disk if
+    // it exists.
     expect(await free()).toBeCloseTo(256, -2)
     await mkdir(join(home, '.ipfs'))
     expect(await free()).toBeCloseTo(256, -2)

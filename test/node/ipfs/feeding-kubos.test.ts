@@ -1,5 +1,6 @@
 /**
- * Tests which nodes the embedded store serves blocks to, using real connections to nodes that speak bitswap like kubo.
+ * Tests that the embedded store serves blocks only to the kubo nodes passed to `feed()`. Uses real connections to mock
+ * nodes that implement Bitswap.
  */
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import type { CID } from 'multiformats/cid'
@@ -20,27 +21,27 @@ async function openStore (): Promise<HeliaConnector> {
 }
 
 const soon = (): { signal: AbortSignal } => ({ signal: AbortSignal.timeout(15_000) })
-const getsNothing = async ({ exchange }: Node, cid: CID): Promise<void> => {
+const expectNoBlock = async ({ exchange }: Node, cid: CID): Promise<void> => {
   await expect(exchange.fetch(cid, { signal: AbortSignal.timeout(700) })).rejects.toMatchObject({
     name: 'TimeoutError'
   })
 }
 
-it('serves each node passed to `feed` over one connection, and does not serve a node that it only fetched from', async () => {
+it('serves blocks to the nodes passed to `feed`, but not to a node that it only fetched from', async () => {
   const store = await openStore()
   const [here, there] = [await sampleDag('of the cluster'), await sampleDag('of an origin')]
   await putAll(store, here.blocks)
-  const [kubo, stranger] = [await openNode(), await openNode({ blocks: there.blocks })]
-  await store.pin(pinWith(there.root.cid, { origins: [stranger.address] }))
+  const [kubo, origin] = [await openNode(), await openNode({ blocks: there.blocks })]
+  await store.pin(pinWith(there.root.cid, { origins: [origin.address] }))
   for (let i = 0; i < 20; i++) store.feed([kubo.id])
   for (const { cid, bytes } of here.blocks) expect(await kubo.exchange.fetch(cid, soon())).toEqual(bytes)
   expect(kubo.connections()).toBe(1)
-  await getsNothing(stranger, here.root.cid)
+  await expectNoBlock(origin, here.root.cid)
   store.feed([])
-  await getsNothing(kubo, here.root.cid)
+  await expectNoBlock(kubo, here.root.cid)
 })
 
-it('answers a pending request as soon as the block is stored or the requester is passed to `feed`', async () => {
+it('responds to a pending block request once the block is stored and the requester has been passed to `feed`', async () => {
   const store = await openStore()
   const [late, own] = [await sampleDag('comes later'), await sampleDag('of the kubo')]
   const kubo = await openNode({ blocks: own.blocks })

@@ -43,7 +43,7 @@ blockStorageContract('files, and a store for small blocks', async (storageMax = 
   return await FileBlocks.open(join(folder, 'blocks'), storageMax, silentLogger.forComponent('test'), { store })
 })
 
-it('reads small blocks that were stored as files earlier, and recounts small blocks after a crash', async () => {
+it('reads small blocks that were stored as files before a key-value store was added, and recomputes its size after a crash', async () => {
   const folder = await temporaryFolder()
   const log = silentLogger.forComponent('test')
   const [old, small, large] = [await numberedBlock(1), await numberedBlock(2), await numberedBlock(3, 10_000)]
@@ -54,7 +54,7 @@ it('reads small blocks that were stored as files earlier, and recounts small blo
   const crashed = await FileBlocks.open(folder, 1_000_000n, log, { store })
   for (const block of [small, large]) await crashed.put(block)
   const after = await FileBlocks.open(folder, 1_000_000n, log, { store })
-  // Add one more block while the count is running.
+  // Add another block while the size is being recomputed.
   await after.put(await numberedBlock(4))
   for (const { cid, bytes } of [old, small, large]) expect(await after.get(cid)).toEqual(bytes)
   expect(await after.size()).toBe(10_300n)
@@ -63,7 +63,7 @@ it('reads small blocks that were stored as files earlier, and recounts small blo
   await after.close()
 })
 
-it('recounts blocks after a crash even if the clock is behind, and removes partial files', async () => {
+it('recomputes its size and removes partial files after a crash, even if block files have future timestamps', async () => {
   const folder = await temporaryFolder()
   const log = silentLogger.forComponent('test')
   await (await FileBlocks.open(folder, 1_000_000n, log)).put(await numberedBlock(1))
@@ -158,17 +158,17 @@ it('rewrites a corrupt block of the correct size when it is put again', async ()
   expect(await again.size()).toBe(BigInt(block.bytes.length))
 })
 
-it('excludes a corrupt block from the size if it is removed during the recount', async () => {
+it('excludes a corrupt block from the total size if it is removed while the size is being recomputed', async () => {
   const folder = await temporaryFolder()
   const log = silentLogger.forComponent('test')
   const blocks = await Promise.all(Array.from({ length: 500 }, async (_, number) => await writerBlock(number)))
   const before = await FileBlocks.open(folder, 100_000_000n, log, { sync: false })
   for (const block of blocks) await before.put(block)
-  // Corrupt the block that is counted last.
+  // Corrupt the block that the size scan reaches last.
   const last = join(folder, (await readdir(folder)).at(-1) ?? '')
   const name = (await readdir(last)).at(-1) ?? ''
   const broken = blocks.find(({ cid }) => blockKey(cid) === name)
-  if (broken === undefined) throw new Error(`${name} is no block`)
+  if (broken === undefined) throw new Error(`${name} is not a block file`)
   await writeFile(join(last, name), new Uint8Array(broken.bytes.length))
   const again = await FileBlocks.open(folder, 100_000_000n, log, { sync: false })
   onTestFinished(() => again.close())
@@ -180,7 +180,7 @@ it('excludes a corrupt block from the size if it is removed during the recount',
 
 it('reports a full disk as StorageFullError, and still reads content from other peers', async (context) => {
   const folder = await temporaryFolder()
-  if (!mountSmall(folder, 1)) context.skip('this user may not mount a small file system')
+  if (!mountSmall(folder, 1)) context.skip('no permission to mount a small file system')
   onTestFinished(async () => {
     spawnSync('umount', ['--lazy', folder])
   })
@@ -194,7 +194,7 @@ it('reports a full disk as StorageFullError, and still reads content from other 
   const members = {
     fetchNow: async () => last?.bytes,
     fetch: async () => {
-      throw new Error('asked twice')
+      throw new Error('unexpected second fetch')
     }
   }
   const ipfs = new HeliaConnector({ storage, store: new MemoryStore(), network, members, logger: silentLogger })

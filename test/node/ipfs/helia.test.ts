@@ -60,7 +60,7 @@ it('keeps its identity, blocks, pins and size across a restart', async () => {
   for (const { cid, bytes } of blocks) expect(await after.blockGetLocal(cid)).toEqual(bytes)
 })
 
-it('recounts its size after an unclean shutdown', async () => {
+it('recomputes its size after an unclean shutdown', async () => {
   const folder = await temporaryFolder()
   const before = await FileBlocks.open(folder, 1_000_000n, log)
   const blocks = await Promise.all([1, 2, 3].map((index) => rawBlock(`count ${index}`)))
@@ -184,7 +184,7 @@ describe.runIf(has('kubo'))(`with a real kubo${needs('kubo')}`, () => {
     expect(await ipfs.blockGetLocal(block.cid)).toEqual(bytes)
   })
 
-  it('fetches from the origin of a pin, and serves that kubo only after `feed` allows it', async () => {
+  it('fetches from a kubo given as a pin origin, but serves blocks to that kubo only after it is passed to `feed`', async () => {
     const { root, blocks } = await sampleDag('origin')
     await putAll(kubo, blocks)
     const ipfs = await open(await temporaryFolder(), { pinTimeout: 20_000 })
@@ -192,7 +192,7 @@ describe.runIf(has('kubo'))(`with a real kubo${needs('kubo')}`, () => {
     const back = await sampleDag('the other way')
     await putAll(ipfs, back.blocks)
     const pinning = kubo.pin(pinWith(back.root.cid))
-    // Wait long enough for kubo's request to go unanswered.
+    // kubo's pin must still be pending after one second, because the embedded store does not serve this kubo yet.
     await expect(Promise.race([
       pinning,
       new Promise((_resolve, reject) => {

@@ -23,7 +23,7 @@ async function open (storageMax?: bigint): Promise<DamagedPeer> {
   return await peer.start()
 }
 
-async function over (...children: readonly Dag[]): Promise<Dag> {
+async function parentOf (...children: readonly Dag[]): Promise<Dag> {
   const root = await nodeBlock(children.map((child) => child.root))
   return { root, blocks: [...children.flatMap(({ blocks }) => blocks), root] }
 }
@@ -34,7 +34,7 @@ const gc = async (peer: DamagedPeer): Promise<number> => (await collect(peer.con
 describe('garbage collection', () => {
   it.each(damageKinds)('deletes nothing and names the pin if a root is unreadable: %s', async (kind) => {
     const peer = await open()
-    const dag = await over(...await Promise.all(Array.from({ length: 100 }, (_, index) => leaf(`leaf ${index}`))))
+    const dag = await parentOf(...await Promise.all(Array.from({ length: 100 }, (_, index) => leaf(`leaf ${index}`))))
     await peer.add(dag)
     await peer.start()
     await peer.damage(dag.root, kind)
@@ -55,7 +55,7 @@ describe('garbage collection', () => {
   it.each(damageKinds)('continues if another peer has the unreadable block: %s', async (kind) => {
     const peer = await open()
     const inner = await sampleDag('inner')
-    const dag = await over(inner)
+    const dag = await parentOf(inner)
     await peer.add(dag)
     await putAll(peer.connector, [await rawBlock('garbage')])
     peer.othersHave([inner.root])
@@ -94,7 +94,7 @@ describe('garbage collection', () => {
   it('succeeds if the only missing blocks are raw leaves or direct pins', async () => {
     const peer = await open()
     const [lost, direct] = [await leaf('lost'), await sampleDag('direct')]
-    await peer.add(await over(lost))
+    await peer.add(await parentOf(lost))
     await peer.add(direct, 0)
     for (const { root } of [lost, direct]) await peer.damage(root, 'missing')
     expect(await gc(peer)).toBe(direct.blocks.length - 1)
@@ -104,7 +104,7 @@ describe('garbage collection', () => {
     const peer = await open()
     const inner = await sampleDag('twice')
     const asRaw = single({ ...inner.root, cid: CID.createV1(0x55, inner.root.cid.multihash) })
-    await peer.add(await over(asRaw, await over(inner)))
+    await peer.add(await parentOf(asRaw, await parentOf(inner)))
     expect(await gc(peer)).toBe(0)
   })
 })
@@ -113,7 +113,7 @@ describe('a corrupt block', () => {
   async function sharing () {
     const peer = await open()
     const shared = await leaf('shared')
-    const dags = [await over(shared), await over(await over(shared, await leaf('deep')))]
+    const dags = [await parentOf(shared), await parentOf(await parentOf(shared, await leaf('deep')))]
     const unrelated = await sampleDag('unrelated')
     for (const dag of [...dags, unrelated]) await peer.add(dag)
     return { peer, shared: shared.root, dags, unrelated }
@@ -121,7 +121,7 @@ describe('a corrupt block', () => {
 
   it.each<[string, (peer: DamagedPeer, cid: CID) => Promise<unknown>]>([
     ['a read', (peer, cid) => peer.connector.blockGet(cid).catch(() => {})],
-    ['serving a member', (peer, cid) => peer.connector.blockGetLocal(cid)],
+    ['a request from another peer', (peer, cid) => peer.connector.blockGetLocal(cid)],
     ['verify', (peer) => peer.verify(false)]
   ])('when found by %s, sets pin_error on every pin that contains it', async (_, find) => {
     const { peer, shared, dags, unrelated } = await sharing()
@@ -168,7 +168,7 @@ describe('a corrupt block', () => {
   it('sets pin_error on a pin that was in progress and had already read the block', async () => {
     const peer = await open()
     const first = await leaf('first')
-    const dag = await over(first)
+    const dag = await parentOf(first)
     await putAll(peer.connector, dag.blocks)
     const batch = peer.store.batch.bind(peer.store)
     vi.spyOn(peer.store, 'batch').mockImplementation(async (operations) => {
@@ -225,7 +225,7 @@ describe('a corrupt block', () => {
 describe('an unsupported codec', () => {
   it('causes a pin_error that names the codec, keeps the blocks, and does not block garbage collection', async () => {
     const peer = await open()
-    const dag = await over(single(await blockOf(0x90, utf8('header'))), await sampleDag('beside'))
+    const dag = await parentOf(single(await blockOf(0x90, utf8('header'))), await sampleDag('beside'))
     peer.othersHave(dag.blocks)
     peer.tracker.track(peer.allocate(dag))
     await peer.reaches(dag, 'pin_error')
@@ -280,7 +280,7 @@ describe('pins written by versions 0.1.0 and 0.2.0', () => {
   })
 
   it('are checked only once, even if the check is interrupted', async () => {
-    const dags = await Promise.all(Array.from({ length: 40 }, async (_, index) => await over(await leaf(`${index}`))))
+    const dags = await Promise.all(Array.from({ length: 40 }, async (_, index) => await parentOf(await leaf(`${index}`))))
     const peer = await earlier(dags)
     const reads = vi.spyOn(FileBlocks.prototype, 'get')
     onTestFinished(() => {
@@ -313,7 +313,7 @@ it('never deletes an intact pinned block or returns corrupt data, for any order 
   const signed = await jws(list.cid.bytes)
   const dags = [
     shared,
-    await over(shared, await sampleDag('own')),
+    await parentOf(shared, await sampleDag('own')),
     { root: signed, blocks: [signed, list, ...shared.blocks, ...git.blocks] }
   ]
   const blocks = [...new Map(dags.flatMap((dag) => dag.blocks).map((block) => [`${block.cid}`, block])).values()]

@@ -1,4 +1,4 @@
-/** `ipfs-cluster-service secret rotate | finish`. */
+/** Tests `ipfs-cluster-service secret rotate` and `secret finish`. */
 import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -30,34 +30,34 @@ async function init (): Promise<void> {
   expect((await service(['init'], { env: { CLUSTER_SECRET: old } })).code).toBe(0)
 }
 
-test('rotate prints a new secret and keeps the old one until finish, preserving other keys', async () => {
+test('rotate sets and prints a new secret, and keeps the old secret until finish is run', async () => {
   await init()
   const before = JSON.parse(await readFile(path(), 'utf8')) as { cluster: object }
   await writeFile(path(), JSON.stringify({ ...before, mine: { kept: true } }))
   const { code, stdout, stderr } = await service(['secret', 'rotate'])
-  const made = stdout.trim()
-  expect([code, made]).toEqual([0, expect.stringMatching(/^[0-9a-f]{64}$/)])
+  const generated = stdout.trim()
+  expect([code, generated]).toEqual([0, expect.stringMatching(/^[0-9a-f]{64}$/)])
   expect(stderr).toContain('secret rotate -s')
-  expect(stderr).not.toContain(made)
+  expect(stderr).not.toContain(generated)
   expect(JSON.parse(await readFile(path(), 'utf8'))).toEqual({
     ...before,
-    cluster: { ...before.cluster, secret: made, previous_secrets: [old] },
+    cluster: { ...before.cluster, secret: generated, previous_secrets: [old] },
     mine: { kept: true }
   })
   expect((await stat(path())).mode & 0o777).toBe(0o600)
-  expect(await cluster()).toMatchObject({ secret: made, previousSecrets: [old] })
+  expect(await cluster()).toMatchObject({ secret: generated, previousSecrets: [old] })
 
   expect((await service(['secret', 'finish'])).code).toBe(0)
   expect(JSON.parse(await readFile(path(), 'utf8'))).toEqual({
     ...before,
-    cluster: { ...before.cluster, secret: made },
+    cluster: { ...before.cluster, secret: generated },
     mine: { kept: true }
   })
   const again = await service(['secret', 'finish'])
   expect([again.code, again.stderr]).toEqual([0, 'There is no old secret to forget. Nothing was changed.\n'])
 })
 
-test('rotate -s reads the new secret from stdin, and changes nothing if it is already set', async () => {
+test('rotate -s reads the new secret from stdin, and changes nothing if that secret is already current', async () => {
   await init()
   expect((await service(['secret', 'rotate', '-s'], { stdin: `${next}\n` })).code).toBe(0)
   expect(await cluster()).toMatchObject({ secret: next, previousSecrets: [old] })
@@ -66,7 +66,7 @@ test('rotate -s reads the new secret from stdin, and changes nothing if it is al
     'has that secret already'
   )
   expect(await readFile(path(), 'utf8')).toBe(text)
-  // Rotating back before `finish` keeps both secrets.
+  // Rotating back to the old secret before `finish` swaps the two secrets.
   expect((await service(['secret', 'rotate', '-s'], { stdin: `${old}\n` })).code).toBe(0)
   expect(await cluster()).toMatchObject({ secret: old, previousSecrets: [next] })
 })
@@ -83,8 +83,8 @@ test('a failed rotate or finish changes nothing and prints no secret', async () 
     ['CLUSTER_SECRET is set', await service(['secret', 'rotate'], { env: { CLUSTER_SECRET: old } })],
     ['CLUSTER_PREVIOUSSECRETS is set', await service(['secret', 'finish'], { env: { CLUSTER_PREVIOUSSECRETS: old } })]
   ]
-  for (const [why, { code, stdout, stderr }] of refused) {
-    expect([code, stderr]).toEqual([1, expect.stringContaining(why)])
+  for (const [reason, { code, stdout, stderr }] of refused) {
+    expect([code, stderr]).toEqual([1, expect.stringContaining(reason)])
     expect(stdout + stderr).not.toMatch(/[ab]{64}/)
   }
   expect(await readFile(path(), 'utf8')).toBe(text)
@@ -109,7 +109,7 @@ test('rejects invalid previous secrets without printing them', async () => {
       cluster: { ...(JSON.parse(text) as { cluster: object }).cluster, previous_secrets: value }
     })
   for (
-    const [value, why] of [
+    const [value, reason] of [
       [['ccc'], 'each must be exactly 64'],
       [Array.from({ length: 5 }, () => next), 'at most 4'],
       ['x', 'expected a list'],
@@ -117,7 +117,7 @@ test('rejects invalid previous secrets without printing them', async () => {
     ] as const
   ) {
     await writeFile(path(), withPrevious(value))
-    await expect(cluster()).rejects.toThrow(new RegExp(`cluster.previous_secrets.*${why}`))
+    await expect(cluster()).rejects.toThrow(new RegExp(`cluster.previous_secrets.*${reason}`))
     await expect(cluster()).rejects.not.toThrow(/ccc/)
   }
   await writeFile(path(), withPrevious([next]))

@@ -87,11 +87,11 @@ describe('init', () => {
     await service(['init'])
     const before = await config()
     const identity = await readFile(join(folder, 'identity.json'), 'utf8')
-    const question = 'The configuration file will be overwritten. Continue? [y/n]: '
-    expect(await service(['init'])).toEqual({ code: 0, stdout: question, stderr: '' })
+    const prompt = 'The configuration file will be overwritten. Continue? [y/n]: '
+    expect(await service(['init'])).toEqual({ code: 0, stdout: prompt, stderr: '' })
     expect(await service(['init'], { stdin: 'what\nn\n' })).toEqual({
       code: 0,
-      stdout: question + question,
+      stdout: prompt + prompt,
       stderr: ''
     })
     expect(await config()).toEqual(before)
@@ -145,7 +145,7 @@ describe('init', () => {
     })
   })
 
-  test('saves environment variables in the file, and writes only the source if given a URL', async () => {
+  test('saves settings from environment variables, and writes only a `source` key if given a URL', async () => {
     await service(['init'], { env: { CLUSTER_PEERNAME: 'env', CLUSTER_CRDT_CLUSTERNAME: 'mine' } })
     expect([(await config()).cluster.peername, (await config()).consensus.crdt.cluster_name]).toEqual(['env', 'mine'])
     expect(await service(['init'], { env: { CLUSTER_SECRET: 'zz' } })).toMatchObject({ code: 0 })
@@ -214,7 +214,7 @@ describe('daemon refuses to start', () => {
 })
 
 describe('invite', () => {
-  test('prints the command, with the secret and every address', async () => {
+  test('prints the command that starts a second peer, with the secret and the usable addresses', async () => {
     await service(['init'], {
       env: {
         CLUSTER_LISTENMULTIADDRESS: '/ip4/10.1.2.3/tcp/9098/ws,/ip4/10.1.2.3/tcp/9096,/ip4/10.1.2.3/udp/9096/quic',
@@ -246,7 +246,7 @@ describe('invite', () => {
     expect(member.stdout).toContain('http://127.0.0.1:9094/webui/#join=')
     expect(linkIn(member.stdout)).toMatchObject({ role: 'member', secret: cluster.secret, clusterName: 'ipfs-cluster' })
     expect(linkIn(member.stdout)?.addresses.map(String)).toEqual([`/ip4/10.1.2.3/tcp/9098/ws/p2p/${id}`])
-    // A joining peer trusts this peer and every peer that this peer trusts.
+    // The link makes a joining peer trust the inviter and every peer that the inviter trusts.
     expect(String(linkIn(member.stdout)?.trustedPeers)).toBe(
       `${id},12D3KooWRWTQEAfTUiRJnXDJ3gH6NP7jqgwFYSzrVmwKLMzV4Cay`
     )
@@ -303,7 +303,7 @@ describe('invite', () => {
     }
   })
 
-  test('explains which listener is missing for browser links', async () => {
+  test('explains that a join link for browsers needs a WebSocket listener', async () => {
     await service(['init'], { env: { CLUSTER_LISTENMULTIADDRESS: '/ip4/10.1.2.3/tcp/9096' } })
     expect((await service(['invite'])).stdout).toContain(
       'No join link for browsers: this peer needs a listener for them, such as /ip4/0.0.0.0/tcp/9098/ws'
@@ -324,8 +324,8 @@ describe('invite', () => {
 describe('state', () => {
   const golden = join(import.meta.dirname, '../../../vectors/wire/state-export.jsonl')
   const exported = async (): Promise<readonly string[]> => lines((await service(['state', 'export'])).stdout)
-  /** Returns the expected pins. If a CID appears twice, the later pin wins. */
-  const kept = async (): Promise<readonly string[]> => {
+  /** Returns the pins that are expected after importing the golden file. If a CID appears twice, the later pin wins. */
+  const expectedPins = async (): Promise<readonly string[]> => {
     const byCid = new Map(
       (await readFile(golden, 'utf8')).trim().split('\n').map((
         line
@@ -337,10 +337,10 @@ describe('state', () => {
   test('imports an export of the Go implementation and re-exports it byte for byte', async () => {
     await service(['init'])
     expect(await service(['state', 'import', '-f', golden])).toEqual({ code: 0, stdout: '', stderr: '' })
-    expect(await exported()).toEqual(await kept())
+    expect(await exported()).toEqual(await expectedPins())
     const file = join(home, 'out')
     expect(await service(['state', 'export', '-f', file])).toEqual({ code: 0, stdout: '', stderr: '' })
-    expect(lines(await readFile(file, 'utf8'))).toEqual(await kept())
+    expect(lines(await readFile(file, 'utf8'))).toEqual(await expectedPins())
     expect(await service(['state', 'cleanup', '-f'])).toEqual(recorded('state', 'cleanup', '-f'))
     expect((await service(['state', 'export'])).stdout).toBe('')
   })
@@ -356,11 +356,11 @@ describe('state', () => {
       stdout: 'The pinset (state) of this peer will be replaced. Continue? [y/n]: ',
       stderr: 'reading from stdin, Ctrl-D to finish\n'
     })
-    expect(await exported()).toEqual(await kept())
+    expect(await exported()).toEqual(await expectedPins())
     expect((await service(['state', 'cleanup'], { stdin: 'n\n' })).stdout).toBe(
       'The peer state will be removed.  Existing pins may be lost. Continue? [y/n]: '
     )
-    expect(await exported()).toEqual(await kept())
+    expect(await exported()).toEqual(await expectedPins())
   })
 
   test('import rejects more than one file', async () => {
@@ -382,7 +382,7 @@ describe('state', () => {
       stderr:
         'error cleaning the state: nobody answers, and nothing was removed: --force removes it without a question\n'
     })
-    expect(await exported()).toEqual(await kept())
+    expect(await exported()).toEqual(await expectedPins())
   })
 
   test("import applies the cluster's default replication factors and allocates pins to this peer", async () => {
@@ -433,7 +433,7 @@ describe('state', () => {
       const { code, stderr } = await service(['state', 'import', '-f', bad])
       expect([code, stderr]).toEqual([1, expect.stringContaining('error importing state: ')])
       expect(stderr).toContain(message)
-      expect(await exported(), message).toEqual(await kept())
+      expect(await exported(), message).toEqual(await expectedPins())
     }
   })
 
@@ -494,12 +494,12 @@ describe('state', () => {
     expect(await service(['state', 'crdt', 'info'])).toEqual(clean)
   })
 
-  test('crdt dot draws the DAG', async () => {
+  test('crdt dot prints the DAG in Graphviz format', async () => {
     await service(['init'])
     await service(['state', 'import', '-f', golden])
     const head = /\[(\w+)\]/.exec((await service(['state', 'crdt', 'info'])).stdout)?.[1] ?? ''
     const graph = `digraph CRDTDAG {\nsubgraph heads {\n${head}\n}\n${head} [label="1 | ${head.slice(-4)}: +${
-      (await kept()).length
+      (await expectedPins()).length
     } -0"]\n${head} -> {}\nsubgraph sg_${head} {\n}\n}\n`
     expect(await service(['state', 'crdt', 'dot'])).toEqual({ code: 0, stdout: graph, stderr: '' })
     const file = join(home, 'dag.dot')
@@ -524,15 +524,15 @@ describe('state', () => {
       stderr:
         `error opening the datastore: the data folder ${data} is damaged: the file CURRENT is missing; stop the peer and mend it with \`ipfs-cluster-service state crdt repair\`\n`
     })
-    const count = (await kept()).length
+    const count = (await expectedPins()).length
     expect(await service(['state', 'crdt', 'repair'])).toEqual({
       code: 0,
       stdout: `Datastore repaired. pins: ${count}, blocks: 1, missing blocks: 0\n`,
       stderr: `${refused.stderr.slice('error opening the datastore: '.length)}mending the files of the store\n`
     })
-    expect(await exported()).toEqual(await kept())
+    expect(await exported()).toEqual(await expectedPins())
     expect(await service(['state', 'crdt', 'repair'])).toMatchObject({ code: 0, stderr: '' })
-    expect(await exported()).toEqual(await kept())
+    expect(await exported()).toEqual(await expectedPins())
   })
 
   test('crdt repair also fixes the pin store of the embedded IPFS', async () => {

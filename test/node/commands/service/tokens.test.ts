@@ -54,7 +54,7 @@ test('a token can be created, used, listed and revoked while the API runs', asyn
   const as = (token: string): ClusterClient => new ClusterClient({ transport, credentials: { token } })
   await expect(as(`pwt_${'0'.repeat(16)}_${'A'.repeat(43)}`).version()).rejects.toMatchObject({ code: 401 })
 
-  const made = await service(
+  const created = await service(
     'token',
     'create',
     'ana',
@@ -67,11 +67,11 @@ test('a token can be created, used, listed and revoked while the API runs', asyn
     '--max-pins',
     '5'
   )
-  expect(made).toMatchObject({
+  expect(created).toMatchObject({
     code: 0,
     stdout: expect.stringMatching(/^pwt_[0-9a-f]{16}_[A-Za-z0-9_-]{43}\n$/) as unknown
   })
-  const token = made.stdout.trim()
+  const token = created.stdout.trim()
   const id = token.slice(4, 20)
   const path = join(folder, 'tokens.json')
   expect((await stat(path)).mode & 0o777).toBe(0o600)
@@ -148,13 +148,13 @@ test('concurrent token creations and revocations all take effect', async () => {
   const create = async (name: string): Promise<string> =>
     (await service('token', 'create', name, '--scope', 'read')).stdout.slice(4, 20)
   const first = await create('first')
-  const [revoked, ...made] = await Promise.all([
+  const [revoked, ...created] = await Promise.all([
     service('token', 'revoke', first),
     ...['a', 'b', 'c', 'd', 'e'].map(create)
   ])
   expect(revoked.code).toBe(0)
   expect((await service('token', 'ls')).stdout.trim().split('\n').map((line) => line.slice(0, 16)).toSorted()).toEqual(
-    made.toSorted()
+    created.toSorted()
   )
   expect(await readdir(folder)).not.toContain('tokens.lock')
 })

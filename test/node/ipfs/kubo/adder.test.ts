@@ -95,13 +95,13 @@ describe.runIf(has('kubo'))(`produces the same CIDs as a real kubo${needs('kubo'
       '--chunker=size-1000',
       '--trickle'
     ]],
-    ['few links', { maxFileLinks: 5, chunker: 'size-1000' }, [
+    ['a low link limit', { maxFileLinks: 5, chunker: 'size-1000' }, [
       '--cid-version=0',
       '--raw-leaves=false',
       '--chunker=size-1000',
       '--max-file-links=5'
     ]],
-    ['trickle with few links', { layout: 'trickle', maxFileLinks: 7, chunker: 'size-1000' }, [
+    ['trickle with a low link limit', { layout: 'trickle', maxFileLinks: 7, chunker: 'size-1000' }, [
       '--cid-version=0',
       '--raw-leaves=false',
       '--chunker=size-1000',
@@ -109,19 +109,19 @@ describe.runIf(has('kubo'))(`produces the same CIDs as a real kubo${needs('kubo'
       '--max-file-links=7'
     ]],
     ['sha1', { hash: 'sha1', cidVersion: 1 }, ['--cid-version=1', '--hash=sha1', '--chunker=size-262144']],
-    ['rabin by sizes', { chunker: 'rabin-16384-32768-65536' }, [
+    ['rabin by sizes', { chunker: 'rabin with minimum, average and maximum sizes' }, [
       '--cid-version=0',
       '--raw-leaves=false',
       '--chunker=rabin-16384-32768-65536'
     ]],
-    ['rabin by average', { chunker: 'rabin-60000' }, [
+    ['rabin with an average size', { chunker: 'rabin-60000' }, [
       '--cid-version=0',
       '--raw-leaves=false',
       '--chunker=rabin-60000'
     ]],
     ['rabin', { chunker: 'rabin' }, ['--cid-version=0', '--raw-leaves=false', '--chunker=rabin']],
     ['buzhash', { chunker: 'buzhash' }, ['--cid-version=0', '--raw-leaves=false', '--chunker=buzhash']],
-    ['wrapped', { wrapWithDirectory: true }, ['--cid-version=0', '--raw-leaves=false', '--chunker=size-262144', '-w']]
+    ['wrapped', { wrapWithDirectory: true }, ['--cid-version=0', '--raw-leaves=false', 'wrapped in a directory', '-w']]
   ]
   it.each(variants)('%s', async (_name, options, flags) => {
     const base = await tree({

@@ -66,7 +66,7 @@ describe.runIf(has('kubo')).each([false, true])(`a corrupt block, with HashOnRea
   it('never returns or serves the corrupt block, and reads it from another peer instead', async () => {
     const { ctl, connector, otherIpfs, root, leaves: [leaf], text } = await store()
     await corrupt(leaf)
-    // Check `blockGetLocal`, because it provides the blocks that are served to other peers.
+    // `blockGetLocal` is the method that serves blocks to other peers.
     await expect(connector.blockGetLocal(leaf)).rejects.toMatchObject({ name: 'CorruptBlockError' })
     expect(await ctl('cat', root.toString())).toMatchObject({ code: 0, stdout: text })
     otherIpfs.loseBlock(leaf)
@@ -75,7 +75,7 @@ describe.runIf(has('kubo')).each([false, true])(`a corrupt block, with HashOnRea
     expect(stdout).not.toContain(text.slice(21, 100))
   })
 
-  it('verify --full finds the corrupt block and sets pin_error, and --repair replaces the block without unpinning', async () => {
+  it('verify --full detects the corrupt block, and --repair replaces it without unpinning', async () => {
     const stored = await store()
     const { ctl, peer, hasStatus, root, leaves: [leaf], text } = stored
     await corrupt(root)
@@ -119,7 +119,7 @@ describe.runIf(has('kubo'))(`ipfs verify --repair, with an offline kubo${needs('
     const unrelated = await store()
     const path = await fileOf(unrelated.root)
     await rm(path)
-    // Make the file unreadable with a symbolic link to itself. Unlike removing permissions, this also works for the
+    // Make the file unreadable by replacing it with a symlink to itself. Removing read permission would not stop the
     // root user.
     await symlink(path, path)
     await corrupt(stored.leaves[0])

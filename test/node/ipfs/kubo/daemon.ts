@@ -47,7 +47,7 @@ export async function startKubo (earlier?: KuboDaemon, home?: string): Promise<K
   await Promise.race([
     ready.promise,
     exited.promise.then(() => {
-      throw new Error(`kubo ended: ${output}`)
+      throw new Error(`kubo exited: ${output}`)
     })
   ])
   return {

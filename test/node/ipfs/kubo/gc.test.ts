@@ -29,7 +29,7 @@ describe.runIf(has('kubo'))(`garbage collection with kubo${needs('kubo')}`, () =
   })
 
   const blockCount = async (): Promise<number> => (await kubo.call('refs/local')).split('\n').length
-  const isWhole = async (cid: CID): Promise<boolean> => await kubo.cat(cid.toString()) !== undefined
+  const isComplete = async (cid: CID): Promise<boolean> => await kubo.cat(cid.toString()) !== undefined
 
   /** Returns a promise that the test can resolve. It is resolved automatically when the test ends. */
   function gate (): PromiseWithResolvers<void> {
@@ -62,8 +62,8 @@ describe.runIf(has('kubo'))(`garbage collection with kubo${needs('kubo')}`, () =
     await expect.poll(() => clock.waiting, eventually).toBe(1)
   }
   /**
-   * Advances the clock of a waiting garbage collection by `ms` and then by the 2 s polling interval. Returns the result
-   * of the collection.
+   * Advances the kubo connector's clock by `ms` plus the 2 s polling interval, and returns the result of the pending
+   * garbage collection.
    */
   async function after<T> (peers: KuboPeers, ms: number, collecting: Promise<T>): Promise<T> {
     let isDone = false
@@ -76,7 +76,10 @@ describe.runIf(has('kubo'))(`garbage collection with kubo${needs('kubo')}`, () =
     }
     return await collecting
   }
-  /** Runs garbage collection on all peers, initiated by the other peer. Returns the error of the peer with kubo. */
+  /**
+   * Triggers cluster-wide garbage collection from the other peer, and returns the error that the kubo-backed peer
+   * reports.
+   */
   const remoteGc = async ({ other, peer }: KuboPeers): Promise<string | undefined> =>
     (await other.repoGc()).get(peer.peerId.toString())?.error
 
@@ -95,11 +98,11 @@ describe.runIf(has('kubo'))(`garbage collection with kubo${needs('kubo')}`, () =
         code: 0,
         stdout: expect.stringContaining(garbage.cid.toString()) as string
       })
-      expect(await isWhole(await added)).toBe(true)
+      expect(await isComplete(await added)).toBe(true)
     }
   )
 
-  it('refuses to run after waiting 60 s and names the blocking upload, whether ctl, another peer or the proxy requested it', async () => {
+  it('fails after waiting 60 s for an unfinished upload, and names that upload in the error', async () => {
     const peers = await kuboPeers(kubo)
     const { added, resume } = await pausedAdd(peers.other)
     const refusal = new RegExp(`refused.*upload from peer ${peers.other.peerId.toString()}, \\d+ blocks.*--force`)
@@ -108,7 +111,7 @@ describe.runIf(has('kubo'))(`garbage collection with kubo${needs('kubo')}`, () =
     expect(await after(peers, 60_000, remoteGc(peers))).toMatch(refusal)
     expect(await after(peers, 60_000, proxyGc(peers.peer, ''))).toMatch(refusal)
     resume()
-    expect(await isWhole(await added)).toBe(true)
+    expect(await isComplete(await added)).toBe(true)
   })
 
   const queuedAdds: Readonly<Record<string, (peers: KuboPeers) => Promise<CID>>> = {
@@ -133,7 +136,8 @@ describe.runIf(has('kubo'))(`garbage collection with kubo${needs('kubo')}`, () =
       const peers = await kuboPeers(kubo, { beforePin: () => queue.promise })
       await add(peers)
       const pins = (await collect(peers.other.pins())).filter(({ type }) => type !== 'meta-pin')
-      // Exclude the cluster DAG, which is stored only on the peer that added the content.
+      // Exclude the pin of the shard index (the cluster DAG), whose blocks are stored only on the peer that added the
+      // content.
       const stored = pins.filter(({ type }) => type !== 'clusterdag-pin')
       for (const { cid } of pins) await peers.hasStatus(cid, 'pinning')
       const before = await blockCount()
@@ -155,7 +159,7 @@ describe.runIf(has('kubo'))(`garbage collection with kubo${needs('kubo')}`, () =
     expect(await remoteGc(peers)).toBe('')
   })
 
-  it('removes the blocks of an aborted upload immediately, and those of an upload that is never pinned after 60 s', async () => {
+  it('removes the blocks of an aborted upload immediately, and waits 60 s before removing those of a no-pin upload', async () => {
     const peers = await kuboPeers(kubo)
     await remoteGc(peers)
     const before = await blockCount()
@@ -191,7 +195,7 @@ describe.runIf(has('kubo'))(`garbage collection with kubo${needs('kubo')}`, () =
     expect(requests.filter((url) => url.includes('block/put'))).toEqual([])
     running.resolve()
     await collecting
-    expect(await isWhole(await added)).toBe(true)
+    expect(await isComplete(await added)).toBe(true)
   })
 
   const collections: Readonly<Record<string, readonly [collect: (peers: KuboPeers) => Promise<unknown>, string]>> = {
@@ -200,7 +204,7 @@ describe.runIf(has('kubo'))(`garbage collection with kubo${needs('kubo')}`, () =
       ({ other }) => other.repoGc({ force: true }),
       'a forced garbage collection ran'
     ],
-    'repo/gc?force=true of the proxy': [({ peer }) => proxyGc(peer, '?force=true'), 'a forced garbage collection ran'],
+    'repo/gc?force=true through the proxy': [({ peer }) => proxyGc(peer, '?force=true'), 'a forced garbage collection ran'],
     "kubo's own collection": [() => kubo.call('repo/gc'), "kubo's own garbage collection"]
   }
   it.each(Object.entries(collections))(
@@ -222,11 +226,11 @@ async function proxyGc (peer: Peer, query: string): Promise<string> {
     forward: async () => new ApiResponse({ status: 204 }),
     resolve: async () => await Promise.reject(new Error('not used'))
   })
-  const answer = await proxy.fetch(new Request(`http://localhost/api/v0/repo/gc${query}`, { method: 'POST' }))
-  return await answer.response.text() + String(await answer.trailers)
+  const result = await proxy.fetch(new Request(`http://localhost/api/v0/repo/gc${query}`, { method: 'POST' }))
+  return await result.response.text() + String(await result.trailers)
 }
 
-/** Returns a copy of a CAR that has no roots, with a new header that names `root`. */
+/** Returns a copy of a rootless CAR file with `root` set as its root. */
 function carWithRoot (root: CID, car: Uint8Array): Uint8Array {
   const header = dagCbor.encode({ roots: [root], version: 1 })
   return Uint8Array.of(header.length, ...header, ...car.subarray(carOf([]).length))

@@ -126,7 +126,7 @@ describe.runIf(has('kubo'))(`a real kubo${needs('kubo')}`, () => {
         expect(await kubo.blockGetLocal(cid)).toEqual(bytes)
       }
       const [one, two] = await Promise.all(['one', 'two'].map(rawBlock))
-      if (one === undefined || two === undefined) throw new Error('no blocks')
+      if (one === undefined || two === undefined) throw new Error('expected two blocks')
       await expect(collect(kubo.blockPutStream(each([...raws, { cid: one.cid, bytes: two.bytes }])))).rejects
         .toMatchObject({ name: 'BlockMismatchError' })
     })

@@ -1,4 +1,7 @@
-/** Tests the kubo connector with Node's HTTP client, in cases that `fetch` cannot detect. */
+/**
+ * Tests the kubo connector with Node's HTTP client, for failures that `fetch` cannot detect, such as errors in HTTP
+ * trailers.
+ */
 import { multiaddr } from '@multiformats/multiaddr'
 import { once } from 'node:events'
 import type { RequestListener } from 'node:http'
@@ -15,10 +18,10 @@ import { collect, testCid, testPeer } from '../../../contract/values.ts'
 
 /** Returns a connector to a mock kubo that uses this request listener. */
 async function connectorWith (
-  answer: RequestListener,
+  listener: RequestListener,
   onConnect: (socket: Socket) => void = () => {}
 ): Promise<KuboConnector> {
-  const server = createServer(answer)
+  const server = createServer(listener)
   const listening = Promise.withResolvers<void>()
   server.listen(0, '127.0.0.1', listening.resolve)
   await listening.promise
@@ -37,7 +40,7 @@ async function connectorWith (
 }
 
 /** Ends a response as kubo does when an error occurs in mid-stream. */
-const breakingOff = (line: unknown, reason: string): RequestListener => (_, response) => {
+const failMidStream = (line: unknown, reason: string): RequestListener => (_, response) => {
   response.writeHead(200, { Trailer: 'X-Stream-Error' })
   response.write(`${JSON.stringify(line)}\n`)
   response.addTrailers({ 'X-Stream-Error': reason })
@@ -50,27 +53,27 @@ it('reaches kubo while a hundred other requests are waiting for unavailable bloc
     if (url?.includes('/id') === true) response.end(JSON.stringify({ ID: testPeer(1).toString() }))
     else waiting++
   })
-  const left = new AbortController()
+  const controller = new AbortController()
   const reading = Array.from(
     { length: 100 },
-    (_, number) => kubo.blockGet(testCid(number), { signal: left.signal }).catch(() => undefined)
+    (_, number) => kubo.blockGet(testCid(number), { signal: controller.signal }).catch(() => undefined)
   )
   expect((await kubo.id({ signal: AbortSignal.timeout(5000) })).id).toEqual(testPeer(1))
   expect(waiting).toBe(100)
-  left.abort(new Error('the readers have left'))
+  controller.abort(new Error('the readers have left'))
   await Promise.all(reading)
 })
 
 it('rejects a pin listing that is cut short by an error', async () => {
   const kubo = await connectorWith(
-    breakingOff({ Cid: testCid(1).toString(), Type: 'recursive' }, 'datastore: input/output error')
+    failMidStream({ Cid: testCid(1).toString(), Type: 'recursive' }, 'datastore: input/output error')
   )
   await expect(collect(kubo.pins())).rejects.toThrow('Message: datastore: input/output error')
   await expect(collect(kubo.pinnedKeys())).rejects.toThrow('Message: datastore: input/output error')
 })
 
 it('reports the reason when a pin fails partway', async () => {
-  const fail = breakingOff({ Progress: 2, Bytes: 117_015 }, 'no space left on device')
+  const fail = failMidStream({ Progress: 2, Bytes: 117_015 }, 'no space left on device')
   const kubo = await connectorWith((request, response) => {
     if (request.url?.includes('/pin/ls') !== true) fail(request, response)
     else response.writeHead(500).end(JSON.stringify({ Message: `path '${testCid(1)}' is not pinned` }))
@@ -79,7 +82,7 @@ it('reports the reason when a pin fails partway', async () => {
 })
 
 it('reports the individual errors of a partly failed garbage collection', async () => {
-  const kubo = await connectorWith(breakingOff({ Error: 'permission denied' }, 'encountered errors during gc run'))
+  const kubo = await connectorWith(failMidStream({ Error: 'permission denied' }, 'encountered errors during gc run'))
   expect(await collect(kubo.repoGc())).toEqual([{ key: undefined, error: 'permission denied' }])
 })
 
@@ -138,7 +141,7 @@ it('pipelines many pin checks over a few connections, and matches each response 
 it('resends pipelined requests if kubo closes their connections, even in mid-batch', async () => {
   const added: string[] = []
   const sockets: Socket[] = []
-  const answer = kuboOfOdds(added)
+  const listener = kuboOfOdds(added)
   let requests = 0
   const kubo = await connectorWith((request, response) => {
     if (++requests === 40) {
@@ -146,7 +149,7 @@ it('resends pipelined requests if kubo closes their connections, even in mid-bat
         request.socket.end()
       })
     }
-    answer(request, response)
+    listener(request, response)
   }, (socket) => {
     sockets.push(socket)
   })
@@ -158,35 +161,35 @@ it('resends pipelined requests if kubo closes their connections, even in mid-bat
 
 it('does not pin if a pin check gets an empty response', async () => {
   const added: string[] = []
-  const answer = kuboOfOdds(added)
+  const listener = kuboOfOdds(added)
   const kubo = await connectorWith((request, response) => {
     if (cidIn(request.url) === testCid(6).toString() && request.url?.includes('/pin/ls') === true) response.end()
-    else answer(request, response)
+    else listener(request, response)
   })
   await expect(kubo.pinLocal(cids.slice(0, 20))).rejects.toThrow(`IPFS did not say whether ${testCid(6)} is pinned`)
   expect(added).toEqual([])
 })
 
 it('aborts unanswered pin checks when the caller aborts', async () => {
-  const left = new AbortController()
+  const controller = new AbortController()
   const added: string[] = []
   let requests = 0
   const kubo = await connectorWith(() => {
-    if (++requests === 4) left.abort(new Error('the peer stops'))
+    if (++requests === 4) controller.abort(new Error('the peer stops'))
   })
-  await expect(kubo.pinLocal(cids, { signal: left.signal })).rejects.toThrow('the peer stops')
+  await expect(kubo.pinLocal(cids, { signal: controller.signal })).rejects.toThrow('the peer stops')
   expect(added).toEqual([])
 })
 
-it('returns a complete response even if cancelling another request interrupted it', async () => {
-  const left = new AbortController()
+it('retries a pipelined request whose response was cut off by the cancellation of another request', async () => {
+  const controller = new AbortController()
   let tries = 0
   const server = createServer(({ url }, response) => {
     if (url !== '/kept') return
     if (++tries > 1) return response.end('whole')
     response.write('wh')
     setTimeout(() => {
-      left.abort(new Error('nobody waits for it'))
+      controller.abort(new Error('nobody waits for it'))
     }, 100)
   }).listen(0, '127.0.0.1')
   await once(server, 'listening')
@@ -199,7 +202,7 @@ it('returns a complete response even if cancelling another request interrupted i
   const kept = ask([`${url}/kept`], { signal: new AbortController().signal })
   // Send enough requests that at least one shares a connection with the `/kept` request.
   const others = Array.from({ length: 16 }, () => `${url}/cancelled`)
-  await expect(ask(others, { signal: left.signal })).rejects.toThrow('nobody waits for it')
+  await expect(ask(others, { signal: controller.signal })).rejects.toThrow('nobody waits for it')
   expect((await kept).map(({ body }) => Buffer.from(body).toString())).toEqual(['whole'])
   expect(tries).toBe(2)
 })
