@@ -13,7 +13,7 @@ import type { Config } from '../../src/config/config.ts'
 import { freePort } from '../processes.ts'
 import { temporaryFolder } from './temporary-folder.ts'
 
-const patience = { timeout: 30_000, interval: 100 }
+const waitOptions = { timeout: 30_000, interval: 100 }
 let home = ''
 let running: NodePeer[] = []
 beforeEach(async () => {
@@ -87,7 +87,7 @@ test('two peers replicate added content and still have it after a restart', asyn
   const beta = await start('beta', { bootstrap: [address] })
   await vi.waitFor(async () => {
     for (const peer of [alpha, beta]) expect((await peer.cluster.id()).clusterPeers).toHaveLength(2)
-  }, patience)
+  }, waitOptions)
   const events: string[] = []
   beta.addEventListener('pin:added', ({ detail }) => {
     events.push(`added ${detail.name}`)
@@ -99,7 +99,7 @@ test('two peers replicate added content and still have it after a restart', asyn
   const cid = await addText(alpha, 'hello from alpha')
   await vi.waitFor(async () => {
     expect([...(await beta.status(cid)).peerMap.values()].map(({ status }) => status)).toEqual(['pinned', 'pinned'])
-  }, patience)
+  }, waitOptions)
   expect(await readText(beta, cid)).toBe('hello from alpha')
   expect(events).toContain('added greeting')
   await beta.stop()
@@ -110,7 +110,7 @@ test('two peers replicate added content and still have it after a restart', asyn
   expect((await again.unpin(cid)).name).toBe('greeting')
   await vi.waitFor(async () => {
     expect(await names(alpha)).toEqual([])
-  }, patience)
+  }, waitOptions)
 })
 
 test('pins a CID with options, and rejects the unpin of an unknown CID', async () => {
@@ -183,7 +183,7 @@ test('serves the REST API and the Pinning Service API when they are enabled', as
   expect((await fetch(`http://127.0.0.1:${port}/version`)).status).toBe(200)
   expect(peer.pinsvcAddresses()).toEqual([`/ip4/127.0.0.1/tcp/${pinsvc}`])
   expect(await (await fetch(`http://127.0.0.1:${pinsvc}/pins`)).json()).toEqual({ count: 0, results: [] })
-  // During shutdown, neither API waits for the open requests of the other.
+  // Shutdown must close the REST API's event stream without waiting for this unfinished Pinning Service request.
   const held = connect(pinsvc, '127.0.0.1').on('error', () => {})
   await once(held, 'ready')
   held.write('POST /pins HTTP/1.1\r\nHost: x\r\nContent-Length: 100\r\n\r\n{')

@@ -88,7 +88,7 @@ describe('Raft peer processes', { timeout: 300_000 }, () => {
     expect(backup.stdout.toString()).toBe(exported)
   })
 
-  it('report a damaged log with the pin count, and without advice about ports', async () => {
+  it('refuse to start with a damaged log, and report the pin count and how to recover', async () => {
     const peer = await createPeerProcess({
       name: 'damaged',
       secret: 'ab'.repeat(32),
@@ -109,7 +109,7 @@ describe('Raft peer processes', { timeout: 300_000 }, () => {
   })
 
   it('refuse pins on a full disk, and accept them again when space is freed', async ({ skip }) => {
-    const disk = await mountSmallDisk() ?? skip('this user may not mount')
+    const disk = await mountSmallDisk() ?? skip('no permission to mount a file system')
     onTestFinished(disk.remove)
     const peer = await openProcesses().create('ours', { CLUSTER_RAFT_DATAFOLDER: join(disk.folder, 'raft') })
     await startReady(peer)
@@ -160,7 +160,7 @@ describe('the Raft folder', () => {
     })
   })
 
-  it('still reports a corrupt complete write after being reopened', async () => {
+  it('still reports a corrupt log record after the store has been reopened', async () => {
     const { damage } = await afterCorruption((bytes) => bytes.fill(1, bytes.length - 20))
     expect(damage).toBe('a write cannot be read any more')
   })

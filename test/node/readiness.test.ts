@@ -13,7 +13,7 @@ import { testPeers } from '../contract/values.ts'
 import { createPeerProcess, freePort } from '../processes.ts'
 import { temporaryFolder } from './temporary-folder.ts'
 
-const patience = { timeout: 30_000, interval: 100 }
+const waitOptions = { timeout: 30_000, interval: 100 }
 
 /** Creates a mock `systemd-notify`. Returns a `PATH` that includes it, and a function that reads its calls. */
 async function fakeNotify (): Promise<{ readonly path: string, readonly calls: () => Promise<string> }> {
@@ -47,16 +47,16 @@ test('calls systemd-notify only if NOTIFY_SOCKET is set', async () => {
   expect(warnings).toEqual([expect.stringContaining('systemd-notify did not tell how far the service is')])
 })
 
-test('an unreachable IPFS does not block startup, and the systemd status shows the wait and its end', async () => {
+test('an unreachable IPFS does not block startup, and the systemd status reports when IPFS becomes ready', async () => {
   const { path, calls } = await fakeNotify()
   const environment = { PATH: path, NOTIFY_SOCKET: '/run/x' }
   const ready = Promise.withResolvers<void>()
-  let lacks = ['consensus', 'ipfs']
+  let missing = ['consensus', 'ipfs']
   const log = silentLogger.forComponent('service')
   const started = startedService(ready.promise, environment, log, {
     lacking: () => {
-      const now = lacks
-      lacks = ['ipfs']
+      const now = missing
+      missing = ['ipfs']
       return now
     },
     ipfs: '/ip4/127.0.0.1/tcp/5001',
@@ -66,7 +66,7 @@ test('an unreachable IPFS does not block startup, and the systemd status shows t
     expect(await calls()).toMatch(
       /^\/run\/x --ready --status=waits for the IPFS at \/ip4\/127\.0\.0\.1\/tcp\/5001, [^\n]+\n$/
     )
-  }, patience)
+  }, waitOptions)
   ready.resolve()
   await started
   expect((await calls()).split('\n').slice(1)).toEqual(['/run/x --ready --status=ready', ''])
@@ -74,30 +74,30 @@ test('an unreachable IPFS does not block startup, and the systemd status shows t
   expect((await calls()).split('\n').slice(2)).toEqual(['/run/x --ready', ''])
 })
 
-test('systemd is notified while a Raft leader is missing, and the status follows the cause', async () => {
+test('notifies systemd while waiting for a Raft leader, and updates the status when the reason for waiting changes', async () => {
   const { path, calls } = await fakeNotify()
   const ready = Promise.withResolvers<void>()
-  let lacks = ['consensus', 'sync']
+  let missing = ['consensus', 'sync']
   const started = startedService(
     ready.promise,
     { PATH: path, NOTIFY_SOCKET: '/run/x' },
     silentLogger.forComponent(''),
     {
-      lacking: () => lacks,
+      lacking: () => missing,
       ipfs: 'its folder',
       isRaft: true,
       patience: 20
     }
   )
-  await expect.poll(calls, patience).toMatch(/^\/run\/x --ready --status=waits for a Raft leader[^\n]+\n$/)
-  lacks = ['ipfs']
-  await expect.poll(calls, patience).toContain('--status=waits for the IPFS')
+  await expect.poll(calls, waitOptions).toMatch(/^\/run\/x --ready --status=waits for a Raft leader[^\n]+\n$/)
+  missing = ['ipfs']
+  await expect.poll(calls, waitOptions).toContain('--status=waits for the IPFS')
   ready.resolve()
   await started
   expect((await calls()).split('\n').slice(2)).toEqual(['/run/x --ready --status=ready', ''])
 })
 
-test('the watchdog is fed only if systemd expects it from this process', async () => {
+test('sends watchdog notifications only if systemd has enabled the watchdog for this process', async () => {
   const { path, calls } = await fakeNotify()
   const feed = async (more: Record<string, string>): Promise<string> => {
     await startWatchdog({ PATH: path, NOTIFY_SOCKET: '/run/x', ...more }, silentLogger.forComponent(''))()
@@ -109,7 +109,7 @@ test('the watchdog is fed only if systemd expects it from this process', async (
   expect(await feed({ WATCHDOG_USEC: '120000000', WATCHDOG_PID: `${process.pid}` })).toBe('/run/x WATCHDOG=1\n')
 })
 
-/** Prints the datagrams of a Unix socket, which Node.js cannot open. */
+/** A Python script that prints the messages on a Unix datagram socket. Node.js does not support such sockets. */
 const notifyListener = `
 import socket, sys
 listener = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
@@ -120,14 +120,14 @@ while True: print(listener.recv(4096).decode(), flush=True)
 const canNotify = ['systemd-notify', 'python3'].every((program) => spawnSync(program, ['--version']).status === 0)
 
 test.skipIf(!canNotify)(
-  'a daemon without a leader feeds the watchdog through systemd-notify [skipped where absent: systemd-notify, python3]',
+  'a daemon without a Raft leader still sends watchdog notifications [skipped where absent: systemd-notify, python3]',
   async () => {
     const socket = join(await temporaryFolder(), 'notify')
     const listener = spawn('python3', ['-c', notifyListener, socket], { stdio: ['ignore', 'pipe', 'inherit'] })
     onTestFinished(() => void listener.kill())
     let received = ''
     listener.stdout.on('data', (data: Buffer) => received += data.toString())
-    await expect.poll(() => received, patience).toContain('bound')
+    await expect.poll(() => received, waitOptions).toContain('bound')
     const peer = await createPeerProcess({
       name: 'watched',
       secret: 'ab'.repeat(32),
@@ -141,8 +141,8 @@ test.skipIf(!canNotify)(
     })
     await peer.start()
     received = ''
-    await expect.poll(() => received.match(/^WATCHDOG=1$/gm)?.length ?? 0, patience).toBeGreaterThan(3)
-    await expect.poll(async () => await (await fetch(`${peer.base}/health/ready`)).json() as unknown, patience)
+    await expect.poll(() => received.match(/^WATCHDOG=1$/gm)?.length ?? 0, waitOptions).toBeGreaterThan(3)
+    await expect.poll(async () => await (await fetch(`${peer.base}/health/ready`)).json() as unknown, waitOptions)
       .toEqual({ ready: false, missing: ['consensus', 'sync'] })
     await peer.stop()
     expect([peer.exitCode(), peer.log()]).toEqual([0, expect.not.stringContaining('systemd-notify')])
@@ -176,9 +176,9 @@ test('a peer whose IPFS is unreachable is healthy but not ready', async () => {
   const base = `http://127.0.0.1:${rest}`
   expect((await fetch(`${base}/health`)).status).toBe(204)
   await vi.waitFor(async () => {
-    const answer = await fetch(`${base}/health/ready`)
-    expect([answer.status, await answer.json()]).toEqual([503, { ready: false, missing: ['ipfs'] }])
-  }, patience)
+    const response = await fetch(`${base}/health/ready`)
+    expect([response.status, await response.json()]).toEqual([503, { ready: false, missing: ['ipfs'] }])
+  }, waitOptions)
 })
 
 test('a daemon with JSON logging writes one object per line, notifies systemd, and logs no secrets', async () => {
@@ -208,7 +208,7 @@ test('a daemon with JSON logging writes one object per line, notifies systemd, a
   }
   await vi.waitFor(async () => {
     expect(await calls()).toBe('/run/pinswarm --ready\n')
-  }, patience)
+  }, waitOptions)
   const ready = await fetch(`${peer.base}/health/ready`)
   expect([ready.status, await ready.json()]).toEqual([200, { ready: true, missing: [] }])
 

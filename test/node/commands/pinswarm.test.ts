@@ -131,7 +131,7 @@ test(
         await vi.waitFor(() => expect(log).toContain(text), { timeout: 60_000, interval: 100 })
         return log
       }
-      return { child, shows: waitForLog }
+      return { child, waitForLog }
     }
     const { cert, key } = certificate('pins.example')
     await writeFile(join(home, 'cert.pem'), cert)
@@ -143,7 +143,7 @@ test(
       CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'ana:password'
     })
     // Run the printed command in a shell without the peer's environment variables.
-    const printed = /Add a file .*?( -c .*) FILE/.exec(await first.shows('A second peer'))?.[1]
+    const printed = /Add a file .*?( -c .*) FILE/.exec(await first.waitForLog('A second peer'))?.[1]
     const added = spawnSync(`"${process.execPath}" "${programPath('pinswarm')}"${printed} -Q cert.pem`, {
       shell: true,
       cwd: home,
@@ -166,7 +166,7 @@ test(
     // peer.
     expect(stdout).toContain('#join=')
     const second = launch(['-c', join(home, 'second'), 'join', /pinswarm join (\S+)/.exec(stdout)?.[1] ?? ''], {})
-    await second.shows('Connected to 1 peer.\n')
+    await second.waitForLog('Connected to 1 peer.\n')
     expect((await pinswarm(['-c', join(home, 'second'), 'peers', 'ls'])).stdout.match(/^12D3/gm)).toHaveLength(2)
 
     await Promise.all([end(first.child), end(second.child)])

@@ -127,10 +127,10 @@ describe.each(formats)('$name', ({ text, read }) => {
 })
 
 test.each<[string, string, string]>([
-  ['a comma after the last one', '{"cluster": {},\n}', 'a trailing comma'],
+  ['a trailing comma', '{"cluster": {},\n}', 'service.json: not valid JSON at line 2 column 1'],
   ['a comment', '{\n  // mine\n  "cluster": {} }', 'service.json: not valid JSON at line 2 column 3'],
   ['typographic quotes', '{\n  “cluster”: {} }', 'service.json: not valid JSON at line 2 column 3'],
-  ['a word without quotes', '{"cluster": {\n    "peername": vm }}', 'an unquoted string']
+  ['an unquoted string', '{"cluster": {\n    "peername": vm }}', 'service.json: not valid JSON at line 2 column 17']
 ])('service.json with %s is rejected with the error position', async (_, text, message) => {
   await expect(inFile('service.json', async () => await loadFolder(folder, {}, log))(Buffer.from(text))).rejects
     .toThrow(message)

@@ -247,8 +247,11 @@ describe('an unsupported codec', () => {
 })
 
 describe('pins written by versions 0.1.0 and 0.2.0', () => {
-  /** Returns a stopped peer whose store has only these blocks and pin records, as those versions wrote them. */
-  async function earlier (dags: readonly Dag[]): Promise<DamagedPeer> {
+  /**
+   * Returns a stopped peer whose store contains these DAGs and their pin records, in the format of versions 0.1.0 and
+   * 0.2.0.
+   */
+  async function legacyPeer (dags: readonly Dag[]): Promise<DamagedPeer> {
     const peer = await open()
     for (const dag of dags) await putAll(peer.connector, dag.blocks)
     await peer.stop()
@@ -259,13 +262,13 @@ describe('pins written by versions 0.1.0 and 0.2.0', () => {
     return peer
   }
 
-  it('are completed if the missing blocks are available, are set to pin_error if not, and lose no blocks', async () => {
+  it('are completed if their missing blocks are available, and otherwise get pin_error without losing blocks', async () => {
     const [git, payload, whole] = [await gitDag('old'), await sampleDag('payload'), await gitDag('whole')]
     const [signed, unknown] = [single(await jws(payload.root.cid.bytes)), single(await blockOf(0xb0, utf8('header')))]
-    // Some blocks below the git root are stored, but cannot be reached yet.
+    // Store the git root and a few of its descendants, but not the blocks that link them.
     const partial = { root: git.root, blocks: [git.root, ...git.blocks.slice(0, 3)] }
     const stored = [partial, signed, unknown, whole]
-    const peer = await earlier(stored)
+    const peer = await legacyPeer(stored)
     await peer.start()
     await expect(gc(peer)).rejects.toThrow('is unreadable')
     for (const dag of [git, signed, unknown]) await peer.reaches(dag, 'pin_error')
@@ -279,9 +282,9 @@ describe('pins written by versions 0.1.0 and 0.2.0', () => {
     expect(await peer.lacking([...git.blocks, ...payload.blocks, unknown.root])).toEqual([])
   })
 
-  it('are checked only once, even if the check is interrupted', async () => {
+  it('are each checked for completeness only once, even if the check is interrupted', async () => {
     const dags = await Promise.all(Array.from({ length: 40 }, async (_, index) => await parentOf(await leaf(`${index}`))))
-    const peer = await earlier(dags)
+    const peer = await legacyPeer(dags)
     const reads = vi.spyOn(FileBlocks.prototype, 'get')
     onTestFinished(() => {
       reads.mockRestore()
@@ -351,9 +354,9 @@ it('never deletes an intact pinned block or returns corrupt data, for any order 
             expect(error).toMatchObject({ name: 'UnreadablePinError' })
           })
         } else await peer.verify(event[0] === 'repair')
-        const lacking = await peer.lacking(blocks)
-        expect(lacking.filter((cid) => !damaged.includes(cid)), `deleted by ${event[0]}`).toEqual([])
-        damaged = lacking
+        const missing = await peer.lacking(blocks)
+        expect(missing.filter((cid) => !damaged.includes(cid)), `deleted by ${event[0]}`).toEqual([])
+        damaged = missing
       }
       // Give the other peers only the damaged blocks, which must be enough to repair all pins.
       peer.othersHave(blocks.filter(({ cid }) => damaged.includes(cid.toString())))

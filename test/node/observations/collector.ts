@@ -88,7 +88,7 @@ export interface Collector {
   readonly close: () => Promise<void>
 }
 
-/** Starts a collector that responds with the HTTP status `status`. If `status` is 0, it never responds. */
+/** Starts a collector that responds to every request with the given HTTP status, or never responds if `status` is 0. */
 export async function openCollector (status = 200): Promise<Collector> {
   const spans: CollectedSpan[] = []
   const problems: string[] = []

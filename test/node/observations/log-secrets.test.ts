@@ -11,7 +11,7 @@ import { ask } from '../http/ask.ts'
 /** Returns the listen address from the peer's log. */
 function addressOf (peer: PeerProcess | undefined): string {
   const listening = /\/ip4\/127\.0\.0\.1\/tcp\/\d+\/p2p\/\w+/.exec(peer?.log() ?? '')?.[0]
-  if (listening === undefined) throw new Error('it listens nowhere')
+  if (listening === undefined) throw new Error('no listen address in the log')
   return listening
 }
 
@@ -41,20 +41,20 @@ test('never exposes secrets in logs or responses, for any endpoint and credentia
     await peer.start(peers.length === 1 ? [] : ['--bootstrap', addressOf(peers[0])])
   }
   const [one, two] = peers
-  if (one === undefined || two === undefined) throw new Error('there are two')
+  if (one === undefined || two === undefined) throw new Error('expected two peers')
   const { private_key: key } = JSON.parse(await readFile(join(one.folder, 'identity.json'), 'utf8')) as {
     private_key: string
   }
   const created = await run('ipfs-cluster-service', ['token', 'create', '--scope', 'read', 'bob'], { env: one.env })
   const scoped = created.stdout.toString().trim()
   expect(created.code, created.stderr).toBe(0)
-  const where = { host: '127.0.0.1', port: Number(new URL(one.base).port) }
+  const target = { host: '127.0.0.1', port: Number(new URL(one.base).port) }
   const basic = `Basic ${btoa(`ana:${password}`)}`
   const { token } = JSON.parse(
-    (await ask(where, false, { method: 'POST', path: '/token', headers: { authorization: basic } })).text
+    (await ask(target, false, { method: 'POST', path: '/token', headers: { authorization: basic } })).text
   ) as { token: string }
 
-  let answers = ''
+  let responses = ''
   for (const authorization of [
     basic,
     basic.slice(0, -6),
@@ -68,7 +68,7 @@ test('never exposes secrets in logs or responses, for any endpoint and credentia
     for (const [method, pattern] of endpoints) {
       if (['/events', '/invite', '/token'].includes(pattern)) continue
       const path = pattern.replaceAll(/:(?:path|namespace)\{[^}]*\}/g, 'ipfs').replaceAll(/:\w+/g, 'nonsense')
-      answers += (await ask(where, false, {
+      responses += (await ask(target, false, {
         method,
         path,
         headers: { authorization },
@@ -76,7 +76,7 @@ test('never exposes secrets in logs or responses, for any endpoint and credentia
       })).text
     }
     for (const method of ['GET', 'POST']) {
-      answers += (await ask({ host: '127.0.0.1', port: pinsvc }, false, {
+      responses += (await ask({ host: '127.0.0.1', port: pinsvc }, false, {
         method,
         path: '/pins',
         headers: { authorization },
@@ -85,7 +85,7 @@ test('never exposes secrets in logs or responses, for any endpoint and credentia
     }
   }
   for (const host of [one.host, one.host.replace(/\d+$/, String(pinsvc))]) {
-    answers += (await run('ipfs-cluster-ctl', [
+    responses += (await run('ipfs-cluster-ctl', [
       '--debug',
       '--host',
       host,
@@ -98,7 +98,7 @@ test('never exposes secrets in logs or responses, for any endpoint and credentia
   await peers[1]?.stop()
   await one.stop()
 
-  const text = answers + one.log() + two.log()
+  const text = responses + one.log() + two.log()
   for (const line of ['"POST /token HTTP/1.1" 200', 'pinsvcapilog', ' - ana [']) expect(one.log()).toContain(line)
   for (const each of [
     secret,

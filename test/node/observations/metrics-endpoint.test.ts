@@ -1,4 +1,4 @@
-/** The Prometheus endpoint of a daemon, with the embedded store. */
+/** Tests the Prometheus endpoint of a daemon that uses the embedded store. */
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
@@ -35,7 +35,7 @@ describe('a daemon with --stats', () => {
     await peer.remove()
   })
 
-  test('serves the Go-compatible metrics with initial values of zero, and the process metrics, only at /metrics', async () => {
+  test('serves the Go-compatible metrics, initially zero, and the process metrics at /metrics', async () => {
     const families = await scrape(port)
     for (const { name, type, help } of goMetrics) expect(families.get(name), name).toMatchObject({ type, help })
     await vi.waitFor(async () => {
@@ -62,7 +62,7 @@ describe('a daemon with --stats', () => {
     const file = join(peer.folder, 'file.bin')
     await writeFile(file, new Uint8Array(600_000).map((_, index) => index % 251))
     const cid = (await ctl('add', '--quieter', file)).trim()
-    await ctl('pin', 'add', '--wait', cid) // re-pins with different options, so there is still one pin
+    await ctl('pin', 'add', '--wait', cid) // Pinning the same CID again does not add a second pin.
     await vi.waitFor(async () => {
       expect(await values()).toMatchObject({
         pins: 1,
@@ -102,7 +102,7 @@ describe('a daemon with --stats', () => {
     }, waitOptions)
   })
 
-  test('does not change the metrics that peers exchange', async () => {
+  test('does not add Prometheus metrics to the monitor metrics that peers exchange', async () => {
     expect((await ctl('health', 'metrics')).trim().split('\n').toSorted()).toEqual([
       'freespace',
       'ping',

@@ -14,7 +14,7 @@ const sampleLine = /^([a-zA-Z_:][\w:]*)(\{[^}]*\})? (\S+)$/
  */
 export function parseMetrics (text: string): ReadonlyMap<string, Family> {
   const families = new Map<string, { type: string, help: string, samples: Map<string, number> }>()
-  if (!text.endsWith('\n')) throw new Error('the last line does not end')
+  if (!text.endsWith('\n')) throw new Error('missing final newline')
   for (const line of text.split('\n')) {
     if (line === '') continue
     const [mark, kind, name = '', ...rest] = line.split(' ')

@@ -1,4 +1,4 @@
-/** Tests a daemon's traces with a mock collector, and that an unreachable or failing collector does no harm. */
+/** Tests tracing with a mock OpenTelemetry collector, including a collector that is unreachable or returns errors. */
 import { expect, onTestFinished, test, vi } from 'vitest'
 import type { Tracing } from '../../../node/observations/tracing.ts'
 import { openTracing, tracesUrl } from '../../../node/observations/tracing.ts'
@@ -35,7 +35,7 @@ async function collector (status?: number): Promise<Collector> {
 }
 const parentOf = (span: CollectedSpan | undefined, spans: readonly CollectedSpan[]): CollectedSpan | undefined =>
   spans.find(({ spanId, traceId: id }) => spanId === span?.parentSpanId && id === span.traceId)
-const pause = async (): Promise<void> => {
+const nextTick = async (): Promise<void> => {
   await new Promise((resolve) => {
     setImmediate(resolve)
   })
@@ -54,19 +54,19 @@ test('nests spans across awaits and keeps concurrent tasks separate', async () =
   const { tracer, stop } = setup(endpoint)
   const outer = async (name: string): Promise<void> => {
     await traced(tracer, name, {}, async () => {
-      await pause()
+      await nextTick()
       await traced(
         tracer,
         `${name} inner`,
         { kind: 'client', attributes: { text: 'x', number: 1.5, flag: true } },
-        pause
+        nextTick
       )
     })
   }
   await Promise.all([outer('one'), outer('two')])
   async function* source (): AsyncGenerator<number> {
-    await pause()
-    await traced(tracer, 'step', {}, pause)
+    await nextTick()
+    await traced(tracer, 'step', {}, nextTick)
     yield 1
   }
   for await (const number of tracedEach(tracer, 'each', {}, source)) {
@@ -114,11 +114,11 @@ test('continues a W3C trace context and ignores a malformed one', async () => {
   for (const span of named('broken')) expect([span.traceId === traceId, span.parentSpanId]).toEqual([false, ''])
 })
 
-test('uses the first span in "causes" as the parent and links the others, and starts a new trace if the list is empty', async () => {
+test('makes the first span in `causes` the parent and links the others; an empty `causes` list starts a new trace', async () => {
   const { endpoint, named } = await collector()
   const { tracer, stop } = setup(endpoint)
-  const places = ['a', 'b'].map((name) => tracer.start(name).run(() => tracer.current()))
-  const causes = places.flatMap((place) => place ?? [])
+  const contexts = ['a', 'b'].map((name) => tracer.start(name).run(() => tracer.current()))
+  const causes = contexts.flatMap((context) => context ?? [])
   tracer.start('around').run(() => {
     tracer.start('caused', { causes }).end()
     tracer.start('by nothing', { causes: [] }).end()
@@ -141,7 +141,7 @@ test('does not make a finished request span the parent of work that continues af
     later = (async () => {
       await sleep(20)
       expect(tracer.current()).toBeUndefined()
-      await traced(tracer, 'later', {}, pause)
+      await traced(tracer, 'later', {}, nextTick)
     })()
   })
   await later
@@ -153,25 +153,25 @@ test('applies sampling_prob, but always records a trace that the caller has mark
   const { endpoint, spans } = await collector()
   const { tracer, stop } = setup(endpoint, 0)
   await traced(tracer, 'own', {}, async () => {
-    await traced(tracer, 'inner', {}, pause)
+    await traced(tracer, 'inner', {}, nextTick)
   })
   await traced(tracer, 'asked for', { headers: new Headers({ traceparent }) }, async () => {
-    await traced(tracer, 'below', {}, pause)
+    await traced(tracer, 'below', {}, nextTick)
   })
   await stop()
   expect(spans.map(({ name }) => name).toSorted()).toEqual(['asked for', 'below'])
 })
 
 for (
-  const [what, status] of [
-    ['is not there', undefined],
-    ['refuses', 400],
+  const [condition, status] of [
+    ['is unreachable', undefined],
+    ['responds with 400', 400],
     ['is overloaded', 503],
-    ['never answers', 0]
+    ['never responds', 0]
   ] as const
 ) {
   test(
-    `if the collector ${what}, tracing neither blocks the peer nor fills memory, and the problem is logged once`,
+    `if the collector ${condition}, tracing neither blocks the peer nor fills memory, and the problem is logged once`,
     async () => {
       const endpoint = status === undefined
         ? `http://127.0.0.1:${await freePort()}`
@@ -181,7 +181,7 @@ for (
       await stop()
       expect(lines.filter((line) => line.includes('does not take traces'))).toHaveLength(1)
       expect(lines).toHaveLength(2)
-      // Nothing is sent after the stop.
+      // A span that ends after `stop()` must not be exported.
       tracer.start('late').end()
       await stop()
     },
@@ -189,7 +189,7 @@ for (
   )
 }
 
-test('a daemon traces the requests of each API down to IPFS, and flushes its spans on shutdown', async () => {
+test('a daemon traces each API request down to the IPFS calls, and flushes its spans on shutdown', async () => {
   const { endpoint, spans, problems, named } = await collector()
   const peer = await createPeerProcess({
     name: 'traced',
@@ -219,31 +219,31 @@ test('a daemon traces the requests of each API down to IPFS, and flushes its spa
     address(/IPFS Proxy: \/ip4\/127\.0\.0\.1\/tcp\/(\d+)/),
     address(/PINSVCAPI \(HTTP\): \/ip4\/127\.0\.0\.1\/tcp\/(\d+)/)
   ]
-  const ask = async (
+  const send = async (
     url: string,
     method: string,
     body?: BodyInit,
     headers: Record<string, string> = {}
   ): Promise<number> => {
-    const answer = await fetch(url, {
+    const response = await fetch(url, {
       method,
       headers: { traceparent, ...headers },
       ...body === undefined ? {} : { body }
     })
-    await answer.arrayBuffer()
-    return answer.status
+    await response.arrayBuffer()
+    return response.status
   }
   const form = new FormData()
   form.append('file', new Blob(['hello']), 'hello.txt')
-  expect(await ask(`${peer.base}/pins/ipfs/${cid}?name=hidden-name&replication-min=1&replication-max=1`, 'POST')).toBe(
+  expect(await send(`${peer.base}/pins/ipfs/${cid}?name=hidden-name&replication-min=1&replication-max=1`, 'POST')).toBe(
     200
   )
-  expect(await ask(`${peer.base}/add`, 'POST', form)).toBe(200)
-  expect(await ask(`${peer.base}/peers`, 'GET')).toBe(200)
-  expect(await ask(`${peer.base}/nothing`, 'GET')).toBe(404)
-  expect(await ask(`${proxy}/api/v0/pin/ls`, 'POST')).toBe(200)
+  expect(await send(`${peer.base}/add`, 'POST', form)).toBe(200)
+  expect(await send(`${peer.base}/peers`, 'GET')).toBe(200)
+  expect(await send(`${peer.base}/nothing`, 'GET')).toBe(404)
+  expect(await send(`${proxy}/api/v0/pin/ls`, 'POST')).toBe(200)
   expect(
-    await ask(`${pinsvc}/pins`, 'POST', JSON.stringify({ cid, name: 'again' }), { 'content-type': 'application/json' })
+    await send(`${pinsvc}/pins`, 'POST', JSON.stringify({ cid, name: 'again' }), { 'content-type': 'application/json' })
   ).toBe(202)
   await vi.waitFor(async () => {
     expect(await (await fetch(`${peer.base}/pins/${cid}?local=true`)).text()).toContain('pin_error')

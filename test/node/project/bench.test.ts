@@ -1,4 +1,6 @@
-/** Tests the benchmark: its verdicts on goals, its report, and a small run of every row. */
+/**
+ * Tests the benchmark tool: how it compares results with goals, how it renders its report, and a small end-to-end run.
+ */
 import { describe, expect, test } from 'vitest'
 import type { FigureName } from '../../bench/figures.ts'
 import { figures } from '../../bench/figures.ts'
@@ -56,11 +58,11 @@ describe('table', () => {
     ['newcomer', 4, 90, 'met'],
     ['newcomer', 4, 91, 'missed'],
     ['accepted', 1, 2, '']
-  ])('%s: %d beside %d is %j', (figure, ours, other, verdict) => {
+  ])('%s: a result of %d against a baseline of %d gets the verdict %j', (figure, ours, other, verdict) => {
     expect(verdictOf(figure, [ours], [other])).toBe(verdict)
   })
 
-  test('shows medians, partial results if most rounds timed out, and no row without data', () => {
+  test('shows the median, shows a partial result if most rounds timed out, and omits rows without data', () => {
     const lines = tableText(
       tableOf(resultsOf({ ours: { restart: [3, 1, 2], newcomer: [9, '71 in 60', '72 in 60'] }, other: {} }), options)
     ).join('\n')
@@ -118,7 +120,7 @@ test('a small run of pinswarm produces every measurement of the selected rows', 
     raw({ pins: '300', rounds: '1', only: 'accept,list,memory,restart,newcomer,small,api', small: '300' })
   )
   const [ours] = options.kinds
-  if (ours === undefined) throw new Error('there is no kind of ours')
+  if (ours === undefined) throw new Error('no pinswarm server kind in the options')
   const { results, memory } = await benchServers({
     ...options,
     kinds: [ours],

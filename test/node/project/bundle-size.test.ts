@@ -4,7 +4,7 @@ import { expect, it } from 'vitest'
 import { scoreCalls } from '../../../node/build/bundle-patches.ts'
 import { bundleSizes } from '../../bench/browser/size.ts'
 
-it('the peer takes at most 360 kB gzipped, the dashboard at most 150 kB more', async () => {
+it('the gzipped peer bundle is at most 360 kB, and the dashboard adds at most 150 kB', async () => {
   const { peer, dashboard } = await bundleSizes()
   process.stdout.write(
     `gzipped: peer ${(peer / 1000).toFixed(0)} kB, dashboard ${(dashboard / 1000).toFixed(0)} kB more\n`

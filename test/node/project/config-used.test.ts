@@ -6,13 +6,13 @@ import { sections } from '../../../src/config/sections.ts'
 
 const root = join(import.meta.dirname, '../../..')
 
-/** Returns the properties that have an effect. The others are marked `unused` and cause a warning. */
+/** Returns the names of a schema's properties, except those marked `unused`, which only cause a warning. */
 const active = ({ fields }: Schema<Fields>): string[] =>
   Object.entries(fields).flatMap(([property, field]) =>
     'fields' in field ? active(field) : field.unused === undefined ? [property] : []
   )
 
-test('every key of the configuration is used, or says that it has no effect', async () => {
+test('every configuration key is either read by the code or marked as unused', async () => {
   let code = ''
   for (const folder of ['src', 'node']) {
     for (const entry of await readdir(join(root, folder), { recursive: true, withFileTypes: true })) {

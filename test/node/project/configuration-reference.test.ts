@@ -37,7 +37,7 @@ async function sourceOf (schema: Schema<Fields>): Promise<{ description: string,
 }
 
 function defaultText (field: Field<unknown>): string {
-  // The spaces let long lists wrap.
+  // Add a space after each comma, so that long lists can wrap in the table.
   const json = (value: unknown): string => `\`${JSON.stringify(field.kind.encode(value)).replaceAll('","', '", "')}\``
   if (field.required === true) return field.default === '' ? 'required' : `${json(field.default)}; required`
   return json(field.default) + ('whenMissing' in field ? `; ${json(field.whenMissing)} if absent` : '')

@@ -46,15 +46,15 @@ test('the entrypoint creates a configuration once and passes its arguments to th
     expect.stringContaining('Initializing default configuration') as string
   ])
   expect(first.stderr).toContain('is not go')
-  const made = await readFile(join(folder, 'service.json'), 'utf8')
-  expect(made).toContain('"helia"')
-  expect(made).toContain('cd'.repeat(32))
+  const config = await readFile(join(folder, 'service.json'), 'utf8')
+  expect(config).toContain('"helia"')
+  expect(config).toContain('cd'.repeat(32))
   const second = await start('version')
   expect([second.code, second.stdout]).toEqual([
     0,
     expect.stringContaining(`Found IPFS cluster configuration at ${folder}`) as string
   ])
-  expect(await readFile(join(folder, 'service.json'), 'utf8')).toBe(made)
+  expect(await readFile(join(folder, 'service.json'), 'utf8')).toBe(config)
 })
 
 test('the health check exits with 0 for a running peer that requires credentials, and with 1 for a stopped one', async () => {
@@ -81,8 +81,8 @@ test('the health check exits with 0 for a running peer that requires credentials
 
 test('the health check fails if IPFS is unreachable, and passes while the pinset is syncing', async () => {
   let missing = ['sync']
-  const server = createServer((_, answer) => {
-    answer.writeHead(missing.length === 0 ? 200 : 503).end(JSON.stringify({ ready: missing.length === 0, missing }))
+  const server = createServer((_, response) => {
+    response.writeHead(missing.length === 0 ? 200 : 503).end(JSON.stringify({ ready: missing.length === 0, missing }))
   }).listen(0, '127.0.0.1')
   await once(server, 'listening')
   onTestFinished(() => {
@@ -100,8 +100,11 @@ test('the health check fails if IPFS is unreachable, and passes while the pinset
   })
 })
 
-/** Starts the peers of the compose file on loopback addresses, and prints how many peers the first one sees. */
-const together = `
+/**
+ * A shell script that starts the peers of the compose file on loopback addresses, and prints how many peers the first
+ * peer sees.
+ */
+const composeScript = `
 set -e
 cd "$HOME"
 mkdir bin shared
@@ -140,7 +143,7 @@ test.skipIf(!hasNamespaces).each(['crdt', 'raft'])(
     expect(await readFile(join(root, 'Dockerfile'), 'utf8')).toMatch(
       new RegExp(`install -d -o node .*${valuesOf('IPFS_CLUSTER_SHARED')[0]}$`, 'm')
     )
-    const [program, ...args] = inNamespace(['sh', '-c', together])
+    const [program, ...args] = inNamespace(['sh', '-c', composeScript])
     const { stdout, stderr } = await runs(program, args, {
       HOME: home,
       NODE: process.execPath,
@@ -173,13 +176,13 @@ test.skipIf(!systemd)(
   async () => {
     const unit = await readFile(join(root, 'docs/ipfs-cluster.service'), 'utf8')
     const path = join(home, 'ipfs-cluster.service')
-    // The program is not installed here.
+    // Replace ExecStart, because `systemd-analyze verify` requires the program to exist.
     await writeFile(path, unit.replace(/^ExecStart=\S+/m, 'ExecStart=/bin/true'))
     const { status, stdout, stderr } = spawnSync('systemd-analyze', ['verify', '--man=no', path], { encoding: 'utf8' })
     expect([status, stdout + stderr]).toEqual([0, ''])
-    const { stdout: judged } = spawnSync('systemd-analyze', ['security', '--offline=yes', '--threshold=25', path], {
+    const { stdout: report } = spawnSync('systemd-analyze', ['security', '--offline=yes', '--threshold=25', path], {
       encoding: 'utf8'
     })
-    expect(Number(/exposure level for .*: ([\d.]+)/.exec(judged)?.[1]), judged).toBeLessThan(2.5)
+    expect(Number(/exposure level for .*: ([\d.]+)/.exec(report)?.[1]), report).toBeLessThan(2.5)
   }
 )

@@ -1,8 +1,8 @@
 /**
  * Runs the shell blocks of the README and docs/ in order, in a temporary home folder and a network namespace.
  *
- * A comment before a block excludes it and gives the reason: `<!-- not run: needs Docker -->`. A test named in such a
- * comment must exist.
+ * To skip a block, put a comment with the reason before it: `<!-- not run: needs Docker -->`. If the reason names a
+ * test file, that file must exist.
  */
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
@@ -18,16 +18,16 @@ import { temporaryFolder } from '../temporary-folder.ts'
 const root = join(import.meta.dirname, '../../..')
 
 /**
- * Wrappers for the installed programs that also do the steps which the docs leave to the reader: start a peer before a
- * request, stop it when a page says so, and set API credentials before creating tokens. A peer counts as started when
- * it notifies systemd. Each command's output is saved under the command's name.
+ * Shell wrappers for the programs that the docs call. They perform the steps that the docs leave to the reader:
+ * starting a peer before a request, stopping it when required, and setting API credentials before creating tokens. A
+ * peer counts as started once it calls `systemd-notify`. Each command's output is saved to `~/<command>.txt`.
  */
 const programs: Readonly<Record<string, string>> = {
   'ipfs-cluster-service': `case $1 in
 daemon) exec run-peer ipfs-cluster-service "$@" ;;
 invite) [ -e ~/peers ] || ipfs-cluster-service daemon ;;
 init) stop-peer KILL; rm -rf ~/.ipfs-cluster ;;
-# There should be something in it.
+# Add a file first, so that the pinset is not empty.
 state) [ -e ~/peers ] && ipfs-cluster-ctl add ~/README.md && stop-peer ;;
 token) export CLUSTER_RESTAPI_BASICAUTHCREDENTIALS=USER:PASSWORD ;;
 esac
@@ -40,7 +40,7 @@ esac
 *) [ -e ~/peers ] || pinswarm ;;
 esac
 "$NODE" "$PROGRAMS/pinswarm$KIND" "$@" | tee ~/"$1.txt"`,
-  // The clone is already installed, and the dashboard tests cover its build.
+  // `npm ci` is a no-op here, because the dependencies are already installed. The dashboard tests cover the build.
   npm: `case "$1 $2 $3" in
 'ci  ') ;;
 start*) shift; [ "$1" = -- ] && shift; exec run-peer pinswarm "$@" ;;
@@ -60,18 +60,18 @@ rm ~/peers`
 }
 
 /** Values for the placeholders that a reader would fill in. */
-const filledIn: ReadonlyArray<readonly [RegExp, string]> = [
+const placeholders: ReadonlyArray<readonly [RegExp, string]> = [
   [/\bCID\b/g, '$(cut -d " " -f 2 ~/add.txt)'],
   [/^(?:ipfs-cluster-service|pinswarm) join eyJ2Ijox…/gm, 'IPFS_CLUSTER_PATH=$(mktemp -d -p ~) $&'],
   [/eyJ2Ijox…/g, '$(grep -om 1 "eyJ[^ ]*" ~/invite.txt)'],
-  // A reader would confirm the prompt.
+  // Add --force in place of the confirmation that a reader would type.
   [/\bstate (?:import|cleanup)\b(?! -)/g, '$& --force'],
   [/5f0c…/g, '$(grep -Eom 1 "^[0-9a-f]{8,}" ~/token.txt)']
 ]
 
 /** Blocks that are run by other tests, or that start the test suite itself. */
-const elsewhere: ReadonlyArray<readonly [page: RegExp, begin: RegExp]> = [
-  // test/interop/from-go.test.ts
+const excluded: ReadonlyArray<readonly [page: RegExp, begin: RegExp]> = [
+  // These blocks are run by test/interop/from-go.test.ts.
   [/from-go/, /^/],
   [/README/, /^\$GO\//],
   [/README|development/, /^(?:npm (?:test|run (?:check|test|bench|size|fuzz))|GO_CLUSTER_BIN)/]
@@ -113,12 +113,12 @@ test.skipIf(!canRun)(
   async () => {
     const script = blocks
       .filter(({ at, commands, reason }) =>
-        reason === undefined && !elsewhere.some(([page, begin]) => page.test(at) && begin.test(commands))
+        reason === undefined && !excluded.some(([page, begin]) => page.test(at) && begin.test(commands))
       )
       // `bash -e` ignores a failure on the left of &&, so each command gets its own line.
       .map(({ at, commands }) =>
         `at=${at}\n${
-          filledIn.reduce((before, [from, to]) => before.replaceAll(from, to), commands).replaceAll(' && ', '\n')
+          placeholders.reduce((before, [from, to]) => before.replaceAll(from, to), commands).replaceAll(' && ', '\n')
         }`
       )
     const home = await temporaryFolder()

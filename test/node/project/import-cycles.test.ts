@@ -25,7 +25,7 @@ async function importsBetweenSiblings (): Promise<ReadonlyMap<string, ReadonlySe
 it('there are no import cycles between files or folders', async () => {
   const imports = await importsBetweenSiblings()
   expect(imports.get('src/cluster')).toContain('src/tracker')
-  // Remove the nodes whose imports were all removed. Any node that remains is on a cycle or leads to one.
+  // Repeatedly remove the nodes that import no remaining node. Any node that is left is on a cycle or leads to one.
   const left = new Set(imports.keys())
   for (let size = -1; size !== left.size;) {
     size = left.size

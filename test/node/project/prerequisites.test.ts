@@ -1,4 +1,6 @@
-/** Runs test/run.ts on a small suite, with a PATH on which kubo is the only prerequisite. */
+/**
+ * Tests how the runner, test/run.ts, handles missing prerequisites. It runs a small suite with only kubo on the PATH.
+ */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'
@@ -42,7 +44,7 @@ test('a test may be skipped for a prerequisite that TEST_REQUIRES does not list'
   expect(code).toBe(0)
 })
 
-test('with TEST_REQUIRES, any other skip fails the run', async () => {
+test('with TEST_REQUIRES set, a skip that names no missing prerequisite fails the run', async () => {
   const { code, output } = await runSuite('kubo', suite + undeclaredSkip)
   expect(output).toMatch(/^failed: .*: on a small disk\n {2}TEST_REQUIRES forbids this skip/m)
   expect(code).toBe(1)

@@ -1,4 +1,4 @@
-/** The documented ways to run a peer are safe to copy. */
+/** Checks that the deployment examples in the docs and the compose file are safe to copy. */
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -10,7 +10,7 @@ const root = join(import.meta.dirname, '../../..')
 const read = async (path: string): Promise<string> => await readFile(join(root, path), 'utf8')
 const compose = await read('docker/compose.yaml')
 
-test('every recipe that opens an API to the network sets credentials', async () => {
+test('every documented example that exposes an API to the network sets credentials', async () => {
   const docs = (await readdir(join(root, 'docs'), { recursive: true })).filter((name) => name.endsWith('.md')).map((
     name
   ) => `docs/${name}`)

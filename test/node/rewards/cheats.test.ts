@@ -1,5 +1,5 @@
 /**
- * Checks that each cheating strategy is detected and paid as predicted. This is a short version of `npm run
+ * Checks that each cheating strategy is detected, and paid, at the predicted rate. This is a short version of `npm run
  * lab:cheats`.
  */
 import { expect, it } from 'vitest'
@@ -14,7 +14,7 @@ it.each(cheats)('$name', { timeout: 60_000 }, async (cheat) => {
 })
 
 it.each([1, 5, 10, 50])(
-  'detects a loss of %i in 100 blocks at the rate that sampling theory predicts',
+  'detects the loss of %i percent of the blocks at the rate that sampling theory predicts',
   { timeout: 120_000 },
   async (percent) => {
     const days = 10

@@ -13,7 +13,9 @@ const content = contentOf(leavesOf('content', 20))
 const { size } = content
 const pin = content.root.cid.toString()
 
-/** Creates a rewards community with one storage peer (`owner`), which holds the content from epoch 0. */
+/**
+ * Creates a cluster with rewards enabled and one storage peer (`owner`), which stores the test content from epoch 0.
+ */
 async function open (terms: Partial<Terms> = {}) {
   const community = new MemoryCommunity()
   onTestFinished(async () => await community.stop())
@@ -29,7 +31,7 @@ const problemsOf = async (rewards: Rewards): Promise<string> =>
   (await rewards.overview(new Map(), {})).problems.join('\n')
 
 describe('paid bytes', { timeout: 60_000 }, () => {
-  it('pays once for two CIDs of the same content, and pays for `copies` replicas in total of a pin on all peers', async () => {
+  it('pays once for two CIDs of the same content, and pays for only `copies` replicas of a pin that is on all peers', async () => {
     const { community, owner, paid } = await open({ copies: 1 })
     const other = await community.admit('other')
     await community.pin({ ...content, root: { ...content.root, cid: CID.parse(pin).toV0() } }, [owner])
@@ -37,7 +39,7 @@ describe('paid bytes', { timeout: 60_000 }, () => {
     expect([await paid(0), await paid(0, other)]).toEqual([size * 1.5, size / 2])
   })
 
-  it('does not pay for recent pins, and neither pays nor penalizes a peer for pins that it reports as missing', async () => {
+  it('does not pay for pins younger than `minAgeSeconds`, or for pins that the peer reports as missing', async () => {
     const { community, owner, paid } = await open({ minAgeSeconds: 30 })
     expect(await paid(0)).toBe(size / 2)
     owner.connector.losePin(content.root.cid)
@@ -60,7 +62,7 @@ describe('the policy', { timeout: 60_000 }, () => {
     expect([await paid(1), await paid(2)]).toEqual([2 * size, 0])
   })
 
-  it('rejects a change to the epoch calendar', async () => {
+  it('rejects a change to the epoch schedule (start, slots and slotSeconds)', async () => {
     const { community, payer } = await open()
     community.terms = { ...community.terms, slots: 9 }
     await community.clock.advance(5000)
@@ -69,7 +71,7 @@ describe('the policy', { timeout: 60_000 }, () => {
 })
 
 describe('claims', { timeout: 60_000 }, () => {
-  it('pays a peer from the epoch after its admission, and requires the existing owner to vouch for a reused payout address', async () => {
+  it('pays a new peer from the epoch after its admission, once the peer that shares its payout address has vouched for it', async () => {
     const { community, owner, payer } = await open()
     const next = await community.join('next', { payTo: `eth:0x${'1'.repeat(40)}` })
     await expect(payer.admit(next.id, undefined)).rejects.toThrow('has sent no claim')
@@ -89,11 +91,11 @@ describe('claims', { timeout: 60_000 }, () => {
   })
 
   it('rejects claims that are outdated, sent by another peer, too frequent, or over the daily limit', async () => {
-    const desk = new ClaimIntake((await open()).payer.context)
+    const intake = new ClaimIntake((await open()).payer.context)
     const claim = async (name: string, seq: number, from = name): Promise<void> => {
       const key = await keyNamed(name)
       const { bytes } = await signRecord(key, clusterName, 'claim', { peer: idOfKey(key), operator: 'a:b', seq })
-      await desk.take(bytes, idOfKey(await keyNamed(from)))
+      await intake.take(bytes, idOfKey(await keyNamed(from)))
     }
     await claim('0', 5)
     await expect(claim('0', 4)).rejects.toThrow('a newer claim')
@@ -105,7 +107,7 @@ describe('claims', { timeout: 60_000 }, () => {
 })
 
 describe('the ledger', { timeout: 60_000 }, () => {
-  it('ignores records from an unknown writer, and does not affect the pinset', async () => {
+  it('ignores records from an unauthorized signer, and stores no records in the pinset', async () => {
     const { community, owner, payer } = await open()
     const { ledger } = owner.rewards.context
     await ledger.put(await ledger.sign('day', { epoch: 0, slots: 8, rows: {}, findings: [] }))
@@ -138,7 +140,7 @@ describe('the ledger', { timeout: 60_000 }, () => {
 })
 
 describe('Merkle piece challenges', { timeout: 60_000 }, () => {
-  it('uses piece challenges once two trusted peers have signed a Merkle root, and detects data loss', async () => {
+  it('switches from byte challenges to piece challenges once two trusted peers have signed the Merkle root', async () => {
     const { community, owner, paid } = await open({ sliceMinBytes: 1 })
     const kinds = async (epoch: number): Promise<unknown> =>
       new Set(
@@ -152,20 +154,20 @@ describe('Merkle piece challenges', { timeout: 60_000 }, () => {
     expect([await paid(5), await kinds(5)]).toEqual([0, new Set(['piece'])])
   })
 
-  it('discards a false Merkle root and reports its connected signers', async () => {
+  it('discards a false Merkle root, and reports the connected peers that signed it', async () => {
     const { community, owner } = await open({ sliceMinBytes: 1 })
-    const plotters = [owner, community.member('second'), community.member('third')]
-    // The signers build the tree from zeros, which need no storage.
+    const cheaters = [owner, community.member('second'), community.member('third')]
+    // The cheating signers build the Merkle tree from zero-filled blocks, which they do not need to store.
     await community.pin(
       { ...content, leaves: content.leaves.map(({ cid }) => ({ cid, bytes: new Uint8Array(4096) })) },
-      plotters
+      cheaters
     )
     await community.runTo(0, 4)
     for (const block of content.leaves) owner.connector.addBlock(block)
     await community.member('third').stop()
     await community.join('payer', { payTo: '', store: community.member('payer').store })
     expect((await community.closed(0)).remarks.join('\n')).toMatch(
-      new RegExp(`false slice root: ${pin}.*signed by ${plotters[1]?.id}$`, 'm')
+      new RegExp(`false slice root: ${pin}.*signed by ${cheaters[1]?.id}$`, 'm')
     )
   })
 })

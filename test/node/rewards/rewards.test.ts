@@ -1,5 +1,6 @@
 /**
- * End-to-end tests of rewards with real programs and files, run by the paying peer and by the owner of a storage peer.
+ * End-to-end tests of storage rewards. They run the real CLI programs, both as the paying peer and as the owner of a
+ * storage peer.
  */
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -32,7 +32,9 @@ interface Ack {
   readonly size: number
 }
 
-/** Writes to a store and returns a copy of its folder, with the log file's size at each acknowledgement. */
+/**
+ * Commits `count` changes to a new store. Returns a copy of its folder, and the size of the log file after each commit.
+ */
 async function written (
   count: number,
   writeBufferSize?: number
@@ -193,7 +195,7 @@ describe('a damaged folder', () => {
       const hint = `seed ${seed}, ${name}`
       if (random() < 0.2) await rm(join(copy, name))
       else if ((await stat(join(copy, name))).size > 0) await change(join(copy, name), random)
-      // A damaged table can make LevelDB crash the process, so it must be repaired before opening.
+      // Do not open a store with a damaged table (.ldb) before repairing it, because LevelDB could crash the process.
       const refused = name.endsWith('.ldb') ? undefined : await withReplica(copy, async (replica) => {
         await namesOf(replica)
       }).then(() => undefined, (error: unknown) => error)

@@ -4,25 +4,28 @@ import { GroupedGets } from '../../../node/store/grouped-gets.ts'
 
 const numbers = (count: number): readonly number[] => Array.from({ length: count }, (_, index) => index)
 
-/** Creates a GroupedGets whose values show how they were read. Batched reads are recorded in `asked`. */
+/**
+ * Creates a GroupedGets whose values show whether they were read synchronously or in a batch. Each batch of keys is
+ * recorded in `batches`.
+ */
 function setup (onRead: () => void = () => {}) {
-  const asked: number[][] = []
+  const batches: number[][] = []
   const gets = new GroupedGets<number, string>((key) => {
     onRead()
     return `${key} at once`
   }, async (keys) => {
-    asked.push(keys)
+    batches.push(keys)
     return keys.map((key) => `${key} by a thread`)
   })
-  return { asked, gets, all: async (count: number) => await Promise.all(numbers(count).map((key) => gets.get(key))) }
+  return { batches, gets, all: async (count: number) => await Promise.all(numbers(count).map((key) => gets.get(key))) }
 }
 
 test('reads a few keys synchronously, and many concurrent keys in one batch on a worker thread', async () => {
-  const { asked, all } = setup()
+  const { batches, all } = setup()
   expect(await all(3)).toEqual(['0 at once', '1 at once', '2 at once'])
-  expect(asked).toEqual([])
+  expect(batches).toEqual([])
   expect(await all(100)).toEqual(['0 at once', ...numbers(100).slice(1).map((key) => `${key} by a thread`)])
-  expect(asked).toEqual([numbers(100).slice(1)])
+  expect(batches).toEqual([numbers(100).slice(1)])
 })
 
 test('moves all reads to worker threads while the disk is slow', async () => {

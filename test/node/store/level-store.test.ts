@@ -87,7 +87,7 @@ it('reports a folder that cannot be created', async () => {
   await expect(openLevelStore(join(file, 'data'))).rejects.toMatchObject({ name: 'StoreError', reason: 'unavailable' })
 })
 
-it('refuses to create a new store in a folder that holds files of an incomplete old store', async () => {
+it('refuses to open a folder whose CURRENT file is missing, instead of creating a new store in it', async () => {
   const folder = await temporaryFolder()
   const first = await openLevelStore(folder)
   await first.batch([{ type: 'put', key: '/a', value: Uint8Array.of(1) }])
@@ -120,7 +120,7 @@ describe('a full disk', () => {
   it('rejects writes but serves reads on a full disk, then resumes without data loss once space is free', async (context) => {
     for (const sync of [true, false]) {
       const disk = await smallDisk(8)
-      if (disk === undefined) context.skip('this user may not mount a small file system')
+      if (disk === undefined) context.skip('no permission to mount a small file system')
       const folder = join(disk ?? '', 'data')
       const store = await openLevelStore(folder)
       const acknowledged: string[] = []
@@ -148,12 +148,12 @@ describe('a full disk', () => {
       let listed = 0
       for await (const keys of listing) listed += keys.length
       expect(listed).toBeGreaterThanOrEqual(acknowledged.length - 20)
-      // Simulates a kill: the next process sees only what is on disk now.
+      // Copy the folder of the open store, to get the files that a killed process would leave behind.
       const copy = await temporaryFolder()
       spawnSync('cp', ['-r', `${folder}/.`, copy])
       await store.close()
-      for (const place of [copy, folder]) {
-        const again = await openLevelStore(place)
+      for (const path of [copy, folder]) {
+        const again = await openLevelStore(path)
         expect((await again.hasMany(acknowledged)).every(Boolean)).toBe(true)
         await again.close()
       }
@@ -162,7 +162,7 @@ describe('a full disk', () => {
 
   it('reports a full disk when the store is opened', async (context) => {
     const disk = await smallDisk(1)
-    if (disk === undefined) context.skip('this user may not mount a small file system')
+    if (disk === undefined) context.skip('no permission to mount a small file system')
     await writeFile(join(disk ?? '', 'rest'), new Uint8Array(2 ** 20)).catch(() => {})
     await expect(openLevelStore(join(disk ?? '', 'data'))).rejects.toMatchObject({
       name: 'StoreError',

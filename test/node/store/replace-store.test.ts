@@ -30,7 +30,7 @@ async function read (folder: string): Promise<string[]> {
   }
 }
 
-/** Like `read`, but on a copy, so that an interrupted replacement stays unfinished in the original. */
+/** Reads a copy of the store, because opening the original would finish its interrupted replacement. */
 async function readCopy (folder: string): Promise<string[]> {
   const copy = join(await temporaryFolder(), 'copy')
   await cp(folder, copy, { recursive: true })
@@ -39,8 +39,8 @@ async function readCopy (folder: string): Promise<string[]> {
   return found
 }
 
-const was = ['old', 'only old']
-const is = ['new', 'only new']
+const oldContents = ['old', 'only old']
+const newContents = ['new', 'only new']
 
 describe('replacing a store', () => {
   it('replaces the old store and keeps unrelated files', async () => {
@@ -54,12 +54,12 @@ describe('replacing a store', () => {
         return 7
       })
     ).toBe(7)
-    expect(await read(folder)).toEqual(is)
+    expect(await read(folder)).toEqual(newContents)
     expect(await readdir(folder)).toEqual(expect.arrayContaining(['lost', 'notes.txt']))
     await replaceStore(folder, async (path) => {
       await write(path, 'old')
     })
-    expect(await read(folder)).toEqual(was)
+    expect(await read(folder)).toEqual(oldContents)
   })
 
   it('creates a store in an empty folder, also through a symlink', async () => {
@@ -69,7 +69,7 @@ describe('replacing a store', () => {
     await replaceStore(link, async (path) => {
       await write(path, 'new')
     })
-    expect(await read(folder)).toEqual(is)
+    expect(await read(folder)).toEqual(newContents)
   })
 
   it('keeps the old store if writing the new one fails', async () => {
@@ -80,28 +80,28 @@ describe('replacing a store', () => {
       throw new Error('disk full')
     })).rejects.toThrow('disk full')
     expect(await readdir(folder)).not.toContain('new')
-    expect(await read(folder)).toEqual(was)
+    expect(await read(folder)).toEqual(oldContents)
   })
 
   it('finishes or rolls back an interrupted replacement on the next open, whichever step was interrupted', async () => {
     const folder = await temporaryFolder()
     await write(folder, 'old')
     await write(join(folder, 'new'), 'new')
-    expect(await readCopy(folder)).toEqual(was)
+    expect(await readCopy(folder)).toEqual(oldContents)
     await rename(join(folder, 'new'), join(folder, 'complete'))
-    expect(await readCopy(folder)).toEqual(is)
+    expect(await readCopy(folder)).toEqual(newContents)
     for (const name of await readdir(folder)) {
       if (name === 'complete') continue
       await rm(join(folder, name))
-      expect(await readCopy(folder), `without ${name}`).toEqual(is)
+      expect(await readCopy(folder), `without ${name}`).toEqual(newContents)
     }
     await rename(join(folder, 'complete'), join(folder, 'moving'))
-    expect(await readCopy(folder)).toEqual(is)
+    expect(await readCopy(folder)).toEqual(newContents)
     for (const name of await readdir(join(folder, 'moving'))) {
       await rename(join(folder, 'moving', name), join(folder, name))
-      expect(await readCopy(folder), `with ${name}`).toEqual(is)
+      expect(await readCopy(folder), `with ${name}`).toEqual(newContents)
     }
     await finishReplacing(folder)
-    expect(await read(folder)).toEqual(is)
+    expect(await read(folder)).toEqual(newContents)
   })
 })

@@ -28,7 +28,7 @@ const echo = (stream: ByteStream): void => {
   })().catch(() => {})
 }
 
-/** Writes bytes and waits until the same number has been echoed. */
+/** Writes the bytes, and waits until the same number of bytes has been echoed back. */
 async function roundTrip (stream: ByteStream, back: AsyncIterator<Uint8Array>, bytes: Uint8Array): Promise<void> {
   const writing = stream.write(bytes)
   for (let missing = bytes.byteLength; missing > 0;) {
@@ -63,7 +63,7 @@ it.each([['WebSocket', { listen: webSocketListen }], ['TCP', {}]])(
   'transfers 40 MB over %s in order',
   async (_, options) => {
     const [one, other] = await started(2, options)
-    if (other === undefined) throw new Error('two members were asked for')
+    if (other === undefined) throw new Error('expected two peers')
     const received = Promise.withResolvers<{ size: number, digest: string }>()
     await other.handle(protocol, (stream) => {
       void (async () => {

@@ -121,7 +121,7 @@ async function open (options: Partial<Libp2pTransportOptions> = {}) {
     }
     expect(knows(one.transport, other.transport.peerId)).toBe(true)
   }
-  const refused = async (): Promise<void> => {
+  const expectBanned = async (): Promise<void> => {
     await vi.waitFor(() => {
       expect(isConnected()).toBe(false)
     }, settings)
@@ -136,7 +136,7 @@ async function open (options: Partial<Libp2pTransportOptions> = {}) {
     await expectPinning()
   }
   await expectPinning()
-  return { one, other, evil, connection, isConnected, expectPinning, refused }
+  return { one, other, evil, connection, isConnected, expectPinning, expectBanned }
 }
 
 const held = ({ node }: Libp2pTransport, peer: PeerId): number =>
@@ -165,7 +165,7 @@ it('limits the open streams of a peer that opens thousands, and keeps pinning', 
 }, 60_000)
 
 it('bans a peer that sends too many bytes on unread streams', async () => {
-  const { one, evil, connection, isConnected, refused } = await open({ streamLimits: { bytesPerPeer: 8_388_608 } })
+  const { one, evil, connection, isConnected, expectBanned } = await open({ streamLimits: { bytesPerPeer: 8_388_608 } })
   let most = 0
   for (let round = 0; round < 20 && isConnected(); round++) {
     await Promise.all(Array.from({ length: 50 }, async () => {
@@ -174,8 +174,8 @@ it('bans a peer that sends too many bytes on unread streams', async () => {
           maxOutboundStreams: 100_000,
           signal: AbortSignal.timeout(5000)
         })
-        // The first streams send incomplete headers, which occupy the server. The later streams therefore stay queued
-        // and unread.
+        // In the first rounds, send incomplete RPC headers to keep the server's handlers busy. The streams of later
+        // rounds then stay queued and unread.
         stream.send(
           round < 6 ? concat([Uint8Array.of(0x81, 0xd9, 0xff), new Uint8Array(200)]) : new Uint8Array(200_000)
         )
@@ -183,12 +183,12 @@ it('bans a peer that sends too many bytes on unread streams', async () => {
     }))
     most = Math.max(most, held(one.transport, evil.peerId))
   }
-  await refused()
+  await expectBanned()
   expect(most).toBeLessThan(268_435_456)
 }, 60_000)
 
 it('bans a peer that publishes malformed broadcasts and forged metrics', async () => {
-  const { one, other, evil, isConnected, refused } = await open()
+  const { one, other, evil, isConnected, expectBanned } = await open()
   await vi.waitFor(() => {
     expect(one.peer.metrics('ping').map(({ peer }) => peer.toString())).toContain(other.peer.peerId.toString())
   }, settings)
@@ -200,7 +200,7 @@ it('bans a peer that publishes malformed broadcasts and forged metrics', async (
     )
     await sleep(5)
   }
-  await refused()
+  await expectBanned()
   expect(one.peer.metrics('ping').map(({ peer }) => peer.toString())).toContain(other.peer.peerId.toString())
 }, 60_000)
 
@@ -220,7 +220,7 @@ async function gossip (
 }
 
 it('bans a peer that forwards messages with invalid signatures', async () => {
-  const { evil, connection, isConnected, refused } = await open()
+  const { evil, connection, isConnected, expectBanned } = await open()
   await gossip(connection, isConnected, 2000, (number) => ({
     from: evil.peerId.toMultihash().bytes,
     data: Uint8Array.of(1),
@@ -228,13 +228,13 @@ it('bans a peer that forwards messages with invalid signatures', async () => {
     topic: crdtTopic,
     signature: new Uint8Array(64)
   })).catch(() => {})
-  await refused()
+  await expectBanned()
 }, 60_000)
 
 it(
   'bans a peer that keeps sending 1 MB messages for an unsubscribed topic, and caches none of them',
   async () => {
-    const { one, evil, connection, isConnected, refused } = await open()
+    const { one, evil, connection, isConnected, expectBanned } = await open()
     const data = new Uint8Array(1_000_000)
     await gossip(connection, isConnected, 1000, (number) => ({
       from: evil.peerId.toMultihash().bytes,
@@ -247,7 +247,7 @@ it(
       readonly mcache: { readonly msgs: ReadonlyMap<string, { readonly message: RPC.Message }> }
     }
     expect([...mcache.msgs.values()].filter(({ message }) => message.topic === 'another topic')).toEqual([])
-    await refused()
+    await expectBanned()
   },
   60_000
 )

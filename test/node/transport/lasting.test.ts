@@ -66,16 +66,16 @@ it('reaches a peer at a working address even if an earlier address never respond
   }, { timeout: 10_000 })
 })
 
-it('after a network change, immediately redials an address that had a different secret', async () => {
+it('after a network change, clears the dial backoff for an address that was refused for a different secret', async () => {
   const [one, stranger] = [await newMember(), await newMember({ secret: 'fedcba9876543210'.repeat(4) })]
   await start(one, stranger)
-  const where = address(stranger).decapsulate('/p2p')
-  await expect(one.connect(where)).rejects.toMatchObject({ name: 'DifferentSecretError' })
+  const target = address(stranger).decapsulate('/p2p')
+  await expect(one.connect(target)).rejects.toMatchObject({ name: 'DifferentSecretError' })
   await stranger.stop()
-  const member = await newMember({ listen: [where] })
+  const member = await newMember({ listen: [target] })
   await start(member)
   one.forgetPauses()
-  expect((await one.connect(where)).equals(member.peerId)).toBe(true)
+  expect((await one.connect(target)).equals(member.peerId)).toBe(true)
 })
 
 it('retries a reservation at a relay that was full', async () => {

@@ -1,4 +1,4 @@
-/** Tests, over real connections, a peer that connects long before its consensus component starts. */
+/** Tests a peer that connects to another peer long before its own consensus component starts. Uses real connections. */
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { silentLogger } from '../../../src/component.ts'
 import type { CrdtConsensus } from '../../../src/consensus/crdt/crdt-consensus.ts'
@@ -17,8 +17,8 @@ interface Member {
 }
 
 /**
- * Returns two connected peers. `pins` gives the number of pins that each starts with and that the other lacks. The
- * second peer starts its consensus only after connecting.
+ * Returns two connected peers with disjoint pinsets, whose sizes are given by `pins`. The second peer starts its
+ * consensus component only after connecting.
  */
 async function connected (clock: ManualClock, pins: readonly [number, number]): Promise<readonly [Member, Member]> {
   const open = async (first: number, count: number): Promise<Member> => {
@@ -64,7 +64,7 @@ async function connected (clock: ManualClock, pins: readonly [number, number]): 
   return [one, late]
 }
 
-it('exchanges pins in both directions as soon as its consensus starts', async () => {
+it('a peer exchanges pins in both directions as soon as its consensus component starts', async () => {
   const clock = new ManualClock()
   const members = await connected(clock, [1, 1])
   await vi.waitFor(async () => {
@@ -73,7 +73,7 @@ it('exchanges pins in both directions as soon as its consensus starts', async ()
   }, 10_000)
 })
 
-it('sends the pinset in bulk to a new peer whose first request arrived before the consensus started', async () => {
+it('a peer sends its pinset in bulk even if the first sync request arrived before its consensus component started', async () => {
   const clock = new ManualClock()
   const [fresh] = await connected(clock, [0, 200])
   await vi.waitFor(async () => {

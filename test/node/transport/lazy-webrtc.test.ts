@@ -10,14 +10,14 @@ import type { Libp2pTransport } from '../../../src/transport/libp2p/libp2p.ts'
 import { createLibp2pTransport } from '../../../src/transport/libp2p/libp2p.ts'
 import { freeUdpPort, secret } from './network.ts'
 
-interface Tried {
+interface StartedPeer {
   readonly transport: Libp2pTransport
   readonly loads: () => number
   readonly warnings: readonly string[]
 }
 
 /** Starts a peer on a simulated platform without the WebRTC addon. */
-async function withoutAddon (...addresses: readonly string[]): Promise<Tried> {
+async function withoutAddon (...addresses: readonly string[]): Promise<StartedPeer> {
   let loads = 0
   const warnings: string[] = []
   const listen = addresses.map((address) => multiaddr(address))
@@ -58,7 +58,7 @@ test('without the addon, a peer starts, accepts connections and logs a one-line 
   ])
   const other = await withoutAddon('/ip4/127.0.0.1/tcp/0')
   const [address] = transport.addresses()
-  if (address === undefined) throw new Error('it listens nowhere')
+  if (address === undefined) throw new Error('no listen address')
   expect((await other.transport.connect(address)).equals(transport.peerId)).toBe(true)
 })
 

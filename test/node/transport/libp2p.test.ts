@@ -203,14 +203,14 @@ it('reports new topic subscribers, and rate-limits a peer that keeps resubscribi
     unsubscribe()
     unsubscribe = other.pubsub.subscribe('topic', () => {})
   }
-  // Publish a message as a marker: it arrives after all the subscription changes.
+  // Publish a marker message. Once it arrives, all earlier subscription changes have arrived too.
   const delivered = Promise.withResolvers<void>()
   one.pubsub.subscribe('topic', () => {
     delivered.resolve()
   })
   await vi.waitFor(async () => {
     await other.pubsub.publish('topic', new Uint8Array(1))
-    await Promise.race([delivered.promise, Promise.reject(new Error('not heard yet'))])
+    await Promise.race([delivered.promise, Promise.reject(new Error('not delivered yet'))])
   }, { timeout: 5_000 })
   stop()
   expect(received).toHaveLength(8)
@@ -238,8 +238,8 @@ function subscribed (...members: readonly [Libp2pTransport, Libp2pTransport]): (
 it('pubsub continues over the newer of two connections when the older one closes', async () => {
   const [one, other] = [await newMember(), await newMember()]
   await start(one, other)
-  // Track identify events so that the test can wait for the last one. Gossipsub reopens missing streams on every such
-  // event, and some arrive late.
+  // Record the time of the last identify event, so that the test can wait until these events stop. Gossipsub reopens
+  // missing streams on each one, which would hide a failure.
   let identifiedAt = 0
   for (const { node } of [one, other]) {
     node.addEventListener('peer:identify', () => {
@@ -351,7 +351,7 @@ it('reaches a peer through a relay, counts it as connected, and upgrades to a di
   await hidden.handle('/test/1.0.0', () => {})
   const through = await vi.waitFor(() => {
     const [there] = hidden.addresses()
-    if (there === undefined) throw new Error('no place at the relay yet')
+    if (there === undefined) throw new Error('no relay reservation yet')
     return there
   })
   expect(through.toString()).toContain('/p2p-circuit/')
@@ -359,8 +359,8 @@ it('reaches a peer through a relay, counts it as connected, and upgrades to a di
   const stream = await caller.openStream(hidden.peerId, '/test/1.0.0', { signal: AbortSignal.timeout(10_000) })
   stream.abort(new Error('seen'))
   expect(caller.connectedPeers().map(String)).toContain(hidden.peerId.toString())
-  // Wait for a connection without relay limits. This upgraded connection uses either WebRTC or TCP dialed by the hidden
-  // peer.
+  // Wait until the relayed connection is upgraded to a direct one, which has no limits. The upgrade uses either WebRTC
+  // or a TCP dial from the hidden peer.
   await vi.waitFor(() => {
     expect(caller.node.getConnections(hidden.peerId).some(({ limits }) => limits === undefined)).toBe(true)
   }, { timeout: 30_000 })

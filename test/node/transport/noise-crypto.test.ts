@@ -38,15 +38,15 @@ it('rejects a modified or truncated ciphertext', () => {
 it('derives the same keys and hashes as the Noise library', () => {
   fc.assert(
     fc.property(bytes(32), bytes(32), message, (one, other, parts) => {
-      const [ours, theirs] = [
+      const [local, remote] = [
         noiseCrypto.generateX25519KeyPairFromSeed(one),
         pureJsCrypto.generateX25519KeyPairFromSeed(other)
       ]
-      expect([...ours.publicKey.subarray()]).toEqual([
+      expect([...local.publicKey.subarray()]).toEqual([
         ...pureJsCrypto.generateX25519KeyPairFromSeed(one).publicKey.subarray()
       ])
-      const shared = noiseCrypto.generateX25519SharedKey(ours.privateKey, theirs.publicKey)
-      expect([...shared]).toEqual([...pureJsCrypto.generateX25519SharedKey(theirs.privateKey, ours.publicKey)])
+      const shared = noiseCrypto.generateX25519SharedKey(local.privateKey, remote.publicKey)
+      expect([...shared]).toEqual([...pureJsCrypto.generateX25519SharedKey(remote.privateKey, local.publicKey)])
       expect([...noiseCrypto.hashSHA256(new Uint8ArrayList(...parts))]).toEqual([
         ...pureJsCrypto.hashSHA256(new Uint8ArrayList(...parts))
       ])

@@ -1,6 +1,6 @@
 /**
- * Checks that a missing private property is reported at startup, for the libraries that only a Node peer uses. See also
- * test/transport/private-members.test.ts.
+ * The transport relies on private properties of some libp2p libraries. Checks that startup fails with a clear error if
+ * a Node-only library lacks such a property. See also test/transport/private-members.test.ts.
  */
 import type { CreateListenerOptions, Listener, Transport, Upgrader } from '@libp2p/interface'
 import { expect, it } from 'vitest'

@@ -35,7 +35,7 @@ const serveEcho = async (member: Libp2pTransport): Promise<void> => {
   })
 }
 
-it('undialable peers meet through a relay, connect directly, and lose no messages when the relay stops', async () => {
+it('undialable peers upgrade from a relay to a direct connection, and lose no messages when the relay stops', async () => {
   const relay = await newMember({ listen: [multiaddr('/ip4/127.0.0.1/tcp/0/ws')] })
   const [one, other] = [await newHiddenMember({ seek: 4 }), await newHiddenMember({ seek: 4 })]
   await start(relay, one, other)
@@ -88,7 +88,7 @@ it('uses the relay for streams and counts the peer as connected if no direct con
   expect(one.node.getConnections(other.peerId).every(({ limits }) => limits !== undefined)).toBe(true)
 })
 
-it('ignores reservation addresses that have no host', async () => {
+it('ignores addresses without a host in a relay reservation', async () => {
   const [relay, hidden] = [await newMember(), await newHiddenMember({}, [multiaddr('/p2p-circuit')])]
   await start(relay, hidden)
   const server = relay.node.services['relay'] as { makeReservation: (...args: unknown[]) => Promise<object> }

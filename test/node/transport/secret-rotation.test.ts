@@ -26,12 +26,12 @@ async function running (options: Partial<Libp2pTransportOptions>, logger = silen
 }
 
 it.each([['TCP', {}], ['WebSocket', { listen: webSocketListen }]])(
-  'over %s, a peer with both secrets connects to peers with either one, in both directions',
+  'over %s, a peer with both the old and the new secret connects to peers that have only one of them',
   async (_, listen) => {
     const [one, changed, other] = await Promise.all(
       [{ secret: old }, both, { secret: next }].map(async (secrets) => await running({ ...listen, ...secrets }))
     )
-    if (one === undefined || changed === undefined || other === undefined) throw new Error('three members')
+    if (one === undefined || changed === undefined || other === undefined) throw new Error('expected three peers')
     const second = await running({ ...listen, ...both })
     const [third, fourth] = [await running({ ...listen, secret: old }), await running({ ...listen, secret: next })]
     for (
@@ -52,7 +52,7 @@ it.each([['TCP', {}], ['WebSocket', { listen: webSocketListen }]])(
   }
 )
 
-it('opens a stream to a peer with the old secret, using the address book', async () => {
+it('a peer with both secrets dials a peer with only the old secret by its peer ID', async () => {
   const [changed, one] = [await running(both), await running({ secret: old })]
   const got = Promise.withResolvers<string>()
   await one.handle('/test/1.0.0', (stream) => {

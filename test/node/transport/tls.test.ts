@@ -32,7 +32,7 @@ it.each(['/tls/ws', '/wss'])(
   }
 )
 
-it('behind a proxy, reports the announced address locally and to other peers', async () => {
+it('a peer behind a TLS proxy reports its announced address, both locally and to other peers', async () => {
   const proxied = multiaddr('/dns4/cluster.example/tcp/443/tls/ws')
   const announcing = await newMember({ listen: [multiaddr('/ip4/127.0.0.1/tcp/0/ws')], announce: [proxied] })
   const member = await newMember()

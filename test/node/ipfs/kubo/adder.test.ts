@@ -109,7 +109,7 @@ describe.runIf(has('kubo'))(`produces the same CIDs as a real kubo${needs('kubo'
       '--max-file-links=7'
     ]],
     ['sha1', { hash: 'sha1', cidVersion: 1 }, ['--cid-version=1', '--hash=sha1', '--chunker=size-262144']],
-    ['rabin by sizes', { chunker: 'rabin with minimum, average and maximum sizes' }, [
+    ['rabin with minimum, average and maximum sizes', { chunker: 'rabin-16384-32768-65536' }, [
       '--cid-version=0',
       '--raw-leaves=false',
       '--chunker=rabin-16384-32768-65536'
@@ -121,7 +121,7 @@ describe.runIf(has('kubo'))(`produces the same CIDs as a real kubo${needs('kubo'
     ]],
     ['rabin', { chunker: 'rabin' }, ['--cid-version=0', '--raw-leaves=false', '--chunker=rabin']],
     ['buzhash', { chunker: 'buzhash' }, ['--cid-version=0', '--raw-leaves=false', '--chunker=buzhash']],
-    ['wrapped', { wrapWithDirectory: true }, ['--cid-version=0', '--raw-leaves=false', 'wrapped in a directory', '-w']]
+    ['wrapped in a directory', { wrapWithDirectory: true }, ['--cid-version=0', '--raw-leaves=false', '--chunker=size-262144', '-w']]
   ]
   it.each(variants)('%s', async (_name, options, flags) => {
     const base = await tree({
