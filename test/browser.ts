@@ -13,8 +13,8 @@ const runs = (command: string, ...args: string[]): boolean =>
   spawnSync(command, args, { stdio: ['ignore', 'inherit', 'inherit'] }).status === 0
 
 /**
- * The path of Debian's headless Chromium. It is faster than the full build, which spends a quarter of the page tests'
- * work on creating a window for each profile.
+ * The path of Debian's headless Chromium. It is faster than the full build, which spends a quarter of the browser
+ * tests' CPU time on creating a window for each profile.
  */
 const headlessShell = '/usr/lib/chromium/chromium-headless-shell'
 
@@ -56,6 +56,6 @@ export function needBrowser ({ prefersShell = false } = {}): string {
     if (packaged !== undefined) return packaged
   }
   throw new Error(
-    'The tests also run in a browser and found no Chromium that starts. Install one (npx playwright install --with-deps chromium, or your system’s package), or name it: CHROMIUM_PATH=/path/to/chromium npm test'
+    'The browser tests need Chromium, but no working installation was found. Install it (npx playwright install --with-deps chromium, or your system’s package), or set its path: CHROMIUM_PATH=/path/to/chromium npm test'
   )
 }

@@ -28,8 +28,8 @@ export async function benchBrowser ({ rounds, only, pins, profile }: BrowserBenc
   if (profile !== undefined) await mkdir(profile, { recursive: true })
   if (wants('size')) {
     const { peer, dashboard } = await bundleSizes()
-    figures.note('peer bundle, kB gzipped', peer / 1000, '≤ 360')
-    figures.note('dashboard on top of it, kB gzipped', dashboard / 1000, '≤ 150')
+    figures.note('peer bundle size, kB gzipped', peer / 1000)
+    figures.note('dashboard bundle size without the peer, kB gzipped', dashboard / 1000)
   }
   if (wants('scroll')) await buildWebui()
   // Do not minify when profiling, so that function names match the sources.
@@ -38,17 +38,12 @@ export async function benchBrowser ({ rounds, only, pins, profile }: BrowserBenc
     if (wants('content')) await benchContent(stage, figures, 100, rounds, profile)
     if (wants('tabs')) await benchTabs(stage, figures, 50, rounds, profile)
     if (wants('pins') || wants('scroll')) {
-      const goals: Readonly<Record<number, { readonly seconds: string, readonly memory: string }>> = {
-        20_000: { seconds: '≤ 6', memory: '' },
-        100_000: { seconds: '≤ 30', memory: '≤ 400' }
-      }
       await benchPins(
         stage,
         figures,
         pins.map((count) => ({
           pins: count,
-          rounds: !wants('pins') ? 0 : count > 20_000 ? 1 : rounds,
-          ...goals[count] ?? { seconds: '', memory: '' }
+          rounds: !wants('pins') ? 0 : count > 20_000 ? 1 : rounds
         })),
         { profile, scroll: wants('scroll') }
       )

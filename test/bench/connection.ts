@@ -1,7 +1,6 @@
 /**
- * A minimal keep-alive HTTP client on a raw socket, with one request at a time. It replaces node:http, whose 0.17 ms of
- * CPU per request would distort the results: the load generator shares the machine with the server, which should need
- * less than that per pin.
+ * A minimal keep-alive HTTP client on a raw socket, with one request at a time. node:http needs 0.17 ms of CPU per
+ * request, which would distort the results because the load generator shares the machine with the server.
  */
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
@@ -15,16 +14,16 @@ export interface SmallAnswer {
   readonly total: number
 }
 
-interface Waiting {
+interface PendingRequest {
   readonly start: number
-  readonly resolve: (answer: SmallAnswer) => void
+  readonly resolve: (response: SmallAnswer) => void
   readonly reject: (error: Error) => void
 }
 
 export class Connection {
   readonly #socket: Socket
   readonly #host: string
-  #waiting: Waiting | undefined
+  #waiting: PendingRequest | undefined
   #text = ''
 
   private constructor (socket: Socket, host: string) {
@@ -33,7 +32,7 @@ export class Connection {
     socket.setNoDelay(true).setEncoding('latin1')
     socket.on('data', (text: string) => {
       this.#text += text
-      this.#answer()
+      this.#parseResponse()
     })
     socket.on('error', (error) => {
       this.#fail(error)
@@ -68,7 +67,7 @@ export class Connection {
     this.#socket.destroy()
   }
 
-  #answer (): void {
+  #parseResponse (): void {
     const head = this.#text.indexOf('\r\n\r\n')
     if (head < 0 || this.#waiting === undefined) return
     const headers = this.#text.slice(0, head).toLowerCase()

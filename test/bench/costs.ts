@@ -39,7 +39,7 @@ async function timed (what: string, times: number, run: (index: number) => unkno
   return { what, p50: quantile(all, 0.5), p99: quantile(all, 0.99) }
 }
 
-async function processorCosts (): Promise<readonly Cost[]> {
+async function cpuCosts (): Promise<readonly Cost[]> {
   const key = await generateKeyPair('Ed25519')
   const message = randomBytes(300)
   const signature = await key.sign(message)
@@ -47,12 +47,12 @@ async function processorCosts (): Promise<readonly Cost[]> {
   const bytes = encodePin(pin)
   const block = randomBytes(1 << 18)
   return [
-    await timed('signature of 300 bytes, Ed25519', 2000, () => key.sign(message)),
-    await timed('its verification', 2000, () => key.publicKey.verify(message, signature)),
+    await timed('Ed25519 signing of 300 bytes', 2000, () => key.sign(message)),
+    await timed('Ed25519 verification of 300 bytes', 2000, () => key.publicKey.verify(message, signature)),
     await timed('SHA-256 of 300 bytes', 5000, () => createHash('sha256').update(message).digest()),
     await timed('SHA-256 of 256 KiB', 500, () => createHash('sha256').update(block).digest()),
-    await timed('a pin to protobuf', 5000, () => encodePin(pin)),
-    await timed('a pin from protobuf', 5000, () => decodePin(bytes))
+    await timed('protobuf encoding of a pin', 5000, () => encodePin(pin)),
+    await timed('protobuf decoding of a pin', 5000, () => decodePin(bytes))
   ]
 }
 
@@ -63,7 +63,7 @@ async function diskCosts (folder: string): Promise<readonly Cost[]> {
     await file.write(record)
     await file.datasync()
   }
-  const costs = [await timed('4 KiB appended and fdatasync', 500, append)]
+  const costs = [await timed('4 KiB append with fdatasync', 500, append)]
   await file.close()
   for (const sync of [false, true]) {
     const store = await openLevelStore(join(folder, `store-${sync}`), { sync })
@@ -72,8 +72,8 @@ async function diskCosts (folder: string): Promise<readonly Cost[]> {
         [1, 2, 3].map((part) => ({ type: 'put', key: `key-${part}-${index}`, value: record.subarray(0, 400) }))
       )
     }
-    costs.push(await timed(`LevelDB batch of three${sync ? ', synced' : ', not synced'}`, sync ? 500 : 5000, batch))
-    if (!sync) costs.push(await timed('LevelDB look-up', 5000, async (index) => await store.get(`key-1-${index}`)))
+    costs.push(await timed(`LevelDB batch of 3 writes${sync ? ', synced' : ', not synced'}`, sync ? 500 : 5000, batch))
+    if (!sync) costs.push(await timed('LevelDB lookup', 5000, async (index) => await store.get(`key-1-${index}`)))
     await store.close()
   }
   return costs
@@ -102,7 +102,7 @@ async function networkCosts (): Promise<readonly Cost[]> {
   const connection = await Connection.open(`http://127.0.0.1:${port}`)
   try {
     return [
-      await timed('round trip on loopback, to another thread', 5000, async () => {
+      await timed('loopback round trip to another thread', 5000, async () => {
         await connection.ask('GET', '/')
       })
     ]
@@ -116,7 +116,7 @@ async function networkCosts (): Promise<readonly Cost[]> {
 export async function costLines (): Promise<readonly string[]> {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-costs-'))
   try {
-    const costs = [...await processorCosts(), ...await diskCosts(folder), ...await networkCosts()]
+    const costs = [...await cpuCosts(), ...await diskCosts(folder), ...await networkCosts()]
     return costs.map(({ what, p50, p99 }) =>
       `${what.padEnd(44)} p50 ${p50.toFixed(1).padStart(8)} µs   p99 ${p99.toFixed(1).padStart(8)} µs`
     )

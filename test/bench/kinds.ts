@@ -9,8 +9,8 @@ import type { StandIn } from './stand-in-process.ts'
 import { startStandIn } from './stand-in-process.ts'
 import { fillStore } from './sync.ts'
 
-/** Uses the default ping interval and minimal logging, so that the benchmark has no overhead that production lacks. */
-const quiet = { CLUSTER_MONITORPINGINTERVAL: '15s', IPFS_CLUSTER_LOG_LEVEL: 'error' }
+/** Uses the default ping interval and minimal logging, so that the peers do no more work than in production. */
+const peerEnv = { CLUSTER_MONITORPINGINTERVAL: '15s', IPFS_CLUSTER_LOG_LEVEL: 'error' }
 
 const labelOf = (kind: string, { role }: Opening): string => role === undefined ? kind : `${kind}, ${role}`
 const joining = ({ join: address }: Opening): NodeJS.ProcessEnv =>
@@ -20,7 +20,7 @@ const joining = ({ join: address }: Opening): NodeJS.ProcessEnv =>
 async function addressOf (base: string): Promise<string> {
   const { addresses } = JSON.parse((await call(base, 'GET', '/id')).body) as { addresses: readonly string[] }
   const address = addresses.find((each) => /^\/ip4\/127\.0\.0\.1\/tcp\/\d+\/p2p\//.test(each))
-  if (address === undefined) throw new Error(`${base} has no address by TCP`)
+  if (address === undefined) throw new Error(`${base} has no TCP address`)
   return address
 }
 
@@ -34,8 +34,10 @@ export async function closeAll (): Promise<void> {
   }))
 }
 
-/** Starts a peer. Stops it and its mock kubo if the start fails, and on `close`. */
-async function opened (
+/**
+ * Starts a peer and returns it as a `Server`. The peer and its mock kubo are stopped on `close`, or if the start fails.
+ */
+async function startServer (
   label: string,
   standIn: StandIn | undefined,
   peer: {
@@ -80,7 +82,7 @@ export const builtProgram = join(import.meta.dirname, '../../dist/bin/ipfs-clust
 
 /** A pinswarm server, run from the sources or from the given program. */
 export const ours = (program?: string): Kind => ({
-  name: 'ours',
+  name: 'pinswarm',
   controlled: true,
   ours: true,
   open: async (opening = {}) => {
@@ -90,10 +92,10 @@ export const ours = (program?: string): Kind => ({
       secret: opening.secret ?? newSecret(),
       ipfs: standIn?.port ?? 'helia',
       program,
-      env: { ...quiet, ...joining(opening), ...opening.profile === undefined ? {} : profiling(opening.profile) }
+      env: { ...peerEnv, ...joining(opening), ...opening.profile === undefined ? {} : profiling(opening.profile) }
     })
     if (opening.unbatched !== undefined) await fillStore(join(peer.folder, 'leveldb'), opening.unbatched, 1)
-    return await opened(labelOf('ours', opening), standIn, peer)
+    return await startServer(labelOf('pinswarm', opening), standIn, peer)
   }
 })
 
@@ -107,13 +109,13 @@ export const go: Kind = {
       name: 'bench',
       secret: opening.secret ?? newSecret(),
       kuboApiPort: standIn.port,
-      env: { ...quiet, ...joining(opening) }
+      env: { ...peerEnv, ...joining(opening) }
     })
-    return await opened(labelOf('Go', opening), standIn, peer)
+    return await startServer(labelOf('Go', opening), standIn, peer)
   }
 }
 
-/** An already running server. It is never restarted, so its pinset grows with each round. */
+/** Describes a server that is already running (`--url`). It is never restarted, so its pinset grows with each round. */
 export const given = (name: string, base: string, pid: number | undefined): Kind => ({
   name,
   controlled: false,

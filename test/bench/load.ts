@@ -109,7 +109,7 @@ async function untilPinned (base: string, wanted: number, { standIn, progress }:
     const now = performance.now()
     if (has !== undefined && has > last) [grew, last] = [now, has]
     if (has !== undefined && now - grew > stallTimeout) {
-      throw new Error(`kubo has ${has} of ${wanted} pins, and no more came in ${stallTimeout / 1000} s`)
+      throw new Error(`kubo has ${has} of ${wanted} pins, and received no new pin for ${stallTimeout / 1000} s`)
     }
     if (now - reportedAt > 5000) {
       reportedAt = now
@@ -143,7 +143,7 @@ export async function pinRun (
           'POST',
           `/pins/ipfs/${cid}?name=bench&replication-min=${replication}&replication-max=${replication}`
         )
-        if (status !== 200) throw new Error(`pin answered ${status}: ${text}`)
+        if (status !== 200) throw new Error(`the pin request returned ${status}: ${text}`)
         latencies.push(total)
       }
     })
@@ -173,15 +173,15 @@ function* multipart (bytes: number, boundary: string): Iterable<Uint8Array> {
 /** Adds random bytes once and returns the throughput in MiB/s. */
 export async function addRun (base: string, mebibytes: number, local: boolean): Promise<number> {
   const boundary = 'bench-boundary'
-  const answer = await call(
+  const response = await call(
     base,
     'POST',
     `/add?local=${local}&stream-channels=true&raw-leaves=true&cid-version=1`,
     multipart(mebibytes << 20, boundary),
     { 'content-type': `multipart/form-data; boundary=${boundary}` }
   )
-  if (answer.status !== 200 || answer.lines === 0) throw new Error(`add answered ${answer.status}: ${answer.body}`)
-  return mebibytes / answer.total * 1000
+  if (response.status !== 200 || response.lines === 0) throw new Error(`POST /add returned ${response.status}: ${response.body}`)
+  return mebibytes / response.total * 1000
 }
 
 /** Yields a multipart body with a folder of new files of about 40 bytes each. */
@@ -203,13 +203,13 @@ function* smallFiles (count: number, boundary: string): Iterable<Uint8Array> {
 /** Adds `count` small files in one request and returns the files per second. */
 export async function addSmallRun (base: string, count: number): Promise<number> {
   const boundary = 'bench-boundary'
-  const answer = await call(base, 'POST', '/add?stream-channels=true', smallFiles(count, boundary), {
+  const response = await call(base, 'POST', '/add?stream-channels=true', smallFiles(count, boundary), {
     'content-type': `multipart/form-data; boundary=${boundary}`
   })
-  if (answer.status !== 200 || answer.lines < count + 1) {
+  if (response.status !== 200 || response.lines < count + 1) {
     throw new Error(
-      `add answered ${answer.status}, ${answer.lines} lines for ${count} files: ${answer.body.slice(0, 1000)}`
+      `POST /add returned ${response.status}, ${response.lines} lines for ${count} files: ${response.body.slice(0, 1000)}`
     )
   }
-  return count / answer.total * 1000
+  return count / response.total * 1000
 }

@@ -45,26 +45,28 @@ const pair = (text: string): [string, string] => {
 /** Parses a positive integer, or throws an error that names the option. */
 function count (name: string, text: string): number {
   const value = Number(text)
-  if (!Number.isInteger(value) || value < 1) throw new Error(`--${name} takes a whole number above 0, got ${text}`)
+  if (!Number.isInteger(value) || value < 1) throw new Error(`--${name} must be a positive integer, got ${text}`)
   return value
 }
 
 function rowsOf (only: string): ReadonlySet<RowName> {
   const names = only.split(',').filter((name) => name !== '')
   const known = rowNames.filter((name) => names.includes(name))
-  if (known.length < names.length) throw new Error(`--only takes ${rowNames.join(', ')}; got ${only}`)
+  if (known.length < names.length) throw new Error(`--only accepts ${rowNames.join(', ')}; got ${only}`)
   return new Set(known.length === 0 ? rowNames : known)
 }
 
-/** Returns the servers to measure: pinswarm, then Go if available and wanted, then those given by URL. */
+/**
+ * Returns the servers to measure: pinswarm, then the Go peer if it is installed and enabled, then the `--url` servers.
+ */
 function kindsOf (options: RawOptions): readonly Kind[] {
   const pids = new Map(options.pid.map(pair))
   const others = options.url.map(pair).map(([name, base]) =>
     given(name, base, pids.has(name) ? count('pid', pids.get(name) ?? '') : undefined)
   )
   if (options['only-urls']) return others
+  if (options.built && !existsSync(builtProgram)) throw new Error('--built requires a build; run `npm run build` first')
   // The Go peer takes hours for a million pins, so --million includes it only if --go is given.
-  if (options.built && !existsSync(builtProgram)) throw new Error('--built needs `npm run build` first')
   return [
     ours(options.built ? builtProgram : undefined),
     ...has('go') && (!options.million || options.go) ? [go] : [],
@@ -76,7 +78,7 @@ function kindsOf (options: RawOptions): readonly Kind[] {
 export function serverBenchOptions (options: RawOptions): ServerBenchOptions {
   const pins = count('pins', options.pins ?? (options.million ? '1000000' : '20000'))
   const kinds = kindsOf(options)
-  if (kinds.length === 0) throw new Error('--only-urls needs a --url')
+  if (kinds.length === 0) throw new Error('--only-urls requires at least one --url')
   return {
     kinds,
     pins,

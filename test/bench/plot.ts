@@ -7,7 +7,7 @@ const colours = ['#2166ac', '#b2182b', '#1b7837', '#762a83', '#b35806', '#4d4d4d
 export const escapeHtml = (text: string): string =>
   text.replace(/[&<>"]/g, (character) => `&#${character.charCodeAt(0)};`)
 
-/** Returns a round step size that divides `most` into about five intervals. */
+/** Returns a round step size that divides the range from 0 to `most` into about five intervals. */
 export function stepFor (most: number): number {
   const rough = Math.max(most, 1e-9) / 5
   const power = 10 ** Math.floor(Math.log10(rough))

@@ -29,7 +29,7 @@ export async function nameProfile (folder: string, name: string): Promise<void> 
   }
 }
 
-/** Maps function names to areas. The first match wins, and `byFile` is the fallback. */
+/** Maps function names to the code areas in the summary. The first match wins, and `byFile` is the fallback. */
 const byFunction: ReadonlyArray<readonly [RegExp, string]> = [
   [/^\(idle\)$/, 'idle'],
   [/^\(garbage collector\)$/, 'garbage collection'],
@@ -40,28 +40,28 @@ const byFunction: ReadonlyArray<readonly [RegExp, string]> = [
   ],
   [/^(signOneShot|verifyOneShot|SignJob|VerifyJob|hashAndSign|hashAndVerify)$/, 'signatures'],
   [/^(oneShotDigest|Hash|digest|HashJob)$/, 'hashes'],
-  [/^compile/, 'loading the program'],
+  [/^compile/, 'module loading'],
   [/^(parse|stringify)$/, '?json']
 ]
 const byFile: ReadonlyArray<readonly [RegExp, string]> = [
-  [/node:internal\/(modules|bootstrap|deps\/amaro)|^wasm:/, 'loading the program'],
-  [/classic-level|abstract-level|node\/store\//, 'LevelDB, its JavaScript side'],
+  [/node:internal\/(modules|bootstrap|deps\/amaro)|^wasm:/, 'module loading'],
+  [/classic-level|abstract-level|node\/store\//, 'LevelDB (JavaScript side)'],
   [/@bufbuild|\/gen\/|-proto\.ts|protons|protobuf/, 'protobuf'],
   [/-json\.ts|status-text|\/json\//, 'JSON'],
   [/@noble\/(curves|hashes)|@libp2p\/crypto|internal\/crypto/, 'signatures and hashes'],
-  [/@noble\/ciphers|libp2p-noise|transport\/psk|protector/, 'encryption of connections'],
+  [/@noble\/ciphers|libp2p-noise|transport\/psk|protector/, 'connection encryption'],
   [/src\/ipfs\/|node\/ipfs\/|undici|node:_http_(client|agent)/, 'kubo client'],
   [
     /node:(_http|net|internal\/(http|stream|net))|llhttp|node:stream|node:events|node:internal\/streams/,
-    'HTTP and sockets of Node'
+    'Node.js HTTP and sockets'
   ],
-  [/multiformats|uint8arrays/, 'CIDs and bases'],
+  [/multiformats|uint8arrays/, 'CIDs and base encodings'],
   [/gossipsub|libp2p|yamux|src\/transport|src\/exchange|src\/rpc/, 'libp2p and exchange'],
   [/hono|src\/api|node\/http/, 'REST API'],
   [/src\/consensus|src\/crdt/, 'consensus'],
   [/src\/tracker/, 'tracker'],
   [/src\/cluster|src\/allocator|src\/monitor|src\/informer|src\/pin\//, 'pin pipeline'],
-  [/^node:|^$/, 'the rest of Node']
+  [/^node:|^$/, 'other Node.js internals']
 ]
 
 function areaOf ({ functionName, url }: Frame, above: string | undefined): string {

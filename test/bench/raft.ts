@@ -7,15 +7,15 @@ import { call, freshCid, median, pinRun } from './load.ts'
 
 const elections = 7
 /**
- * Log levels for the peers. `raftlib:info` is needed because Go reports the leader only in its log, and `cluster:info`
- * for Go's "ready" line. The latter also enables one log line per pin.
+ * The Go peer reports the leader only in its `raftlib:info` log, and readiness only in its `cluster:info` log.
+ * `cluster:info` also logs one line per pin.
  */
 const env = { CLUSTER_MONITORPINGINTERVAL: '15s', IPFS_CLUSTER_LOG_LEVEL: 'error,cluster:info,raftlib:info' }
 const log = (text: string): boolean => process.stderr.write(`${text}\n`)
 
 type Figures = Map<string, number>
 
-async function termLed (member: RaftProcess): Promise<number> {
+async function leaderTerm (member: RaftProcess): Promise<number> {
   if (member.side === 'go') return Number([...member.log().matchAll(/election won.*?uint64=(\d+)/g)].at(-1)?.[1] ?? 0)
   const { role, term } = JSON.parse(await member.get('/raft')) as { role: string, term: number }
   return role === 'leader' ? term : 0
@@ -23,7 +23,7 @@ async function termLed (member: RaftProcess): Promise<number> {
 
 async function leaderAmong (members: readonly RaftProcess[], afterTerm = 0): Promise<readonly [RaftProcess, number]> {
   return await eventually(async () => {
-    const terms = await Promise.all(members.map(termLed))
+    const terms = await Promise.all(members.map(leaderTerm))
     const term = Math.max(...terms)
     return term > afterTerm && [members[terms.indexOf(term)] as RaftProcess, term] as const
   })
@@ -62,7 +62,7 @@ async function failover (members: readonly RaftProcess[]): Promise<number> {
     await sleep(500)
   }
   log(
-    `new leader among ${members.map(({ side }) => side).join(', ')}: ${
+    `leader election times with ${members.map(({ side }) => side).join(', ')}: ${
       times.map((time) => time.toFixed(2)).join(' ')
     } s`
   )
@@ -83,42 +83,42 @@ async function underLoad (members: readonly RaftProcess[], pins: number, clients
   for (const [name, member] of [['the leader', leader], ['a follower', follower]] as const) {
     const { acceptedPerSecond, p99 } = await pinAt(member, pins)
     note(`pins through ${name} /s`, acceptedPerSecond)
-    note(`answer through ${name}, p99 ms`, p99)
+    note(`response time through ${name}, p99 ms`, p99)
   }
-  note('elections without a fault', (await leaderAmong(members))[1] - term)
+  note('unexpected elections', (await leaderAmong(members))[1] - term)
 
   await follower.stop()
   await pinAt(leader, 2.5 * pins)
   const last = freshCid()
   await call(leader.base, 'POST', `/pins/${last}`)
-  const comeBack = async (): Promise<void> => {
+  const restartAndCatchUp = async (): Promise<void> => {
     await startReady(follower)
     await eventually(async () => (await call(follower.base, 'GET', `/allocations/${last}`)).status === 200)
   }
-  note(`start and catch up with ${2.5 * pins} pins, s`, await seconds(comeBack))
+  note(`start and catch up with ${2.5 * pins} pins, s`, await seconds(restartAndCatchUp))
   await follower.stop()
-  note(`ready after a restart with ${5 * pins} pins, s`, await seconds(comeBack))
+  note(`ready after a restart with ${5 * pins} pins, s`, await seconds(restartAndCatchUp))
   return figures
 }
 
 export async function raftLines (pins: number, clients: number): Promise<readonly string[]> {
   const columns: Figures[] = []
-  const failoverOf = 'new leader after a kill, median s'
+  const failoverOf = 'failover after killing the leader, median s'
   for (const side of has('go') ? ['ours', 'go'] as const : ['ours'] as const) {
     const figures = await withCluster([side, side, side], async (members) => await underLoad(members, pins, clients))
     columns.push(figures.set(failoverOf, await withCluster([side, side, side], failover)))
   }
-  const [ours = new Map<string, number>(), go] = columns
+  const [pinswarm = new Map<string, number>(), go] = columns
   for (const third of go === undefined ? [] : ['ours', 'go'] as const) {
-    const name = `the same with ${third === 'go' ? 'two Go peers' : 'one Go peer'} among the three`
-    ours.set(name, await withCluster(['ours', 'go', third], failover))
+    const name = `failover with ${third === 'go' ? 'two Go peers' : 'one Go peer'} of three`
+    pinswarm.set(name, await withCluster(['ours', 'go', third], failover))
     go?.set(name, go.get(failoverOf) ?? NaN)
   }
   const cell = (value = NaN): string => (Number.isFinite(value) ? value.toFixed(value < 100 ? 2 : 0) : '-').padStart(9)
   return [
-    `${''.padEnd(48)}     ours       Go  ours/Go`,
+    `${''.padEnd(48)} pinswarm       Go    ratio`,
     ...Array.from(
-      ours,
+      pinswarm,
       ([name, value]) => name.padEnd(48) + [value, go?.get(name), value / (go?.get(name) ?? NaN)].map(cell).join('')
     )
   ]

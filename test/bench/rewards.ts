@@ -34,21 +34,21 @@ async function msOf (work: () => unknown): Promise<number> {
   return performance.now() - begin
 }
 
-const ofCore = (msInSlot: number): string => `${(100 * msInSlot / slotMs).toFixed(2)} % of a core`
+const ofCore = (msInSlot: number): string => `${(100 * msInSlot / slotMs).toFixed(2)} % of one core`
 
 async function* settling (): AsyncGenerator<string> {
   const { community, records, days, close, checks } = await signedEpoch(peerCount)
   const daily = [...days, close, ...checks].reduce((total, { bytes }) => total + bytes.length, 0)
   yield `settling an epoch: ${(await msOf(() => judgeEpoch(community, 1, records))).toFixed(0)} ms`
-  yield `the same with every signature: ${
+  yield `settling an epoch and verifying every signature: ${
     (await msOf(async () => await verifyBundle(bundleOf(community, 1, records)))).toFixed(0)
   } ms`
-  yield `records for a peer and day: ${(daily / peerCount).toFixed(0)} bytes`
+  yield `records per peer per day: ${(daily / peerCount).toFixed(0)} bytes`
 }
 
 /**
- * Measures scanning the pinset and drawing one pin per peer. Each peer holds 100 pins of 10 GB, and each pin has three
- * holders.
+ * Measures scanning the pinset and selecting one random pin per peer to audit. Each peer holds 100 pins of 10 GB, and
+ * each pin has three holders.
  */
 async function* drawing (store: Store): AsyncGenerator<string> {
   const { peers, policy } = await signedEpoch(peerCount, { minAgeSeconds: 0 })
@@ -59,10 +59,10 @@ async function* drawing (store: Store): AsyncGenerator<string> {
   const { log } = community.payer.context.consensus
   const count = Math.ceil(peerCount * 100 / 3)
   for (let number = 0; number < count; number += 1000) {
-    await Promise.all(Array.from({ length: Math.min(1000, count - number) }, async (_, place) => {
-      const allocations = [0, 1, 2].flatMap((copy) => ids[(3 * (number + place) + copy) % peerCount] ?? [])
+    await Promise.all(Array.from({ length: Math.min(1000, count - number) }, async (_, position) => {
+      const allocations = [0, 1, 2].flatMap((copy) => ids[(3 * (number + position) + copy) % peerCount] ?? [])
       await log.put({
-        ...pinWith(testCid(number + place), { replicationFactorMin: 3, replicationFactorMax: 3 }),
+        ...pinWith(testCid(number + position), { replicationFactorMin: 3, replicationFactorMax: 3 }),
         allocations
       })
     }))
@@ -73,15 +73,15 @@ async function* drawing (store: Store): AsyncGenerator<string> {
     const holdings = await catalog.scan(policy.body, {})
     for (const peer of peers) {
       const shares = sharesOf(holdings, [peer, new Set()], [], { copies: 3, admitted: peerCount })
-      if (drawPin(shares, Math.random()) === undefined) throw new Error(`${peer} holds nothing`)
+      if (drawPin(shares, Math.random()) === undefined) throw new Error(`${peer} holds no pins`)
     }
   })
   await community.stop()
-  yield `reading ${count} pins and drawing for all peers: ${ms.toFixed(0)} ms in a slot, ${ofCore(ms)}`
+  yield `scanning ${count} pins and selecting one per peer: ${ms.toFixed(0)} ms per audit slot, ${ofCore(ms)}`
 }
 
 /** Measures a real auditor's CPU time per audit, and extrapolates it to all peers. */
-async function* asking (owner: MemberSettings): AsyncGenerator<string> {
+async function* auditing (owner: MemberSettings): AsyncGenerator<string> {
   const { member, close } = await startCommunity([owner], {}, blockSize)
   try {
     const used = async (): Promise<number> =>
@@ -96,7 +96,7 @@ async function* asking (owner: MemberSettings): AsyncGenerator<string> {
       if (verdict !== 'pass') throw new Error(`${verdict}: ${reason}`)
     }
     const each = (await used() - before) / audits
-    yield `a block audit of ${owner.name}: ${each.toFixed(1)} ms of processor; for ${peerCount} peers ${
+    yield `block audit of ${owner.name}: ${each.toFixed(1)} ms of CPU time; for ${peerCount} peers, ${
       ofCore(each * peerCount)
     }`
   } finally {
@@ -107,14 +107,14 @@ async function* asking (owner: MemberSettings): AsyncGenerator<string> {
 async function* proving (store: Store, path: string, gibibytes: number): AsyncGenerator<string> {
   const file = await open(path, 'w+')
   const bytes = randomBytes(blockSize)
-  const leaves = Array.from({ length: gibibytes * 4096 }, (_, place) => ({
-    cid: blockOf(Buffer.from(String(place))).cid,
+  const leaves = Array.from({ length: gibibytes * 4096 }, (_, position) => ({
+    cid: blockOf(Buffer.from(String(position))).cid,
     bytes
   }))
   for (const _ of leaves) await file.write(bytes)
   await file.sync()
   const { root } = contentOf(leaves)
-  const places = new Map(leaves.map(({ cid }, place) => [cid.toString(), place * blockSize]))
+  const places = new Map(leaves.map(({ cid }, position) => [cid.toString(), position * blockSize]))
   const trees = new TreeStore(store, {
     get: async (cid) =>
       cid.equals(root.cid)
@@ -123,7 +123,7 @@ async function* proving (store: Store, path: string, gibibytes: number): AsyncGe
   })
   const [pin, begin] = [root.cid.toString(), performance.now()]
   const tree = await trees.build(pin)
-  yield `the tree of ${gibibytes} GiB: ${(tree.bytes / 1000 / (performance.now() - begin)).toFixed(0)} MB/s`
+  yield `building the Merkle tree of ${gibibytes} GiB: ${(tree.bytes / 1000 / (performance.now() - begin)).toFixed(0)} MB/s`
   // Evicts the file from the page cache.
   execFileSync('dd', [`if=${path}`, 'iflag=nocache', 'count=0', 'status=none'])
   const times: number[] = []
@@ -131,12 +131,12 @@ async function* proving (store: Store, path: string, gibibytes: number): AsyncGe
     const index = randomInt(tree.pieces)
     times.push(
       await msOf(async () => {
-        if (!isInTree(tree, index, await trees.prove(pin, index))) throw new Error(`piece ${index} is wrong`)
+        if (!isInTree(tree, index, await trees.prove(pin, index))) throw new Error(`the proof of piece ${index} is invalid`)
       })
     )
   }
   const { length } = dagCbor.encode(await trees.prove(pin, 0))
-  yield `a piece of it, disk and hashes: median ${median(times).toFixed(1)} ms, most ${
+  yield `proving one piece (disk read and hashing): median ${median(times).toFixed(1)} ms, max ${
     Math.max(...times).toFixed(1)
   } ms, ${length} bytes`
   await file.close()
@@ -150,8 +150,8 @@ export async function* rewardsLines (): AsyncGenerator<string> {
   try {
     yield* settling()
     yield* drawing(store)
-    yield* asking({ name: 'pinswarm', side: 'ours', ipfs: 'helia' })
-    if (has('go', 'kubo')) yield* asking({ name: 'Go', side: 'go', ipfs: 'kubo' })
+    yield* auditing({ name: 'pinswarm', side: 'ours', ipfs: 'helia' })
+    if (has('go', 'kubo')) yield* auditing({ name: 'Go', side: 'go', ipfs: 'kubo' })
     yield* proving(store, join(folder, 'blocks'), 10)
   } finally {
     clearInterval(alive)

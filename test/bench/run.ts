@@ -54,7 +54,7 @@ const { values } = parseArgs({
 const loadBefore = loadavg()[0]?.toFixed(1)
 const machine = `machine: ${availableParallelism()} × ${cpus()[0]?.model ?? 'unknown'}, ${
   Math.round(totalmem() / 2 ** 30)
-} GiB, node ${process.version}, load ${loadBefore} before`
+} GiB, node ${process.version}, load average ${loadBefore} at the start`
 
 async function servers (raw: RawOptions): Promise<void> {
   let ending: Promise<void> | undefined
@@ -70,12 +70,12 @@ async function servers (raw: RawOptions): Promise<void> {
     throw error
   })
   const { pins, clients, rounds, settings } = options
-  const about = `${machine}; ours ${raw.built ? 'as built' : 'from sources'}; ${
+  const about = `${machine}; pinswarm ${raw.built ? 'from the build' : 'from sources'}; ${
     pins.toLocaleString('en')
   } pins, ${clients} clients, ${rounds === 1 ? 'one round' : `medians of ${rounds} rounds`}; ${
     settings.newcomerPins.toLocaleString('en')
-  } pins to a newcomer, ${settings.addMebibytes} MiB added`
-  const table = tableOf(results, options)
+  } pins synced to a new peer, ${settings.addMebibytes} MiB added`
+  const table = tableOf(results)
   console.log([about, ...tableText(table)].join('\n'))
   if (values.profile !== undefined) console.log((await profileLines(values.profile)).join('\n'))
   if (values.report !== undefined) await writeFile(values.report, reportHtml(about, table, memory.tracks))
@@ -89,7 +89,7 @@ if (values.browser) {
     pins,
     profile: values.profile
   })
-  console.log([`${machine}; peers and a headless Chromium share it; medians`, ...lines].join('\n'))
+  console.log([`${machine}; the peers and a headless Chromium run on the same machine; values are medians`, ...lines].join('\n'))
 } else if (values.sync) {
   const sizes = (values.pins ?? '20000,100000').split(',').map(Number)
   console.log([machine, ...await syncLines(sizes, Number(values.rounds ?? 3), Number(values.batch))].join('\n'))

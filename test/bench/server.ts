@@ -2,7 +2,7 @@
 import type { StandIn } from './stand-in-process.ts'
 
 export interface Server {
-  /** Kind and role as shown in the plot, such as `ours` or `ours, newcomer`. */
+  /** The server's kind and role as shown in the plot, such as `pinswarm` or `pinswarm, source`. */
   readonly label: string
   /** REST URL. */
   readonly base: string

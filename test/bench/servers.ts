@@ -21,7 +21,8 @@ import type { Kind, Server } from './server.ts'
 import { withServer } from './server.ts'
 
 /**
- * Results by server and measurement. Each round has a number, or a description of the progress made before a timeout.
+ * Results by server and measurement, with one value per round. A round that timed out has a progress description
+ * instead of a number.
  */
 export type Results = ReadonlyMap<string, ReadonlyMap<FigureName, ReadonlyArray<number | string>>>
 
@@ -30,16 +31,16 @@ export interface ServerBench {
   readonly memory: MemoryLog
 }
 
-const onServer: readonly ServerRow[] = [list, one, memory, restart]
-const onTheirOwn: readonly OwnRow[] = [newcomer, add, small, api]
+const sharedRows: readonly ServerRow[] = [list, one, memory, restart]
+const standaloneRows: readonly OwnRow[] = [newcomer, add, small, api]
 
-/** Opens a server, and monitors the memory of it and its kubo until it is closed. */
+/** Opens a server, and records the memory use of the server and its mock kubo until it is closed. */
 async function watched (log: MemoryLog, opening: Promise<Server>): Promise<Server> {
   const server = await opening
   const { pid, control } = server
   const ends = [
     ...pid === undefined ? [] : [log.watch(server.label, pid)],
-    ...control?.standIn === undefined ? [] : [log.watch(`kubo stand-in of ${server.label}`, control.standIn.pid)]
+    ...control?.standIn === undefined ? [] : [log.watch(`mock kubo of ${server.label}`, control.standIn.pid)]
   ]
   return {
     ...server,
@@ -81,7 +82,7 @@ async function round (
 
   log.begin(`${kind.name}, round ${number}`)
   phase('start')
-  if (rows.has('accept') || onServer.some(({ name }) => rows.has(name))) {
+  if (rows.has('accept') || sharedRows.some(({ name }) => rows.has(name))) {
     const profile = kind.ours ? settings.profile : undefined
     const secret = newSecret()
     await withServer(stage.open({ profile, secret }), async (server) => {
@@ -95,7 +96,7 @@ async function round (
       phase('accept')
       const sample = await accept(stage, server)
       await profiled('accept')
-      for (const row of onServer) {
+      for (const row of sharedRows) {
         if (!rows.has(row.name)) continue
         phase(row.name)
         await row.measure(stage, server, sample)
@@ -107,7 +108,7 @@ async function round (
       }
     })
   }
-  for (const row of onTheirOwn) {
+  for (const row of standaloneRows) {
     if (!rows.has(row.name) || settings.joinRound && row === newcomer) continue
     phase(row.name)
     await row.measureOwn(stage)

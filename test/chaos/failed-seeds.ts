@@ -3,11 +3,11 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Suite } from './options.ts'
 
-type Kept = Readonly<Record<Suite, readonly number[]>>
+type FailedSeeds = Readonly<Record<Suite, readonly number[]>>
 
 const path = join(import.meta.dirname, 'failed-seeds.json')
 
-export async function failedSeeds (): Promise<Kept> {
+export async function failedSeeds (): Promise<FailedSeeds> {
   let text: string
   try {
     text = await readFile(path, 'utf8')
@@ -27,7 +27,7 @@ export async function keepFailedSeed (suite: Suite, seed: number): Promise<void>
 function seedsOf (value: unknown): readonly number[] {
   if (value === undefined) return []
   if (!Array.isArray(value) || !value.every((seed): seed is number => Number.isSafeInteger(seed))) {
-    throw new Error(`${path}: a list of seeds was expected`)
+    throw new Error(`${path}: expected an array of integer seeds`)
   }
   return value
 }

@@ -35,7 +35,7 @@ describe('the ledger', () => {
     acknowledged(ledger, 'b', 'x', undefined)
     acknowledged(ledger, 'a', 'x', '2')
     expect(ledger.judge('x', undefined)).toMatch(/pin 2 .* is missing/)
-    // Peer b may not have seen pin 1, but peer a did.
+    // Pin 2 supersedes pin 1, because peer a had seen pin 1. The unpin by peer b may not have removed pin 1.
     expect(ledger.judge('x', '1')).toMatch(/in place of the later pin 2/)
     expect(ledger.judge('x', '2')).toBeUndefined()
   })

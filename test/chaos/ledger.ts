@@ -84,8 +84,8 @@ export class Ledger {
   }
 
   /**
-   * Records that the peer lost its writes after position `mark`. The peer no longer knows the operations in those
-   * writes, and any of them that it had acknowledged itself become `doubtful`.
+   * Records that the peer lost all store writes after position `mark`. The peer forgets the operations in those writes,
+   * and its own operations among them become `doubtful`.
    */
   lose (peer: string, mark: number): void {
     const known = this.#knowledge(peer)

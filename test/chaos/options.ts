@@ -34,7 +34,7 @@ export function readOptions (args: readonly string[]): ChaosOptions {
     }
   })
   const { only } = values
-  if (only !== undefined && only !== 'sim' && only !== 'processes') throw new Error(`--only ${only}: sim or processes`)
+  if (only !== undefined && only !== 'sim' && only !== 'processes') throw new Error(`--only ${only}: expected sim or processes`)
   return {
     seeds: { sim: whole('seeds', values.seeds) ?? 200, processes: whole('processes', values.processes) ?? 20 },
     suites: only === undefined ? ['sim', 'processes'] : [only],
@@ -48,6 +48,6 @@ export function readOptions (args: readonly string[]): ChaosOptions {
 function whole (name: string, text: string | undefined): number | undefined {
   if (text === undefined) return undefined
   const value = Number(text)
-  if (!Number.isSafeInteger(value) || value < 0) throw new Error(`--${name} ${text}: not a whole number`)
+  if (!Number.isSafeInteger(value) || value < 0) throw new Error(`--${name} ${text}: expected a non-negative integer`)
   return value
 }

@@ -34,7 +34,7 @@ async function runSeed (suite: Suite, seed: number, trace: boolean): Promise<boo
   console.log(
     `${suite} ${seed} ${
       passed ? 'passed' : 'FAILED'
-    } in ${seconds} s: ${text}; ${acknowledged} of ${operations} operations acknowledged, ${pins} pins, agreed after ${
+    } in ${seconds} s: ${text}; ${acknowledged} of ${operations} operations acknowledged, ${pins} pins, converged after ${
       (agreedAfter / 1000).toFixed(1)
     } s`
   )
@@ -58,7 +58,7 @@ async function main (): Promise<number> {
       if (await runSeed(suite, seed, options.trace)) passed++
       else {
         failed++
-        console.log(`  again: npm run test:chaos -- --only ${suite} --seed ${seed} --trace`)
+        console.log(`  to reproduce: npm run test:chaos -- --only ${suite} --seed ${seed} --trace`)
       }
     }
   }

@@ -13,16 +13,16 @@ import { openTab } from './tabs.ts'
 async function addUnpinned (base: string, mebibytes: number): Promise<string> {
   const form = new FormData()
   form.append('file', new Blob(freshBytes(mebibytes)), 'bench.bin')
-  const answer = await fetch(`${base}/add?no-pin=true&local=true&cid-version=1&raw-leaves=true&stream-channels=false`, {
+  const response = await fetch(`${base}/add?no-pin=true&local=true&cid-version=1&raw-leaves=true&stream-channels=false`, {
     method: 'POST',
     body: form
   })
-  if (!answer.ok) throw new Error(`add answered ${answer.status}: ${await answer.text()}`)
-  const [{ cid } = { cid: '' }] = await answer.json() as Array<{ readonly cid: string }>
+  if (!response.ok) throw new Error(`POST /add returned ${response.status}: ${await response.text()}`)
+  const [{ cid } = { cid: '' }] = await response.json() as Array<{ readonly cid: string }>
   return cid
 }
 
-/** Pins a CID everywhere and waits until this tab has it. Returns the elapsed ms. */
+/** Pins a CID on all peers and waits until this tab has pinned it. Returns the elapsed time in ms. */
 const fetchIntoTab = async (page: Page, cid: string): Promise<number> =>
   await page.evaluate(async (given) => {
     const start = performance.now()
@@ -63,7 +63,7 @@ export async function benchContent (
       profile === undefined ? undefined : `${profile}/content-node.cpuprofile`,
       async () => await fetchIntoTab(page, cid)
     )
-    figures.note(`${mebibytes} MiB from a Node peer into IndexedDB, MiB/s`, mebibytes / took * 1000, '≥ 15')
+    figures.note(`${mebibytes} MiB from a Node peer into IndexedDB, MiB/s`, mebibytes / took * 1000)
     await browser.close()
     await peer.stop()
   }
@@ -116,7 +116,7 @@ export async function benchTabs (
       profile === undefined ? undefined : `${profile}/content-tab.cpuprofile`,
       async () => await fetchIntoTab(other, cid.root)
     )
-    figures.note(`${mebibytes} MiB tab to tab over WebRTC, MiB/s`, mebibytes / took * 1000, '≥ 5')
+    figures.note(`${mebibytes} MiB tab to tab over WebRTC, MiB/s`, mebibytes / took * 1000)
     await browser.close()
   }
 }

@@ -13,9 +13,9 @@ export async function benchMember (stage: Stage, figures: Figures, rounds: numbe
       await page.waitForFunction(() => lab.times.connected > 0)
       return await page.evaluate(() => lab.times.connected)
     }
-    figures.note('navigation to member, cold, ms', await connected(), '≤ 1000')
+    figures.note('page load until connected, first visit, ms', await connected())
     await page.reload()
-    figures.note('navigation to member, reload, ms', await connected(), '≤ 600')
+    figures.note('page load until connected, reload, ms', await connected())
     await browser.close()
   }
   await peer.stop()

@@ -12,10 +12,8 @@ import { benchScroll } from './scroll.ts'
 import type { Stage } from './tabs.ts'
 import { openTab, rendererMemory } from './tabs.ts'
 
-export interface PinsGoal {
+export interface PinsCase {
   readonly pins: number
-  readonly seconds: string
-  readonly memory: string
   readonly rounds: number
 }
 
@@ -28,10 +26,10 @@ export interface PinsOptions {
 export async function benchPins (
   stage: Stage,
   figures: Figures,
-  goals: readonly PinsGoal[],
+  cases: readonly PinsCase[],
   { profile, scroll }: PinsOptions
 ): Promise<void> {
-  for (const { pins, seconds, memory, rounds } of goals) {
+  for (const { pins, rounds } of cases) {
     const label = `${pins.toLocaleString('en')} pins`
     // Allocate each pin to an absent peer, so that fetching content is not part of the measurement.
     const holder = peerIdFromPrivateKey(await generateKeyPair('Ed25519'))
@@ -57,10 +55,10 @@ export async function benchPins (
             }
           }, { join: link, wanted: pins })
       )
-      figures.note(`${label}: sync into the tab, s`, took / 1000, seconds)
+      figures.note(`${label}: sync into the tab, s`, took / 1000)
       const used = await rendererMemory(browser, page)
-      figures.note(`${label}: renderer memory, peak resident MB`, used.peak, memory)
-      figures.note(`${label}: renderer memory, JavaScript objects MB`, used.heap)
+      figures.note(`${label}: renderer memory, peak resident MB`, used.peak)
+      figures.note(`${label}: renderer memory, JavaScript heap MB`, used.heap)
       if (round === rounds - 1) {
         process.kill(peer.pid(), 'SIGSTOP')
         try {
@@ -83,10 +81,10 @@ export async function benchPins (
               profile === undefined ? undefined : `${profile}/list-${pins}.cpuprofile`,
               async () => await page.evaluate(async () => (await lab.pins()).length)
             )
-            if (count !== pins) throw new Error(`${count} of ${pins} pins after a reload`)
-            figures.note(`${label}: reload without network, peer started, ms`, started)
-            figures.note(`${label}: reload without network, first of the pins listed, ms`, first, '≤ 1000')
-            figures.note(`${label}: reload without network, all pins listed, ms`, listed)
+            if (count !== pins) throw new Error(`only ${count} of ${pins} pins were listed after a reload`)
+            figures.note(`${label}: offline reload, peer started, ms`, started)
+            figures.note(`${label}: offline reload, first pin listed, ms`, first)
+            figures.note(`${label}: offline reload, all pins listed, ms`, listed)
           }
         } finally {
           process.kill(peer.pid(), 'SIGCONT')
@@ -94,7 +92,7 @@ export async function benchPins (
       }
       await browser.close()
     }
-    if (scroll && pins === Math.max(...goals.map((goal) => goal.pins))) {
+    if (scroll && pins === Math.max(...cases.map((each) => each.pins))) {
       await benchScroll(stage, figures, peer.base, pins, profile)
     }
     await peer.stop()

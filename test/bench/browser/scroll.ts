@@ -104,15 +104,15 @@ export async function benchScroll (
   await page.setViewportSize({ width: 1440, height: 900 })
   await page.locator(`[role=grid][aria-rowcount="${pins + 1}"]`).waitFor({ timeout: 60_000 })
   const label = `${pins.toLocaleString('en')} pins`
-  figures.note(`${label}: dashboard, navigation to whole list, s`, (performance.now() - begin) / 1000)
+  figures.note(`${label}: dashboard, page load until all pins are listed, s`, (performance.now() - begin) / 1000)
   const session = await page.context().newCDPSession(page)
   const work = workPerFrame(
     await traced(session, async () => {
       await scroll(page)
     })
   )
-  figures.note(`${label}: dashboard, main-thread work a frame while scrolling, p50 ms`, quantile(work, 0.5))
-  figures.note(`${label}: dashboard, main-thread work a frame while scrolling, p95 ms`, quantile(work, 0.95), '≤ 8')
+  figures.note(`${label}: dashboard, main-thread work per frame while scrolling, p50 ms`, quantile(work, 0.5))
+  figures.note(`${label}: dashboard, main-thread work per frame while scrolling, p95 ms`, quantile(work, 0.95))
   figures.note(`${label}: dashboard, longest frame ms`, Math.max(...work))
   figures.note(`${label}: dashboard, frames measured`, work.length)
   if (profile !== undefined) {

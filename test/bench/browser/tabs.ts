@@ -48,20 +48,20 @@ export async function onStage (minify: boolean, bench: (stage: Stage) => Promise
   const executablePath = needBrowser()
   const pages = await mkdtemp(join(tmpdir(), 'pinswarm-bench-'))
   const secret = randomBytes(32).toString('hex')
-  const ends: Array<() => Promise<void>> = [async () => {
+  const cleanups: Array<() => Promise<void>> = [async () => {
     await rm(pages, { recursive: true, force: true })
   }]
   try {
     await buildInto(pages, minify)
     const site = await serveFolder(pages)
-    ends.push(site.close)
+    cleanups.push(site.close)
     await bench({
       lab: `${site.url}lab/`,
       pages,
       secret,
       browser: async () => {
         const browser = await chromium.launch({ executablePath, args })
-        ends.push(async () => {
+        cleanups.push(async () => {
           await browser.close()
         })
         return browser
@@ -73,7 +73,7 @@ export async function onStage (minify: boolean, bench: (stage: Stage) => Promise
           ...settings,
           env: { CLUSTER_MONITORPINGINTERVAL: '15s', IPFS_CLUSTER_LOG_LEVEL: 'error', ...settings.env }
         })
-        ends.push(async () => {
+        cleanups.push(async () => {
           await peer.stop()
           await peer.remove()
         })
@@ -94,7 +94,7 @@ export async function onStage (minify: boolean, bench: (stage: Stage) => Promise
       }
     })
   } finally {
-    for (const end of ends.toReversed()) {
+    for (const end of cleanups.toReversed()) {
       await end().catch((error: unknown) => {
         process.stderr.write(`${String(error)}\n`)
       })

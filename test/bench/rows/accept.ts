@@ -6,7 +6,7 @@ import type { Stage } from './row.ts'
 
 /** Fills the round's server with pins, and returns one of their CIDs. */
 export async function accept ({ note, pins, clients, say }: Stage, { base, control, pid }: Server): Promise<string> {
-  const parties = { server: pid, 'kubo stand-in': control?.standIn?.pid, client: () => process.pid }
+  const parties = { server: pid, 'mock kubo': control?.standIn?.pid, client: () => process.pid }
   const { result, seconds } = await withCosts(
     parties,
     async () => await pinRun(base, pins, clients, { standIn: control?.standIn, progress: say })
@@ -18,6 +18,6 @@ export async function accept ({ note, pins, clients, say }: Stage, { base, contr
   const spent = seconds.get('server')
   if (spent !== undefined) note('processor', spent / pins * 1000)
   // Shows whether the server or the benchmark itself was the bottleneck.
-  say(`processor, ms a pin: ${costText(seconds, pins)}`)
+  say(`CPU time per pin, ms: ${costText(seconds, pins)}`)
   return result.sample
 }

@@ -7,7 +7,7 @@ import type { Server } from '../server.ts'
 import { withServer } from '../server.ts'
 import type { OwnRow, Stage } from './row.ts'
 
-async function untilTwo ({ base }: Server): Promise<void> {
+async function untilTwoPeers ({ base }: Server): Promise<void> {
   while (
     (await call(base, 'GET', '/peers')).lines < 2
     || (await call(base, 'GET', '/monitor/metrics/freespace')).body.split('"peer"').length < 3
@@ -24,7 +24,7 @@ async function upload (
   const parties = {
     server: pid,
     second: second?.pid,
-    'kubo stand-in': control?.standIn?.pid,
+    'mock kubo': control?.standIn?.pid,
     client: () => process.pid
   }
   const { result, seconds } = await withCosts(
@@ -32,10 +32,10 @@ async function upload (
     async () => await addRun(base, settings.addMebibytes, figure !== 'add')
   )
   note(figure, result)
-  say(`processor, ms a MiB: ${costText(seconds, settings.addMebibytes)}`)
+  say(`CPU time per MiB, ms: ${costText(seconds, settings.addMebibytes)}`)
 }
 
-async function toTwo (stage: Stage): Promise<void> {
+async function addToTwoPeers (stage: Stage): Promise<void> {
   const secret = newSecret()
   const { profile } = stage.settings
   const named = async (name: string): Promise<void> => {
@@ -44,7 +44,7 @@ async function toTwo (stage: Stage): Promise<void> {
   await withServer(stage.open({ secret, profile }), async (server) => {
     const address = await server.control?.address() ?? ''
     await withServer(stage.open({ secret, role: 'second', join: address, profile }), async (second) => {
-      await untilTwo(server)
+      await untilTwoPeers(server)
       await upload(stage, 'add', server, second)
       await upload(stage, 'addLocal', server, second)
     })
@@ -57,7 +57,7 @@ export const add: OwnRow = {
   name: 'add',
   measureOwn: async (stage) => {
     if (!stage.kind.controlled) return
-    await toTwo(stage)
+    await addToTwoPeers(stage)
     if (stage.kind.ours) {
       await withServer(stage.open({ helia: true, role: 'with Helia' }), async (server) => {
         await upload(stage, 'addHelia', server)

@@ -12,7 +12,7 @@ const clients = 64
 /** Duration in ms of each run of single reads. */
 const span = 3000
 /** Maximum pinset size, kept small because all clients read the full listing at once. */
-const mostPins = 5000
+const maxPins = 5000
 /** Number of times that each client reads a listing. */
 const readings = 3
 
@@ -35,7 +35,7 @@ async function singles (base: string, paths: readonly string[]): Promise<Rate> {
     while (performance.now() - begin < span) {
       const path = paths[next++ % paths.length] ?? ''
       const { status, total } = await connection.ask('GET', path)
-      if (status !== 200) throw new Error(`GET ${path} of ${base} answered ${status}`)
+      if (status !== 200) throw new Error(`GET ${path} on ${base} returned ${status}`)
       times.push(total)
     }
   })
@@ -50,7 +50,7 @@ async function listings (base: string, path: string, pins: number): Promise<Rate
     for (let reading = 0; reading < readings; reading++) {
       const { status, lines, total } = await call(base, 'GET', path)
       if (status !== 200 || lines < pins) {
-        throw new Error(`GET ${path} of ${base} answered ${status}, ${lines} lines for ${pins} pins`)
+        throw new Error(`GET ${path} on ${base} returned ${status}, ${lines} lines for ${pins} pins`)
       }
       times.push(total)
     }
@@ -61,7 +61,7 @@ async function listings (base: string, path: string, pins: number): Promise<Rate
 export const api: OwnRow = {
   name: 'api',
   measureOwn: async ({ kind, note, say, open, pins: wanted }) => {
-    const pins = Math.min(wanted, mostPins)
+    const pins = Math.min(wanted, maxPins)
     const record = (rate: FigureName, p99: FigureName, measured: Rate): void => {
       note(rate, measured.perSecond)
       note(p99, measured.p99)

@@ -13,12 +13,12 @@ export const list: ServerRow = {
   measure: async ({ note, pins, kind, settings: { profile } }, { base }) => {
     const times = profile === undefined ? 1 : 10
     for (const [path, first, total] of listings.flatMap((listing) => Array.from({ length: times }, () => listing))) {
-      const answer = await call(base, 'GET', path)
-      if (answer.lines < pins || kind.controlled && answer.lines !== pins) {
-        throw new Error(`GET ${path} of ${base}: ${answer.lines} lines for ${pins} pins`)
+      const response = await call(base, 'GET', path)
+      if (response.lines < pins || kind.controlled && response.lines !== pins) {
+        throw new Error(`GET ${path} on ${base} returned ${response.lines} lines for ${pins} pins`)
       }
-      note(first, answer.firstByte)
-      note(total, answer.total)
+      note(first, response.firstByte)
+      note(total, response.total)
     }
   }
 }

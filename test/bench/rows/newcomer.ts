@@ -10,7 +10,7 @@ import { withServer } from '../server.ts'
 import type { OwnRow, Stage } from './row.ts'
 
 const names = {
-  ours: ['newcomerFirst', 'newcomer', 'newcomerPinned'],
+  pinswarm: ['newcomerFirst', 'newcomer', 'newcomerPinned'],
   go: ['goNewcomerFirst', 'goNewcomer', 'goNewcomerPinned']
 } as const
 
@@ -20,14 +20,14 @@ const listed = async (base: string): Promise<number> => (await call(base, 'GET',
  * Returns a function that counts the new peer's pins. Pinswarm has a cheap counter. Other servers need a full listing,
  * so polls are spaced out to use at most a tenth of the elapsed time.
  */
-function counter (base: string, ours: boolean): () => Promise<number> {
+function counter (base: string, isPinswarm: boolean): () => Promise<number> {
   let [has, next] = [0, 0]
   return async () => {
     const begin = performance.now()
     if (begin < next) return has
-    has = ours ? (JSON.parse((await call(base, 'GET', '/sync')).body) as { pins: number }).pins : await listed(base)
+    has = isPinswarm ? (JSON.parse((await call(base, 'GET', '/sync')).body) as { pins: number }).pins : await listed(base)
     const now = performance.now()
-    next = ours ? 0 : now + (now - begin) * 9
+    next = isPinswarm ? 0 : now + (now - begin) * 9
     return has
   }
 }
@@ -37,10 +37,10 @@ async function watchNewcomer (
   { note, say, settings: { newcomerPins: pins, newcomerLimit } }: Stage,
   { base, control }: Server,
   begin: number,
-  ours: boolean
+  isPinswarm: boolean
 ): Promise<void> {
-  const [first, all, pinned] = names[ours ? 'ours' : 'go']
-  const count = counter(base, ours)
+  const [first, all, pinned] = names[isPinswarm ? 'pinswarm' : 'go']
+  const count = counter(base, isPinswarm)
   const elapsed = (): number => (performance.now() - begin) / 1000
   let [kuboHas, has, reportedAt] = [0, 0, 0]
   let firstAt: number | undefined, allAt: number | undefined
@@ -59,7 +59,7 @@ async function watchNewcomer (
   }
   const seconds = elapsed()
   if (allAt !== undefined && await listed(base) !== pins) {
-    throw new Error(`${base} counts ${pins} pins and lists others`)
+    throw new Error(`${base} reports ${pins} pins, but its listing has a different number`)
   }
   note(first, firstAt ?? `none in ${newcomerLimit}`)
   note(all, allAt ?? `${has} in ${newcomerLimit}`)
@@ -71,7 +71,7 @@ async function join (stage: Stage, source: Server, secret: string, newcomer: Kin
   // Include startup time, since an operator waits for that too.
   const begin = performance.now()
   await withServer(
-    stage.open({ secret, role: `newcomer from ${stage.kind.name}`, join: address }, newcomer),
+    stage.open({ secret, role: `new peer syncing from ${stage.kind.name}`, join: address }, newcomer),
     async (server) => {
       await watchNewcomer(stage, server, begin, newcomer.ours)
     }
@@ -81,7 +81,7 @@ async function join (stage: Stage, source: Server, secret: string, newcomer: Kin
 /** Joins one new peer of each kind, one after another. */
 export async function joinAll (stage: Stage, source: Server, secret: string): Promise<void> {
   for (const each of stage.settings.newcomers) {
-    stage.say(`newcomer of ${each.name}`)
+    stage.say(`new ${each.name} peer`)
     await join(stage, source, secret, each)
   }
 }
@@ -96,8 +96,9 @@ export const newcomer: OwnRow = {
       stage.open(kind.ours ? { secret, role: 'source', unbatched: settings.newcomerPins } : { secret, role: 'source' }),
       async (source) => {
         const standIn = source.control?.standIn
-        // Get the source's kubo to hold all pins. A Go peer writes one delta per pin, so it is filled through its API.
-        // Pinswarm would group the pins, so its store was prefilled and only needs a recover.
+        // Wait until the source's kubo holds all pins. The source must have one delta per pin. A Go peer writes deltas
+        // that way, so it is filled through its API. A pinswarm peer would batch the pins, so its store was prefilled
+        // and only needs a recover request.
         if (kind.ours) await call(source.base, 'POST', '/pins/recover?local=true')
         else await pinRun(source.base, settings.newcomerPins, clients, { standIn, progress: say })
         while (standIn !== undefined && await standIn.pins() < settings.newcomerPins) await sleep(100)

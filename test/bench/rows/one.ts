@@ -15,7 +15,7 @@ async function times (base: string, cid: string): Promise<number[]> {
   await onConnections(base, 1, async (connection) => {
     for (const end = performance.now() + span; performance.now() < end;) {
       const { status, total } = await connection.ask('GET', `/allocations/${cid}`)
-      if (status !== 200) throw new Error(`GET /allocations/${cid} answered ${status}`)
+      if (status !== 200) throw new Error(`GET /allocations/${cid} returned ${status}`)
       all.push(total)
     }
   })

@@ -12,6 +12,6 @@ export const restart: ServerRow = {
     await control.stop()
     note('restart', await control.start() / 1000)
     const { status } = await call(base, 'GET', `/allocations/${sample}`)
-    if (status !== 200) throw new Error(`after the restart GET /allocations/${sample} answered ${status}`)
+    if (status !== 200) throw new Error(`after the restart GET /allocations/${sample} returned ${status}`)
   }
 }

@@ -44,7 +44,7 @@ export interface ServerRow {
   readonly measure: (stage: Stage, server: Server, sample: string) => Promise<void>
 }
 
-/** A row that starts its own servers, after the round's shared server has stopped. */
+/** A row that starts separate servers, after the round's shared server has stopped. */
 export interface OwnRow {
   readonly name: RowName
   readonly measureOwn: (stage: Stage) => Promise<void>

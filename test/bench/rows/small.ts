@@ -14,13 +14,13 @@ async function measure (
   await addSmallRun(base, Math.ceil(smallFiles / 10))
   const { result, seconds } = await withCosts({
     server: pid,
-    'kubo stand-in': control?.standIn?.pid,
+    'mock kubo': control?.standIn?.pid,
     client: () => process.pid
   }, async () => await addSmallRun(base, smallFiles))
   note(figure, result)
   const cost = seconds.get('server')
   if (figure === 'small' && cost !== undefined) note('smallProcessor', cost / smallFiles * 1000)
-  say(`processor, ms a file: ${costText(seconds, smallFiles)}`)
+  say(`CPU time per file, ms: ${costText(seconds, smallFiles)}`)
 }
 
 export const small: OwnRow = {

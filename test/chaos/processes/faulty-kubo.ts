@@ -26,12 +26,12 @@ export async function startFaultyKubo (random: () => number): Promise<FaultyKubo
         setTimeout(resolve, 1_500 * random())
       })
     }
-    if (fault === 'fails') throw new Error('the stand-in fails')
+    if (fault === 'fails') throw new Error('simulated kubo failure')
   }
 
   async function before (call: string, query: URLSearchParams): Promise<KuboAnswer | undefined> {
-    // Only the `lies` fault is injected here for `pin/add`. The other faults are injected later, during the DAG walk,
-    // when the pin is already gone.
+    // For `pin/add`, only the `lies` fault (a false success) is injected here. The `walk` hook injects the other faults
+    // during the DAG walk, after the mock has removed any existing pin.
     if (call === 'pin/add') {
       return fault === 'lies' && random() < 0.5 ? answerOf({ Pins: query.getAll('arg') }) : undefined
     }

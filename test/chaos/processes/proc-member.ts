@@ -27,7 +27,9 @@ export interface ProcMemberOptions {
   readonly random: () => number
 }
 
-/** An address without a listener, so that peers reach each other only through their links. */
+/**
+ * The address that peers announce. Nothing listens on it, so peers can reach each other only through the proxy links.
+ */
 const nowhere = '/ip4/127.0.0.1/tcp/1'
 const skewed = pathToFileURL(join(import.meta.dirname, 'clock-skew.ts')).href
 

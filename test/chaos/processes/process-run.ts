@@ -22,7 +22,7 @@ const convergeTimeout = 240_000
  * The ledger's write position for a Go peer's operations. Infinity means never durable, because a Go peer may lose
  * acknowledged writes when it is killed.
  */
-const fragile = Infinity
+const neverDurable = Infinity
 
 export const runProcesses = async (seed: number): Promise<Outcome> => await new ProcessRun(seed).run()
 
@@ -36,7 +36,7 @@ class ProcessRun {
   readonly #failures: string[] = []
   readonly #begun = performance.now()
   readonly #count: number
-  readonly #goes: number
+  readonly #goPeers: number
   readonly #steps: number
   readonly #cids: number
   #values = 0
@@ -46,7 +46,7 @@ class ProcessRun {
     this.#seed = seed
     this.#dice = new Dice(seed)
     this.#count = this.#dice.between(2, 3)
-    this.#goes = this.#dice.chance(0.4) && has('go') ? 1 : 0
+    this.#goPeers = this.#dice.chance(0.4) && has('go') ? 1 : 0
     this.#steps = this.#dice.between(30, 60)
     this.#cids = this.#dice.of([3, 10, 50])
   }
@@ -60,7 +60,7 @@ class ProcessRun {
         await sleep(this.#dice.of([0, 100, 300, 700, 1_500]))
       }
       await this.#heal()
-      agreedAfter = await this.#agree()
+      agreedAfter = await this.#converge()
     } catch (error) {
       this.#fail(error instanceof Error ? error.stack ?? error.message : String(error))
     }
@@ -75,8 +75,8 @@ class ProcessRun {
       operations: operations.length,
       pins: this.#pins,
       acknowledged: operations.filter(({ state }) => state === 'acknowledged').length,
-      text: `${this.#count} peers of ours${
-        this.#goes > 0 ? ` and ${this.#goes} of Go` : ''
+      text: `${this.#count} pinswarm peers${
+        this.#goPeers > 0 ? ` and ${this.#goPeers} Go peer` : ''
       }, ${this.#steps} steps, ${this.#cids} CIDs, ${disks} small disks`
     }
   }
@@ -102,14 +102,14 @@ class ProcessRun {
   async #open (): Promise<void> {
     const secret = newSecret()
     const random = new Dice(this.#seed + 0x10000).number
-    const wanted = Array.from({ length: this.#count + this.#goes }, (_, index) => ({
+    const wanted = Array.from({ length: this.#count + this.#goPeers }, (_, index) => ({
       go: index >= this.#count,
       smallDisk: index < this.#count && this.#dice.chance(0.5)
     }))
     this.#members.push(
       ...await Promise.all(
         wanted.map(async ({ go, smallDisk }, index) =>
-          await ProcMember.create({ name: `${go ? 'go' : 'ours'}-${index + 1}`, secret, go, smallDisk, random })
+          await ProcMember.create({ name: `${go ? 'go' : 'pinswarm'}-${index + 1}`, secret, go, smallDisk, random })
         )
       )
     )
@@ -129,7 +129,7 @@ class ProcessRun {
         member.start()
         return await member.isThere()
       })
-    ) throw new Error(`${member.name} does not start: ${member.log().slice(-2_000)}`)
+    ) throw new Error(`${member.name} failed to start: ${member.log().slice(-2_000)}`)
   }
 
   async #step (): Promise<void> {
@@ -158,7 +158,7 @@ class ProcessRun {
         return
       case 'read':
         if (member.isUp) {
-          this.#spawn('read', this.#look(member, testCid(dice.between(1, this.#cids)).toString()).then(() => {}))
+          this.#spawn('read', this.#read(member, testCid(dice.between(1, this.#cids)).toString()).then(() => {}))
         }
         return
       case 'kill':
@@ -173,7 +173,7 @@ class ProcessRun {
         if (member.isGo) return
         await this.#kill(member)
         member.skew = dice.of([0, -600_000, 900_000, 86_400_000, -86_400_000])
-        this.#note(`start ${name} with a wrong clock`)
+        this.#note(`start ${name} with a skewed clock`)
         member.start()
         return
       case 'start':
@@ -196,7 +196,7 @@ class ProcessRun {
         return
       }
       case 'join':
-        this.#note('links are well')
+        this.#note('all links restored')
         this.#healLinks()
         return
       case 'disk':
@@ -224,25 +224,25 @@ class ProcessRun {
   }
 
   /** Reads a pin through the REST API and checks the result. Returns false if there was no response. */
-  async #look (member: ProcMember, cid: string): Promise<boolean> {
+  async #read (member: ProcMember, cid: string): Promise<boolean> {
     const seen = this.#ledger.look(member.name, cid)
-    const answer = await nameOf(member.base, cid)
-    if (answer.said === 'unknown') return false
-    const name = answer.said === 'done' ? answer.name : undefined
-    const wrong = seen(name, member.isGo ? 1 : 0)
-    if (wrong !== undefined) this.#fail(`${member.name} showed ${name ?? 'nothing'}: ${wrong}`)
+    const response = await nameOf(member.base, cid)
+    if (response.result === 'unknown') return false
+    const name = response.result === 'done' ? response.name : undefined
+    const violation = seen(name, member.isGo ? 1 : 0)
+    if (violation !== undefined) this.#fail(`${member.name} returned ${name ?? 'nothing'}: ${violation}`)
     return true
   }
 
   async #change (member: ProcMember, cid: string, kind: 'pin' | 'unpin'): Promise<void> {
-    if (!await this.#look(member, cid)) return
+    if (!await this.#read(member, cid)) return
     const value = kind === 'unpin' ? undefined : `value ${this.#values++}`
     const operation = this.#ledger.begin(member.name, cid, value)
     const text = `${kind} ${value ?? ''} of ${cid.slice(-4)} by ${member.name} (operation ${operation.id})`
     this.#note(text)
-    const said = value === undefined ? await unpin(member.base, cid) : await pin(member.base, cid, value)
-    if (said === 'done') this.#ledger.acknowledge(operation, member.isGo ? fragile : 0)
-    else if (said === 'absent' && value === undefined) this.#ledger.refuse(operation)
+    const result = value === undefined ? await unpin(member.base, cid) : await pin(member.base, cid, value)
+    if (result === 'done') this.#ledger.acknowledge(operation, member.isGo ? neverDurable : 0)
+    else if (result === 'absent' && value === undefined) this.#ledger.refuse(operation)
     else this.#ledger.doubt(operation)
     this.#note(`${text}: ${operation.state}`)
   }
@@ -254,7 +254,7 @@ class ProcessRun {
   }
 
   async #heal (): Promise<void> {
-    this.#note('all heals')
+    this.#note('all faults removed')
     this.#healLinks()
     for (const member of this.#members) {
       member.resume()
@@ -265,44 +265,44 @@ class ProcessRun {
     await Promise.all(this.#members.map(async (member) => {
       await this.#bringUp(member)
     }))
-    this.#note('everybody answers')
+    this.#note('all peers respond')
   }
 
-  async #agree (): Promise<number> {
+  async #converge (): Promise<number> {
     const begun = performance.now()
     let pinsets: ReadonlyArray<readonly Listed[] | undefined> = []
     const texts = (pins: readonly Listed[] | undefined): string =>
-      pins === undefined ? 'no answer' : pins.map(({ text }) => text).join('\n')
+      pins === undefined ? 'no response' : pins.map(({ text }) => text).join('\n')
     const same = await within(convergeTimeout, async () => {
       pinsets = await Promise.all(this.#members.map(async ({ base }) => await pinset(base)))
       return pinsets[0] !== undefined && new Set(pinsets.map(texts)).size === 1
     })
     const agreedAfter = performance.now() - begun
-    if (!same) this.#fail('no agreement')
+    if (!same) this.#fail('the pinsets did not converge')
     for (const [index, { name }] of this.#members.entries()) {
       const pins = pinsets[index]
-      if (!same) this.#note(`${name} in the end: ${pins?.length ?? 'no'} pins\n${texts(pins)}`)
+      if (!same) this.#note(`final pinset of ${name}: ${pins?.length ?? 'no'} pins\n${texts(pins)}`)
       if (pins === undefined) continue
       this.#pins = pins.length
-      for (const wrong of this.#ledger.judgeAll(new Map(pins.map((one) => [one.cid, one.name])))) {
-        this.#fail(`${name} in the end: ${wrong}`)
+      for (const violation of this.#ledger.judgeAll(new Map(pins.map((one) => [one.cid, one.name])))) {
+        this.#fail(`final pinset of ${name}: ${violation}`)
       }
     }
-    if (this.#failures.length === 0) await this.#hold(pinsets[0] ?? [])
+    if (this.#failures.length === 0) await this.#checkKuboPins(pinsets[0] ?? [])
     return agreedAfter
   }
 
-  async #hold (pins: readonly Listed[]): Promise<void> {
+  async #checkKuboPins (pins: readonly Listed[]): Promise<void> {
     for (const { name, kubo } of this.#members) {
-      let lacking: readonly Listed[] = []
+      let missing: readonly Listed[] = []
       const holds = await within(convergeTimeout, async () => {
-        lacking = pins.filter(({ cid }) => !kubo.has(cid))
-        return lacking.length === 0
+        missing = pins.filter(({ cid }) => !kubo.has(cid))
+        return missing.length === 0
       })
       if (!holds) {
         this.#fail(
-          `the kubo of ${name} lacks ${lacking.length} pins, among them ${
-            lacking.slice(0, 3).map(({ cid }) => cid).join(', ')
+          `the kubo of ${name} is missing ${missing.length} pins, including ${
+            missing.slice(0, 3).map(({ cid }) => cid).join(', ')
           }`
         )
       }
@@ -315,7 +315,7 @@ class ProcessRun {
     for (const member of this.#members) {
       const file = join(folder, `chaos-${this.#seed}-${member.name}.log`)
       await writeFile(file, member.log())
-      this.#note(`its log: ${file}`)
+      this.#note(`log of ${member.name}: ${file}`)
     }
   }
 

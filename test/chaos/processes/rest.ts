@@ -30,16 +30,16 @@ export const pin = async (base: string, cid: string, name: string): Promise<Said
 export const unpin = async (base: string, cid: string): Promise<Said> =>
   await resultOf(await call(base, 'DELETE', `/pins/${cid}`))
 
-/** Reads the name of a pin. `said` is `absent` if there is no such pin, and `unknown` if the request failed. */
+/** Reads the name of a pin. `result` is `absent` if there is no such pin, and `unknown` if the request failed. */
 export async function nameOf (
   base: string,
   cid: string
-): Promise<{ readonly said: 'done', readonly name: string } | { readonly said: 'absent' | 'unknown' }> {
+): Promise<{ readonly result: 'done', readonly name: string } | { readonly result: 'absent' | 'unknown' }> {
   const response = await call(base, 'GET', `/allocations/${cid}`)
-  if (response?.status === 404) return { said: 'absent' }
-  if (response?.status !== 200) return { said: 'unknown' }
+  if (response?.status === 404) return { result: 'absent' }
+  if (response?.status !== 200) return { result: 'unknown' }
   const body = await response.json().catch(() => undefined) as { readonly name?: unknown } | undefined
-  return typeof body?.name === 'string' ? { said: 'done', name: body.name } : { said: 'unknown' }
+  return typeof body?.name === 'string' ? { result: 'done', name: body.name } : { result: 'unknown' }
 }
 
 export interface Listed {
@@ -71,7 +71,7 @@ function listed (line: string): Listed {
     replication_factor_min: min,
     replication_factor_max: max
   } = JSON.parse(line) as Readonly<Record<string, unknown>>
-  if (typeof cid !== 'string' || typeof name !== 'string') throw new Error(`no pin: ${line}`)
+  if (typeof cid !== 'string' || typeof name !== 'string') throw new Error(`invalid pin: ${line}`)
   return { cid, name, text: JSON.stringify([cid, name, metadata, allocations, type, mode, timestamp, min, max]) }
 }
 
