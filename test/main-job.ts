@@ -26,7 +26,7 @@ export async function mainJob (start: string, cwd: string, environment: NodeJS.P
   }
   const run = (command: string): string => {
     const { status, stdout, stderr } = spawnSync(command, { shell: true, cwd, env, encoding: 'utf8' })
-    if (status !== 0) throw new Error(`${command} ended with ${String(status)}: ${stdout}${stderr}`)
+    if (status !== 0) throw new Error(`${command} exited with ${String(status)}: ${stdout}${stderr}`)
     return stdout
   }
   // Use a separate process group, as a terminal does, so that Ctrl-C reaches all child processes.
@@ -52,7 +52,7 @@ export async function mainJob (start: string, cwd: string, environment: NodeJS.P
         })
       }
       peer.on('close', (code) => {
-        reject(new Error(`${start} ended with ${code}: ${output}`))
+        reject(new Error(`${start} exited with ${code}: ${output}`))
       })
     })
     await ready
@@ -63,10 +63,10 @@ export async function mainJob (start: string, cwd: string, environment: NodeJS.P
     const [, cid = ''] = /^added (\w+) note\.txt$/m.exec(run(add.replace(/FILE$/, path))) ?? []
     const ctl = add.replace(/ add FILE$/, '')
     if (!run(`${ctl} status ${cid}`).includes(': PINNED |')) throw new Error(`${cid} is not pinned`)
-    if (run(`${ctl} cat ${cid}`) !== content) throw new Error(`${cid} is not what was added`)
+    if (run(`${ctl} cat ${cid}`) !== content) throw new Error(`the content of ${cid} differs from the added file`)
     signal('SIGINT')
     await closed
-    if (existsSync(join(folder, 'peer/cluster.lock'))) throw new Error(`${start} did not stop in order: ${output}`)
+    if (existsSync(join(folder, 'peer/cluster.lock'))) throw new Error(`${start} did not shut down gracefully: ${output}`)
   } finally {
     signal('SIGKILL')
     await closed.catch(() => {})

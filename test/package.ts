@@ -64,13 +64,13 @@ async function untested (consumer: string): Promise<readonly string[]> {
       if (!isBuiltin(from)) imported.add(packageOf(from))
     }
   }
-  if (!imported.has('multiformats')) throw new Error('the imports of the code were not found')
+  if (!imported.has('multiformats')) throw new Error('failed to find the imports in the built code')
   return [...imported].filter((name) => !/^\d/.test({ ...dependencies, ...optionalDependencies }[name] ?? ''))
 }
 
 /**
- * Returns the packages that the entry points' declarations import, directly or indirectly, but that are not
- * dependencies.
+ * Returns the packages that the public type declarations import, directly or indirectly, but that are missing from
+ * `dependencies`.
  */
 async function missingTypes (consumer: string): Promise<readonly string[]> {
   const installed = join(consumer, 'node_modules/pinswarm')
@@ -88,7 +88,7 @@ async function missingTypes (consumer: string): Promise<readonly string[]> {
       if (own !== undefined && !reached.includes(own)) reached.push(own)
     }
   }
-  if (reached.length < 20) throw new Error('the declarations of the doors were not found')
+  if (reached.length < 20) throw new Error('failed to find the type declarations of the entry points')
   return [...missing]
 }
 
@@ -131,7 +131,7 @@ try {
   const strays = files.filter((path) =>
     !/^(?:dist\/|docs\/.+\.md$|[^/]+$)/.test(path) || /\.test\.|\.env|\.log$/.test(path)
   )
-  if (strays.length > 0) throw new Error(`these do not belong into the package: ${strays.join(', ')}`)
+  if (strays.length > 0) throw new Error(`unexpected files in the package: ${strays.join(', ')}`)
 
   const { messages } = await publint({ strict: true, pack: { tarball: (await readFile(tarball)).buffer } })
   const manifest = JSON.parse(await readFile(join(root, 'package.json'), 'utf8')) as Record<string, unknown>
@@ -154,7 +154,7 @@ try {
   const missing = await missingTypes(consumer)
   if (missing.length > 0) throw new Error(`declarations need packages that are not installed: ${missing.join('; ')}`)
   const loose = await untested(consumer)
-  if (loose.length > 0) throw new Error(`not bundled, and not named by an exact version: ${loose.join(', ')}`)
+  if (loose.length > 0) throw new Error(`imported packages that are neither bundled nor pinned to an exact version: ${loose.join(', ')}`)
   tryOut(consumer)
   for (const module of ['nodenext', 'preserve'] as const) await typeCheck(consumer, module)
   await mainJob('npm start --', root)
@@ -164,7 +164,7 @@ try {
   await mainJob('pinswarm', folder, { PATH: `${join(prefix, 'bin')}${delimiter}${process.env['PATH']}` })
   await mainJob('npx --no -- pinswarm', await fromGit)
   process.stdout.write(
-    `${files.length} files; publint, arethetypeswrong, programs, doors and types are fine; this clone, the README's installation and an installation from git do their job\n`
+    `${files.length} files; publint, arethetypeswrong, programs, entry points and types passed; the smoke test passed for this clone, the README's installation and an installation from git\n`
   )
 } finally {
   await fromGit.catch(() => {})

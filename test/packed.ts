@@ -15,7 +15,7 @@ export const programs = ['ipfs-cluster-service', 'ipfs-cluster-ctl', 'ipfs-clust
 export function command (name: string, args: readonly string[], cwd: string): string {
   const result = spawnSync(name, args, { cwd, encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] })
   if (result.status !== 0) {
-    throw new Error(`${name} ${args.join(' ')} ended with ${String(result.status)}: ${result.stdout}`)
+    throw new Error(`${name} ${args.join(' ')} exited with ${String(result.status)}: ${result.stdout}`)
   }
   return result.stdout
 }
@@ -49,7 +49,7 @@ export async function install (
   const consumer = join(folder, name)
   await mkdir(consumer)
   await writeFile(join(consumer, 'package.json'), '{"private":true,"type":"module"}')
-  // Since npm 12 a git URL must be allowed.
+  // npm 12 and later install from a git URL only with `--allow-git`.
   const npm = spawn('npm', [
     'install',
     '--allow-git=root',
@@ -60,7 +60,7 @@ export async function install (
     from
   ], { cwd: consumer, stdio: ['ignore', 'ignore', 'inherit'] })
   const [code] = await once(npm, 'close') as [number | null]
-  if (code !== 0) throw new Error(`npm install ${from} ended with ${String(code)}`)
+  if (code !== 0) throw new Error(`npm install ${from} exited with ${String(code)}`)
   return consumer
 }
 
@@ -76,12 +76,12 @@ export async function installAsDocumented (prefix: string, tarball: string): Pro
   if (line === undefined) throw new Error('the README has no install command')
   const { status, stderr } = globally(line, prefix)
   await rm(join(root, basename(tarball)), { force: true })
-  if (status !== 0) throw new Error(`${line} ended with ${String(status)}: ${stderr}`)
+  if (status !== 0) throw new Error(`${line} exited with ${String(status)}: ${stderr}`)
 }
 
 /**
- * Checks that a global installation from a git URL, which npm cannot build, fails with a message that names the command
- * to use instead.
+ * Checks that `npm install --global` from a git URL fails with a message that recommends `npm pack`. npm cannot build
+ * the package in such an installation.
  */
 export function refuseGlobalFromGit (prefix: string): void {
   const { status, stderr } = globally(
@@ -89,7 +89,7 @@ export function refuseGlobalFromGit (prefix: string): void {
     prefix
   )
   if (status === 0 || !stderr.includes('npm pack')) {
-    throw new Error(`a global installation from git ended with ${String(status)}: ${stderr}`)
+    throw new Error(`a global installation from git exited with ${String(status)}: ${stderr}`)
   }
 }
 

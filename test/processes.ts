@@ -14,8 +14,8 @@ import { isPackageCurrent } from '../node/build/up-to-date.ts'
 
 const root = join(import.meta.dirname, '..')
 /**
- * The folder and file extension of the project's programs. If the build is up to date, it is used, because it starts in
- * half the time. If not, the TypeScript sources are used.
+ * The folder and file extension of the project's programs: the build if it is up to date, because it starts in half the
+ * time, or else the TypeScript sources.
  */
 export const programs = await isPackageCurrent()
   ? { folder: join(root, 'dist/bin'), extension: '.js' }
@@ -27,7 +27,7 @@ export const programPath = (name: string): string => join(programs.folder, name 
  * between the availability check and its use.
  */
 const slice = Number(process.env['VITEST_POOL_ID'] ?? process.env['TEST_PARALLEL_INDEX'] ?? 0) % 4
-const given = new Set<number>()
+const usedPorts = new Set<number>()
 
 /**
  * Returns a free TCP port. The port is below the ephemeral range, so that the operating system does not assign it to
@@ -36,9 +36,9 @@ const given = new Set<number>()
 export async function freePort (): Promise<number> {
   for (;;) {
     const port = randomInt(16_384 + 4096 * slice, 16_384 + 4096 * (slice + 1))
-    if (given.has(port)) continue
-    given.add(port)
-    if (given.size === 4096) given.clear()
+    if (usedPorts.has(port)) continue
+    usedPorts.add(port)
+    if (usedPorts.size === 4096) usedPorts.clear()
     const server = createServer().listen(port, '127.0.0.1')
     const isFree = await once(server, 'listening').then(() => true, () => false)
     if (!isFree) continue
@@ -97,7 +97,7 @@ export interface PeerProcess {
   readonly readyAfter: () => number
   readonly start: (args?: readonly string[]) => Promise<void>
   readonly stop: (signal?: NodeJS.Signals) => Promise<void>
-  /** What the daemon wrote to stdout and stderr since it was first started. */
+  /** Returns the daemon's stdout and stderr since its first start. */
   readonly log: () => string
   /** Returns the daemon's exit code, or null while it is running. */
   readonly exitCode: () => number | null
@@ -146,7 +146,7 @@ export async function createPeerProcess (settings: PeerSettings): Promise<PeerPr
   ], {
     env
   })
-  if (init.code !== 0) throw new Error(`init ended with ${init.code}: ${init.stderr}`)
+  if (init.code !== 0) throw new Error(`init exited with ${init.code}: ${init.stderr}`)
   const base = `http://127.0.0.1:${rest}`
   const host = `/ip4/127.0.0.1/tcp/${rest}`
   let daemon: ChildProcess | undefined
@@ -163,8 +163,8 @@ export async function createPeerProcess (settings: PeerSettings): Promise<PeerPr
     log: () => log,
     start: async (args = []) => {
       const begin = performance.now()
-      const login = env['CLUSTER_RESTAPI_BASICAUTHCREDENTIALS']
-      const headers: Record<string, string> = login === undefined ? {} : { Authorization: `Basic ${btoa(login)}` }
+      const credentials = env['CLUSTER_RESTAPI_BASICAUTHCREDENTIALS']
+      const headers: Record<string, string> = credentials === undefined ? {} : { Authorization: `Basic ${btoa(credentials)}` }
       const child = spawn(process.execPath, [
         settings.program ?? programPath('ipfs-cluster-service'),
         'daemon',
@@ -178,13 +178,13 @@ export async function createPeerProcess (settings: PeerSettings): Promise<PeerPr
       }
       for (;;) {
         if (child.exitCode !== null || child.signalCode !== null) {
-          throw new Error(`the daemon ended with ${child.exitCode ?? child.signalCode}: ${log}`)
+          throw new Error(`the daemon exited with ${child.exitCode ?? child.signalCode}: ${log}`)
         }
-        const answer = await fetch(`${base}/id`, { headers }).then(
+        const identity = await fetch(`${base}/id`, { headers }).then(
           async (response) => await response.json() as { ipfs?: { error: string } },
           () => undefined
         )
-        if (answer?.ipfs?.error === '') break
+        if (identity?.ipfs?.error === '') break
         await new Promise((resolve) => setTimeout(resolve, 20))
       }
       readyAfter = performance.now() - begin
@@ -193,7 +193,7 @@ export async function createPeerProcess (settings: PeerSettings): Promise<PeerPr
       if (daemon !== undefined) await end(daemon, signal)
       // All peers in these tests are honest, including Go peers, so none may be reported as misbehaving.
       const accused = log.split('\n').find((line) => line.includes(' misbehaves ('))
-      if (accused !== undefined) throw new Error(`an honest member was refused: ${accused}`)
+      if (accused !== undefined) throw new Error(`an honest peer was reported as misbehaving: ${accused}`)
     },
     ctl: async (...args) => await run('ipfs-cluster-ctl', ['--host', host, ...args]),
     remove: async () => {

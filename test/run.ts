@@ -86,8 +86,8 @@ async function report (
 }
 
 /**
- * Returns the name under which a skipped test is listed. If its suite lacks a prerequisite, this is the suite's title,
- * so that all tests of that suite share one line.
+ * Returns the title under which a skipped test is listed. Tests of a suite with a missing prerequisite use the suite's
+ * title, so that they share one line.
  */
 const skippedTitle = (titles: readonly string[]): string =>
   titles.find((title) => missingIn(title).length > 0) ?? titles.join(': ')
@@ -205,7 +205,7 @@ async function main (): Promise<number> {
       sum((outcome) => outcome.failed),
       sum((outcome) => outcome.skipped)
     ]
-    // vitest reports the tests that a name pattern leaves out as skipped.
+    // With a test name pattern, vitest reports all non-matching tests as skipped, so those skips are ignored.
     const isFiltered = args.some((arg) => /^(?:-t|--testNamePattern)(?:=|$)/.test(arg))
     const skipsAllowed = reportSkips(isFiltered ? [] : outcomes.flatMap(({ skippedNames }) => skippedNames))
     for (const name of outcomes.flatMap(({ failedNames }) => failedNames)) process.stdout.write(`failed: ${name}\n`)
@@ -215,7 +215,7 @@ async function main (): Promise<number> {
     process.stdout.write(`${passed} passed, ${failed} failed, ${skipped} skipped\n`)
     const succeeded = outcomes.every(({ success }) => success)
     if (failed === 0 && !succeeded) {
-      process.stderr.write('No test failed, but a runner did: see "outside of a test" above.\n')
+      process.stderr.write('No test failed, but a test runner reported an error: see "outside of a test" above.\n')
     }
     return succeeded && skipsAllowed && failed === 0 && passed > 0 ? 0 : 1
   } finally {

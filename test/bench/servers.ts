@@ -56,7 +56,7 @@ async function round (
   kind: Kind,
   number: number,
   log: MemoryLog,
-  note: Stage['note']
+  note: (figure: FigureName, value: number | string) => void
 ): Promise<void> {
   const { rows, pins, clients, settings } = options
   let doing = ''

@@ -22,7 +22,7 @@ export interface MemoryConnectorOptions {
    * @default false
    */
   readonly needsBlocks?: boolean | undefined
-  /** Fetches blocks that are not stored locally. @default missing blocks are not found */
+  /** Fetches a block that is not stored locally. If omitted, reading such a block throws `BlockNotFoundError`. */
   readonly fetch?: ((cid: CID, options: AbortOptions) => Promise<Uint8Array | undefined>) | undefined
 }
 
@@ -90,7 +90,6 @@ export class MemoryConnector implements IpfsConnector {
     this.#blocks.set(keyOf(block.cid), block)
   }
 
-  /** Number of stored blocks. */
   get blockCount (): number {
     return this.#blocks.size
   }

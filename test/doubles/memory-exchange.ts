@@ -9,7 +9,7 @@ import type { Transport } from '../../src/transport/transport.ts'
 
 export interface MemoryExchangeOptions {
   readonly clock?: Clock | undefined
-  /** Delay before querying all peers again, in ms. @default 10 */
+  /** Delay in ms before a fetch that found no block queries all peers again. @default 10 */
   readonly retryInterval?: number | undefined
   /** Latency of each response, in ms. @default 0 */
   readonly latency?: number | undefined

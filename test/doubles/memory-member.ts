@@ -126,7 +126,7 @@ export class Member implements Transport {
     await this.connect(peer, options)
     const other = this.#network.dial(this, peer)
     const served = other.#handlers.get(protocol)
-    if (served === undefined) throw new UnsupportedProtocolError(`${peer.toString()} does not speak ${protocol}`)
+    if (served === undefined) throw new UnsupportedProtocolError(`${peer.toString()} does not support ${protocol}`)
     const open = (): number => served.open.get(this.name) ?? 0
     if (open() >= served.max) throw new StreamResetError(`too many streams of ${protocol}`)
     const [near, far] = this.#network.openPair(this, other, protocol)
@@ -180,7 +180,7 @@ export class Member implements Transport {
       try {
         handler(message)
       } catch (error) {
-        this.#log.error('handler of a broadcast failed: %s', errorText(error))
+        this.#log.error('pubsub message handler failed: %s', errorText(error))
       }
     }
     this.#forward(id, message, from)

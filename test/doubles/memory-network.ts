@@ -25,7 +25,7 @@ export interface MemoryNetworkOptions {
   readonly chunkSize?: number | readonly [min: number, max: number] | undefined
   /** Number of unread bytes at which a stream's writer blocks. @default 262_144 */
   readonly window?: number | undefined
-  /** @default a generator seeded with 1 */
+  /** The random number generator for delays and faults. Defaults to a generator seeded with 1. */
   readonly random?: (() => number) | undefined
   readonly clock?: Clock | undefined
   readonly logger?: ComponentLogger | undefined
@@ -60,7 +60,7 @@ class Network implements MemoryNetwork, Switchboard {
   readonly #random: () => number
   readonly #members = new Map<string, Member>()
   readonly #links = new Map<string, MemoryLink>()
-  readonly #flights = new Set<Promise<void>>()
+  readonly #inFlight = new Set<Promise<void>>()
   #group: ((name: string) => number) | undefined
   #cut: Array<readonly [Member, Member]> = []
 
@@ -108,7 +108,7 @@ class Network implements MemoryNetwork, Switchboard {
   }
 
   async settled (): Promise<void> {
-    while (this.#flights.size > 0) await Promise.all(this.#flights)
+    while (this.#inFlight.size > 0) await Promise.all(this.#inFlight)
   }
 
   named (name: string): Member | undefined {
@@ -184,13 +184,13 @@ class Network implements MemoryNetwork, Switchboard {
       ? 2
       : 1
     for (let copy = 0; copy < copies; copy++) {
-      const flight = this.#fly(from, to, id, message)
-      this.#flights.add(flight)
-      void flight.finally(() => this.#flights.delete(flight))
+      const flight = this.#deliver(from, to, id, message)
+      this.#inFlight.add(flight)
+      void flight.finally(() => this.#inFlight.delete(flight))
     }
   }
 
-  async #fly (from: Member, to: Member, id: string, message: PubSubMessage): Promise<void> {
+  async #deliver (from: Member, to: Member, id: string, message: PubSubMessage): Promise<void> {
     await this.delay()
     if (this.linked(from, to) !== undefined) to.receive(id, message, from)
   }

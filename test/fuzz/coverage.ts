@@ -98,8 +98,8 @@ function counted (source: string): string {
   visit(parseAst(source, { lang: 'ts' }) as unknown as Node)
   let text = ''
   let from = 0
-  // Sort the insertions by offset. Earlier insertions belong to outer nodes, so at equal offsets their opening brackets
-  // come first and their closing brackets last.
+  // Sort the insertions by offset. Outer nodes are visited first, so at equal offsets an outer node's opening bracket
+  // goes first and its closing bracket goes last.
   const ordered = inserted.map(([at, added], index) => ({
     at,
     added,

@@ -33,7 +33,7 @@ const textOf = (error: unknown): string =>
       (error.stack ?? '').split('\n').filter((line) => /^\s+at /.test(line)).slice(0, 3).map((line) => `\n   ${line}`)
         .join('')
     }`
-    : `${String(error)}, which is no error`
+    : `${String(error)} (not an Error)`
 
 /**
  * Returns a description of the contract violation if the decoder does not declare this error, or undefined if it does.
@@ -41,7 +41,7 @@ const textOf = (error: unknown): string =>
 function errorFault (decoder: Decoder, error: unknown): string | undefined {
   return decoder.errors.includes((error as Error | undefined)?.name ?? '')
     ? undefined
-    : `it throws ${textOf(error)}`
+    : `threw ${textOf(error)}`
 }
 
 type Encode = (value: unknown) => Uint8Array
@@ -52,12 +52,12 @@ function encodedAgain (decoder: Decoder, value: unknown): readonly [Encode, Uint
   try {
     return [encode, encode(value)]
   } catch (error) {
-    return `what it decodes is not encoded: ${textOf(error)}`
+    return `failed to encode the decoded value: ${textOf(error)}`
   }
 }
 
 const sameAgain = (encode: Encode, once: Uint8Array, value: unknown): string | undefined =>
-  equals(encode(value), once) ? undefined : `what it decodes is another value once it was encoded: ${toHex(once)}`
+  equals(encode(value), once) ? undefined : `the decoded value changed in an encode/decode round trip: ${toHex(once)}`
 
 /**
  * Runs the decoder on one input, and returns a description of the contract violation, or undefined if there is none.
@@ -77,7 +77,7 @@ export function faultOf (decoder: Decoder, bytes: Uint8Array): string | undefine
   try {
     return sameAgain(encode, once, decoder.decode(once))
   } catch (error) {
-    return `it refuses what was encoded of its value, ${toHex(once)}: ${textOf(error)}`
+    return `failed to decode the re-encoded value ${toHex(once)}: ${textOf(error)}`
   }
 }
 

@@ -190,8 +190,8 @@ const wire: readonly Decoder[] = [
     encode: encodePin
   },
   {
-    // Follows a pin through its conversions: from protobuf to a stored JSON line, and from there to a status summary, a
-    // parsed pin and protobuf again.
+    // Runs a pin through all its conversions: protobuf to stored JSON line, then to a parsed pin with its status
+    // summary, then back to protobuf.
     name: 'pin-line',
     errors: decodeError,
     seeds: () => pins.map(({ hex }) => fromHex(hex)),
@@ -302,7 +302,7 @@ const wire: readonly Decoder[] = [
     encode: (value: ReturnType<typeof decodeRequest>) => bodyOf(encodeRequest(value))
   },
   {
-    name: 'content-answer',
+    name: 'content-response',
     errors: decodeError,
     seeds: () =>
       [{ here: true, bytes: cid.bytes }, { here: true }, { here: false }].map((each) =>
@@ -323,7 +323,7 @@ const wire: readonly Decoder[] = [
     encode: (value: ReturnType<typeof decodeSyncRequest>) => bodyOf(encodeSyncRequest(value))
   },
   {
-    name: 'sync-answer',
+    name: 'sync-response',
     errors: decodeError,
     seeds: () => [
       bodyOf(encodeSyncResponse({ kind: 'plan', blocks: 70_000 })),
@@ -376,7 +376,7 @@ const kuboDecoders: ReadonlyArray<(value: unknown) => unknown> = [
 ]
 /** Decodes any kubo response. The first byte selects the decoder. */
 const kuboResponse: Decoder = {
-  name: 'kubo-answer',
+  name: 'kubo-response',
   errors: [...decodeError, ...invalidValue],
   seeds: () =>
     [
@@ -393,7 +393,7 @@ const kuboResponse: Decoder = {
       { Path: `/ipfs/${cid.toString()}` },
       { UniqueBlocks: 1, DagStats: [{ Size: 5 }] },
       { Key: cid.toString() }
-    ].map((answer, index) => Uint8Array.of(index, ...encoder.encode(JSON.stringify(answer)))),
+    ].map((response, index) => Uint8Array.of(index, ...encoder.encode(JSON.stringify(response)))),
   decode: (bytes) => {
     const value: unknown = parseJson(textDecoder.decode(bytes.subarray(1)))
     return kuboDecoders[(bytes[0] ?? 0) % kuboDecoders.length]?.(value)

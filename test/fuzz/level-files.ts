@@ -51,8 +51,8 @@ export function tableAround (bytes: Uint8Array, kind: 'block' | 'index'): Uint8A
   // One entry (no shared prefix, a one-byte key, the block handle), followed by one restart point at 0.
   const index = Uint8Array.of(0, 1, handle.length, 0x7a, ...handle, 0, 0, 0, 0, 1, 0, 0, 0)
   const footer = Buffer.alloc(48)
-  const place = kind === 'index' ? handle : handleOf(block.length, index.length)
-  footer.set([...place, ...place])
+  const indexHandle = kind === 'index' ? handle : handleOf(block.length, index.length)
+  footer.set([...indexHandle, ...indexHandle])
   footer.writeBigUInt64LE(0xdb4775248b80fb57n, 40)
   return Buffer.concat([block, sealed(index), footer])
 }

@@ -41,7 +41,7 @@ export function longInputs (seeds: readonly Uint8Array[], length: number): reado
     encoder.encode(`${'{"a":'.repeat(half / 6)}1${'}'.repeat(half / 6)}`),
     encoder.encode(`{"cluster":{},"tokens":${'['.repeat(half)}${']'.repeat(half)}}`),
     ...['ipfs_id', 'cid'].map((name) => encoder.encode(JSON.stringify({ [name]: `1${'z'.repeat(length - 20)}` }))),
-    // Bases whose decoding takes quadratic time.
+    // Multibase prefixes (base58, base36 and base10) whose decoding takes quadratic time.
     ...['z', 'k', '9', '/ipfs/z', '/ip4/1.2.3.4/tcp/1/p2p/'].map((begin) => encoder.encode(begin + '2'.repeat(length)))
   ]
   const [first] = seeds

@@ -12,20 +12,20 @@ export function randomOf (seed: number): Random {
 /** Bytes that often break parsers: range limits, signs, zeros, separators and quotes. */
 const interesting = new TextEncoder().encode('\0\u0001\u0002\u007F\r\n "\'\\%,;:{}[]/-.09aZ')
 /** Maximum number of bytes to insert, remove or repeat in one mutation. */
-const most = 32
+const maxEdit = 32
 
 export class Mutator {
   readonly #random: Random
   readonly #limit: number
   readonly #bytes: Uint8Array
-  readonly #part = new Uint8Array(most)
+  readonly #part = new Uint8Array(maxEdit)
   #length = 0
 
   /** `limit` is the maximum length of an input. */
   constructor (random: Random, limit: number) {
     this.#random = random
     this.#limit = limit
-    this.#bytes = new Uint8Array(limit + most)
+    this.#bytes = new Uint8Array(limit + maxEdit)
   }
 
   /** Returns a mutated copy of the bytes. `other` is another input to splice from. */
@@ -57,7 +57,7 @@ export class Mutator {
         bytes.fill(random(2) === 0 ? 0xff : 0, at, Math.min(this.#length, at + 1 + random(8)))
         break
       case 5:
-        this.#replace(at, random(most), this.#part, 0, 0)
+        this.#replace(at, random(maxEdit), this.#part, 0, 0)
         break
       case 6:
         this.#part[0] = interesting[random(interesting.length)] ?? 0
@@ -70,13 +70,13 @@ export class Mutator {
       case 8: {
         // Duplicate a range.
         const from = random(this.#length + 1)
-        this.#part.set(bytes.subarray(from, from + most))
-        this.#replace(at, 0, this.#part, 0, random(Math.min(most, this.#length - from) + 1))
+        this.#part.set(bytes.subarray(from, from + maxEdit))
+        this.#replace(at, 0, this.#part, 0, random(Math.min(maxEdit, this.#length - from) + 1))
         break
       }
       case 9: {
         const from = random(other.length + 1)
-        const length = random(Math.min(most, other.length - from) + 1)
+        const length = random(Math.min(maxEdit, other.length - from) + 1)
         this.#replace(at, random(2) * length, other, from, length)
         break
       }

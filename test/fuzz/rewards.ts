@@ -26,7 +26,7 @@ export const rewardsDecoders: readonly Decoder[] = [
     encode: dagCbor.encode
   },
   {
-    name: 'rewards-answer',
+    name: 'rewards-response',
     errors: ['DecodeError', 'RewardsError'],
     seeds: () => [dagCbor.encode({ value: { piece: new Uint8Array(9), path: [new Uint8Array(32)] } })],
     decode: (bytes) => decodeAnswer('Piece', bytes)

@@ -12,17 +12,17 @@ import type { WorkerTask } from './worker.ts'
 const usage = `npm run fuzz -- [decoder…] [--inputs N] [--seed S]
 npm run fuzz -- <decoder> --bytes HEX
 
-Gives broken bytes to our decoders, one after the other (all of them, where none is named). Each has to answer with a value or with the
-error that it names, in less than 0.2 s and with less than 64 MiB; and what it decodes has to be the same once it was encoded again.
-Inputs are changed copies of valid bytes. Those that made new branches of our code run are kept, and changed further.
+Feeds malformed input to the named decoders, or to all decoders. Each must return a value or throw a declared error within 0.2 s and
+64 MiB, and a decoded value must survive an encode/decode round trip.
+Inputs are mutated copies of valid data. Inputs that cover new branches are added to the corpus and mutated further.
 
-  --inputs N    inputs for each decoder (default 1000000)
-  --seed S      begin with this number; the same one gives the same inputs (default: a new one, which is printed)
-  --bytes HEX   only these bytes, for example those of a finding
-  --help        this text
+  --inputs N    number of inputs per decoder (default 1000000)
+  --seed S      random seed; the same seed gives the same inputs (default: a new seed, which is printed)
+  --bytes HEX   run only this input, for example to reproduce a finding
+  --help        show this help
 
-A finding is printed with the command that repeats it. Ctrl-C stops, and says how far it came. Exit code 1: something was found.
-A new decoder belongs into test/fuzz/decoders.ts; npm test gives some hundred inputs to each that is there.
+Each finding is printed with the command that reproduces it. Ctrl-C stops and prints the progress. The exit code is 1 if there are findings.
+Add new decoders to test/fuzz/decoders.ts. npm test runs a few hundred inputs against each of them.
 
 Decoders: ${decoders.map(({ name }) => name).join(' ')}`
 
@@ -38,7 +38,7 @@ function whole (name: string, text: string | undefined): number | undefined {
   // Also accept forms such as 10_000_000 and 1e7.
   const value = Number(text.replaceAll(/[_,]/g, ''))
   if (text === '' || !Number.isSafeInteger(value) || value < 0) {
-    throw new Error(`--${name} ${text}: not a whole number`)
+    throw new Error(`--${name} ${text}: expected a non-negative integer`)
   }
   return value
 }
@@ -56,9 +56,9 @@ function readOptions (args: readonly string[]): Options | undefined {
   })
   if (values.help === true) return undefined
   const unknown = positionals.find((name) => !decoders.some((decoder) => decoder.name === name))
-  if (unknown !== undefined) throw new Error(`there is no decoder ${unknown}`)
+  if (unknown !== undefined) throw new Error(`unknown decoder: ${unknown}`)
   if (values.bytes !== undefined && (positionals.length !== 1 || !/^(?:[\da-f]{2})*$/i.test(values.bytes))) {
-    throw new Error('--bytes takes hexadecimal digits, for one decoder')
+    throw new Error('--bytes requires hexadecimal digits and exactly one decoder')
   }
   return {
     chosen: positionals.length === 0 ? decoders : decoders.filter(({ name }) => positionals.includes(name)),
@@ -88,8 +88,8 @@ const maxMemory = 2 ** 30
  * Runs inputs in a worker thread, and terminates the thread if an input hangs. Returns false if the thread crashed or
  * was terminated because of an input.
  */
-async function inThread (task: Omit<WorkerTask, 'buffer'>, shared: Shared, { tell, show, stopped }: {
-  readonly tell: (finding: Finding) => void,
+async function inThread (task: Omit<WorkerTask, 'buffer'>, shared: Shared, { onFinding, show, stopped }: {
+  readonly onFinding: (finding: Finding) => void,
   readonly show: () => void,
   readonly stopped: AbortSignal
 }): Promise<boolean> {
@@ -98,27 +98,27 @@ async function inThread (task: Omit<WorkerTask, 'buffer'>, shared: Shared, { tel
     // Keep the heap limit high: reaching it would crash the process before the memory check runs.
     resourceLimits: { maxOldGenerationSizeMb: 4096 }
   })
-  worker.on('message', tell)
+  worker.on('message', onFinding)
   const failed = (what: string): void => {
-    tell({ decoder: task.decoder, bytes: shared.input, what })
+    onFinding({ decoder: task.decoder, bytes: shared.input, what })
   }
-  let isWhole = true
+  let isHealthy = true
   let ending: NodeJS.Timeout | undefined
   let [last, since] = [0, performance.now()]
   const watchdog = setInterval(() => {
     if (shared.done !== last) [last, since] = [shared.done, performance.now()]
     show()
     const isSlow = shared.begun > last && performance.now() - since > timeout
-    if (isWhole && (isSlow || process.memoryUsage.rss() > maxMemory)) {
-      isWhole = false
-      failed(isSlow ? `it does not end within ${timeout / 1000} s` : `it takes more than ${maxMemory / 2 ** 30} GiB`)
+    if (isHealthy && (isSlow || process.memoryUsage.rss() > maxMemory)) {
+      isHealthy = false
+      failed(isSlow ? `did not finish within ${timeout / 1000} s` : `used more than ${maxMemory / 2 ** 30} GiB`)
       ending = setTimeout(() => {
-        print('This thread cannot be ended: the decoders behind it did not run.')
+        print('Failed to terminate the worker thread. The remaining decoders were not run.')
         // Use SIGKILL, because any other way to exit would wait for the stuck thread.
         process.kill(process.pid, 'SIGKILL')
       }, 3000)
     }
-    if (!isWhole || stopped.aborted) {
+    if (!isHealthy || stopped.aborted) {
       clearInterval(watchdog)
       void worker.terminate()
     }
@@ -126,15 +126,16 @@ async function inThread (task: Omit<WorkerTask, 'buffer'>, shared: Shared, { tel
   try {
     await once(worker, 'exit')
   } catch (error) {
-    // A failure before the first input is not the decoder's fault.
+    // If the thread failed before the first input, the fuzzer itself is broken, so rethrow instead of reporting a
+    // finding.
     if (shared.begun === 0) throw error
-    isWhole = false
-    failed(`it ends the thread: ${String(error)}`)
+    isHealthy = false
+    failed(`crashed the worker thread: ${String(error)}`)
   } finally {
     clearInterval(watchdog)
     clearTimeout(ending)
   }
-  return isWhole
+  return isHealthy
 }
 
 /**
@@ -144,14 +145,14 @@ async function inThread (task: Omit<WorkerTask, 'buffer'>, shared: Shared, { tel
 async function fuzz ({ name }: Decoder, { inputs, seed }: Options, stopped: AbortSignal): Promise<number> {
   let [before, findings, ran] = [0, 0, 0]
   const begun = performance.now()
-  for (let turn = 0; before < inputs && !stopped.aborted; turn++) {
+  for (let attempt = 0; before < inputs && !stopped.aborted; attempt++) {
     const shared = new Shared()
-    const isWhole = await inThread(
-      { decoder: name, inputs: inputs - before, skipped: before, seed: seed + turn },
+    const isHealthy = await inThread(
+      { decoder: name, inputs: inputs - before, skipped: before, seed: seed + attempt },
       shared,
       {
         stopped,
-        tell: (finding) => {
+        onFinding: (finding) => {
           findings++
           showProgress('')
           print(findingText(finding))
@@ -160,12 +161,12 @@ async function fuzz ({ name }: Decoder, { inputs, seed }: Options, stopped: Abor
           const done = before + shared.done
           const rate = Math.round(done / (performance.now() - begun) * 1000)
           showProgress(
-            `${name}: ${count(done)} of ${count(inputs)}, ${count(rate)}/s, ${shared.ran} branches, ${shared.kept} kept`
+            `${name}: ${count(done)} of ${count(inputs)}, ${count(rate)}/s, ${shared.ran} branches, ${shared.kept} in the corpus`
           )
         }
       }
     )
-    before += shared.done + (isWhole ? 0 : 1)
+    before += shared.done + (isHealthy ? 0 : 1)
     ran = Math.max(ran, shared.ran)
   }
   showProgress('')
@@ -180,7 +181,7 @@ async function main (): Promise<number> {
     options = readOptions(process.argv.slice(2))
   } catch (error) {
     process.stderr.write(
-      `${error instanceof Error ? error.message : String(error)}\nnpm run fuzz -- --help says more\n`
+      `${error instanceof Error ? error.message : String(error)}\nRun "npm run fuzz -- --help" for usage.\n`
     )
     return 2
   }
@@ -194,7 +195,7 @@ async function main (): Promise<number> {
     const what = await faultOf(decoder, bytes)
     print(
       what === undefined
-        ? `${decoder.name}: nothing is wrong with these bytes`
+        ? `${decoder.name}: no finding for this input`
         : findingText({ decoder: decoder.name, bytes, what })
     )
     return what === undefined ? 0 : 1

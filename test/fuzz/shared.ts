@@ -5,8 +5,8 @@ export const maxInput = 4096
 export const maxLongInput = 65_536
 
 /** Indexes of the counters in the header. */
-const places = { done: 0, kept: 1, ran: 2, length: 3, begun: 4 } as const
-const headerLength = 8 * Object.keys(places).length
+const offsets = { done: 0, kept: 1, ran: 2, length: 3, begun: 4 } as const
+const headerLength = 8 * Object.keys(offsets).length
 
 export class Shared {
   readonly buffer: SharedArrayBuffer
@@ -15,42 +15,42 @@ export class Shared {
 
   constructor (buffer = new SharedArrayBuffer(headerLength + maxLongInput)) {
     this.buffer = buffer
-    this.#numbers = new Float64Array(buffer, 0, Object.keys(places).length)
+    this.#numbers = new Float64Array(buffer, 0, Object.keys(offsets).length)
     this.#bytes = new Uint8Array(buffer, headerLength)
   }
 
   /** Records the start of an input. */
   begin (bytes: Uint8Array): void {
-    this.#numbers[places.length] = bytes.length
+    this.#numbers[offsets.length] = bytes.length
     this.#bytes.set(bytes)
-    this.#numbers[places.begun] = this.begun + 1
+    this.#numbers[offsets.begun] = this.begun + 1
   }
 
   /** Records that the current input has finished. */
   end (): void {
-    this.#numbers[places.done] = this.done + 1
+    this.#numbers[offsets.done] = this.done + 1
   }
 
   /** Records new coverage: the corpus size and the number of covered branches. */
   found (kept: number, ran: number): void {
-    this.#numbers[places.kept] = kept
-    this.#numbers[places.ran] = ran
+    this.#numbers[offsets.kept] = kept
+    this.#numbers[offsets.ran] = ran
   }
 
   get begun (): number {
-    return this.#numbers[places.begun] ?? 0
+    return this.#numbers[offsets.begun] ?? 0
   }
   get done (): number {
-    return this.#numbers[places.done] ?? 0
+    return this.#numbers[offsets.done] ?? 0
   }
   get kept (): number {
-    return this.#numbers[places.kept] ?? 0
+    return this.#numbers[offsets.kept] ?? 0
   }
   get ran (): number {
-    return this.#numbers[places.ran] ?? 0
+    return this.#numbers[offsets.ran] ?? 0
   }
   /** The current or most recent input. */
   get input (): Uint8Array {
-    return this.#bytes.slice(0, this.#numbers[places.length])
+    return this.#bytes.slice(0, this.#numbers[offsets.length])
   }
 }

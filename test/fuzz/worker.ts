@@ -48,7 +48,7 @@ async function slowness (decoder: Decoder, bytes: Uint8Array): Promise<string | 
     const { user, system } = process.threadCpuUsage(begun)
     least = Math.min(least, (user + system) / 1000)
   }
-  return least > maxTime ? `it takes ${Math.round(least)} ms` : undefined
+  return least > maxTime ? `took ${Math.round(least)} ms` : undefined
 }
 
 /**
@@ -60,14 +60,14 @@ async function memoryFault (decoder: Decoder, bytes: Uint8Array): Promise<string
     const before = memory()
     await faultOf(decoder, bytes)
     const taken = memory() - before
-    if (taken > maxMemory) return `it takes ${Math.round(taken / 2 ** 20)} MiB of memory`
+    if (taken > maxMemory) return `used ${Math.round(taken / 2 ** 20)} MiB of memory`
   }
   return undefined
 }
 
 async function run ({ decoder: name, inputs, skipped, seed, buffer }: WorkerTask): Promise<void> {
   const decoder = decoders.find((each) => each.name === name)
-  if (decoder === undefined) throw new Error(`there is no decoder ${name}`)
+  if (decoder === undefined) throw new Error(`unknown decoder: ${name}`)
   const [shared, random] = [new Shared(buffer), randomOf(seed)]
   const mutator = new Mutator(random, maxInput)
   const kept: Uint8Array[] = [new Uint8Array(), ...await decoder.seeds()].map((bytes) => bytes.slice(0, maxInput))

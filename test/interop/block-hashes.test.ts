@@ -1,6 +1,6 @@
 /**
- * Imports a CAR with blocks of every hash function and codec through a peer, into a real kubo and into the embedded
- * store.
+ * Imports a CAR file through a peer that uses either a real kubo or the embedded store. The file has blocks of every
+ * hash function and codec.
  */
 import { CarWriter } from '@ipld/car'
 import * as dagCbor from '@ipld/dag-cbor'
@@ -41,7 +41,7 @@ async function rootOf (links: readonly CID[], code: number, index: number): Prom
     ? dagPb.encode(dagPb.prepare({ Links: links.map((Hash) => ({ Hash, Name: '', Tsize: 1 })) }))
     : dagCbor.encode({ links })
   const hash = hashFunctions.at(index)
-  if (hash === undefined) throw new Error('no such function')
+  if (hash === undefined) throw new Error('hash function index out of range')
   return { cid: CID.createV1(code, create(hash.code, await hash.digest(bytes, hash.length))), bytes }
 }
 

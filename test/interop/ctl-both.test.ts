@@ -106,7 +106,7 @@ describe.skipIf(!present)(
   `the Go and pinswarm ctl${needs('go', 'kubo')}`,
   () => {
     const servers: Record<'ours' | 'go', string> = { ours: '', go: '' }
-    const undo: Array<() => Promise<void>> = []
+    const cleanups: Array<() => Promise<void>> = []
     let cwd = ''
 
     beforeAll(async () => {
@@ -121,7 +121,7 @@ describe.skipIf(!present)(
         ] as const
       ) await writeFile(join(cwd, name), content)
       const kubo = await createKubo()
-      undo.push(async () => {
+      cleanups.push(async () => {
         await kubo.stop()
         await kubo.remove()
         await rm(cwd, { recursive: true, force: true })
@@ -129,21 +129,21 @@ describe.skipIf(!present)(
       await kubo.start()
       const secret = newSecret()
       const go = await createGoPeer({ name: 'go', secret, kuboApiPort: kubo.apiPort })
-      undo.push(async () => {
+      cleanups.push(async () => {
         await go.stop()
         await go.remove()
       })
       await go.start()
-      const ours = await createPeerProcess({ name: 'ours', secret, ipfs: kubo.apiPort })
-      undo.push(async () => {
-        await ours.stop()
-        await ours.remove()
+      const pinswarm = await createPeerProcess({ name: 'ours', secret, ipfs: kubo.apiPort })
+      cleanups.push(async () => {
+        await pinswarm.stop()
+        await pinswarm.remove()
       })
-      await ours.start(['--bootstrap', go.addresses.tcp])
-      Object.assign(servers, { ours: ours.host, go: go.host })
+      await pinswarm.start(['--bootstrap', go.addresses.tcp])
+      Object.assign(servers, { ours: pinswarm.host, go: go.host })
     }, 120_000)
     afterAll(async () => {
-      for (const each of undo.toReversed()) await each()
+      for (const each of cleanups.toReversed()) await each()
     }, 120_000)
 
     const goRun = async (args: readonly string[]): Promise<readonly [number | null, string, string]> => {
@@ -155,7 +155,7 @@ describe.skipIf(!present)(
       ])
       return [code, masked(stdout), noLogs(stderr)]
     }
-    const ourRun = async (args: readonly string[]): Promise<readonly [number | null, string, string]> => {
+    const pinswarmRun = async (args: readonly string[]): Promise<readonly [number | null, string, string]> => {
       const { code, stdout, stderr } = await run('ipfs-cluster-ctl', args, { cwd })
       return [code, masked(stdout.toString()), noLogs(stderr)]
     }
@@ -165,15 +165,15 @@ describe.skipIf(!present)(
       for (const line of lines) {
         for (const encoding of [[], ['--enc', 'json']]) {
           const args = ['--host', servers[server], ...encoding, ...line.split(' ')]
-          // Peers are listed in response order, so the lines are sorted.
+          // Sort the output of `peers ls`, because peers are listed in the order in which they respond.
           const both = async (): Promise<readonly string[]> =>
-            [await goRun(args), await ourRun(args)].map((each) =>
+            [await goRun(args), await pinswarmRun(args)].map((each) =>
               line === 'peers ls' ? JSON.stringify(each).split('\\n').toSorted().join('\\n') : JSON.stringify(each)
             )
-          let [theirs, mine] = await both()
+          let [goOutput, pinswarmOutput] = await both()
           // Retries once, because the peer's state may have changed between the two runs.
-          if (theirs !== mine) [theirs, mine] = await both()
-          if (theirs !== mine) differ.push(`${[...encoding, line].join(' ')}\n  Go: ${theirs}\n  we: ${mine}`)
+          if (goOutput !== pinswarmOutput) [goOutput, pinswarmOutput] = await both()
+          if (goOutput !== pinswarmOutput) differ.push(`${[...encoding, line].join(' ')}\n  Go: ${goOutput}\n  pinswarm: ${pinswarmOutput}`)
         }
       }
       expect(differ.join('\n')).toBe('')

@@ -22,7 +22,7 @@ async function folderWith (document: JsonObject): Promise<string> {
   return folder
 }
 
-/** Runs the Go service and returns its stderr once `isEnough` accepts it or the process exits. */
+/** Runs the Go ipfs-cluster-service and returns its stderr, as soon as `isEnough` returns true or the process exits. */
 async function outputUntil (
   folder: string,
   args: readonly string[],

@@ -25,7 +25,7 @@ const page = await readFile(join(root, 'docs/from-go.md'), 'utf8')
 const blocks = [...page.matchAll(/^ *```sh\n([\s\S]*?)^ *```$/gm)].map(([, block = '']) =>
   block.split('\n').map((line) => line.trim()).filter((line) => line !== '')
 )
-const [install, look, resync, alone, checks, makeBack, bringBack, runBack] = blocks
+const [install, inspect, resync, alone, checks, makeBack, bringBack, runBack] = blocks
 
 /** One cluster peer: its folder, its kubo, and whichever implementation is currently running. */
 interface Host {
@@ -41,7 +41,7 @@ interface Host {
 }
 
 let home = ''
-const undo: Array<() => Promise<void>> = []
+const cleanups: Array<() => Promise<void>> = []
 
 const script = async (path: string, command: string): Promise<void> => {
   await writeFile(path, `#!/bin/sh\nexec ${command} "$@"\n`, { mode: 0o755 })
@@ -49,16 +49,16 @@ const script = async (path: string, command: string): Promise<void> => {
 
 /** Creates a home directory with both implementations and initializes a Go peer in it, without starting it. */
 async function createHost (name: string, secret: string): Promise<Host> {
-  const place = join(home, name)
+  const hostHome = join(home, name)
   const [folder, back, go, bin] = [
-    join(place, '.ipfs-cluster'),
-    join(place, 'back'),
-    join(place, 'go'),
-    join(place, 'bin')
+    join(hostHome, '.ipfs-cluster'),
+    join(hostHome, 'back'),
+    join(hostHome, 'go'),
+    join(hostHome, 'bin')
   ]
   for (const each of [go, bin]) await mkdir(each, { recursive: true })
   const kubo = await createKubo()
-  undo.push(kubo.remove, async () => {
+  cleanups.push(kubo.remove, async () => {
     await kubo.stop()
   })
   await kubo.start()
@@ -73,7 +73,7 @@ async function createHost (name: string, secret: string): Promise<Host> {
   await script(join(go, 'ipfs-cluster-ctl'), `${goProgram('ipfs-cluster-ctl') ?? ''} --host ${at(rest)}`)
   const env = {
     ...process.env,
-    HOME: place,
+    HOME: hostHome,
     GO: go,
     BACK: back,
     PATH: [bin, process.env['PATH'] ?? ''].join(delimiter)
@@ -92,15 +92,15 @@ async function createHost (name: string, secret: string): Promise<Host> {
   }
   const shell = async (line: string, more: NodeJS.ProcessEnv = {}): Promise<string> => {
     const child = spawn('bash', ['-c', line], {
-      cwd: place,
+      cwd: hostHome,
       env: { ...env, ...more },
       stdio: ['ignore', 'pipe', 'pipe']
     })
     const [stdout, stderr, [code]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')])
-    if (code !== 0) throw new Error(`${line} ended with ${String(code)}: ${stdout}${stderr}`)
+    if (code !== 0) throw new Error(`${line} exited with ${String(code)}: ${stdout}${stderr}`)
     return stdout
   }
-  // Passes the `setUp` environment variables to `init` only. Later commands read the configuration file, as in a real
+  // Only `init` gets the `setUp` environment variables. Later commands read the configuration file, as in a real
   // deployment.
   await shell('"$GO"/ipfs-cluster-service init', setUp)
   let daemon: ChildProcess | undefined
@@ -113,7 +113,7 @@ async function createHost (name: string, secret: string): Promise<Host> {
   const stop = async (): Promise<void> => {
     if (daemon !== undefined) await end(daemon)
   }
-  undo.push(stop)
+  cleanups.push(stop)
   return {
     folder,
     back,
@@ -123,7 +123,7 @@ async function createHost (name: string, secret: string): Promise<Host> {
     get,
     stop,
     start: async (line) => {
-      const child = spawn('bash', ['-c', `exec ${line}`], { cwd: place, env, stdio: ['ignore', 'pipe', 'pipe'] })
+      const child = spawn('bash', ['-c', `exec ${line}`], { cwd: hostHome, env, stdio: ['ignore', 'pipe', 'pipe'] })
       daemon = child
       let log = ''
       for (const stream of [child.stdout, child.stderr]) {
@@ -132,7 +132,7 @@ async function createHost (name: string, secret: string): Promise<Host> {
         })
       }
       await vi.waitFor(async () => {
-        if (child.exitCode !== null) log = `ended with ${child.exitCode}: ${log}`
+        if (child.exitCode !== null) log = `exited with ${child.exitCode}: ${log}`
         expect((JSON.parse(await get('/id').catch(() => '{}')) as { ipfs?: { error: string } }).ipfs?.error, log).toBe(
           ''
         )
@@ -166,7 +166,7 @@ const runAll = async (member: Host, lines: readonly string[] = []): Promise<stri
 test('docs/from-go.md contains the commands that these tests run', () => {
   expect(blocks).toHaveLength(8)
   expect(install?.at(-1)).toMatch(/^npm install --global/)
-  expect(look?.join()).toContain('config check')
+  expect(inspect?.join()).toContain('config check')
   for (
     const [block, last] of [
       [resync, 'ipfs-cluster-service daemon --resync'],
@@ -196,10 +196,10 @@ describe.runIf(has('go', 'kubo'))(
         }`
       )
       ids = [await idOf(one), await idOf(other)]
-      await agree()
+      await expectConverged()
     })
     afterAll(async () => {
-      for (const step of undo.toReversed()) await step()
+      for (const step of cleanups.toReversed()) await step()
       await rm(home, { recursive: true, force: true })
     })
 
@@ -207,7 +207,7 @@ describe.runIf(has('go', 'kubo'))(
      * Adds a pin on each peer. Then waits until both peers have every pin in their pinset and in kubo, and list each
      * other under their original peer IDs.
      */
-    async function agree (): Promise<void> {
+    async function expectConverged (): Promise<void> {
       for (const member of [one, other]) cids.push(await pin(member, `pin-${cids.length}`))
       await vi.waitFor(async () => {
         const [here, there] = [await pinsOf(one), await pinsOf(other)]
@@ -235,20 +235,20 @@ describe.runIf(has('go', 'kubo'))(
 
     test('migrates to pinswarm: the first peer resyncs the pinset, and the last peer keeps its stored pinset', async () => {
       const before = await pinsOf(one)
-      await runAll(one, look)
+      await runAll(one, inspect)
       await one.stop()
       await one.start(resync?.[0] ?? '')
       await vi.waitFor(async () => {
         expect(await pinsOf(one)).toEqual(before)
       }, wait)
-      await agree()
+      await expectConverged()
       await reports(one)
 
-      await runAll(other, look)
+      await runAll(other, inspect)
       await other.stop()
       await runAll(other, alone?.slice(0, -1))
       await other.start(alone?.at(-1) ?? '')
-      await agree()
+      await expectConverged()
       await reports(other)
       for (const { folder } of [one, other]) await access(join(folder, 'pebble'))
     })
@@ -257,13 +257,13 @@ describe.runIf(has('go', 'kubo'))(
       await one.stop()
       await runAll(one, makeBack)
       await one.start(runBack?.[0] ?? '')
-      await agree()
+      await expectConverged()
 
       await other.stop()
       await runAll(other, makeBack)
       await runAll(other, bringBack)
       await other.start(runBack?.[0] ?? '')
-      await agree()
+      await expectConverged()
       for (const line of checks?.filter((each) => each.startsWith('"$GO"')) ?? []) {
         expect(await other.shell(line)).not.toMatch(/ERROR/)
       }

@@ -35,17 +35,17 @@ describe.runIf(present).each(
     const kubos: Kubo[] = []
     let go: GoPeer
     let ours: PeerProcess
-    const ourCtl = async (...args: string[]): Promise<string> => {
+    const pinswarmCtl = async (...args: string[]): Promise<string> => {
       const output = await ours.ctl(...args)
       expect(output.code, `${args.join(' ')}: ${output.stdout.toString()}${output.stderr}`).toBe(0)
       return output.stdout.toString()
     }
     const both = { pinned: { go: 'pinned', ours: 'pinned' }, unpinned: { go: 'unpinned', ours: 'unpinned' } }
     /** Waits until both the Go ctl and the pinswarm ctl report the expected per-peer status for the CID. */
-    const agree = async (cid: string, expected: Record<string, string>): Promise<void> => {
+    const expectStatus = async (cid: string, expected: Record<string, string>): Promise<void> => {
       await vi.waitFor(async () => {
         expect(statuses(parse(go.ctl('--enc', 'json', 'status', cid)))).toEqual(expected)
-        expect(statuses(parse(await ourCtl('--enc', 'json', 'status', cid)))).toEqual(expected)
+        expect(statuses(parse(await pinswarmCtl('--enc', 'json', 'status', cid)))).toEqual(expected)
       }, wait)
     }
 
@@ -71,9 +71,9 @@ describe.runIf(present).each(
       for (const each of [ours, go, ...kubos]) await each.remove()
     }, 60_000)
 
-    test('peers ls lists both peers on either side', async () => {
+    test('both ctl programs list both peers', async () => {
       await vi.waitFor(async () => {
-        for (const listing of [go.ctl('peers', 'ls'), await ourCtl('peers', 'ls')]) {
+        for (const listing of [go.ctl('peers', 'ls'), await pinswarmCtl('peers', 'ls')]) {
           expect(listing.match(/ \| (go|ours) \| Sees 1 other peers/g)?.toSorted()).toHaveLength(2)
           expect(listing).not.toContain('ERROR')
         }
@@ -86,24 +86,24 @@ describe.runIf(present).each(
         await writeFile(file, `added by ${side} over ${transport} ${Math.random()}`)
         const cid = (side === 'go'
           ? go.ctl('add', '-Q', '--name', `from ${side}`, file)
-          : await ourCtl('add', '-Q', '--name', `from ${side}`, file)).trim()
-        await agree(cid, both.pinned)
+          : await pinswarmCtl('add', '-Q', '--name', `from ${side}`, file)).trim()
+        await expectStatus(cid, both.pinned)
         expect(parse(go.ctl('--enc', 'json', 'status', cid)).name).toBe(`from ${side}`)
-        expect(go.ctl('pin', 'ls', cid)).toBe(await ourCtl('pin', 'ls', cid))
+        expect(go.ctl('pin', 'ls', cid)).toBe(await pinswarmCtl('pin', 'ls', cid))
         for (const kubo of kubos) expect(await kubo.call(`pin/ls?arg=${cid}&type=recursive`)).toContain(cid)
         expect((await ours.ctl('cat', cid)).stdout.toString()).toContain(`added by ${side}`)
         if (side === 'go') {
-          await ourCtl('pin', 'rm', '--no-status', cid)
+          await pinswarmCtl('pin', 'rm', '--no-status', cid)
         } else go.ctl('pin', 'rm', '--no-status', cid)
-        await agree(cid, both.unpinned)
+        await expectStatus(cid, both.unpinned)
       }
     })
 
     test('replicates pin options, metadata and updates for content that only one peer has', async () => {
       const file = join(ours.folder, 'options.txt')
       await writeFile(file, `options ${Math.random()}`)
-      const cid = (await ourCtl('add', '-Q', '--local', '--no-pin', file)).trim()
-      await ourCtl('pin', 'add', '--no-status', '--name', 'opts', '--metadata', 'k=v', '--expire-in', '2h', cid)
+      const cid = (await pinswarmCtl('add', '-Q', '--local', '--no-pin', file)).trim()
+      await pinswarmCtl('pin', 'add', '--no-status', '--name', 'opts', '--metadata', 'k=v', '--expire-in', '2h', cid)
       await vi.waitFor(() => {
         const pin = JSON.parse(go.ctl('--enc', 'json', 'pin', 'ls', cid)) as {
           name: string,
@@ -115,7 +115,7 @@ describe.runIf(present).each(
       }, wait)
       go.ctl('pin', 'add', '--no-status', '--name', 'renamed', cid)
       await vi.waitFor(async () => {
-        expect(JSON.parse(await ourCtl('--enc', 'json', 'pin', 'ls', cid))).toMatchObject({
+        expect(JSON.parse(await pinswarmCtl('--enc', 'json', 'pin', 'ls', cid))).toMatchObject({
           name: 'renamed',
           metadata: {}
         })
@@ -123,16 +123,16 @@ describe.runIf(present).each(
     })
 
     test('health graph, health metrics and recover work on both peers', async () => {
-      for (const graph of [go.ctl('health', 'graph'), await ourCtl('health', 'graph')]) {
+      for (const graph of [go.ctl('health', 'graph'), await pinswarmCtl('health', 'graph')]) {
         expect(graph.match(/^[CT]\d -> [CT]\d/gm)).toHaveLength(2)
       }
       await vi.waitFor(async () => {
         for (
-          const metrics of [go.ctl('health', 'metrics', 'freespace'), await ourCtl('health', 'metrics', 'freespace')]
+          const metrics of [go.ctl('health', 'metrics', 'freespace'), await pinswarmCtl('health', 'metrics', 'freespace')]
         ) expect(metrics.trim().split('\n')).toHaveLength(2)
       }, wait)
       go.ctl('recover')
-      await ourCtl('recover')
+      await pinswarmCtl('recover')
     })
   }
 )

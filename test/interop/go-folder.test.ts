@@ -19,10 +19,10 @@ const go = (folder: string, ...args: string[]): string => {
   expect(status, `${args.join(' ')}: ${stderr}`).toBe(0)
   return stdout
 }
-const ours = async (folder: string, ...args: string[]): Promise<Output> =>
+const runService = async (folder: string, ...args: string[]): Promise<Output> =>
   await run('ipfs-cluster-service', ['-c', join(home, folder), ...args])
 const done = async (folder: string, ...args: string[]): Promise<string> => {
-  const { code, stdout, stderr } = await ours(folder, ...args)
+  const { code, stdout, stderr } = await runService(folder, ...args)
   expect(code, `${args.join(' ')}: ${stderr}`).toBe(0)
   return stdout.toString()
 }
@@ -59,7 +59,7 @@ describe.skipIf(program === undefined)(
         go('a', 'init', '--datastore', engine)
         await writeFile(join(home, 'in.json'), pins)
         go('a', 'state', 'import', '-f', join(home, 'in.json'))
-        const refused = await ours('a', 'state', 'export')
+        const refused = await runService('a', 'state', 'export')
         expect([refused.code, refused.stdout.toString(), refused.stderr]).toEqual([
           1,
           '',
@@ -87,7 +87,7 @@ describe.skipIf(program === undefined)(
 
 test('refuses to export a configuration for Go if it uses the embedded IPFS store', async () => {
   await done('a', 'init', '--ipfs', 'helia')
-  const refused = await ours('a', 'config', 'export')
+  const refused = await runService('a', 'config', 'export')
   expect([refused.code, refused.stdout.toString(), refused.stderr]).toEqual([
     1,
     '',

@@ -64,7 +64,7 @@ describe.runIf(has('go', 'kubo'))(
     }, 2 * wait.timeout)
 
     test(
-      'recovers a pin that arrived while kubo was down, even if kubo announces only loopback addresses',
+      'recovers a failed pin after kubo restarts, even if kubo announces only loopback addresses',
       async () => {
         await kubo.call('config?arg=Addresses.AppendAnnounce&arg=[]&json=true')
         await kubo.stop()

@@ -47,14 +47,14 @@ async function behindTls (
 describe.runIf(has('kubo')).each(['helia', 'kubo', 'kubo behind TLS'] as const)(
   `ipfs --api against the proxy of a peer backed by %s${needs('kubo')}`,
   (store) => {
-    let behind: Kubo | undefined
+    let upstream: Kubo | undefined
     let secured: Awaited<ReturnType<typeof behindTls>> | undefined
     let peer: PeerProcess
     let [api, node] = ['', '']
 
     const ipfs = async (args: readonly string[], input?: string): Promise<IpfsOutput> =>
       await runIpfs(api, args, input, peer.folder)
-    const works = async (args: readonly string[], input?: string): Promise<string> => {
+    const succeeds = async (args: readonly string[], input?: string): Promise<string> => {
       const { code, stdout, stderr } = await ipfs(args, input)
       expect(code, `ipfs ${args.join(' ')}: ${stdout}${stderr}`).toBe(0)
       return stdout.trim()
@@ -62,19 +62,19 @@ describe.runIf(has('kubo')).each(['helia', 'kubo', 'kubo behind TLS'] as const)(
 
     beforeAll(async () => {
       if (store !== 'helia') {
-        behind = await createKubo()
-        await behind.start()
-        if (store === 'kubo behind TLS') secured = await behindTls(behind.apiPort)
-        node = secured === undefined ? `/ip4/127.0.0.1/tcp/${behind.apiPort}` : `/dns4/localhost/tcp/${secured.port}`
+        upstream = await createKubo()
+        await upstream.start()
+        if (store === 'kubo behind TLS') secured = await behindTls(upstream.apiPort)
+        node = secured === undefined ? `/ip4/127.0.0.1/tcp/${upstream.apiPort}` : `/dns4/localhost/tcp/${secured.port}`
       }
       api = `/ip4/127.0.0.1/tcp/${await freePort()}`
       peer = await createPeerProcess({
         name: 'ours',
         secret: newSecret(),
-        ipfs: behind?.apiPort ?? 'helia',
+        ipfs: upstream?.apiPort ?? 'helia',
         env: {
           CLUSTER_IPFSPROXY_LISTENMULTIADDRESS: api,
-          ...behind === undefined ? {} : { CLUSTER_IPFSPROXY_NODEMULTIADDRESS: node },
+          ...upstream === undefined ? {} : { CLUSTER_IPFSPROXY_NODEMULTIADDRESS: node },
           ...secured === undefined ? {} : { CLUSTER_IPFSPROXY_NODEHTTPS: 'true', NODE_EXTRA_CA_CERTS: secured.file }
         }
       })
@@ -82,25 +82,25 @@ describe.runIf(has('kubo')).each(['helia', 'kubo', 'kubo behind TLS'] as const)(
     }, 120_000)
     afterAll(async () => {
       await peer.stop()
-      await behind?.stop()
-      await behind?.remove()
+      await upstream?.stop()
+      await upstream?.remove()
       await secured?.stop()
       await peer.remove()
     })
 
     test('logs the proxy address and its upstream', () => {
-      expect(peer.log()).toContain(`IPFS Proxy: ${api} -> ${behind === undefined ? 'the embedded store' : node}`)
+      expect(peer.log()).toContain(`IPFS Proxy: ${api} -> ${upstream === undefined ? 'the embedded store' : node}`)
     })
 
     test('adds, pins, lists, replaces and removes content', async () => {
-      const [first, second] = [await works(['add', '-Q'], 'one'), await works(['add', '-Q', '--pin=false'], 'two')]
-      expect(await works(['pin', 'ls'])).toBe(`${first} recursive`)
-      expect(await works(['pin', 'update', first, second])).toBe(`updated ${first} to ${second}`)
-      expect(await works(['pin', 'ls', '--stream'])).toBe(`${second} recursive`)
-      expect(await works(['pin', 'add', '--recursive=false', first])).toBe(`pinned ${first} directly`)
-      expect(await works(['pin', 'ls', first])).toBe(`${first} direct`)
-      expect(await works(['pin', 'rm', first, second])).toBe(`unpinned ${first}\nunpinned ${second}`)
-      expect(await works(['pin', 'ls'])).toBe('')
+      const [first, second] = [await succeeds(['add', '-Q'], 'one'), await succeeds(['add', '-Q', '--pin=false'], 'two')]
+      expect(await succeeds(['pin', 'ls'])).toBe(`${first} recursive`)
+      expect(await succeeds(['pin', 'update', first, second])).toBe(`updated ${first} to ${second}`)
+      expect(await succeeds(['pin', 'ls', '--stream'])).toBe(`${second} recursive`)
+      expect(await succeeds(['pin', 'add', '--recursive=false', first])).toBe(`pinned ${first} directly`)
+      expect(await succeeds(['pin', 'ls', first])).toBe(`${first} direct`)
+      expect(await succeeds(['pin', 'rm', first, second])).toBe(`unpinned ${first}\nunpinned ${second}`)
+      expect(await succeeds(['pin', 'ls'])).toBe('')
       expect(await ipfs(['pin', 'rm', first])).toMatchObject({
         code: 1,
         stderr: expect.stringContaining('pin is not part of the pinset') as string
@@ -109,16 +109,16 @@ describe.runIf(has('kubo')).each(['helia', 'kubo', 'kubo behind TLS'] as const)(
 
     test('lists pins by type, by name and by several CIDs', async () => {
       const [first, second] = [
-        await works(['add', '-Q', '--pin-name=the first'], '1'),
-        await works(['add', '-Q', '--pin=false'], '2')
+        await succeeds(['add', '-Q', '--pin-name=the first'], '1'),
+        await succeeds(['add', '-Q', '--pin=false'], '2')
       ]
-      await works(['pin', 'add', '--recursive=false', '--name=the second', second])
-      expect((await works(['pin', 'ls', first, second])).split('\n').toSorted()).toEqual(
+      await succeeds(['pin', 'add', '--recursive=false', '--name=the second', second])
+      expect((await succeeds(['pin', 'ls', first, second])).split('\n').toSorted()).toEqual(
         [`${first} recursive`, `${second} direct`].toSorted()
       )
-      expect(await works(['pin', 'ls', '--type=direct'])).toBe(`${second} direct`)
-      expect(await works(['pin', 'ls', '--name=first'])).toBe(`${first} recursive the first`)
-      expect(await works(['pin', 'ls', '--type=direct', '--names', '--stream'])).toBe(`${second} direct the second`)
+      expect(await succeeds(['pin', 'ls', '--type=direct'])).toBe(`${second} direct`)
+      expect(await succeeds(['pin', 'ls', '--name=first'])).toBe(`${first} recursive the first`)
+      expect(await succeeds(['pin', 'ls', '--type=direct', '--names', '--stream'])).toBe(`${second} direct the second`)
       for (
         const [args, reason] of [
           [['--type=direct', first, second], `path '${first}' is not pinned`],
@@ -134,19 +134,19 @@ describe.runIf(has('kubo')).each(['helia', 'kubo', 'kubo behind TLS'] as const)(
         code: 1,
         stderr: expect.stringContaining('is pinned recursively') as string
       })
-      await works(['pin', 'rm', first, second])
+      await succeeds(['pin', 'rm', first, second])
     })
 
     test('pins and unpins every CID of a list on stdin', async () => {
       const folder = join(peer.folder, 'many')
       await mkdir(folder)
       for (let i = 0; i < 70; i++) await writeFile(join(folder, `${i}`), `file ${i}`)
-      const cids = (await works(['add', '-q', '-r', '--pin=false', folder])).split('\n')
+      const cids = (await succeeds(['add', '-q', '-r', '--pin=false', folder])).split('\n')
       const list = `${cids.join('\n')}\n`
-      expect(await works(['pin', 'add'], list)).toBe(cids.map((cid) => `pinned ${cid} recursively`).join('\n'))
-      expect((await works(['pin', 'ls', '-q'])).split('\n').toSorted()).toEqual(cids.toSorted())
-      expect(await works(['pin', 'rm'], list)).toBe(cids.map((cid) => `unpinned ${cid}`).join('\n'))
-      expect(await works(['pin', 'ls'])).toBe('')
+      expect(await succeeds(['pin', 'add'], list)).toBe(cids.map((cid) => `pinned ${cid} recursively`).join('\n'))
+      expect((await succeeds(['pin', 'ls', '-q'])).split('\n').toSorted()).toEqual(cids.toSorted())
+      expect(await succeeds(['pin', 'rm'], list)).toBe(cids.map((cid) => `unpinned ${cid}`).join('\n'))
+      expect(await succeeds(['pin', 'ls'])).toBe('')
     })
 
     test('honors add options, and rejects unsupported ones that would change the CID', async () => {
@@ -163,14 +163,14 @@ describe.runIf(has('kubo')).each(['helia', 'kubo', 'kubo behind TLS'] as const)(
         ['--trickle', '--cid-version=1']
       ]) {
         const args = ['add', '-Q', '-r', '--only-hash', ...options, folder]
-        const cid = await works(args)
-        if (behind !== undefined) {
+        const cid = await succeeds(args)
+        if (upstream !== undefined) {
           expect(cid, options.join(' ')).toBe(
-            (await runIpfs(`/ip4/127.0.0.1/tcp/${behind.apiPort}`, args, '', peer.folder)).stdout.trim()
+            (await runIpfs(`/ip4/127.0.0.1/tcp/${upstream.apiPort}`, args, '', peer.folder)).stdout.trim()
           )
         }
       }
-      expect(await works(['pin', 'ls'])).toBe('')
+      expect(await succeeds(['pin', 'ls'])).toBe('')
       for (const option of ['--inline', '--preserve-mode', '--mtime=5', '--to-files=/x', '--max-hamt-fanout=16']) {
         expect(await ipfs(['add', '-Q', option], 'x')).toMatchObject({
           code: 1,
@@ -181,22 +181,22 @@ describe.runIf(has('kubo')).each(['helia', 'kubo', 'kubo behind TLS'] as const)(
       }
     })
 
-    test('reads content back, puts and pins blocks, and collects garbage', async () => {
-      const root = await works(['add', '-Q', '-w', '--stdin-name=a.txt'], 'read me')
-      expect(await works(['cat', `/ipfs/${root}/a.txt`])).toBe('read me')
-      expect(await works(['ls', root])).toMatch(/a\.txt$/)
-      const block = await works(['block', 'put', '--pin'], 'a block')
-      expect(await works(['block', 'get', block])).toBe('a block')
-      expect(await works(['block', 'stat', block])).toBe(`Key: ${block}\nSize: 7`)
-      expect((await works(['pin', 'ls'])).split('\n').toSorted()).toEqual(
+    test('serves the cat, ls, block and repo commands', async () => {
+      const root = await succeeds(['add', '-Q', '-w', '--stdin-name=a.txt'], 'read me')
+      expect(await succeeds(['cat', `/ipfs/${root}/a.txt`])).toBe('read me')
+      expect(await succeeds(['ls', root])).toMatch(/a\.txt$/)
+      const block = await succeeds(['block', 'put', '--pin'], 'a block')
+      expect(await succeeds(['block', 'get', block])).toBe('a block')
+      expect(await succeeds(['block', 'stat', block])).toBe(`Key: ${block}\nSize: 7`)
+      expect((await succeeds(['pin', 'ls'])).split('\n').toSorted()).toEqual(
         [`${block} recursive`, `${root} recursive`].toSorted()
       )
-      const garbage = await works(['add', '-Q', '--cid-version=1', '--pin=false'], 'nobody keeps me')
-      expect(await works(['repo', 'gc'])).toContain(`removed ${garbage}`)
-      expect(await works(['repo', 'stat', '--size-only'])).toMatch(/RepoSize: +[1-9]/)
+      const garbage = await succeeds(['add', '-Q', '--cid-version=1', '--pin=false'], 'nobody keeps me')
+      expect(await succeeds(['repo', 'gc'])).toContain(`removed ${garbage}`)
+      expect(await succeeds(['repo', 'stat', '--size-only'])).toMatch(/RepoSize: +[1-9]/)
     })
 
-    test('reports an unsupported command on the embedded store, and forwards the same command when backed by kubo', async () => {
+    test('`files ls` is forwarded to kubo, but reported as unsupported on the embedded store', async () => {
       const { code, stderr } = await ipfs(['files', 'ls', '/'])
       expect([code, stderr.trim()]).toEqual(
         store !== 'helia' ? [0, ''] : [1, 'Error: command "files/ls" is not supported: this peer has no kubo behind it']
@@ -217,10 +217,10 @@ describe.runIf(has('kubo')).each(['helia', 'kubo', 'kubo behind TLS'] as const)(
         [{}, true],
         [{ 'user-agent': 'curl/8' }, true],
         [{ 'user-agent': `${firefox['user-agent']} Electron/39` }, true],
-        [{ ...firefox, origin: `http://127.0.0.1:${behind?.apiPort ?? port}` }, true],
-        [{ origin: `http://127.0.0.1:${behind?.apiPort ?? port}`, referer: `${evil}/page` }, false]
+        [{ ...firefox, origin: `http://127.0.0.1:${upstream?.apiPort ?? port}` }, true],
+        [{ origin: `http://127.0.0.1:${upstream?.apiPort ?? port}`, referer: `${evil}/page` }, false]
       ]
-      const content = await works(['add', '-Q', '--pin=false'], 'for a page')
+      const content = await succeeds(['add', '-Q', '--pin=false'], 'for a page')
       const call = async (
         at: number,
         path: string,
@@ -228,18 +228,18 @@ describe.runIf(has('kubo')).each(['helia', 'kubo', 'kubo behind TLS'] as const)(
         method = 'POST'
       ): Promise<number> =>
         (await ask({ host: '127.0.0.1', port: at }, false, { method, path: `/api/v0/${path}`, headers })).status
-      for (const [headers, may] of pages) {
+      for (const [headers, isAllowed] of pages) {
         const shown = JSON.stringify(headers)
-        if (behind !== undefined) {
-          expect(await call(behind.apiPort, 'version', headers), `kubo: ${shown}`).toBe(may ? 200 : 403)
+        if (upstream !== undefined) {
+          expect(await call(upstream.apiPort, 'version', headers), `kubo: ${shown}`).toBe(isAllowed ? 200 : 403)
         }
         for (const method of ['POST', 'GET', 'PUT']) {
           expect(await call(port, `pin/add?arg=${content}`, headers, method), `${method} ${shown}`).toBe(
-            may ? 200 : 403
+            isAllowed ? 200 : 403
           )
         }
-        expect((await works(['pin', 'ls'])).includes(content), shown).toBe(may)
-        if (may) await works(['pin', 'rm', content])
+        expect((await succeeds(['pin', 'ls'])).includes(content), shown).toBe(isAllowed)
+        if (isAllowed) await succeeds(['pin', 'rm', content])
         else {
           for (const command of [
             'add',

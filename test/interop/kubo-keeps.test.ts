@@ -1,6 +1,6 @@
 /**
- * Checks that the kubo behind a pinswarm peer keeps its existing pins through cluster changes while garbage collection
- * runs. The tests name each pin in kubo, so a lost name reveals a pin that was removed and recreated.
+ * Checks that a pinswarm peer never drops the existing pins of its kubo, even briefly, while the cluster changes and
+ * garbage collection runs. Each pin has a name in kubo, which would be lost if the pin were removed and recreated.
  */
 import { randomBytes } from 'node:crypto'
 import { mkdir, rm, writeFile } from 'node:fs/promises'
@@ -16,7 +16,7 @@ import { createKubo, newSecret } from './programs.ts'
 
 vi.setConfig({ testTimeout: 300_000, hookTimeout: 240_000 })
 
-const given = 'named by the operator'
+const pinName = 'named by the operator'
 const small = 200
 /** Number of blocks in the large file, enough that kubo needs seconds to traverse them. */
 const large = 20_000
@@ -30,7 +30,7 @@ async function addFiles ({ apiPort, call }: Kubo, files: readonly Buffer[], quer
     body: form
   })
   const cids = (await response.text()).trim().split('\n').map((line) => (JSON.parse(line) as { Hash: string }).Hash)
-  await call(`pin/add?${cids.map((cid) => `arg=${cid}`).join('&')}&name=${encodeURIComponent(given)}`)
+  await call(`pin/add?${cids.map((cid) => `arg=${cid}`).join('&')}&name=${encodeURIComponent(pinName)}`)
   return cids
 }
 
@@ -119,11 +119,11 @@ describe.runIf(has('kubo'))(
       const { Keys: pins } = JSON.parse(await kubo.call('pin/ls?type=recursive&names=true')) as {
         Keys: Record<string, { Name: string }>
       }
-      expect(cids.filter((cid) => pins[cid]?.Name !== given)).toEqual([])
+      expect(cids.filter((cid) => pins[cid]?.Name !== pinName)).toEqual([])
       expect(await kubo.call('pin/verify')).toBe('')
     })
 
-    test('survive renaming all cluster pins at once', async () => {
+    test('are kept when all cluster pins are renamed at once', async () => {
       await pinAll('second')
       await kubo.call('repo/gc')
       await settled()
@@ -134,7 +134,7 @@ describe.runIf(has('kubo'))(
       }, wait)
     })
 
-    test('survive a peer shutdown during a bulk rename', async () => {
+    test('are kept when the peer shuts down during a bulk rename', async () => {
       await pinAll('third')
       await peer.stop()
       await kubo.call('repo/gc')
@@ -142,7 +142,7 @@ describe.runIf(has('kubo'))(
       await settled()
     })
 
-    test('survive a start with an empty pinset in the folder of a Go peer', async () => {
+    test('are kept when the peer starts with an empty pinset in a folder created by a Go peer', async () => {
       await peer.stop()
       await rm(join(peer.folder, 'leveldb'), { recursive: true })
       await mkdir(join(peer.folder, 'pebble'))
@@ -153,7 +153,7 @@ describe.runIf(has('kubo'))(
       await collecting
     })
 
-    test('survive the death of another peer that held the same pins', async () => {
+    test('are kept when another peer that holds the same pins is killed', async () => {
       // Starts the spare peer only now. If it had run earlier, it could have taken over the pins during the restarts in
       // the previous tests.
       await spare.start()

@@ -50,7 +50,7 @@ async function addsAndPins (peer: PeerProcess): Promise<string> {
   return cid
 }
 
-const socketAnswers = async (socketPath: string): Promise<boolean> =>
+const socketResponds = async (socketPath: string): Promise<boolean> =>
   await new Promise((resolve) => {
     request({ socketPath, path: '/api/v0/id', method: 'POST', headers: { Host: 'localhost' } }, (response) => {
       response.resume()
@@ -67,7 +67,7 @@ describe.runIf(usable)(`connecting to kubo${needs('kubo')}`, () => {
       await rm(folder, { recursive: true, force: true })
     })
     const socket = join(folder, 'kubo.sock')
-    await started({ config: [['Addresses.API', `/unix${socket}`]], isReady: async () => await socketAnswers(socket) })
+    await started({ config: [['Addresses.API', `/unix${socket}`]], isReady: async () => await socketResponds(socket) })
     const { peer, proxy } = await peerWith({
       CLUSTER_IPFSHTTP_NODEMULTIADDRESS: `/unix${socket}`,
       CLUSTER_IPFSPROXY_NODEMULTIADDRESS: `/unix${socket}`

@@ -32,7 +32,7 @@ async function apiHost (
   }
 }
 
-async function ourCtl (host: string, ...args: string[]): Promise<string> {
+async function pinswarmCtl (host: string, ...args: string[]): Promise<string> {
   const { code, stdout, stderr } = await run('ipfs-cluster-ctl', ['--host', host, ...args])
   expect(code, `${args.join(' ')}: ${stdout.toString()}${stderr}`).toBe(0)
   return stdout.toString()
@@ -52,17 +52,17 @@ describe.runIf(has('go', 'kubo'))(
     beforeAll(async () => {
       kubo = await createKubo()
       await kubo.start()
-      const [forGo, forOurs, goPins, ourPins] = [
+      const [forGo, forPinswarm, goPins, pinswarmPins] = [
         await apiHost('RESTAPI'),
         await apiHost('RESTAPI'),
         await apiHost('PINSVCAPI'),
         await apiHost('PINSVCAPI')
       ]
-      hosts = { go: forGo.host, ours: forOurs.host }
-      pinningServices = { go: goPins.host, ours: ourPins.host }
+      hosts = { go: forGo.host, ours: forPinswarm.host }
+      pinningServices = { go: goPins.host, ours: pinswarmPins.host }
       go = await createGoPeer({ name: 'go', secret, kuboApiPort: kubo.apiPort, env: { ...forGo.env, ...goPins.env } })
       await go.start()
-      ours = await createPeerProcess({ name: 'ours', secret, ipfs: 'helia', env: { ...forOurs.env, ...ourPins.env } })
+      ours = await createPeerProcess({ name: 'ours', secret, ipfs: 'helia', env: { ...forPinswarm.env, ...pinswarmPins.env } })
       await ours.start(['--bootstrap', go.addresses.tcp])
       raft = await createGoPeer({ name: 'raft', secret, kuboApiPort: kubo.apiPort, consensus: 'raft' })
       await raft.start()
@@ -82,7 +82,7 @@ describe.runIf(has('go', 'kubo'))(
           ['pin', 'ls'],
           ['status']
         ]) {
-          expect(await ourCtl(host, ...args), args.join(' ')).toBe(await goCtl(host, ...args))
+          expect(await pinswarmCtl(host, ...args), args.join(' ')).toBe(await goCtl(host, ...args))
         }
       }
       expect(
@@ -103,7 +103,7 @@ describe.runIf(has('go', 'kubo'))(
           await close()
         }))
       })
-      const content = (await ourCtl(hosts.go, 'add', '-Q', '--name', 'over libp2p', import.meta.filename)).trim()
+      const content = (await pinswarmCtl(hosts.go, 'add', '-Q', '--name', 'over libp2p', import.meta.filename)).trim()
       for (const host of [pinningServices.ours, pinningServices.go]) {
         const endpoints = await parseHosts(host, false, {
           secret: '',
@@ -130,7 +130,7 @@ describe.runIf(has('go', 'kubo'))(
 
     test('requires the cluster secret for an API inside the private network', async () => {
       const host = raft.addresses.tcp
-      expect(await ourCtl(host, '--secret', secret, 'version')).toBe(await goCtl(host, '--secret', secret, 'version'))
+      expect(await pinswarmCtl(host, '--secret', secret, 'version')).toBe(await goCtl(host, '--secret', secret, 'version'))
       expect((await run('ipfs-cluster-ctl', ['--host', host, '--secret', newSecret(), 'version'])).code).toBe(1)
       const without = await run('ipfs-cluster-ctl', ['--host', host, 'version'])
       expect([without.code, `${without.stdout.toString()}${without.stderr}`.includes(secret)]).toEqual([1, false])

@@ -1,6 +1,6 @@
 /**
- * Under load, a Go peer and a pinswarm peer each receive the other's pins promptly, even though Go processes heads
- * sequentially.
+ * Tests that a Go peer and a pinswarm peer under load receive each other's pins promptly, even though the Go peer
+ * processes CRDT heads one at a time.
  */
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { call, pinRun } from '../bench/load.ts'
@@ -20,40 +20,40 @@ describe.runIf(has('go'))(
   () => {
     const mocks: Array<{ readonly port: number, readonly stop: () => Promise<void> }> = []
     let go: GoPeer
-    let ours: PeerProcess
+    let pinswarm: PeerProcess
 
     beforeAll(async () => {
       const secret = newSecret()
       for (let i = 0; i < 2; i++) mocks.push(await startStandIn())
       go = await createGoPeer({ name: 'go', secret, kuboApiPort: mocks[0]?.port ?? 0 })
       await go.start()
-      ours = await createPeerProcess({ name: 'ours', secret, ipfs: mocks[1]?.port ?? 0 })
-      await ours.start(['--bootstrap', go.addresses.tcp])
+      pinswarm = await createPeerProcess({ name: 'ours', secret, ipfs: mocks[1]?.port ?? 0 })
+      await pinswarm.start(['--bootstrap', go.addresses.tcp])
     })
     afterAll(async () => {
-      await ours.stop()
+      await pinswarm.stop()
       await go.stop()
       for (const mock of mocks) await mock.stop()
-      for (const each of [ours, go]) await each.remove()
+      for (const each of [pinswarm, go]) await each.remove()
     })
 
     test('each peer receives the pins that the other accepted', async () => {
       await pinRun(go.base, pins, 32)
       await vi.waitFor(async () => {
-        expect(await pinsOf(ours.base)).toBe(pins)
+        expect(await pinsOf(pinswarm.base)).toBe(pins)
       }, wait)
-      await pinRun(ours.base, pins, 32)
+      await pinRun(pinswarm.base, pins, 32)
       await vi.waitFor(async () => {
         expect(await pinsOf(go.base)).toBe(2 * pins)
       }, wait)
     }, 180_000)
 
     test('a killed pinswarm peer keeps all pins and rejoins without a bootstrap address', async () => {
-      await ours.stop('SIGKILL')
-      await ours.start()
-      expect(await pinsOf(ours.base)).toBe(2 * pins)
+      await pinswarm.stop('SIGKILL')
+      await pinswarm.start()
+      expect(await pinsOf(pinswarm.base)).toBe(2 * pins)
       await vi.waitFor(async () => {
-        for (const { base } of [go, ours]) expect((await call(base, 'GET', '/peers')).lines).toBe(2)
+        for (const { base } of [go, pinswarm]) expect((await call(base, 'GET', '/peers')).lines).toBe(2)
       }, wait)
     }, 120_000)
   }

@@ -74,7 +74,7 @@ export const output = async (
   env: NodeJS.ProcessEnv = {}
 ): Promise<string> => {
   const { code, stdout, stderr } = await run(program, args, { env })
-  if (code !== 0) throw new Error(`our ${program} ${args.join(' ')} ended with ${code}: ${stdout.toString()}${stderr}`)
+  if (code !== 0) throw new Error(`pinswarm's ${program} ${args.join(' ')} exited with ${code}: ${stdout.toString()}${stderr}`)
   return stdout.toString()
 }
 
@@ -103,10 +103,10 @@ export async function startMixed (
   const secret = newSecret()
   const identities = await Promise.all(settings.map(() => createIdentity()))
   const ids = Object.fromEntries(settings.map(({ name }, i) => [name, identities[i]?.peerId.toString() ?? '']))
-  const undo: Array<() => Promise<void>> = []
+  const cleanups: Array<() => Promise<void>> = []
   const members: Member[] = []
   const close = async (): Promise<void> => {
-    for (const step of undo.splice(0).toReversed()) await step()
+    for (const step of cleanups.splice(0).toReversed()) await step()
   }
   try {
     const known: string[] = []
@@ -119,7 +119,7 @@ export async function startMixed (
         CLUSTER_PRIVATEKEY: base64pad.baseEncode(privateKeyToProtobuf(identity.privateKey)),
         ...each.env?.(ids)
       }
-      const { member, address } = await createMember(each, { secret, env, transport, undo })
+      const { member, address } = await createMember(each, { secret, env, transport, cleanups })
       members.push(member)
       await member.start(known.length === 0 ? [] : ['--bootstrap', known.join(','), ...trust ? [] : ['--no-trust']])
       known.push(await address())
@@ -130,7 +130,7 @@ export async function startMixed (
         (JSON.parse(await get('/monitor/metrics/ping')) as unknown[]).length !== members.length;
         await sleep(wait.interval)
       ) {
-        if (performance.now() - begin > wait.timeout) throw new Error(`${name} does not see everybody`)
+        if (performance.now() - begin > wait.timeout) throw new Error(`${name} did not discover all peers`)
       }
     }
   } catch (error) {
@@ -190,16 +190,16 @@ const getAt = (base: string) => async (path: string): Promise<string> => {
 
 async function ipfsOf (
   { ipfs, storageMax = '10GB' }: MemberSettings,
-  undo: Array<() => Promise<void>>
+  cleanups: Array<() => Promise<void>>
 ): Promise<{ readonly kubo?: Kubo, readonly port: number }> {
   if (ipfs === 'helia') return { port: 0 }
   if (ipfs === 'stand-in') {
     const { port, stop } = await startStandIn()
-    undo.push(stop)
+    cleanups.push(stop)
     return { port }
   }
   const kubo = await createKubo({ storageMax })
-  undo.push(kubo.remove, async () => {
+  cleanups.push(kubo.remove, async () => {
     await kubo.stop()
   })
   await kubo.start()
@@ -210,19 +210,19 @@ interface CreateOptions {
   readonly secret: string
   readonly env: NodeJS.ProcessEnv
   readonly transport: 'tcp' | 'ws'
-  readonly undo: Array<() => Promise<void>>
+  readonly cleanups: Array<() => Promise<void>>
 }
 
 async function createMember (
   settings: MemberSettings,
-  { secret, env, transport, undo }: CreateOptions
+  { secret, env, transport, cleanups }: CreateOptions
 ): Promise<{ readonly member: Member, readonly address: () => Promise<string> }> {
   const { name, side, ipfs, storageMax } = settings
-  const { kubo, port } = await ipfsOf(settings, undo)
+  const { kubo, port } = await ipfsOf(settings, cleanups)
   const shared = { name, side, kubo, id: env['CLUSTER_ID'] ?? '' }
   if (side === 'go') {
     const go = await createGoPeer({ name, secret, kuboApiPort: port, datastore: settings.datastore, env })
-    undo.push(go.remove, async () => {
+    cleanups.push(go.remove, async () => {
       await go.stop()
     })
     return {
@@ -242,7 +242,7 @@ async function createMember (
     ipfs: ipfs === 'helia' ? 'helia' : port,
     env: { ...ipfs === 'helia' && storageMax !== undefined ? { CLUSTER_HELIA_STORAGEMAX: storageMax } : {}, ...env }
   })
-  undo.push(peer.remove, async () => {
+  cleanups.push(peer.remove, async () => {
     await peer.stop()
   })
   const address = async (): Promise<string> => {

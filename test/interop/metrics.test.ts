@@ -14,7 +14,7 @@ interface Served {
 describe.runIf(has('go', 'kubo'))(
   `Prometheus metrics${needs('go', 'kubo')}`,
   () => {
-    test('match the names, types and help texts of a Go peer, and its values after the same operations', async () => {
+    test('have the same names, types, help texts and values as those of a Go peer', async () => {
       const opened: Array<{ readonly stop: () => Promise<void>, readonly remove: () => Promise<void> }> = []
       onTestFinished(async () => {
         for (const part of opened.toReversed()) {
@@ -39,13 +39,13 @@ describe.runIf(has('go', 'kubo'))(
         await peer.start()
         return { host: peer.host, families: async () => await scrape(port) }
       }
-      const [go, ours] = [await open('go'), await open('ours')]
+      const [go, pinswarm] = [await open('go'), await open('ours')]
 
       const names = await go.families()
-      const beside = await ours.families()
+      const pinswarmFamilies = await pinswarm.families()
       const ofCluster = [...names].filter(([name]) => name.startsWith('ipfscluster_'))
       expect(ofCluster.length).toBeGreaterThanOrEqual(12)
-      for (const [name, { type, help }] of ofCluster) expect(beside.get(name), name).toMatchObject({ type, help })
+      for (const [name, { type, help }] of ofCluster) expect(pinswarmFamilies.get(name), name).toMatchObject({ type, help })
 
       const comparable = [
         'pins',
@@ -66,7 +66,7 @@ describe.runIf(has('go', 'kubo'))(
         const values = clusterValues(await families())
         return Object.fromEntries(comparable.map((name) => [name, values[name]]))
       }
-      expect(await work(ours)).toEqual(await work(go))
+      expect(await work(pinswarm)).toEqual(await work(go))
     }, 120_000)
   }
 )

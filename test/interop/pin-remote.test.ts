@@ -19,36 +19,36 @@ describe.runIf(has('kubo')).each(['helia', 'kubo'] as const)(
   `ipfs pin remote against a peer backed by %s${needs('kubo')}`,
   (store) => {
     let client: Kubo
-    let behind: Kubo | undefined
+    let upstream: Kubo | undefined
     let peer: PeerProcess
     let url = ''
     let token = ''
 
     const ipfs = async (args: readonly string[], input?: string): Promise<IpfsOutput> =>
       await runIpfs(`/ip4/127.0.0.1/tcp/${client.apiPort}`, args, input)
-    const works = async (args: readonly string[], input?: string): Promise<string> => {
+    const succeeds = async (args: readonly string[], input?: string): Promise<string> => {
       const { code, stdout, stderr } = await ipfs(args, input)
       expect(code, `ipfs ${args.join(' ')}: ${stdout}${stderr}`).toBe(0)
       return stdout.trim()
     }
     const remote = async (command: string, ...args: string[]): Promise<string> =>
-      await works(['pin', 'remote', command, '--service=ours', ...args])
+      await succeeds(['pin', 'remote', command, '--service=ours', ...args])
     const add = async (content: string): Promise<string> =>
-      await works(['add', '-Q', '--pin=false'], `${content} ${Math.random()}`)
+      await succeeds(['add', '-Q', '--pin=false'], `${content} ${Math.random()}`)
 
     beforeAll(async () => {
       client = await createKubo()
       await client.start()
       if (store === 'kubo') {
-        behind = await createKubo()
-        await behind.start()
+        upstream = await createKubo()
+        await upstream.start()
       }
       const port = await freePort()
       url = `http://127.0.0.1:${port}`
       peer = await createPeerProcess({
         name: 'ours',
         secret: newSecret(),
-        ipfs: behind?.apiPort ?? 'helia',
+        ipfs: upstream?.apiPort ?? 'helia',
         env: {
           CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS: `/ip4/127.0.0.1/tcp/${port}`,
           CLUSTER_PINSVCAPI_BASICAUTHCREDENTIALS: 'ada:analytical'
@@ -60,11 +60,11 @@ describe.runIf(has('kubo')).each(['helia', 'kubo'] as const)(
         headers: { authorization: `Basic ${btoa('ada:analytical')}` }
       })
       token = (await response.json() as { token: string }).token
-      await works(['pin', 'remote', 'service', 'add', 'ours', url, token])
+      await succeeds(['pin', 'remote', 'service', 'add', 'ours', url, token])
     }, 120_000)
     afterAll(async () => {
       await peer.stop()
-      for (const kubo of [client, behind]) {
+      for (const kubo of [client, upstream]) {
         await kubo?.stop()
         await kubo?.remove()
       }
@@ -76,12 +76,12 @@ describe.runIf(has('kubo')).each(['helia', 'kubo'] as const)(
     })
 
     test('adds and lists a service, and rejects a wrong token', async () => {
-      expect((await works(['pin', 'remote', 'service', 'ls', '--stat'])).split(/\s+/)).toEqual(['ours', url, '0/0/0/0'])
-      await works(['pin', 'remote', 'service', 'add', 'stranger', url, `${token}x`])
+      expect((await succeeds(['pin', 'remote', 'service', 'ls', '--stat'])).split(/\s+/)).toEqual(['ours', url, '0/0/0/0'])
+      await succeeds(['pin', 'remote', 'service', 'add', 'stranger', url, `${token}x`])
       const refused = await ipfs(['pin', 'remote', 'ls', '--service=stranger'])
       expect(refused.code).toBe(1)
       expect(refused.stderr).toContain('unauthorized: invalid token')
-      await works(['pin', 'remote', 'service', 'rm', 'stranger'])
+      await succeeds(['pin', 'remote', 'service', 'rm', 'stranger'])
     })
 
     test('pins content from the requesting kubo, lists it and removes it', async () => {
@@ -92,7 +92,7 @@ describe.runIf(has('kubo')).each(['helia', 'kubo'] as const)(
       }
       expect(Object.values(peers).map(({ status }) => status)).toEqual(['pinned'])
       expect((await remote('ls', '--name=for all')).split(/\t/)).toEqual([cid, 'pinned', 'for all'])
-      expect((await works(['pin', 'remote', 'service', 'ls', '--stat'])).split(/\s+/)).toEqual(['ours', url, '0/0/1/0'])
+      expect((await succeeds(['pin', 'remote', 'service', 'ls', '--stat'])).split(/\s+/)).toEqual(['ours', url, '0/0/1/0'])
       await remote('rm', '--name=for all')
       expect(await remote('ls', everything)).toBe('')
     })

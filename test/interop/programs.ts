@@ -50,7 +50,7 @@ function daemon (
       }
       while (!await isReady().catch(() => false)) {
         if (started.exitCode !== null || started.signalCode !== null) {
-          throw new Error(`${program} ended with ${started.exitCode ?? started.signalCode}: ${log}`)
+          throw new Error(`${program} exited with ${started.exitCode ?? started.signalCode}: ${log}`)
         }
         await sleep(50)
       }
@@ -64,10 +64,10 @@ function daemon (
   }
 }
 
-function must (program: string, args: readonly string[], env: NodeJS.ProcessEnv): string {
+function runOrThrow (program: string, args: readonly string[], env: NodeJS.ProcessEnv): string {
   const done = spawnSync(program, args, { env: { ...process.env, ...env }, encoding: 'utf8' })
   if (done.status !== 0) {
-    throw new Error(`${program} ${args.join(' ')} ended with ${done.status}: ${done.stdout}${done.stderr}`)
+    throw new Error(`${program} ${args.join(' ')} exited with ${done.status}: ${done.stdout}${done.stderr}`)
   }
   return done.stdout
 }
@@ -94,7 +94,7 @@ export async function createKubo (options: KuboSettings = {}): Promise<Kubo> {
   await initKubo(folder, [
     ['Addresses.API', `/ip4/127.0.0.1/tcp/${apiPort}`],
     ['Addresses.Swarm', [`/ip4/127.0.0.1/tcp/${swarm}`]],
-    // Announces a DNS address, because cluster peers leave loopback addresses out of their pings.
+    // Announce a DNS address, because cluster peers omit loopback addresses from their ping metrics.
     ['Addresses.AppendAnnounce', [`/dns4/localhost/tcp/${swarm}`]],
     ['Datastore.StorageMax', options.storageMax ?? '10GB'],
     ...options.config ?? []
@@ -161,7 +161,7 @@ export interface GoPeer extends Counterpart {
 
 const ctlProgram = (): string => {
   const program = goProgram('ipfs-cluster-ctl')
-  if (program === undefined) throw new Error('no ipfs-cluster-ctl of Go')
+  if (program === undefined) throw new Error('the Go ipfs-cluster-ctl was not found; set GO_CLUSTER_BIN')
   return program
 }
 
@@ -169,7 +169,7 @@ const ctlProgram = (): string => {
 export async function goCtl (host: string, ...args: string[]): Promise<string> {
   const child = spawn(ctlProgram(), ['--host', host, ...args], { stdio: ['ignore', 'pipe', 'pipe'] })
   const [stdout, stderr, [code]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')])
-  if (code !== 0) throw new Error(`Go's ctl ${args.join(' ')} ended with ${code}: ${stdout}${stderr}`)
+  if (code !== 0) throw new Error(`the Go ctl ${args.join(' ')} exited with ${code}: ${stdout}${stderr}`)
   return stdout
 }
 
@@ -185,7 +185,7 @@ export async function createGoPeer (
   }
 ): Promise<GoPeer> {
   const service = goProgram('ipfs-cluster-service')
-  if (service === undefined) throw new Error('no Go cluster programs')
+  if (service === undefined) throw new Error('the Go ipfs-cluster-service was not found; set GO_CLUSTER_BIN')
   const folder = await mkdtemp(join(tmpdir(), `go-cluster-${options.name}-`))
   const [swarm, ws, rest, proxy, pinsvc] = [
     await freePort(),
@@ -209,7 +209,7 @@ export async function createGoPeer (
     CLUSTER_IPFSHTTP_NODEMULTIADDRESS: `${local}${options.kuboApiPort}`,
     ...options.env
   }
-  must(service, [
+  runOrThrow(service, [
     'init',
     '--consensus',
     options.consensus ?? 'crdt',
@@ -243,8 +243,8 @@ export async function createGoPeer (
         return `${local}${ws}/ws/p2p/${peerId}`
       }
     },
-    ctl: (...args) => must(ctlProgram(), ['--host', `${local}${rest}`, ...args], {}),
-    service: (...args) => must(service, args, env)
+    ctl: (...args) => runOrThrow(ctlProgram(), ['--host', `${local}${rest}`, ...args], {}),
+    service: (...args) => runOrThrow(service, args, env)
   }
 }
 

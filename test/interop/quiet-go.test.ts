@@ -32,7 +32,7 @@ describe.runIf(has('go'))(
   `syncing from an idle Go peer${needs('go')}`,
   () => {
     let go: GoPeer
-    let ours: PeerProcess
+    let pinswarm: PeerProcess
     let link: Link
     const cids: string[] = []
 
@@ -43,7 +43,7 @@ describe.runIf(has('go'))(
         cids.push(cid)
       }
     }
-    const goIsAsBefore = async (): Promise<void> => {
+    const expectGoUnchanged = async (): Promise<void> => {
       await vi.waitFor(async () => {
         expect(await pinsAt(go)).toEqual(cids.toSorted())
       }, wait)
@@ -52,26 +52,26 @@ describe.runIf(has('go'))(
     }
 
     beforeAll(async () => {
-      const undo: Array<() => Promise<void>> = []
+      const cleanups: Array<() => Promise<void>> = []
       const secret = newSecret()
       const kubo = await startStandIn()
-      undo.push(kubo.stop)
+      cleanups.push(kubo.stop)
       go = await createGoPeer({
         name: 'go',
         secret,
         kuboApiPort: kubo.port,
         env: { CLUSTER_CRDT_REBROADCASTINTERVAL: '10m', CLUSTER_ANNOUNCEMULTIADDRESS: nowhere }
       })
-      undo.push(go.remove, async () => {
+      cleanups.push(go.remove, async () => {
         await go.stop()
       })
       await go.start()
       const [, , , , port, , id = ''] = go.addresses.tcp.split('/')
       link = await Link.open(() => Number(port))
-      undo.push(async () => {
+      cleanups.push(async () => {
         await link.close()
       })
-      ours = await createPeerProcess({
+      pinswarm = await createPeerProcess({
         name: 'ours',
         secret,
         ipfs: kubo.port,
@@ -80,35 +80,35 @@ describe.runIf(has('go'))(
           CLUSTER_PEERADDRESSES: `/ip4/127.0.0.1/tcp/${link.port}/p2p/${id}`
         }
       })
-      undo.push(ours.remove, async () => {
-        await ours.stop()
+      cleanups.push(pinswarm.remove, async () => {
+        await pinswarm.stop()
       })
       return async () => {
-        for (const step of undo.toReversed()) await step()
+        for (const step of cleanups.toReversed()) await step()
       }
     })
 
     test('a joining peer receives all pins within seconds', async () => {
       await pinAtGo(100)
-      await ours.start()
+      await pinswarm.start()
       await vi.waitFor(async () => {
-        expect(await pinsAt(ours)).toEqual(cids.toSorted())
+        expect(await pinsAt(pinswarm)).toEqual(cids.toSorted())
       }, soon)
-      await goIsAsBefore()
+      await expectGoUnchanged()
     })
 
     test('a partitioned peer receives the missed pins soon after it reconnects', async () => {
       link.state = 'cut'
       await vi.waitFor(async () => {
-        expect(await pingsAt(ours)).toHaveLength(1)
+        expect(await pingsAt(pinswarm)).toHaveLength(1)
       }, wait)
       await pinAtGo(10)
-      expect(await pinsAt(ours)).toHaveLength(100)
+      expect(await pinsAt(pinswarm)).toHaveLength(100)
       link.state = 'open'
       await vi.waitFor(async () => {
-        expect(await pinsAt(ours)).toEqual(cids.toSorted())
+        expect(await pinsAt(pinswarm)).toEqual(cids.toSorted())
       }, wait)
-      await goIsAsBefore()
+      await expectGoUnchanged()
     })
   }
 )

@@ -15,9 +15,9 @@ import type { PeerProcess } from '../processes.ts'
 import { createPeerProcess, end, freePort, run } from '../processes.ts'
 
 const [hasNginx, hasCaddy] = [has('nginx'), has('caddy')]
-const login = 'ana:a long password'
+const credentials = 'ana:a long password'
 
-/** The upload size in bytes. A quarter of this size already exceeds every buffer between the client and the peer. */
+/** The upload size in bytes: more than four times the size of any buffer between the client and the peer. */
 const size = 50_000_000
 
 let peer: PeerProcess
@@ -29,7 +29,7 @@ beforeAll(async () => {
     name: 'behind',
     secret: 'ab'.repeat(32),
     ipfs: 'helia',
-    env: { CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: login }
+    env: { CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: credentials }
   })
   await peer.start()
   const { cert, key } = certificate()
@@ -94,9 +94,9 @@ async function nginx (server: string, port: number): Promise<void> {
 }
 
 /** Checks typical ctl operations through the proxy. */
-async function works (port: number, tls: readonly string[] = []): Promise<void> {
+async function checkCtlCommands (port: number, tls: readonly string[] = []): Promise<void> {
   const ctl = async (...args: string[]) =>
-    await run('ipfs-cluster-ctl', ['--host', `/ip4/127.0.0.1/tcp/${port}`, ...tls, '--basic-auth', login, ...args])
+    await run('ipfs-cluster-ctl', ['--host', `/ip4/127.0.0.1/tcp/${port}`, ...tls, '--basic-auth', credentials, ...args])
   const large = await ctl('add', '-Q', join(home, 'large'))
   expect([large.code, large.stderr]).toEqual([0, ''])
   const folder = await ctl('add', '-r', join(home, 'folder'))
@@ -125,7 +125,7 @@ describe.skipIf(!hasNginx)(`behind nginx${needs('nginx')}`, () => {
       ]),
       port
     )
-    await works(port, ['--https', '--no-check-certificate'])
+    await checkCtlCommands(port, ['--https', '--no-check-certificate'])
   }, 120_000)
 
   test('works with the default proxy settings', async () => {
@@ -134,7 +134,7 @@ describe.skipIf(!hasNginx)(`behind nginx${needs('nginx')}`, () => {
       `server { listen 127.0.0.1:${port}; client_max_body_size 0; location / { proxy_pass ${peer.base}; } }`,
       port
     )
-    await works(port, ['--force-http'])
+    await checkCtlCommands(port, ['--force-http'])
   }, 120_000)
 })
 
@@ -156,7 +156,7 @@ async function caddy (changes: ReadonlyArray<readonly [from: string, to: string]
 
 describe.skipIf(!hasCaddy)(`behind Caddy${needs('caddy')}`, () => {
   test('works with the documented configuration', async () => {
-    await works(await caddy(), ['--force-http'])
+    await checkCtlCommands(await caddy(), ['--force-http'])
   }, 120_000)
 
   test('forwards a stream line by line and closes the upstream request when the client disconnects', async () => {

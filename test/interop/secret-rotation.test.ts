@@ -29,37 +29,37 @@ describe.runIf(has('go'))(
         for (const { stop } of ipfs) await stop()
       })
       const [one, other, third] = ipfs
-      if (one === undefined || other === undefined || third === undefined) throw new Error('three of them')
-      const ours = await createPeerProcess({
+      if (one === undefined || other === undefined || third === undefined) throw new Error('expected three mock kubos')
+      const pinswarm = await createPeerProcess({
         name: 'ours',
         secret: next,
         ipfs: one.port,
         env: { CLUSTER_PREVIOUSSECRETS: old }
       })
-      // Shortens the rebroadcast interval. If a Go peer pins before it has joined the pubsub mesh, it announces that
-      // pin only on every second rebroadcast.
+      // Use a short rebroadcast interval. A Go peer that pins before it has joined the pubsub mesh announces that pin
+      // only in every second rebroadcast.
       const env = { CLUSTER_CRDT_REBROADCASTINTERVAL: '5s' }
       const before = await createGoPeer({ name: 'before', secret: old, kuboApiPort: other.port, env })
       const after = await createGoPeer({ name: 'after', secret: next, kuboApiPort: third.port, env })
       onTestFinished(async () => {
-        for (const peer of [before, after, ours]) await peer.stop()
-        for (const peer of [before, after, ours]) await peer.remove()
+        for (const peer of [before, after, pinswarm]) await peer.stop()
+        for (const peer of [before, after, pinswarm]) await peer.remove()
       })
-      await ours.start()
-      const { addresses } = JSON.parse(await textOf(ours.base, '/id')) as { addresses: string[] }
+      await pinswarm.start()
+      const { addresses } = JSON.parse(await textOf(pinswarm.base, '/id')) as { addresses: string[] }
       const address = addresses.find((each) => each.startsWith('/ip4/127.0.0.1/') && !each.includes('/ws/')) ?? ''
       for (const peer of [before, after]) await peer.start(['--bootstrap', address])
 
-      for (const { base } of [before, after, ours]) {
+      for (const { base } of [before, after, pinswarm]) {
         const cid = freshCid()
         await textOf(base, `/pins/${cid}`, 'POST')
         await vi.waitFor(async () => {
-          for (const each of [before, after, ours]) {
+          for (const each of [before, after, pinswarm]) {
             expect(await textOf(each.base, '/allocations?filter=all')).toContain(cid)
           }
         }, wait)
         await vi.waitFor(async () => {
-          const { peer_map: peers } = JSON.parse(await textOf(ours.base, `/pins/${cid}`)) as {
+          const { peer_map: peers } = JSON.parse(await textOf(pinswarm.base, `/pins/${cid}`)) as {
             peer_map: Record<string, { peername: string, status: string }>
           }
           expect(Object.fromEntries(Object.values(peers).map(({ peername, status }) => [peername, status]))).toEqual({
@@ -68,7 +68,7 @@ describe.runIf(has('go'))(
             after: 'pinned'
           })
         }, wait)
-        if (base !== ours.base) continue
+        if (base !== pinswarm.base) continue
         await vi.waitFor(async () => {
           const { peer_map: peers } = JSON.parse(await textOf(before.base, `/pins/${cid}`)) as {
             peer_map: Record<string, { status: string }>
@@ -80,8 +80,8 @@ describe.runIf(has('go'))(
           ])
         }, wait)
       }
-      expect(ours.log()).toContain('uses a previous cluster secret')
-      expect(ours.log()).not.toContain('different cluster secret')
+      expect(pinswarm.log()).toContain('uses a previous cluster secret')
+      expect(pinswarm.log()).not.toContain('different cluster secret')
     })
   }
 )

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { SoakLedger } from './soak/ledger.ts'
 
-const [go, ours] = [{ name: 'go-1', side: 'go' }, { name: 'ours-1', side: 'ours' }] as const
+const [go, pinswarm] = [{ name: 'go-1', side: 'go' }, { name: 'ours-1', side: 'ours' }] as const
 const judge = (
   write: (ledger: SoakLedger) => void,
   ...pins: string[]
@@ -15,9 +15,9 @@ const judge = (
 
 test('requires acknowledged pins to be present and acknowledged unpins to be applied', () => {
   const write = (ledger: SoakLedger): void => {
-    ledger.pinned('kept', ours, 1000)
+    ledger.pinned('kept', pinswarm, 1000)
     ledger.pinned('gone', go, 1000)
-    ledger.unpinned('gone', ours, 2000)
+    ledger.unpinned('gone', pinswarm, 2000)
   }
   expect(judge(write, 'kept')).toEqual({ lost: 0, lostByGo: 0, unknown: 0 })
   expect(judge(write)).toEqual({ lost: 1, lostByGo: 0, unknown: 0 })
@@ -28,7 +28,7 @@ test('requires acknowledged pins to be present and acknowledged unpins to be app
 test('accepts either outcome for a request that got no response', () => {
   const write = (ledger: SoakLedger): void => {
     ledger.pinDoubtful('doubtful')
-    ledger.pinned('perhaps', ours, 1000)
+    ledger.pinned('perhaps', pinswarm, 1000)
     ledger.unpinDoubtful('perhaps')
   }
   for (const pins of [[], ['doubtful'], ['perhaps'], ['doubtful', 'perhaps']]) {
@@ -36,9 +36,9 @@ test('accepts either outcome for a request that got no response', () => {
   }
 })
 
-test('lets a Go peer, but not a pinswarm peer, lose writes that it acknowledged just before being killed', () => {
+test('tolerates lost writes only from a Go peer that was killed right after acknowledging them', () => {
   const write = (ledger: SoakLedger): void => {
-    for (const writer of [go, ours]) {
+    for (const writer of [go, pinswarm]) {
       ledger.pinned(`early ${writer.name}`, writer, 1000)
       ledger.pinned(`late ${writer.name}`, writer, 59_000)
       ledger.killed(writer, 60_000)

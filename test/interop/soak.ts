@@ -28,7 +28,7 @@ const { values } = parseArgs({
     json: { type: 'string' }
   }
 })
-/** Unequal pinsets count as diverged once they have not changed for this many ms. */
+/** Time in ms after which pinsets that differ and no longer change count as diverged. */
 const settleTimeout = 150_000
 /** True once the run has been interrupted. No peer is restarted after that. */
 let ending = false
@@ -61,7 +61,7 @@ async function restart (
     if (ending) return
     const begin = performance.now()
     await member.start()
-    out(`${member.name} is back, ${((performance.now() - begin) / 1000).toFixed(1)} s after it was started (${signal})`)
+    out(`${member.name} restarted in ${((performance.now() - begin) / 1000).toFixed(1)} s after ${signal}`)
     writer.resume()
   }))
 }
@@ -72,12 +72,12 @@ async function report (minute: number, writers: readonly SoakWriter[]): Promise<
     return { name: member.name, ...writer.take(), pins: await sizeAt(member), rss: await residentMib(member.pid()) }
   }))
   for (const { name } of rows.filter(({ rss }) => rss === 0)) {
-    out(`${name} is not running, and was not stopped from here`)
+    out(`${name} exited unexpectedly`)
   }
   out(
     `minute ${minute}: ${rows.reduce((sum, row) => sum + row.acknowledged, 0)} acknowledged | `
       + rows.map(({ name, acknowledged, failed, p99, pins, rss }) =>
-        `${name}: ${acknowledged} ops, ${failed} unanswered, p99 ${Math.round(p99)} ms, ${pins} pins, ${rss} MiB`
+        `${name}: ${acknowledged} ops, ${failed} failed, p99 ${Math.round(p99)} ms, ${pins} pins, ${rss} MiB`
       ).join(' | ')
   )
   if (values.json !== undefined) await appendFile(values.json, JSON.stringify({ minute, rows }) + '\n')
@@ -136,7 +136,7 @@ async function repairGo (members: readonly Member[], { pinsets }: Settled, ledge
     if (member.side !== 'go') continue
     const alone = [...pinset].filter((one) => !right.has(one) && ledger.isDoubtful(one))
     if (alone.length > 0) {
-      out(`${member.name} alone has ${alone.length} pins that it had not acknowledged when it was killed: unpinned`)
+      out(`unpinning ${alone.length} unacknowledged pins that only ${member.name} has since it was killed`)
     }
     for (const one of alone) await member.ctl('pin', 'rm', '--no-status', one)
     const count = differences(right, pinset) - alone.length
@@ -147,9 +147,9 @@ async function repairGo (members: readonly Member[], { pinsets }: Settled, ledge
     const marked = (await member.service('state', 'crdt', 'info')).includes('Dirty: true')
     if (!marked) await member.service('state', 'cleanup', '-f')
     out(
-      `${member.name} differs in ${count} pins after its kills and does nothing about it: ${
-        marked ? 'marked dirty' : 'its state is removed'
-      }, started again`
+      `${member.name} differs in ${count} pins after being killed and does not recover: ${
+        marked ? 'marked dirty' : 'state deleted'
+      }, restarting`
     )
     await member.start()
   }
@@ -165,7 +165,7 @@ async function load (
     writer.start(rate / writers.length)
     writer.resume()
   }
-  const [goPeers, ourPeers] = [
+  const [goPeers, pinswarmPeers] = [
     writers.filter(({ member }) => member.side === 'go'),
     writers.filter(({ member }) => member.side === 'ours')
   ]
@@ -173,9 +173,9 @@ async function load (
   for (let minute = 1; minute <= minutes; minute++) {
     const end = performance.now() + 60_000
     await sleep(15_000)
-    const turn = Math.floor((minute - 1) / 2) % 2
+    const peerIndex = Math.floor((minute - 1) / 2) % 2
     await restart(
-      [goPeers[turn], ourPeers[turn]].flatMap((writer) => writer ?? []),
+      [goPeers[peerIndex], pinswarmPeers[peerIndex]].flatMap((writer) => writer ?? []),
       minute % 2 === 1 ? 'SIGKILL' : 'SIGTERM',
       ledger
     )
@@ -198,20 +198,20 @@ async function soak ({ members }: MixedCluster, minutes: number, rate: number): 
     minutes,
     rate
   )
-  const ours = await settle(members.filter(({ side }) => side === 'ours'))
+  const pinswarm = await settle(members.filter(({ side }) => side === 'ours'))
   out(
-    ours.equal
-      ? `the pinsets of ours are equal ${ours.after.toFixed(1)} s after the load, ${
-        (sinceRestart + ours.after).toFixed(1)
+    pinswarm.equal
+      ? `the pinsets of the pinswarm peers are equal ${pinswarm.after.toFixed(1)} s after the load, ${
+        (sinceRestart + pinswarm.after).toFixed(1)
       } s after the last restart`
-      : 'the pinsets of ours did not become equal'
+      : 'the pinsets of the pinswarm peers did not converge'
   )
   let all = await settle(members)
   if (all.equal) {
     out(
       `all four pinsets are equal: ${all.pinsets[0]?.size ?? 0} pins, ${
-        (ours.after + all.after).toFixed(1)
-      } s after the load, ${(sinceRestart + ours.after + all.after).toFixed(1)} s after the last restart`
+        (pinswarm.after + all.after).toFixed(1)
+      } s after the load, ${(sinceRestart + pinswarm.after + all.after).toFixed(1)} s after the last restart`
     )
   } else {
     await repairGo(members, all, ledger)
@@ -219,16 +219,16 @@ async function soak ({ members }: MixedCluster, minutes: number, rate: number): 
     out(
       all.equal
         ? `all four pinsets are equal: ${all.pinsets[0]?.size ?? 0} pins, ${all.after.toFixed(1)} s later`
-        : `the pinsets did not become equal: ${all.pinsets.map(({ size }) => size).join(', ')}`
+        : `the pinsets did not converge: ${all.pinsets.map(({ size }) => size).join(', ')}`
     )
   }
-  let good = ours.equal && all.equal
+  let good = pinswarm.equal && all.equal
   for (const [i, pinset] of all.pinsets.entries()) {
     const { lost, lostByGo, unknown } = ledger.judge(pinset)
     out(
       `${
         members[i]?.name ?? ''
-      }: ${lost.length} acknowledged operations lost, ${lostByGo} that a killed Go peer had acknowledged just before, ${unknown.length} pins nobody asked for`
+      }: ${lost.length} acknowledged operations lost, ${lostByGo} more lost by a Go peer right before it was killed, ${unknown.length} unexpected pins`
     )
     for (const text of [...lost, ...unknown].slice(0, 20)) out(`  ${text}`)
     if (lost.length + unknown.length > 0) good = false
@@ -246,11 +246,11 @@ async function keepLogs (members: readonly Member[]): Promise<void> {
 
 async function main (): Promise<number> {
   if (!has('go')) {
-    process.stdout.write('skipped: the soak needs the Go cluster programs (GO_CLUSTER_BIN names their folder)\n')
+    process.stdout.write('skipped: the soak test needs the Go IPFS Cluster programs; set GO_CLUSTER_BIN to their folder\n')
     return 0
   }
   const [minutes, rate] = [Number(values.minutes), Number(values.rate)]
-  if (!(minutes > 0) || !(rate > 0)) throw new Error('--minutes and --rate take numbers above 0')
+  if (!(minutes > 0) || !(rate > 0)) throw new Error('--minutes and --rate must be positive numbers')
   const interrupted = new Promise<'interrupted'>((resolve) => {
     for (const signal of ['SIGINT', 'SIGTERM'] as const) {
       process.once(signal, () => {
@@ -270,7 +270,7 @@ async function main (): Promise<number> {
   try {
     const verdict = await Promise.race([soak(cluster, minutes, rate), interrupted])
     if (verdict === 'interrupted') {
-      out('interrupted: the members are stopped')
+      out('interrupted: stopping the peers')
       return 130
     }
     if (!verdict) await keepLogs(cluster.members)

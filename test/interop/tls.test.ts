@@ -59,7 +59,7 @@ describe('TLS', () => {
         CLUSTER_RESTAPI_SSLCERTFILE: join(folder, 'cert.pem'),
         CLUSTER_RESTAPI_SSLKEYFILE: join(folder, 'key.pem'),
         CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'ana:secret',
-        // Overrides the default kubo address of Go, which would point at the developer's own kubo.
+        // Point the Go peer at an unused port, because its default kubo address would reach the developer's own kubo.
         CLUSTER_IPFSHTTP_NODEMULTIADDRESS: `/ip4/127.0.0.1/tcp/${await freePort()}`,
         CLUSTER_IPFSPROXY_LISTENMULTIADDRESS: '/ip4/127.0.0.1/tcp/0',
         CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS: '/ip4/127.0.0.1/tcp/0'
@@ -85,19 +85,19 @@ describe('TLS', () => {
   }, 60_000)
 
   function checkTls (side: Side, at: Side): void {
-    const login = ['--basic-auth', 'ana:secret']
-    for (const flags of [['--https', ...login], ['-s', ...login], login]) {
+    const credentials = ['--basic-auth', 'ana:secret']
+    for (const flags of [['--https', ...credentials], ['-s', ...credentials], credentials]) {
       expect(ctl(side, at, '--no-check-certificate', ...flags, 'version').code, flags.join(' ')).toBe(0)
     }
     expect(ctl(side, at, '--no-check-certificate', '--https', 'version')).toMatchObject({
       code: 2,
       text: expect.stringContaining('Code: 401') as string
     })
-    expect(ctl(side, at, '--https', ...login, 'version')).toMatchObject({
+    expect(ctl(side, at, '--https', ...credentials, 'version')).toMatchObject({
       code: 1,
       text: expect.stringMatching(/certificate/) as string
     })
-    expect(ctl(side, at, '--force-http', ...login, 'version').code).not.toBe(0)
+    expect(ctl(side, at, '--force-http', ...credentials, 'version').code).not.toBe(0)
   }
 
   test('the pinswarm ctl connects to the pinswarm daemon over TLS', () => {

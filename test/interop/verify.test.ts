@@ -42,29 +42,29 @@ async function startKubo (): Promise<
 }
 
 describe.runIf(usable)(`ipfs verify${needs('kubo')}`, () => {
-  test('detects lost content, repairs it from another kubo if possible, and leaves other pins untouched', async () => {
-    const [ours, other] = await Promise.all([startKubo(), startKubo()])
+  test('detects lost content and repairs it if another kubo has the blocks', async () => {
+    const [local, other] = await Promise.all([startKubo(), startKubo()])
     const names = ['whole', 'unpinned', 'collected', 'hollow', 'lost']
     const cids = new Map<string, CID>()
     for (const name of names) {
       const text = `${name} `.repeat(3000)
       cids.set(
         name,
-        CID.parse(await ours.ipfs(['add', '-Q', '--cid-version=1', '--chunker=size-2000', '--pin-name=mine'], text))
+        CID.parse(await local.ipfs(['add', '-Q', '--cid-version=1', '--chunker=size-2000', '--pin-name=mine'], text))
       )
       if (name !== 'lost') await other.ipfs(['add', '-Q', '--cid-version=1', '--chunker=size-2000'], text)
     }
     const cidOf = (name: string): CID => cids.get(name) ?? CID.parse('')
-    for (const name of ['collected', 'lost']) await ours.ipfs(['pin', 'rm', cidOf(name).toString()])
-    await ours.ipfs(['repo', 'gc', '-q'])
-    await ours.ipfs(['pin', 'rm', cidOf('unpinned').toString()])
-    const leaves = (await ours.ipfs(['refs', cidOf('hollow').toString()])).split('\n')
-    for (const leaf of leaves.slice(0, 2)) await rm(await blockFile(ours, CID.parse(leaf)))
+    for (const name of ['collected', 'lost']) await local.ipfs(['pin', 'rm', cidOf(name).toString()])
+    await local.ipfs(['repo', 'gc', '-q'])
+    await local.ipfs(['pin', 'rm', cidOf('unpinned').toString()])
+    const leaves = (await local.ipfs(['refs', cidOf('hollow').toString()])).split('\n')
+    for (const leaf of leaves.slice(0, 2)) await rm(await blockFile(local, CID.parse(leaf)))
 
     const { post, close } = nodeKuboPost()
     onTestFinished(close)
     const connector = new KuboConnector(
-      multiaddr(`/ip4/127.0.0.1/tcp/${ours.apiPort}`),
+      multiaddr(`/ip4/127.0.0.1/tcp/${local.apiPort}`),
       { logger: silentLogger },
       { post, pinTimeout: 3000 }
     )
@@ -101,7 +101,7 @@ describe.runIf(usable)(`ipfs verify${needs('kubo')}`, () => {
     const { Addresses: [address = ''] } = JSON.parse(await other.call('id')) as {
       readonly Addresses: readonly string[]
     }
-    await ours.call(`swarm/connect?arg=${encodeURIComponent(address)}`)
+    await local.call(`swarm/connect?arg=${encodeURIComponent(address)}`)
     expect(await verify({ full: true, repair: true })).toEqual({
       unpinned: { status: 'pinned', missing: undefined, mended: true },
       collected: { status: 'pinned', missing: undefined, mended: true },
@@ -109,14 +109,14 @@ describe.runIf(usable)(`ipfs verify${needs('kubo')}`, () => {
       lost: { status: 'pin_error', missing: undefined, mended: false }
     })
     expect(Object.keys(await verify({ full: true }))).toEqual(['lost'])
-    await ours.ipfs(['repo', 'gc', '-q'])
+    await local.ipfs(['repo', 'gc', '-q'])
     for (const name of names) {
-      expect(await ours.cat(cidOf(name).toString()), name).toEqual(
+      expect(await local.cat(cidOf(name).toString()), name).toEqual(
         name === 'lost' ? undefined : new TextEncoder().encode(`${name} `.repeat(3000))
       )
     }
     // Checks that the repair did not remove and recreate these pins, which would have erased their names in kubo.
-    const held = JSON.parse(await ours.call('pin/ls?type=recursive&names=true')) as {
+    const held = JSON.parse(await local.call('pin/ls?type=recursive&names=true')) as {
       readonly Keys: Readonly<Record<string, { readonly Name?: string }>>
     }
     for (const name of ['whole', 'hollow']) expect(held.Keys[cidOf(name).toString()]?.Name).toBe('mine')

@@ -24,7 +24,7 @@ const range = (count: number): number[] => Array.from({ length: count }, (_, num
 const shortLog = { snapshotInterval: 1000, snapshotThreshold: 2, trailingLogs: 1 }
 
 describe('Raft changes', () => {
-  it('need only a few fsyncs per member when made concurrently, and are visible at once on the peer that made them', async () => {
+  it('concurrent changes share fsyncs, and are immediately visible on the peer that made them', async () => {
     const members = await new MemoryCluster().found(3)
     for (const { storage } of members) storage.syncs = 0
     await put(members[1], ...range(200))
@@ -32,14 +32,14 @@ describe('Raft changes', () => {
     for (const { storage } of members) expect(storage.syncs).toBeLessThanOrEqual(4)
   })
 
-  it('are taken into account when a member that has not applied them yet unpins the CID', async () => {
+  it('a member can unpin a CID whose pin is committed but not yet applied locally', async () => {
     const [, one, other] = await new MemoryCluster().found(3)
     await put(one, 1)
     expect(other.peer.pinCount()).toBe(0)
     expect((await other.peer.unpin(testCid(1))).name).toBe('1')
   })
 
-  it("have their condition checked by the leader, not against a follower's stale pinset", async () => {
+  it("a conditional unpin is checked by the leader, not against a follower's stale pinset", async () => {
     const [leader, follower] = await new MemoryCluster().found(3)
     await put(follower, 1)
     const unlessChanged = await follower.peer.pinGet(testCid(1))
@@ -48,7 +48,7 @@ describe('Raft changes', () => {
     expect(await confirmedNames(leader)).toEqual(['renewed'])
   })
 
-  it("fail with an unknown outcome if the leader loses its majority, are not retried, and appear only in that peer's export", async () => {
+  it('a change fails with an unknown outcome and is not retried if the leader loses its majority', async () => {
     const cluster = new MemoryCluster()
     const [leader, follower] = await cluster.found(3)
     cluster.network.partition([leader.peerId])
@@ -67,7 +67,7 @@ describe('Raft changes', () => {
     expect(await confirmedNames(await leader.start())).toEqual(['3'])
   })
 
-  it('can be made again without waiting for an election timeout when the leader stops gracefully', async () => {
+  it('a leader that stops gracefully hands over leadership before the election timeout', async () => {
     const cluster = new MemoryCluster()
     const [leader, ...others] = await cluster.found(3)
     const begin = cluster.clock.now()
@@ -76,7 +76,7 @@ describe('Raft changes', () => {
     expect(cluster.clock.now() - begin).toBeLessThan(cluster.options.heartbeatTimeout)
   })
 
-  it('that expire or reallocate pins are made only by the leader', async () => {
+  it('only the leader expires and reallocates pins', async () => {
     const cluster = new MemoryCluster(
       {},
       { stateSyncInterval: 2000, monitorPingInterval: 1000, disableRepinning: false }
@@ -100,35 +100,35 @@ describe('Raft changes', () => {
 })
 
 describe('Raft snapshots', () => {
-  it('replace the pinset of a member that was offline, and report only the differences to the hooks', async () => {
+  it('a snapshot replaces the pinset of a member that was offline, and hooks fire only for the differences', async () => {
     const cluster = new MemoryCluster(shortLog)
-    const [leader, follower, away] = await cluster.found(3)
-    await put(away, 1, 2)
-    cluster.network.partition([away.peerId])
+    const [leader, follower, offline] = await cluster.found(3)
+    await put(offline, 1, 2)
+    cluster.network.partition([offline.peerId])
     await leader.consensus.log.delete(testCid(1))
     await put(leader, 3, 4)
     await cluster.until(() => follower.storage.files.has(leader.peer.sync().height))
-    // Stop the leader, which has kept the log entries that the offline member lacks. The next leader has compacted them
-    // and must send a snapshot.
+    // Stop the leader, because it has kept the log entries that the offline member is missing. The next leader has
+    // compacted those entries and must send a snapshot.
     await leader.stop()
-    away.told.length = 0
+    offline.told.length = 0
     cluster.network.heal()
-    expect(await confirmedNames(away)).toEqual(['2', '3', '4'])
-    expect(away.lines.join()).toContain('took the snapshot')
-    expect(away.told).toEqual([`pinned ${testCid(3)} 3`, `pinned ${testCid(4)} 4`, `unpinned ${testCid(1)}`])
+    expect(await confirmedNames(offline)).toEqual(['2', '3', '4'])
+    expect(offline.lines.join()).toContain('took the snapshot')
+    expect(offline.told).toEqual([`pinned ${testCid(3)} 3`, `pinned ${testCid(4)} 4`, `unpinned ${testCid(1)}`])
   })
 
-  it('are not sent to a lagging member if the leader still has the log entries that it lacks', async () => {
+  it('a lagging member receives log entries instead of a snapshot if the leader still has them', async () => {
     const cluster = new MemoryCluster(shortLog)
-    const [leader, , away] = await cluster.found(3)
-    await away.stop()
+    const [leader, , offline] = await cluster.found(3)
+    await offline.stop()
     await put(leader, ...range(20))
     await cluster.until(() => leader.storage.files.has(22))
-    expect(await confirmedNames(await away.start())).toHaveLength(20)
-    expect(away.lines.join()).not.toContain('took the snapshot')
+    expect(await confirmedNames(await offline.start())).toHaveLength(20)
+    expect(offline.lines.join()).not.toContain('took the snapshot')
   })
 
-  it('compact the log, are rewritten when lost, and restore a lost pinset', async () => {
+  it('the log is compacted, and a lost snapshot or pinset is rebuilt', async () => {
     const cluster = new MemoryCluster(shortLog)
     const [first] = await cluster.found(1)
     await put(first, ...range(20))
@@ -143,7 +143,7 @@ describe('Raft snapshots', () => {
 })
 
 describe('Raft membership', () => {
-  it('a peer joins through a follower, and keeps its log when told to join again', async () => {
+  it('a peer joins through a follower, and keeps its log when restarted with the same bootstrap address', async () => {
     const cluster = new MemoryCluster()
     const [leader, follower] = await cluster.found(3)
     await put(leader, 1)
@@ -158,10 +158,10 @@ describe('Raft membership', () => {
 
   it.each([['a leader', 0], ['a follower', 1]] as const)(
     '%s that is removed stops and backs up its data',
-    async (_, place) => {
+    async (_, index) => {
       const cluster = new MemoryCluster()
       const members = await cluster.found(3)
-      const [removed, other] = [members[place], members[2]]
+      const [removed, other] = [members[index], members[2]]
       await other.peer.peerRemove(removed.peerId)
       expect((await removed.consensus.ended).name).toBe('RemovedError')
       expect(other.peer.metrics('ping').map(({ peer }) => String(peer))).not.toContain(String(removed.peerId))
@@ -174,14 +174,14 @@ describe('Raft membership', () => {
   )
 
   it('a member that was removed while offline reports the removal and keeps its data', async () => {
-    const [leader, away] = await new MemoryCluster().found(3)
-    await away.stop()
-    await leader.peer.peerRemove(away.peerId)
+    const [leader, offline] = await new MemoryCluster().found(3)
+    await offline.stop()
+    await leader.peer.peerRemove(offline.peerId)
     await leader.stop()
     await leader.start()
-    expect((await (await away.start()).consensus.ended).message).toContain('removed while it was away')
-    await away.stop()
-    expect(away.storage.backups).toBe(0)
+    expect((await (await offline.start()).consensus.ended).message).toContain('removed while it was away')
+    await offline.stop()
+    expect(offline.storage.backups).toBe(0)
   })
 
   it('with leaveOnShutdown, every member except the last leaves the cluster when it stops', async () => {
@@ -215,7 +215,7 @@ describe('Raft membership', () => {
     expect((await late.consensus.ended).message).toContain('init_peerset must name the same peers everywhere')
   })
 
-  it('a member stops if it was founded with different voters than the leader', async () => {
+  it("a member stops if its initial voter list differs from the leader's", async () => {
     const cluster = new MemoryCluster()
     cluster.network.partition([testPeer(1)])
     const odd = await cluster.add({ initPeerset: testPeers(4) })
@@ -240,7 +240,7 @@ describe('Raft storage faults', () => {
     cluster.network.partition([leader.peerId], [behind.peerId])
     await emptied.start({ initPeerset: testPeers(3) })
     await cluster.clock.sleep(3000)
-    // Together, these two would form a majority that does not have the pin.
+    // The emptied voter and the lagging voter would together form a majority in which no member has the pin.
     cluster.network.partition([leader.peerId])
     await cluster.clock.sleep(10_000)
     expect((await behind.consensus.raftStatus()).leader).toBeUndefined()

@@ -5,22 +5,22 @@ import { Raft } from '../../src/consensus/raft/core/raft.ts'
 import { defaultRaftSettings } from '../../src/consensus/raft/core/settings.ts'
 
 /** Returns member A after five seconds without any messages. */
-function leftAlone (state: DurableState): Raft<null> {
+function afterIsolation (state: DurableState): Raft<null> {
   const raft = new Raft<null>({ self: 'A', state, applied: 0, settings: defaultRaftSettings, random: () => 0.5 })
   for (let now = 0; now < 5000; now += 50) raft.tick(now)
   return raft
 }
 
 it('follows the leader that it voted for, even if that leader joined while it was offline', () => {
-  const raft = leftAlone(foundingState(['A', 'B']))
+  const raft = afterIsolation(foundingState(['A', 'B']))
   raft.receive('C', { kind: 'vote', term: 3, last: { index: 9, term: 2 }, isTransfer: false }, null)
   raft.receive('C', { kind: 'append', term: 3, previous: origin, entries: [], commit: 0 }, null)
   expect(raft.leader).toBe('C')
 })
 
-it('starts an election after a restart if the entry that removes it is uncommitted and only in its own log', () => {
+it('a restarted member starts an election if its own removal is in its log but uncommitted', () => {
   const founded = foundingState(['A', 'B'])
   const removal: Entry = { index: 2, term: 2, kind: 'configuration', voters: ['B'] }
-  const raft = leftAlone({ ...founded, term: 2, lastIndex: 2, entries: [...founded.entries, removal] })
+  const raft = afterIsolation({ ...founded, term: 2, lastIndex: 2, entries: [...founded.entries, removal] })
   expect(raft.role).toBe('candidate')
 })

@@ -92,7 +92,7 @@ it('round-trips arbitrary append requests', () => {
   )
   fc.assert(
     fc.property(number, number, number, fc.array(content), (index, term, commit, contents) => {
-      const entries = contents.map((each, place) => ({ index: index + place + 1, term, ...each }))
+      const entries = contents.map((each, offset) => ({ index: index + offset + 1, term, ...each }))
       const frame = { kind: 'append', term, previous: { index, term }, entries, commit } as const
       expect(read(encodeRequest(self, frame))).toEqual(frame)
     }),

@@ -10,10 +10,10 @@ import { faults, type RaftProcess, type RaftProcesses } from './processes.ts'
 
 const clients = 12
 /**
- * Number of CIDs in use at a time (`busyCids`), and number of operations after which new CIDs are used (`turn`). The
- * history of each CID is checked separately.
+ * The clients use `busyCids` CIDs at a time, and switch to new CIDs every `rotation` operations. The history of each
+ * CID is checked separately.
  */
-const [busyCids, turn] = [4, 400]
+const [busyCids, rotation] = [4, 400]
 /** Client request timeout in ms. */
 const requestTimeout = 2500
 
@@ -52,19 +52,19 @@ async function perform (
   isConfirmed: boolean
 ): Promise<Seen> {
   const signal = AbortSignal.timeout(requestTimeout)
-  const ask = async (method: string, path: string): Promise<string | undefined> => {
+  const request = async (method: string, path: string): Promise<string | undefined> => {
     const response = await fetch(base + path, { method, signal })
     const text = await response.text()
     if (!response.ok && response.status !== 404) throw new Error(text)
     return response.ok ? text : undefined
   }
   if (value !== undefined) {
-    const answer = await ask(value === '' ? 'DELETE' : 'POST', `/pins/${cid}?name=${value}`)
+    const body = await request(value === '' ? 'DELETE' : 'POST', `/pins/${cid}?name=${value}`)
     // An unpin that finds no pin counts as a read of the empty value.
-    return { kind: answer === undefined ? 'read' : 'write', value }
+    return { kind: body === undefined ? 'read' : 'write', value }
   }
-  if (isConfirmed) await ask('GET', '/raft/barrier')
-  const pin = await ask('GET', `/allocations/${cid}`)
+  if (isConfirmed) await request('GET', '/raft/barrier')
+  const pin = await request('GET', `/allocations/${cid}`)
   return { kind: 'read', value: pin === undefined ? '' : (JSON.parse(pin) as { name: string }).name }
 }
 
@@ -76,11 +76,11 @@ export async function checkHistory (cluster: RaftProcesses, options: HistoryOpti
   let serial = 0
   let isOver = false
 
-  const client = async (_: unknown, place: number): Promise<void> => {
+  const client = async (_: unknown, index: number): Promise<void> => {
     // Each client sticks to one member, so that both sides of a partition receive requests.
-    const member = cluster.members[place % cluster.members.length] as RaftProcess
+    const member = cluster.members[index % cluster.members.length] as RaftProcess
     while (!isOver) {
-      const number = Math.floor(++serial / turn) * busyCids + Math.floor(random() * busyCids)
+      const number = Math.floor(++serial / rotation) * busyCids + Math.floor(random() * busyCids)
       const history = histories.get(number) ?? []
       histories.set(number, history)
       const value = random() < 0.5 ? undefined : random() < 0.15 ? '' : `v${serial}`
@@ -106,7 +106,7 @@ export async function checkHistory (cluster: RaftProcesses, options: HistoryOpti
       const fault = faults[counts.faults++ % faults.length] ?? 'kill'
       const leader = await cluster.leader()
       const victim = random() < 0.7 ? leader : anyMember()
-      options.say(`${counts.answered} answered; ${fault}: ${victim === leader ? 'the leader' : 'a follower'}`)
+      options.say(`${counts.answered} operations completed; ${fault}: ${victim === leader ? 'the leader' : 'a follower'}`)
       await cluster.harm(victim, fault, 1500 + 1500 * random())
       await sleep(800)
     }

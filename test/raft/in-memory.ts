@@ -90,7 +90,7 @@ export interface WrappedTransport {
 export class MemoryMember {
   readonly peerId: PeerId
   readonly transport: Transport
-  /** The recorded hook calls and log lines. */
+  /** The recorded pinset events, each as `pinned CID NAME` or `unpinned CID`. */
   readonly told: string[] = []
   readonly lines: string[] = []
   storage = new MemoryStorage()
@@ -189,7 +189,7 @@ export class MemoryCluster {
   /** Waits for a condition. Throws after five minutes of simulated time. */
   async until (holds: () => boolean | Promise<boolean>): Promise<void> {
     for (const end = this.clock.now() + 300_000; !await holds(); await this.clock.sleep(25)) {
-      if (this.clock.now() > end) throw new Error(`it does not come true: ${holds.toString()}`)
+      if (this.clock.now() > end) throw new Error(`timed out waiting for the condition: ${holds.toString()}`)
     }
   }
 }

@@ -23,13 +23,13 @@ export function isLinearizable (history: readonly Operation[]): boolean {
   const open = [{ left: [...operations.keys()], value: '' }]
   for (let state = open.pop(); state !== undefined; state = open.pop()) {
     const { left, value } = state
-    const firstEnd = Math.min(...left.map((place) => (operations[place] as Operation).end))
+    const firstEnd = Math.min(...left.map((index) => (operations[index] as Operation).end))
     if (firstEnd === Infinity) return true
-    for (const place of left) {
-      const next = operations[place] as Operation
+    for (const index of left) {
+      const next = operations[index] as Operation
       if (next.begin > firstEnd) break
       if (next.kind === 'read' && next.value !== value) continue
-      const after = { left: left.filter((other) => other !== place), value: next.value }
+      const after = { left: left.filter((other) => other !== index), value: next.value }
       const name = `${after.left.join()} ${after.value}`
       if (!seen.has(name)) open.push(after)
       seen.add(name)

@@ -5,10 +5,10 @@ import { RaftProcesses } from './processes.ts'
 
 const usage = `npm run raft:linearize -- [--operations 30000] [--peers 3] [--seed 1] [--local-reads]
 
-Twelve clients pin, unpin and read at all peers of a Raft cluster. Meanwhile peers are killed, paused and cut off.
-Then the history of each CID is checked. With --local-reads no read is confirmed, and the check must fail.`
+Twelve clients pin, unpin and read on all peers of a Raft cluster while peers are killed, paused and partitioned.
+The history of each CID is then checked for linearizability. With --local-reads, reads are not confirmed with the leader, and the check must fail.`
 
-const say = (line: string): boolean => process.stdout.write(`${line}\n`)
+const print = (line: string): boolean => process.stdout.write(`${line}\n`)
 const { values } = parseArgs({
   options: {
     operations: { type: 'string', default: '30000' },
@@ -20,7 +20,7 @@ const { values } = parseArgs({
 })
 const [operations, peers, seed] = [Number(values.operations), Number(values.peers), Number(values.seed)]
 if (values.help || ![operations, peers, seed].every((number) => Number.isSafeInteger(number) && number > 0)) {
-  say(usage)
+  print(usage)
   process.exit(values.help ? 0 : 1)
 }
 
@@ -33,14 +33,14 @@ const cluster = new RaftProcesses({
 process.once('SIGINT', () => void cluster.close().finally(() => process.exit(130)))
 try {
   await cluster.found(Array.from({ length: peers }, () => 'ours'), { canPart: true })
-  const verdict = await checkHistory(cluster, { operations, seed, say, faults: 4, isConfirmed: !values['local-reads'] })
+  const verdict = await checkHistory(cluster, { operations, seed, say: print, faults: 4, isConfirmed: !values['local-reads'] })
   const { answered, reads, open, faults, wrong } = verdict
-  if (wrong.length > 0) say(JSON.stringify(wrong[0]))
-  say(`${answered} operations answered (${reads} reads), ${open} writes left open, ${faults} faults`)
-  say(wrong.length === 0 ? 'linearizable' : `NOT linearizable: the histories of ${wrong.length} CIDs`)
+  if (wrong.length > 0) print(JSON.stringify(wrong[0]))
+  print(`${answered} operations completed (${reads} reads), ${open} writes with unknown outcome, ${faults} faults`)
+  print(wrong.length === 0 ? 'linearizable' : `NOT linearizable: the histories of ${wrong.length} CIDs`)
   process.exitCode = wrong.length === 0 ? 0 : 1
 } catch (error) {
-  say(cluster.logs())
+  print(cluster.logs())
   throw error
 } finally {
   await cluster.close()

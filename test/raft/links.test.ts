@@ -1,4 +1,4 @@
-/** Raft on imperfect networks: peers that need addresses to dial, and slow uplinks. */
+/** Tests Raft on networks where peers can be dialed only at known addresses, and on slow uplinks. */
 import type { PeerId } from '@libp2p/interface'
 import { describe, expect, it } from 'vitest'
 import { Mutex } from '../../src/async/mutex.ts'
@@ -106,7 +106,7 @@ describe('on a slow uplink', () => {
     expect(leader.lines.filter((line) => line.includes('does not take part'))).toEqual([])
   })
 
-  it('snapshot progress counts as a heartbeat while real heartbeats are blocked', async () => {
+  it('snapshot data counts as a heartbeat while the transfer delays the heartbeat messages', async () => {
     const cluster = new MemoryCluster(shortLog)
     let bulkAt = -Infinity
     const throttle = throttled(cluster.clock, 300, (bytes) => {

@@ -1,4 +1,4 @@
-/** Procedures around the Raft algorithm: restarts with `--bootstrap`, imports, removals and recovery. */
+/** Tests Raft administration: restarts with `--bootstrap`, state imports, peer removal and recovery. */
 import { describe, expect, it } from 'vitest'
 import { createApi } from '../../src/api/api.ts'
 import { ClusterClient, localTransport } from '../../src/api/client.ts'
@@ -34,7 +34,7 @@ async function loseFounder ({ members }: MemoryCluster): Promise<void> {
 }
 
 describe('--bootstrap', () => {
-  it('keeps the logs of the voters when the founder has lost its data, and the founder rejoins', async () => {
+  it('healthy voters keep their logs if the bootstrap peer has lost its data, and that peer rejoins', async () => {
     const cluster = new MemoryCluster()
     const [founder, ...healthy] = await grow(cluster, 3)
     await loseFounder(cluster)
@@ -81,15 +81,15 @@ describe('--bootstrap', () => {
 
   it('rejoins after a majority of the voters has confirmed the removal', async () => {
     const cluster = new MemoryCluster()
-    const [founder, away] = await grow(cluster, 3)
-    await away.stop()
-    await founder.peer.peerRemove(away.peerId)
+    const [founder, offline] = await grow(cluster, 3)
+    await offline.stop()
+    await founder.peer.peerRemove(offline.peerId)
     await cluster.clock.sleep(3000)
-    await (await away.start({ joinThrough: founder.addresses })).peer.ready()
-    expect([await votersOf(founder), away.storage.backups]).toEqual([3, 1])
+    await (await offline.start({ joinThrough: founder.addresses })).peer.ready()
+    expect([await votersOf(founder), offline.storage.backups]).toEqual([3, 1])
   })
 
-  it('moves the only peer of a cluster to another cluster only if that peer has never had a pin', async () => {
+  it('a single-peer cluster joins another cluster only if it has never had a pin', async () => {
     const cluster = new MemoryCluster()
     const [[target], [unused], [used]] = [await cluster.found(1), await cluster.found(1), await cluster.found(1)]
     await put(used, 1)
@@ -130,7 +130,7 @@ describe('state import', () => {
   const outcomeOf = async (member: MemoryMember): Promise<string | undefined> =>
     (await Promise.race([(await member.start()).peer.ready(), member.consensus.ended]))?.message
 
-  it('stops a voter if only that voter ran the import', async () => {
+  it('a voter stops if it imported a state that the other voters did not import', async () => {
     const members = await new MemoryCluster().found(3)
     await put(members[0], 1)
     await importAt(members[1], members, 7, 8)
@@ -213,7 +213,7 @@ describe('without a leader', () => {
   })
 
   it.each([false, true])(
-    'a peer reports that the missing leader, not IPFS, is why it cannot pin (restarted: %s)',
+    'pin and add errors name the missing leader as the cause, not IPFS (restarted: %s)',
     async (isRestarted) => {
       const cluster = new MemoryCluster({}, { replicationFactorMin: 2, replicationFactorMax: 2 })
       const [alone, ...lost] = await cluster.found(3)

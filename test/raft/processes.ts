@@ -11,7 +11,7 @@ import { output, type Side } from '../interop/members.ts'
 import { type Counterpart, createGoPeer, newSecret } from '../interop/programs.ts'
 import { createPeerProcess, freePort } from '../processes.ts'
 
-export interface RaftProcess extends Counterpart, Place {
+export interface RaftProcess extends Counterpart, Endpoint {
   readonly side: Side
   readonly folder: string
   readonly base: string
@@ -23,36 +23,34 @@ export interface RaftProcess extends Counterpart, Place {
   readonly service: (...args: string[]) => Promise<string>
 }
 
-interface Place {
+interface Endpoint {
   readonly id: string
   readonly key: string
   readonly port: number
 }
 
-async function newPlace (): Promise<Place> {
+async function newEndpoint (): Promise<Endpoint> {
   const { peerId, privateKey } = await createIdentity()
   return { id: peerId.toString(), key: base64pad.baseEncode(privateKeyToProtobuf(privateKey)), port: await freePort() }
 }
 
 const local = (port: number): string => `/ip4/127.0.0.1/tcp/${port}`
 
-/**
- * Polls until the function returns something other than false or undefined without throwing, and returns that value.
- */
+/** Polls `check` until it returns a value other than false or undefined, and returns that value. Errors are retried. */
 export async function eventually<T> (
-  look: () => Promise<T | false | undefined> | T | false | undefined,
-  patience = 120_000
+  check: () => Promise<T | false | undefined> | T | false | undefined,
+  timeout = 120_000
 ): Promise<T> {
   let cause: unknown
-  for (const end = performance.now() + patience; performance.now() < end; await sleep(25)) {
+  for (const end = performance.now() + timeout; performance.now() < end; await sleep(25)) {
     try {
-      const value = await look()
+      const value = await check()
       if (value !== false && value !== undefined) return value
     } catch (error) {
       cause = error
     }
   }
-  throw new Error(`it does not come true: ${look.toString()}`, { cause })
+  throw new Error(`timed out waiting for the condition: ${check.toString()}`, { cause })
 }
 
 export const raftOf = async ({ base }: Pick<RaftProcess, 'base'>): Promise<RaftJson> =>
@@ -75,28 +73,31 @@ export class RaftProcesses {
     this.#env = env
   }
 
-  /** Founds a cluster with all peers. With `canPart`, they connect only through links that `partition` can cut. */
+  /**
+   * Starts a new cluster with one peer per entry of `sides`. With `canPart`, the peers connect only through proxy links
+   * that `partition` can cut.
+   */
   async found (sides: readonly Side[], { canPart = false } = {}): Promise<void> {
-    const places = await Promise.all(sides.map(async (side) => ({ side, ...await newPlace() })))
-    for (const place of places) {
+    const endpoints = await Promise.all(sides.map(async (side) => ({ side, ...await newEndpoint() })))
+    for (const endpoint of endpoints) {
       const addresses = []
-      for (const other of places.filter((each) => each !== place)) {
+      for (const other of endpoints.filter((each) => each !== endpoint)) {
         const link = canPart ? await Link.open(() => other.port) : undefined
-        if (link !== undefined) this.#links.push({ link, ends: [place.id, other.id] })
+        if (link !== undefined) this.#links.push({ link, ends: [endpoint.id, other.id] })
         addresses.push(`${local(link?.port ?? other.port)}/p2p/${other.id}`)
       }
-      await this.create(place.side, {
-        CLUSTER_RAFT_INITPEERSET: places.map(({ id }) => id).join(),
+      await this.create(endpoint.side, {
+        CLUSTER_RAFT_INITPEERSET: endpoints.map(({ id }) => id).join(),
         CLUSTER_PEERADDRESSES: addresses.join(),
         ...canPart ? { CLUSTER_ANNOUNCEMULTIADDRESS: local(await freePort()), CLUSTER_ENABLERELAYHOP: 'false' } : {}
-      }, place)
+      }, endpoint)
     }
     await Promise.all(this.members.map(async (member) => await startReady(member)))
   }
 
   /** Creates a peer without starting it. */
-  async create (side: Side, more: NodeJS.ProcessEnv = {}, place?: Place): Promise<RaftProcess> {
-    const { id, key, port } = place ?? await newPlace()
+  async create (side: Side, more: NodeJS.ProcessEnv = {}, endpoint?: Endpoint): Promise<RaftProcess> {
+    const { id, key, port } = endpoint ?? await newEndpoint()
     const ipfs = await startStandIn()
     const env = {
       ...this.#env,
@@ -126,9 +127,9 @@ export class RaftProcesses {
 
   /** Returns the leader as seen by the first pinswarm member. */
   async leader (): Promise<RaftProcess> {
-    const ours = this.members.find(({ side }) => side === 'ours') as RaftProcess
+    const pinswarm = this.members.find(({ side }) => side === 'ours') as RaftProcess
     return await eventually(async () => {
-      const { leader } = await raftOf(ours)
+      const { leader } = await raftOf(pinswarm)
       return this.members.find(({ id }) => id === leader)
     })
   }

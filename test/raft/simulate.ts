@@ -6,14 +6,14 @@ import { runSeed, seedTime, type Tally } from './simulator/scenario.ts'
 
 const usage = `npm run raft:simulate -- [--seeds N] [--from SEED] [--planted]
 
-Runs the Raft core on five simulated machines with a faulty network, disks and clocks, a minute for each seed.
+Runs the Raft core on five simulated machines with a faulty network, disks and clocks, for one simulated minute per seed.
 The safety properties are checked after every step. The same seed gives the same run.
 
-  --seeds N    how many (default 10000)
-  --from SEED  the first one (default 1)
-  --planted    put ten known mistakes into the core, one at a time, and say after how many seeds each is found`
+  --seeds N    number of seeds (default 10000)
+  --from SEED  first seed (default 1)
+  --planted    inject ten known bugs into the core, one at a time, and report how many seeds it takes to find each`
 
-const say = (line: string): boolean => process.stdout.write(`${line}\n`)
+const print = (line: string): boolean => process.stdout.write(`${line}\n`)
 
 function simulate (from: number, seeds: number): boolean {
   const begin = process.cpuUsage()
@@ -25,14 +25,14 @@ function simulate (from: number, seeds: number): boolean {
       for (const [name, count] of Object.entries(tally)) sums.set(name, (sums.get(name) ?? 0) + count)
     } catch (error) {
       failed++
-      say(`seed ${seed}: ${errorText(error)}; again: npm run raft:simulate -- --from ${seed} --seeds 1`)
+      print(`seed ${seed}: ${errorText(error)}; to reproduce: npm run raft:simulate -- --from ${seed} --seeds 1`)
     }
-    if ((seed - from + 1) % 1000 === 0) say(`seeds ${from} to ${seed}: ${failed} failed`)
+    if ((seed - from + 1) % 1000 === 0) print(`seeds ${from} to ${seed}: ${failed} failed`)
   }
   const { user, system } = process.cpuUsage(begin)
-  say(Array.from(sums, ([name, sum]) => `${sum} ${name}`).join(', '))
-  say(`${Math.round(seeds * seedTime * 1000 / (user + system))} times faster than real time on one core`)
-  say(`${seeds - failed} seeds passed, ${failed} failed`)
+  print(Array.from(sums, ([name, sum]) => `${sum} ${name}`).join(', '))
+  print(`${Math.round(seeds * seedTime * 1000 / (user + system))} times faster than real time on one core`)
+  print(`${seeds - failed} seeds passed, ${failed} failed`)
   return failed === 0
 }
 
@@ -41,9 +41,9 @@ async function findPlanted (seeds: number): Promise<boolean> {
   for (const bug of plantedBugs) {
     const found = await findBug(bug, seeds)
     if (found !== undefined) count++
-    say(`${bug.name}: ${found === undefined ? 'NOT FOUND' : `found after ${found.seed} seeds (${found.what})`}`)
+    print(`${bug.name}: ${found === undefined ? 'NOT FOUND' : `found after ${found.seed} seeds (${found.what})`}`)
   }
-  say(`${count} of ${plantedBugs.length} found`)
+  print(`${count} of ${plantedBugs.length} found`)
   return count === plantedBugs.length
 }
 
@@ -57,6 +57,6 @@ const { values } = parseArgs({
 })
 const [from, seeds] = [Number(values.from), Number(values.seeds)]
 if (values.help || ![from, seeds].every((number) => Number.isSafeInteger(number) && number > 0)) {
-  say(usage)
+  print(usage)
   process.exitCode = values.help ? 0 : 1
 } else if (!(values.planted ? await findPlanted(seeds) : simulate(from, seeds))) process.exitCode = 1

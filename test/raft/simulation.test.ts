@@ -5,11 +5,11 @@ it(
   'the Raft core keeps its safety properties and recovers from faults in 300 simulated runs',
   { timeout: 300_000 },
   () => {
-    const tallies = Array.from({ length: 300 }, (_, place) => {
+    const tallies = Array.from({ length: 300 }, (_, index) => {
       try {
-        return runSeed(place + 1)
+        return runSeed(index + 1)
       } catch (cause) {
-        throw new Error(`npm run raft:simulate -- --from ${place + 1} --seeds 1`, { cause })
+        throw new Error(`npm run raft:simulate -- --from ${index + 1} --seeds 1`, { cause })
       }
     })
     // Check for activity, because a simulation in which nothing happens would also pass.

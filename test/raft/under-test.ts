@@ -18,7 +18,7 @@ export function openProcesses (env: NodeJS.ProcessEnv = {}): RaftProcesses {
   return cluster
 }
 
-/** Pins a new CID, with retries, because a leader may lose its lease on a busy machine. */
+/** Pins a new CID. Retries on failure, because a leader may lose its lease on a busy machine. */
 export async function pinAt ({ base }: Pick<RaftProcess, 'base'>, query = ''): Promise<string> {
   const cid = freshCid()
   return await eventually(async () => await pinOnce(base, cid, query))

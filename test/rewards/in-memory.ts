@@ -1,4 +1,7 @@
-/** A rewards community of complete peers in one process, with a simulated network, storage and clock. */
+/**
+ * Runs a rewards community (a payer, auditors and storage peers) in one process, with a simulated network, storage and
+ * clock.
+ */
 import type { PrivateKey } from '@libp2p/interface'
 import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr } from '@multiformats/multiaddr'
@@ -49,7 +52,10 @@ export class MemoryCommunity {
   readonly clock = new ManualClock()
   readonly network = createMemoryNetwork({ clock: this.clock })
   readonly lines: string[] = []
-  /** The contents of the payer's terms file. One byte earns one millionth of a unit per epoch. */
+  /**
+   * The reward terms that the payer publishes. At the default rate, one stored byte earns one millionth of a unit per
+   * epoch.
+   */
   terms!: Terms
   readonly #members = new Map<string, Member>()
   readonly #transports = new Map<string, Transport>()
@@ -166,7 +172,7 @@ export class MemoryCommunity {
     return this.member(name)
   }
 
-  /** Starts a peer and admits it for rewards directly, without waiting for the peer to send a claim. */
+  /** Starts a peer and makes it eligible for rewards directly, without waiting for it to apply with a claim. */
   async admit (name: string, settings: MemberSettings = {}): Promise<Member> {
     const member = await this.join(name, settings)
     await this.payer.admit(member.id, settings.payTo ?? `test:${name.replaceAll(/\W/g, '')}`)

@@ -126,8 +126,8 @@ export async function startCommunity (
       ...terms
     }
     await writeAtomic(join(payer.folder, 'rewards.json'), JSON.stringify(file), 0o644)
-    for (const [place, { name }] of owners.entries()) {
-      await eventually(async () => await rewardsAt(payer).admit(cluster.member(name).id, `test:${place}`))
+    for (const [index, { name }] of owners.entries()) {
+      await eventually(async () => await rewardsAt(payer).admit(cluster.member(name).id, `test:${index}`))
     }
     return { ...cluster, size }
   } catch (error) {
@@ -139,7 +139,7 @@ export async function startCommunity (
 /** Waits until the next full epoch has ended and its result has enough signatures. */
 export async function nextEpoch (at: Member): Promise<EpochJson> {
   const { now } = await rewardsAt(at).overview()
-  if (now === null) throw new Error('there is no policy')
+  if (now === null) throw new Error('the payer has not published a policy')
   await sleep(now.ends + now.terms.slots * now.terms.slotSeconds * 1000 - Date.now())
   return await eventually(async () => {
     const closed = await rewardsAt(at).epoch(now.epoch + 1)

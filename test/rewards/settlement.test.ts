@@ -26,7 +26,7 @@ it.each(golden.vectors)('vector: $name', ({ input, expected }) => {
 })
 
 describe('epoch settlement', () => {
-  it('produces the same report for any record order, and no report while an input record is missing', () => {
+  it('produces the same report for any record order, once all input records have arrived', () => {
     fc.assert(
       fc.property(fc.shuffledSubarray(records), (arrived) => {
         const isWhole = [policy, ...claims, ...days, close].every((record) => arrived.includes(record))
@@ -71,7 +71,7 @@ describe('epoch settlement', () => {
   })
 })
 
-it('the ledger rejects invalid records using only their key and value, and gives the reason', async () => {
+it('the ledger rejects each kind of invalid record with a specific reason', async () => {
   const of = async (record: LedgerRecord, bytes = record.bytes): Promise<unknown> =>
     await refusalOf(community, keyOf(record), bytes)
   const { type, body, signer, sig } = policy

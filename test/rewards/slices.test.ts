@@ -18,13 +18,13 @@ function treeHash (pieces: readonly Uint8Array[]): Uint8Array {
 it('builds an RFC 6962 Merkle tree, and proves each piece by reading one block', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(fc.integer({ min: 8, max: 9000 }), { minLength: 1, maxLength: 12 }), async (sizes) => {
-      const leaves = sizes.flatMap((size, place) => leavesOf(String(place), 1, size))
+      const leaves = sizes.flatMap((size, position) => leavesOf(String(position), 1, size))
       const { root, size } = contentOf([...leaves, ...leaves])
       const [pin, blocks] = [root.cid.toString(), [root, ...leaves]]
       const pieces = blocks.flatMap(({ bytes }) =>
         Array.from(
           { length: Math.ceil(bytes.length / 1024) },
-          (_, place) => bytes.slice(place * 1024, (place + 1) * 1024)
+          (_, position) => bytes.slice(position * 1024, (position + 1) * 1024)
         )
       )
       let reads = 0

@@ -23,7 +23,7 @@ export const blockOf = (bytes: Uint8Array, code: number = raw.code): Block => ({
 })
 
 export const leavesOf = (name: string, count = 100, size = 4096): readonly Block[] =>
-  Array.from({ length: count }, (_, place) => blockOf(new TextEncoder().encode(''.padEnd(size, `${name} ${place} `))))
+  Array.from({ length: count }, (_, index) => blockOf(new TextEncoder().encode(''.padEnd(size, `${name} ${index} `))))
 
 export interface Content {
   readonly root: Block
@@ -57,11 +57,11 @@ export async function signedEpoch (count: number, terms: Partial<Terms> = {}) {
   }
   const policy = await sign('policy', { ...readTerms(given, community.payer), version: 1, fromEpoch: 0 })
   const peers = await Promise.all(
-    Array.from({ length: count }, async (_, place) => idOfKey(await keyNamed(`peer ${place}`)))
+    Array.from({ length: count }, async (_, index) => idOfKey(await keyNamed(`peer ${index}`)))
   )
   const claims = await Promise.all(
-    peers.map(async (peer, place) =>
-      await sign('admission', { peer, operator: `eth:0x${String(place).padStart(40, '0')}`, seq: 1, fromEpoch: 1 })
+    peers.map(async (peer, index) =>
+      await sign('admission', { peer, operator: `eth:0x${String(index).padStart(40, '0')}`, seq: 1, fromEpoch: 1 })
     )
   )
   const rows: Body<'day'>['rows'] = Object.fromEntries(peers.map((peer) => [peer, [32 * 2 ** 40, 32, 0, 0, 0]]))

@@ -62,20 +62,20 @@ export const api: OwnRow = {
   name: 'api',
   measureOwn: async ({ kind, note, say, open, pins: wanted }) => {
     const pins = Math.min(wanted, maxPins)
-    const record = (rate: FigureName, p99: FigureName, measured: Rate): void => {
+    const noteRate = (rate: FigureName, p99: FigureName, measured: Rate): void => {
       note(rate, measured.perSecond)
       note(p99, measured.p99)
     }
     await withServer(open(kind.controlled ? { role: 'api' } : {}), async ({ base, control }) => {
       const run = await pinRun(base, pins, clients, { standIn: control?.standIn, progress: say })
-      record('apiPin', 'apiPinP99', { perSecond: run.acceptedPerSecond, p99: run.p99 })
+      noteRate('apiPin', 'apiPinP99', { perSecond: run.acceptedPerSecond, p99: run.p99 })
       const { body } = await call(base, 'GET', '/allocations?filter=all')
       const cids = Array.from(body.matchAll(/"cid":"(\w+)"/g), ([, cid]) => cid ?? '')
       if (cids.length === 0) throw new Error(`${base} lists no CIDs`)
-      record('apiGet', 'apiGetP99', await singles(base, cids.map((cid) => `/allocations/${cid}`)))
-      record('apiStatus', 'apiStatusP99', await singles(base, cids.map((cid) => `/pins/${cid}`)))
-      record('apiList', 'apiListP99', await listings(base, '/allocations?filter=all', pins))
-      record('apiLocal', 'apiLocalP99', await listings(base, '/pins?local=true', pins))
+      noteRate('apiGet', 'apiGetP99', await singles(base, cids.map((cid) => `/allocations/${cid}`)))
+      noteRate('apiStatus', 'apiStatusP99', await singles(base, cids.map((cid) => `/pins/${cid}`)))
+      noteRate('apiList', 'apiListP99', await listings(base, '/allocations?filter=all', pins))
+      noteRate('apiLocal', 'apiLocalP99', await listings(base, '/pins?local=true', pins))
     })
   }
 }

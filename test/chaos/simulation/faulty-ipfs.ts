@@ -58,6 +58,6 @@ export class FaultyIpfs extends MemoryConnector {
   async #injectFault (options: AbortOptions): Promise<void> {
     if (this.#fault === 'hangs') await this.#faultChanged.promise
     else if (this.#fault === 'slow') await this.#clock.sleep(2_000 * this.#random(), options)
-    else if (this.#fault === 'fails') throw new Error('the stand-in fails')
+    else if (this.#fault === 'fails') throw new Error('simulated IPFS failure')
   }
 }

@@ -40,7 +40,10 @@ export class Disk {
   get mark (): number {
     return this.#writes
   }
-  /** True if a power loss dropped completed writes. Other peers may then refer to blocks that no peer has. */
+  /**
+   * True if a power loss dropped completed writes. The deltas of other peers may then link to blocks that no longer
+   * exist.
+   */
   get hasLostWrites (): boolean {
     return this.#hasLostWrites
   }
@@ -56,7 +59,7 @@ export class Disk {
     try {
       if (this.writeTime > 0) await this.#clock.sleep(this.writeTime * this.#random())
       await life.pass()
-      if (this.full) throw new StoreError('full', 'no room to write (ENOSPC)')
+      if (this.full) throw new StoreError('full', 'no space left on device (ENOSPC)')
       await this.#apply(write)
       if (sync) this.#flush(this.#unsynced.length)
     } finally {

@@ -21,7 +21,7 @@ export class FragileTransport implements Transport, AddressBook {
   readonly #inner: Transport
   readonly #life: Life
   readonly #known = new Map<string, KnownPeer>()
-  readonly #undo = new Set<() => void>()
+  readonly #cleanups = new Set<() => void>()
   readonly #protocols = new Set<string>()
 
   constructor (inner: Transport, life: Life) {
@@ -33,8 +33,8 @@ export class FragileTransport implements Transport, AddressBook {
         await inner.pubsub.publish(topic, data)
       },
       subscribe: (topic, handler, validate) =>
-        this.#undoing(inner.pubsub.subscribe(topic, (message) => {
-          this.#later(() => {
+        this.#trackCleanup(inner.pubsub.subscribe(topic, (message) => {
+          this.#whenRunning(() => {
             handler(message)
           })
         }, (message) => !life.isDead && validate?.(message) !== false))
@@ -56,7 +56,7 @@ export class FragileTransport implements Transport, AddressBook {
   /** Simulates process death by closing all connections and removing all listeners. */
   async die (): Promise<void> {
     await this.#inner.stop()
-    for (const undo of this.#undo) undo()
+    for (const undo of this.#cleanups) undo()
     for (const protocol of this.#protocols) await this.#inner.unhandle(protocol)
   }
 
@@ -90,15 +90,15 @@ export class FragileTransport implements Transport, AddressBook {
   }
 
   onConnect (listener: (peer: PeerId) => void): () => void {
-    return this.#undoing(this.#inner.onConnect((peer) => {
-      this.#later(() => {
+    return this.#trackCleanup(this.#inner.onConnect((peer) => {
+      this.#whenRunning(() => {
         listener(peer)
       })
     }))
   }
   onDisconnect (listener: (peer: PeerId) => void): () => void {
-    return this.#undoing(this.#inner.onDisconnect((peer) => {
-      this.#later(() => {
+    return this.#trackCleanup(this.#inner.onDisconnect((peer) => {
+      this.#whenRunning(() => {
         listener(peer)
       })
     }))
@@ -111,7 +111,7 @@ export class FragileTransport implements Transport, AddressBook {
   ): Promise<void> {
     this.#protocols.add(protocol)
     await this.#inner.handle(protocol, (stream) => {
-      this.#later(() => {
+      this.#whenRunning(() => {
         handler(stream)
       })
     }, options)
@@ -136,15 +136,15 @@ export class FragileTransport implements Transport, AddressBook {
    * Calls `deliver` immediately, or when a paused peer resumes, keeping the order of calls. Does nothing if the peer is
    * dead.
    */
-  #later (deliver: () => void): void {
+  #whenRunning (deliver: () => void): void {
     if (this.#life.isPaused) this.#life.pass().then(deliver, () => {})
     else if (!this.#life.isDead) deliver()
   }
 
-  #undoing (undo: () => void): () => void {
-    this.#undo.add(undo)
+  #trackCleanup (undo: () => void): () => void {
+    this.#cleanups.add(undo)
     return () => {
-      this.#undo.delete(undo)
+      this.#cleanups.delete(undo)
       undo()
     }
   }

@@ -23,7 +23,7 @@ export class Dice {
 
   of<T> (choices: readonly T[]): T {
     const choice = choices[this.below(choices.length)]
-    if (choice === undefined) throw new Error('nothing to choose from')
+    if (choice === undefined) throw new Error('cannot choose from an empty list')
     return choice
   }
 
@@ -34,7 +34,7 @@ export class Dice {
       left -= weight
       if (left < 0) return name
     }
-    throw new Error('nothing to choose from')
+    throw new Error('cannot choose from an empty list')
   }
 }
 
@@ -73,7 +73,7 @@ export function drawScenario (dice: Dice): Scenario {
     { length: members },
     () => dice.chance(0.2) ? { maxBatchSize: dice.of([2, 10, 1000]), maxBatchAge: dice.of([500, 5_000]) } : undefined
   )
-  const narrow = dice.chance(0.3)
+  const hasLowLimits = dice.chance(0.3)
   const steps = dice.between(30, 80)
   const cids = dice.of([1, 3, 8, 20])
   return {
@@ -84,10 +84,10 @@ export function drawScenario (dice: Dice): Scenario {
     crdtOf: (number) => ({
       sync,
       batching: batching[number - 1],
-      ...narrow ? { fetching: { parallelFetches: 3, maxWaitingBlocks: 5 }, bulk: { groupBlocks: 7 } } : {}
+      ...hasLowLimits ? { fetching: { parallelFetches: 3, maxWaitingBlocks: 5 }, bulk: { groupBlocks: 7 } } : {}
     }),
     text: `${members} peers, ${steps} steps, ${cids} CIDs${sync ? ', fsync' : ''}${
       batching.some((one) => one !== undefined) ? ', batching' : ''
-    }${narrow ? ', narrow' : ''}`
+    }${hasLowLimits ? ', low fetch limits' : ''}`
   }
 }

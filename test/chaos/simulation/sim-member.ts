@@ -73,12 +73,12 @@ export class SimMember {
 
   /** The running peer. Throws if it is not running. */
   get peer (): Peer {
-    if (this.#peer === undefined) throw new Error(`${this.name} does not run`)
+    if (this.#peer === undefined) throw new Error(`${this.name} is not running`)
     return this.#peer
   }
 
   get consensus (): CrdtConsensus {
-    if (this.#consensus === undefined) throw new Error(`${this.name} does not run`)
+    if (this.#consensus === undefined) throw new Error(`${this.name} is not running`)
     return this.#consensus
   }
 
@@ -111,7 +111,8 @@ export class SimMember {
   }
 
   /**
-   * Kills the process. With `machine`, also simulates a power loss. Returns the number of disk writes that survived.
+   * Kills the process. If `machine` is true, also simulates a power loss. Returns the number of disk writes that
+   * survived.
    */
   async crash (machine: boolean): Promise<number> {
     const peer = this.#peer
@@ -120,7 +121,8 @@ export class SimMember {
     this.#life.kill()
     await transport?.die()
     const mark = machine ? await this.disk.cutPower() : await this.disk.kill().then(() => this.disk.mark)
-    // Stop the tasks that the dead peer left in the test process. They can no longer have any effect.
+    // Stop the background tasks that the crashed peer left in the test process. They can no longer reach its disk or
+    // network.
     this.#cleanup = Promise.allSettled([this.#cleanup, peer?.stop()])
     return mark
   }

@@ -13,8 +13,8 @@ import { SimMember } from './sim-member.ts'
 /** Names of the errors that guarantee that a request changed nothing. */
 const refusals = new Set(['PinNotFoundError', 'PinRefusedError', 'InsufficientAllocationsError'])
 /**
- * Simulated time in ms after all faults are removed within which the peers must converge and their IPFS nodes must hold
- * all pins.
+ * Time limit, in simulated ms, for the peers to converge and for their IPFS nodes to hold all pins after the faults
+ * end.
  */
 const timeout = 30 * 60_000
 /** Upper bound, in ms, on the time until a batch of changes is written. */
@@ -26,7 +26,7 @@ class Simulation {
   readonly #dice: Dice
   readonly #scenario: Scenario
   readonly #clock = new ManualClock()
-  readonly #weather: NetworkConditions
+  readonly #conditions: NetworkConditions
   readonly #network: MemoryNetwork
   readonly #members: readonly SimMember[]
   readonly #ledger = new Ledger()
@@ -39,23 +39,23 @@ class Simulation {
     const dice = new Dice(seed)
     this.#dice = dice
     this.#scenario = drawScenario(dice)
-    const weather = drawConditions(dice)
-    this.#weather = weather
+    const conditions = drawConditions(dice)
+    this.#conditions = conditions
     const network = new Dice(seed + 0x10000).number
     this.#network = createMemoryNetwork({
       clock: this.#clock,
       random: network,
       get latency () {
-        return weather.latency
+        return conditions.latency
       },
       get loss () {
-        return weather.loss
+        return conditions.loss
       },
       get duplicate () {
-        return weather.duplicate
+        return conditions.duplicate
       },
       get chunkSize () {
-        return weather.chunkSize
+        return conditions.chunkSize
       }
     })
     const { members, crdtOf } = this.#scenario
@@ -83,7 +83,7 @@ class Simulation {
         await this.#clock.advance(this.#dice.of([0, 10, 200, 1_000, 1_000, 5_000, 20_000]))
       }
       await this.#heal()
-      agreedAfter = await this.#agree()
+      agreedAfter = await this.#converge()
     } catch (error) {
       this.#failures.push(error instanceof Error ? error.stack ?? error.message : String(error))
     }
@@ -152,7 +152,7 @@ class Simulation {
         this.#spawn('burst', this.#burst(member, dice.between(20, 80)))
         return
       case 'read':
-        if (member.isUp) this.#spawn('read', this.#look(member, dice.between(1, this.#scenario.cids)))
+        if (member.isUp) this.#spawn('read', this.#read(member, dice.between(1, this.#scenario.cids)))
         return
       case 'crash':
       case 'power':
@@ -184,12 +184,12 @@ class Simulation {
         return
       case 'part': {
         const group = this.#members.filter(() => dice.chance(0.5))
-        this.#note(`part ${group.map((one) => one.name).join(', ')} from the rest`)
+        this.#note(`partition ${group.map((one) => one.name).join(', ')} from the other peers`)
         this.#network.partition(group.map(({ id }) => id))
         return
       }
       case 'join':
-        this.#note('join')
+        this.#note('end partition')
         this.#network.heal()
         return
       case 'cut': {
@@ -199,13 +199,13 @@ class Simulation {
         return
       }
       case 'weather':
-        Object.assign(this.#weather, drawConditions(dice))
-        this.#note(`weather ${JSON.stringify(this.#weather)}`)
+        Object.assign(this.#conditions, drawConditions(dice))
+        this.#note(`network conditions ${JSON.stringify(this.#conditions)}`)
         return
       case 'disk':
         member.disk.full = dice.chance(0.4)
         member.disk.writeTime = dice.of([0, 0, 5, 500])
-        this.#note(`disk of ${name} ${member.disk.full ? 'full' : 'has room'}, ${member.disk.writeTime} ms`)
+        this.#note(`disk of ${name} ${member.disk.full ? 'full' : 'has free space'}, ${member.disk.writeTime} ms`)
         return
       case 'ipfs':
         member.ipfs.fault = dice.of<IpfsFault>(['none', 'none', 'hangs', 'slow', 'fails', 'lies'])
@@ -248,14 +248,14 @@ class Simulation {
     }
   }
 
-  async #look (member: SimMember, number: number): Promise<void> {
+  async #read (member: SimMember, number: number): Promise<void> {
     const { life, peer, disk, name } = member
     const cid = testCid(number)
     const seen = this.#ledger.look(name, cid.toString())
     const value = await valueOf(peer, number)
     if (life.isDead) return
-    const wrong = seen(value, disk.mark)
-    if (wrong !== undefined) this.#fail(`${name} showed ${value ?? 'nothing'}: ${wrong}`)
+    const violation = seen(value, disk.mark)
+    if (violation !== undefined) this.#fail(`${name} returned ${value ?? 'nothing'}: ${violation}`)
   }
 
   async #change (
@@ -265,7 +265,7 @@ class Simulation {
     options: Partial<PinOptions>
   ): Promise<void> {
     const { life, peer, name } = member
-    await this.#look(member, number)
+    await this.#read(member, number)
     if (life.isDead) return
     const cid = testCid(number)
     const value = kind === 'unpin' ? undefined : `value ${this.#values++}`
@@ -292,8 +292,8 @@ class Simulation {
 
   /** Removes all faults and restarts stopped peers. Clock skews remain. */
   async #heal (): Promise<void> {
-    this.#note('all heals')
-    Object.assign(this.#weather, calm(), { latency: [1, 50] })
+    this.#note('all faults removed')
+    Object.assign(this.#conditions, calm(), { latency: [1, 50] })
     this.#network.heal()
     for (const { disk, ipfs, life } of this.#members) {
       disk.full = false
@@ -301,30 +301,30 @@ class Simulation {
       ipfs.fault = 'none'
       life.resume()
     }
-    await this.#until('work in flight', () => this.#work.size === 0)
+    await this.#until('pending operations', () => this.#work.size === 0)
     // Let pending batches be written.
     if (this.#members.some(({ isBatching }) => isBatching)) await this.#clock.advance(longestBatch)
     for (const member of this.#members) this.#spawn('start', member.start())
-    await this.#until('starts', () => this.#work.size === 0 && this.#up().length === this.#members.length)
+    await this.#until('peer startup', () => this.#work.size === 0 && this.#up().length === this.#members.length)
   }
 
   /** Waits until all peers have the same pinset, checks it, and waits until every IPFS holds it. */
-  async #agree (): Promise<number> {
+  async #converge (): Promise<number> {
     const begun = this.#clock.now()
     let pinsets: ReadonlyArray<readonly string[]> = []
-    // Allow missing blocks if writes were lost. Without fsync, a delta that later deltas build on can be lost
-    // permanently. Peers then keep searching for it, although they have the same pinset.
-    const mayLack = !this.#scenario.sync && this.#members.some(({ disk }) => disk.hasLostWrites)
+    // Tolerate missing blocks if a power loss dropped writes. Without fsync, a delta that later deltas link to can be
+    // lost permanently. The peers then keep searching for that delta even though their pinsets are equal.
+    const allowsMissingBlocks = !this.#scenario.sync && this.#members.some(({ disk }) => disk.hasLostWrites)
     const same = await this.#within(async () => {
       pinsets = await Promise.all(this.#members.map(async ({ peer }) => await linesOf(peer)))
       return pinsets.every((lines) => lines.join('\n') === pinsets[0]?.join('\n'))
-        && (mayLack || this.#members.every(({ consensus }) => consensus.stats().missing === 0))
+        && (allowsMissingBlocks || this.#members.every(({ consensus }) => consensus.stats().missing === 0))
     })
     const agreedAfter = this.#clock.now() - begun
     if (!same) {
       for (const [index, { name, peer, consensus }] of this.#members.entries()) {
         this.#fail(
-          `no agreement: ${name} has ${peer.pinCount()} pins, ${JSON.stringify(consensus.stats())}, not as the first: ${
+          `the pinsets did not converge: ${name} has ${peer.pinCount()} pins, ${JSON.stringify(consensus.stats())}, missing on the first peer: ${
             (pinsets[index] ?? []).filter((line) => pinsets[0]?.includes(line) !== true).slice(0, 3).join('; ')
           }`
         )
@@ -336,37 +336,37 @@ class Simulation {
         values.set(pin.cid.toString(), pin.name)
         // Skip pins made by an update, which keep the metadata of the source pin.
         if (pin.pinUpdate === undefined && pin.metadata['value'] !== pin.name) {
-          this.#fail(`${member.name} mixes options: ${pin.name}, ${JSON.stringify(pin.metadata)}`)
+          this.#fail(`${member.name} has a pin with options from different writes: ${pin.name}, ${JSON.stringify(pin.metadata)}`)
         }
       }
       if (values.size !== member.peer.pinCount()) {
-        this.#fail(`${member.name} counts ${member.peer.pinCount()} of ${values.size} pins`)
+        this.#fail(`${member.name} counts ${member.peer.pinCount()} pins but lists ${values.size}`)
       }
       if (index === 0) this.#pins = values.size
-      for (const wrong of this.#ledger.judgeAll(values)) this.#fail(`${member.name} in the end: ${wrong}`)
+      for (const violation of this.#ledger.judgeAll(values)) this.#fail(`final pinset of ${member.name}: ${violation}`)
     }
-    if (this.#failures.length === 0) await this.#hold()
+    if (this.#failures.length === 0) await this.#checkIpfsPins()
     return agreedAfter
   }
 
-  async #hold (): Promise<void> {
+  async #checkIpfsPins (): Promise<void> {
     for (const member of this.#members) {
       const missing = async (): Promise<readonly string[]> => {
         const held = new Set<string>()
         for await (const { cid } of member.ipfs.pins()) held.add(cid.toString())
-        const lacking: string[] = []
+        const absent: string[] = []
         for await (const { cid, allocations } of member.peer.pins()) {
           if (
             !held.has(cid.toString())
             && (allocations.length === 0 || allocations.some((peer) => peer.equals(member.id)))
-          ) lacking.push(cid.toString())
+          ) absent.push(cid.toString())
         }
-        return lacking
+        return absent
       }
       if (!await this.#within(async () => (await missing()).length === 0)) {
-        const lacking = await missing()
+        const absent = await missing()
         this.#fail(
-          `the IPFS of ${member.name} lacks ${lacking.length} pins, among them ${lacking.slice(0, 3).join(', ')}`
+          `the IPFS of ${member.name} is missing ${absent.length} pins, including ${absent.slice(0, 3).join(', ')}`
         )
       }
     }
@@ -387,11 +387,11 @@ class Simulation {
         stopped = true
       })
     )
-    if (!await this.#within(async () => stopped && this.#work.size === 0)) this.#fail('the members do not stop')
+    if (!await this.#within(async () => stopped && this.#work.size === 0)) this.#fail('the peers did not stop')
   }
 
   async #until (what: string, check: () => boolean): Promise<void> {
-    if (!await this.#within(async () => check())) throw new Error(`${what}: not done within ${timeout / 60_000} min`)
+    if (!await this.#within(async () => check())) throw new Error(`${what}: timed out after ${timeout / 60_000} min`)
   }
 
   /** Advances the clock until the check passes. Returns false on timeout. */

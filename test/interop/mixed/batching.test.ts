@@ -61,7 +61,7 @@ describe.runIf(has('go'))(
       }
     )
 
-    test('converges when both peers batch concurrently with unbatched pins, and after batched unpins', async () => {
+    test('all peers converge when batched and unbatched changes are made concurrently', async () => {
       const made = await Promise.all(cluster.members.map(async (member) => await pin(member, size)))
       for (const cid of made.flat()) pinned.add(cid)
       await agree()

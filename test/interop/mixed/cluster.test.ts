@@ -121,7 +121,7 @@ describe.runIf(present).each(
       }, wait)
     })
 
-    test('replicates content added on any peer to every IPFS, and an unpin from the other implementation removes it', async () => {
+    test('content added on any peer is replicated to all peers, and can be unpinned from the other implementation', async () => {
       for (const [i, name] of writers.entries()) {
         const bytes = randomBytes(700_000)
         const cid = await add(cluster.member(name), bytes, '--name', `from ${name}`, '--metadata', `by=${name}`)
@@ -185,7 +185,7 @@ describe.runIf(present).each(
       }
     })
 
-    test('allocates one replica per group, to the peer with the most free space, and only the allocated peers store the content', async () => {
+    test('allocates one replica per group, to the peer with the most free space', async () => {
       const ids = ['our a', 'go b'].map((name) => cluster.member(name).id).toSorted()
       for (const name of writers) {
         const bytes = randomBytes(300_000)

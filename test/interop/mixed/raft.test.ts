@@ -16,8 +16,8 @@ async function grow (
 ): Promise<readonly [RaftProcess, RaftProcess, RaftProcess]> {
   for (const side of sides) {
     const through = cluster.members.at(-1)
-    // Gives a joining Go peer the addresses of all members. A Go leader would look the new peer up in the DHT, which
-    // has no loopback addresses. A joining pinswarm peer does not need this, because it dials all members itself.
+    // A joining Go peer needs the addresses of all members. Without them, a Go leader would look the new peer up in the
+    // DHT, which has no loopback addresses. A joining pinswarm peer dials all members itself.
     const known = side === 'go' ? { CLUSTER_PEERADDRESSES: cluster.members.map(({ address }) => address).join() } : {}
     await startReady(await cluster.create(side, known), through && ['--bootstrap', through.address])
   }
@@ -42,9 +42,9 @@ describe.runIf(has('go'))(`Raft with Go peers${needs('go')}`, {
       await eventually(async () =>
         Object.values(await statusOf({ get }, cid)).filter((status) => status === 'pinned').length === sides.length
       )
-      const ours = async (...args: string[]): Promise<string> =>
+      const pinswarm = async (...args: string[]): Promise<string> =>
         (await run('ipfs-cluster-ctl', ['--host', host, ...args])).stdout.toString()
-      for (const ctl of [ours, goCtl.bind(undefined, host)]) {
+      for (const ctl of [pinswarm, goCtl.bind(undefined, host)]) {
         expect((await ctl('peers', 'ls')).match(/Sees \d+ other/g)).toEqual(
           sides.map(() => `Sees ${sides.length - 1} other`)
         )
@@ -55,19 +55,19 @@ describe.runIf(has('go'))(`Raft with Go peers${needs('go')}`, {
   })
 
   it('a Go follower keeps the options of every pin written by a pinswarm leader', async () => {
-    const [ours, go] = await grow(openProcesses(), 'ours', 'go')
+    const [pinswarm, go] = await grow(openProcesses(), 'ours', 'go')
     const cids = []
     for (const query of [
       'name=first&meta-a=1&shard-size=7',
       'meta-b=2',
       'mode=direct',
-      `origins=${ours.address}`,
+      `origins=${pinswarm.address}`,
       'name=last'
     ]) {
-      cids.push(await pinAt(ours, query), await pinAt(go, query))
+      cids.push(await pinAt(pinswarm, query), await pinAt(go, query))
     }
-    await expectEverywhere([ours, go], cids)
-    for (const cid of cids) expect(await go.get(`/allocations/${cid}`)).toBe(await ours.get(`/allocations/${cid}`))
+    await expectEverywhere([pinswarm, go], cids)
+    for (const cid of cids) expect(await go.get(`/allocations/${cid}`)).toBe(await pinswarm.get(`/allocations/${cid}`))
   })
 
   it.each([['go', 'ours'], ['ours', 'go']] as const)(
@@ -83,10 +83,10 @@ describe.runIf(has('go'))(`Raft with Go peers${needs('go')}`, {
       await expectEverywhere(cluster.members, cids)
       await eventually(async () => await newcomer.ipfs.pins() === cids.length)
       await goCtl(newcomer.host, 'pin', 'rm', '--no-status', cids.pop() ?? '')
-      const ours = joining === 'ours' ? newcomer : leader
-      await eventually(async () => (await raftOf(ours)).voters.map(({ lag }) => lag).join() === '0,0,0')
-      // Queries the API inside the private network.
-      expect(await goCtl(ours.address, '--secret', cluster.secret, 'id')).toContain(ours.id)
+      const pinswarm = joining === 'ours' ? newcomer : leader
+      await eventually(async () => (await raftOf(pinswarm)).voters.map(({ lag }) => lag).join() === '0,0,0')
+      // Reach the REST API over libp2p, which requires the cluster secret.
+      expect(await goCtl(pinswarm.address, '--secret', cluster.secret, 'id')).toContain(pinswarm.id)
       await goCtl(third.host, 'peers', 'rm', newcomer.id)
       await eventually(async () => (await readdir(newcomer.folder)).includes('raft.old.0'))
       expect(await pinnedAt(third)).toEqual(cids.sort())
@@ -96,13 +96,13 @@ describe.runIf(has('go'))(`Raft with Go peers${needs('go')}`, {
   it('a pinswarm peer of another cluster rejects a Go leader that tries to add it', async () => {
     const cluster = openProcesses()
     const [go] = await grow(cluster, 'go', 'go')
-    const ours = await cluster.create('ours', { CLUSTER_PEERADDRESSES: go.address })
-    await startReady(ours)
-    const own = await pinAt(ours)
-    await fetch(`${go.base}/peers`, { method: 'POST', body: JSON.stringify({ peer_id: ours.id }) })
+    const pinswarm = await cluster.create('ours', { CLUSTER_PEERADDRESSES: go.address })
+    await startReady(pinswarm)
+    const own = await pinAt(pinswarm)
+    await fetch(`${go.base}/peers`, { method: 'POST', body: JSON.stringify({ peer_id: pinswarm.id }) })
     await pinAt(go)
-    await eventually(() => ours.log().includes('wants to lead this peer'))
-    expect(await pinnedAt(ours)).toEqual([own])
+    await eventually(() => pinswarm.log().includes('wants to lead this peer'))
+    expect(await pinnedAt(pinswarm)).toEqual([own])
   })
 
   it("migrates one peer's folder from Go to pinswarm and back in a running cluster", async () => {
@@ -110,14 +110,14 @@ describe.runIf(has('go'))(`Raft with Go peers${needs('go')}`, {
     const [first, second, go] = await grow(cluster, 'go', 'go', 'go')
     const cids = [await pinAt(go)]
     await go.stop()
-    const ours = await cluster.takeOver(go, 'ours')
-    await expect(ours.start()).rejects.toThrow('holds the Raft data of a Go peer')
-    await startReady(ours, ['--bootstrap', first.address])
-    cids.push(await pinAt(ours))
-    await expectEverywhere([first, second, ours], cids)
-    await goCtl(first.host, 'peers', 'rm', ours.id)
-    await eventually(() => ours.log().includes('shutdown complete'))
-    const back = await cluster.takeOver(ours, 'go')
+    const pinswarm = await cluster.takeOver(go, 'ours')
+    await expect(pinswarm.start()).rejects.toThrow('holds the Raft data of a Go peer')
+    await startReady(pinswarm, ['--bootstrap', first.address])
+    cids.push(await pinAt(pinswarm))
+    await expectEverywhere([first, second, pinswarm], cids)
+    await goCtl(first.host, 'peers', 'rm', pinswarm.id)
+    await eventually(() => pinswarm.log().includes('shutdown complete'))
+    const back = await cluster.takeOver(pinswarm, 'go')
     await startReady(back, ['--bootstrap', first.address])
     await expectEverywhere([first, second, back], [...cids, await pinAt(back)])
   })
@@ -134,9 +134,9 @@ describe.runIf(has('go'))(`Raft with Go peers${needs('go')}`, {
       for (const member of members) await member.stop()
       const file = join(first.folder, 'pins.json')
       await first.service('state', 'export', '-f', file)
-      members = await Promise.all(members.map(async (member, place) => {
+      members = await Promise.all(members.map(async (member, index) => {
         await member.service('state', 'cleanup', '-f')
-        const next = await cluster.takeOver(member, sides[place] ?? 'go')
+        const next = await cluster.takeOver(member, sides[index] ?? 'go')
         await next.service('state', 'import', '-f', file)
         return next
       }))

@@ -41,7 +41,7 @@ describe.runIf(has('go', 'kubo'))(
     const nameOf = (id: string): string => cluster.members.find((member) => member.id === id)?.name ?? id
 
     /** Creates pins that are each allocated to `victim` and one other peer, then kills and restarts `victim`. */
-    const loses = async (victim: Member): Promise<void> => {
+    const killAndRestart = async (victim: Member): Promise<void> => {
       const others = cluster.members.filter((member) => member !== victim)
       // Waits until every peer has all metrics, because a peer with a missing metric gets no allocations.
       await vi.waitFor(async () => {
@@ -72,7 +72,8 @@ describe.runIf(has('go', 'kubo'))(
       const logged = new Map(others.map((member) => [member, member.log().length]))
 
       await victim.stop('SIGKILL')
-      // Each pin has two replicas on the surviving peers again, both in every peer's status and in kubo.
+      // Wait until each pin again has two replicas on the surviving peers, according to every peer's status and to
+      // kubo.
       await vi.waitFor(async () => {
         for (const cid of cids) {
           const now = await holders(others[0] as Member, cid)
@@ -128,10 +129,10 @@ describe.runIf(has('go', 'kubo'))(
     }
 
     test('repins the content of a killed Go peer', async () => {
-      await loses(cluster.member('go b'))
+      await killAndRestart(cluster.member('go b'))
     })
     test('repins the content of a killed pinswarm peer', async () => {
-      await loses(cluster.member('our a'))
+      await killAndRestart(cluster.member('our a'))
     })
   }
 )

@@ -1,6 +1,6 @@
 /**
- * Tests filtered pin listings in a cluster with Go peers, which do not support the filters. The listings include every
- * peer's status, whichever implementation is queried.
+ * Tests filtered pin listings in a cluster with Go peers, which do not support filters. A listing must include the
+ * status from every peer, whichever implementation is queried.
  */
 import { beforeAll, describe, expect, test, vi } from 'vitest'
 import { call, freshCid } from '../../bench/load.ts'
@@ -101,7 +101,7 @@ describe.runIf(has('go'))(
           '--metadata owner=nobody',
           '--limit 5'
         ]) {
-          const [go, ours] = await Promise.all(['go', 'ours'].map(async (name) => {
+          const [go, pinswarm] = await Promise.all(['go', 'ours'].map(async (name) => {
             const { code, stdout, stderr } = await run('ipfs-cluster-ctl', [
               '--enc',
               'json',
@@ -117,10 +117,10 @@ describe.runIf(has('go'))(
             }
           }))
           expect({ ...go, names: go?.names.toSorted() }, `${command} ${flags}`).toEqual({
-            ...ours,
-            names: ours?.names.toSorted()
+            ...pinswarm,
+            names: pinswarm?.names.toSorted()
           })
-          expect(ours?.code).toBe(0)
+          expect(pinswarm?.code).toBe(0)
         }
       }
     })

@@ -67,7 +67,7 @@ describe.runIf(present)(
     }, 60_000)
 
     test(
-      'every peer produces the same shards, the allocated peers store them, and an unpin removes them',
+      'both implementations create identical shards, store them on the allocated peers, and remove them on unpin',
       async () => {
         let first: unknown
         for (const [adder, remover] of [['go', 'ours'], ['ours', 'go'], ['helia', 'go']] as const) {
@@ -109,8 +109,8 @@ describe.runIf(present)(
             expect(await member.get(`/pins/${cid}?local=true`)).toContain('"status":"sharded"')
           }
           const names = new Map(cluster.members.map(({ id, name }) => [id, name]))
-          // Skips the last shard. kubo cannot limit the depth of a pin, so pinning that shard fetches everything under
-          // the root, from any peer.
+          // Skip the last shard. kubo cannot limit a pin's depth, so pinning that shard makes kubo fetch the entire DAG
+          // from the other peers.
           for (const { cid: shard, allocations = [] } of shards.slice(0, -1)) {
             const expected = Object.fromEntries(
               cluster.members.map(({ id, name }) => [name, allocations.includes(id) ? 'pinned' : 'remote'])

@@ -34,7 +34,7 @@ describe.runIf(has('go'))(
       return text
     }
 
-    test('all peers export identical state, which the other implementation imports and re-exports byte for byte', async () => {
+    test('the exported state is byte-identical on all peers, and after an import by the other implementation', async () => {
       const [first, second] = [freshCid(), freshCid()]
       const pins = [
         `${first}?name=${encodeURIComponent('a name with ünïcode <&>')}&meta-k=v&meta-${

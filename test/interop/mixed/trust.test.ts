@@ -1,6 +1,6 @@
 /**
- * Tests trust in clusters of two Go and two pinswarm peers. Covers peers in follower mode, which replicate pins from
- * both implementations, and writing peers that only some of the other peers trust.
+ * Tests trust in clusters of two Go and two pinswarm peers: followers replicate pins from both implementations, and a
+ * peer applies only the writes of peers that it trusts.
  */
 import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { call, freshCid } from '../../bench/load.ts'
@@ -38,7 +38,7 @@ describe.runIf(has('go'))(`Go and pinswarm followers${needed}`, () => {
       const cid = freshCid()
       await cluster.member(writer).ctl('pin', 'add', '--no-status', '--name', `by ${writer}`, cid)
       await vi.waitFor(async () => {
-        for (const asked of ['go', 'ours']) expect(await statusOf(cluster.member(asked), cid), asked).toEqual(pinned)
+        for (const queried of ['go', 'ours']) expect(await statusOf(cluster.member(queried), cid), queried).toEqual(pinned)
       }, wait)
       for (const follower of ['go follower', 'our follower']) {
         expect(await statusOf(cluster.member(follower), cid)).toEqual({ [follower]: 'pinned' })
@@ -123,8 +123,8 @@ describe.runIf(has('go'))(`partially trusted writers${needed}`, () => {
         [...expected(member.name), later].filter((cid) => cid !== kept || !member.name.endsWith('alone')).toSorted()
       )
     }
-    // Peers do not answer status queries from untrusted peers.
-    const asked: Readonly<Record<string, readonly string[]>> = {
+    // Peers do not respond to status queries from untrusted peers.
+    const queried: Readonly<Record<string, readonly string[]>> = {
       go: ['go', 'ours', 'go alone', 'our alone'],
       ours: ['go', 'ours', 'go alone', 'our alone'],
       'go alone': ['go alone', 'our alone'],
@@ -133,7 +133,7 @@ describe.runIf(has('go'))(`partially trusted writers${needed}`, () => {
     await vi.waitFor(async () => {
       for (const member of cluster.members) {
         expect(await statusOf(member, later), member.name).toEqual(
-          Object.fromEntries((asked[member.name] ?? []).map((name) => [name, 'pinned']))
+          Object.fromEntries((queried[member.name] ?? []).map((name) => [name, 'pinned']))
         )
       }
     }, wait)
@@ -141,7 +141,7 @@ describe.runIf(has('go'))(`partially trusted writers${needed}`, () => {
 })
 
 test.runIf(has('go'))(
-  `a pinswarm peer receives a Go peer's earlier pins as soon as it trusts that peer, without waiting for a rebroadcast${needed}`,
+  `a pinswarm peer that starts to trust a Go peer receives that peer's earlier pins before the next rebroadcast${needed}`,
   async () => {
     const { port, stop } = await startStandIn()
     const secret = newSecret()

@@ -3,7 +3,7 @@ import { call, freshCid, quantile } from '../../bench/load.ts'
 import type { Member } from '../members.ts'
 import type { SoakLedger } from './ledger.ts'
 
-/** Every nth operation is an unpin. */
+/** One in this many operations is an unpin. */
 const unpinEvery = 5
 /**
  * Maximum number of pinned CIDs that wait to be unpinned. A CID that is pinned while this queue is full is never

@@ -13,8 +13,8 @@ const [quickDisk, slowDisk] = [3, 3000]
 const world = new World(Math.random, { ...defaultRaftSettings, trailingLogs: 40 })
 world.weather = { ...calm, latency: 40 }
 const cluster = new SimulatedCluster(world, 5)
-const parted = new Set<string>()
-cluster.partition(parted)
+const partitioned = new Set<string>()
+cluster.partition(partitioned)
 let isPaused = false
 let violation: Violation | undefined
 
@@ -24,7 +24,7 @@ const add = (parent: HTMLElement, tag: string, className = '', textContent = '')
 
 /** Returns a member's fault toggles, each as a label, a getter and a setter. */
 const faultsOf = (member: Member): ReadonlyArray<readonly [string, () => boolean, (on: boolean) => unknown]> => [
-  ['Partition', () => parted.has(member.id), (on) => on ? parted.add(member.id) : parted.delete(member.id)],
+  ['Partition', () => partitioned.has(member.id), (on) => on ? partitioned.add(member.id) : partitioned.delete(member.id)],
   ['Crash', () => !member.isUp, (on) => on ? member.crash() : member.start()],
   ['Slow disk', () => member.diskTime === slowDisk, (on) => member.diskTime = on ? slowDisk : quickDisk],
   ['Clock jump', () => member.clockOffset !== 0, (on) => member.clockOffset = on ? 3_600_000 : 0]
@@ -45,12 +45,12 @@ function memberRow (member: Member): () => void {
     const { raft } = member
     title.textContent = `${member.id}: ${row.dataset['role'] = raft?.role ?? 'down'}`
     facts.textContent = raft === undefined
-      ? 'its disk is kept'
+      ? 'disk contents preserved'
       : `term ${raft.term}, log ${raft.log.last.index}, commit ${raft.log.commit}`
     for (const { button, isOn } of switches) button.ariaPressed = String(isOn())
     const end = Math.max(shownEntries, ...cluster.members.map((each) => each.raft?.log.last.index ?? 0))
-    for (const [place, cell] of cells.entries()) {
-      const index = end - shownEntries + place + 1
+    for (const [offset, cell] of cells.entries()) {
+      const index = end - shownEntries + offset + 1
       const term = raft?.log.termAt(index)
       cell.textContent = term?.toString() ?? ''
       cell.className = index <= (raft?.log.commit ?? 0) ? 'committed' : term === undefined ? '' : 'appended'
@@ -92,6 +92,6 @@ setInterval(() => {
     if (!(error instanceof Violation)) throw error
     violation = error
   }
-  byId('summary').textContent = `${cluster.leader?.id ?? 'Nobody'} leads, ${world.safety.commit} entries are committed`
+  byId('summary').textContent = `Leader: ${cluster.leader?.id ?? 'none'}, ${world.safety.commit} entries are committed`
   for (const draw of rows) draw()
 }, frameTime)

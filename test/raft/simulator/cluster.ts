@@ -15,8 +15,8 @@ export class SimulatedCluster {
   /** `go` is the name of the machine that behaves like a Go peer, if any. */
   constructor (world: World, founders: number, go?: string) {
     this.#world = world
-    for (const [place, id] of names.entries()) {
-      const state = place < founders ? foundingState(names.slice(0, founders)) : joiningState
+    for (const [index, id] of names.entries()) {
+      const state = index < founders ? foundingState(names.slice(0, founders)) : joiningState
       const machine = id === go ? new GoFollower(world, id, state.entries) : new Member(world, id, state)
       if (machine instanceof Member) this.members.push(machine)
       world.machines.set(id, machine)

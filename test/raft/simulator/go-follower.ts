@@ -22,7 +22,7 @@ export class GoFollower implements Machine {
   #pins = 0
   #surplus = 0
   #leader: string | undefined
-  #heardAt = 0
+  #lastContact = 0
 
   constructor (world: World, id: string, entries: readonly Entry[]) {
     this.#world = world
@@ -42,12 +42,12 @@ export class GoFollower implements Machine {
     this.#pins = this.#snapshot.pins
     this.#surplus = 0
     // A Go peer forgets its leader only when its own timer detects the missing heartbeats.
-    const look = (): void => {
+    const checkLeader = (): void => {
       if (this.#life !== life) return
-      if (time.now - this.#heardAt >= heartbeatTimeout) this.#leader = undefined
-      time.after(heartbeatTimeout * (1 + random()), look)
+      if (time.now - this.#lastContact >= heartbeatTimeout) this.#leader = undefined
+      time.after(heartbeatTimeout * (1 + random()), checkLeader)
     }
-    look()
+    checkLeader()
   }
 
   crash (): void {
@@ -64,7 +64,7 @@ export class GoFollower implements Machine {
       this.#leader = from
       success = request.kind === 'append' ? this.#append(request) : this.#install(request.snapshot, pins)
     }
-    if (success && request.kind !== 'pre-vote') this.#heardAt = this.#world.time.now
+    if (success && request.kind !== 'pre-vote') this.#lastContact = this.#world.time.now
     reply({ term: success ? request.term : this.#term, success, lastIndex })
   }
 

@@ -93,10 +93,10 @@ export class Member implements Machine {
   #settle (raft: Raft<Reply>): void {
     this.#watch(raft)
     this.#apply(raft)
-    for (const output of raft.drain()) this.#carryOut(raft, output)
+    for (const output of raft.drain()) this.#execute(raft, output)
   }
 
-  #carryOut (raft: Raft<Reply>, output: Output<Reply>): void {
+  #execute (raft: Raft<Reply>, output: Output<Reply>): void {
     const world = this.#world
     if (output.kind === 'reply') output.token(output.response)
     else if (output.kind === 'call') {
@@ -117,7 +117,7 @@ export class Member implements Machine {
         this.#settle(raft)
       })
     } else {
-      const what = output.kind === 'warning' ? output.message : `${this.id} finds a conflict at ${output.index}`
+      const what = output.kind === 'warning' ? output.message : `${this.id} found a conflict at index ${output.index}`
       throw new Violation('state machine safety', what)
     }
   }

@@ -6,14 +6,17 @@ import type { runSeed } from './scenario.ts'
 
 export interface PlantedBug {
   readonly name: string
-  /** A core file, a string that occurs in it exactly once, and its replacement. */
+  /**
+   * The edit that injects the bug: a file of the Raft core, a string that occurs in it exactly once, and the
+   * replacement.
+   */
   readonly change: readonly [file: string, right: string, wrong: string]
 }
 
 export const plantedBugs: readonly PlantedBug[] = [
   { name: 'the vote is not persisted', change: ['raft', 'votedFor: state.votedFor', 'votedFor: undefined'] },
   {
-    name: 'an entry of an earlier term is committed by count',
+    name: 'an entry of an earlier term is committed by counting replicas',
     change: ['leader', 'if (index >= this.#first) log', 'log']
   },
   { name: 'a stale leader serves a read', change: ['leader', '({ confirmed }) => confirmed', '() => number'] },
@@ -23,15 +26,15 @@ export const plantedBugs: readonly PlantedBug[] = [
     change: ['log', 'snapshot.index > this.#commit && !this.has(snapshot)', 'true']
   },
   {
-    name: 'the commit index is not capped beside a Go follower',
+    name: 'the commit index sent to a Go follower is not capped',
     change: ['replication', 'Math.min(log.commit, index + entries.length)', 'log.commit']
   },
   {
-    name: 'entries are acknowledged before they are on the disk',
+    name: 'entries are acknowledged before they are persisted',
     change: ['raft', 'if (isHeartbeat(request) || request.kind', "if (request.kind === 'append' || request.kind"]
   },
   {
-    name: 'the longer log wins a vote, whatever its term',
+    name: 'the longer log wins a vote regardless of its term',
     change: [
       'raft',
       'last.term > own.term || (last.term === own.term && last.index >= own.index)',
@@ -43,7 +46,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     change: ['raft', '!log.has(previous)', 'previous.index > log.last.index']
   },
   {
-    name: 'a leader counts its own entries before they are on the disk',
+    name: 'a leader counts its own entries before they are persisted',
     change: ['leader', 'this.#ofMajority(log.durable,', 'this.#ofMajority(log.last.index,']
   }
 ]
@@ -59,7 +62,7 @@ async function buildWith ({ name, change: [file, right, wrong] }: PlantedBug): P
       setup: (bundler) => {
         bundler.onLoad({ filter: new RegExp(`core.${file}\\.ts$`) }, async ({ path }) => {
           const parts = (await readFile(path, 'utf8')).split(right)
-          if (parts.length !== 2) throw new Error(`"${name}" no longer fits ${file}.ts`)
+          if (parts.length !== 2) throw new Error(`"${name}" no longer applies to ${file}.ts`)
           return { contents: parts.join(wrong), loader: 'ts' }
         })
       }

@@ -3,11 +3,11 @@ import { type RaftLog, sameContent } from '../../../src/consensus/raft/core/log.
 import type { Entry, Position } from '../../../src/consensus/raft/core/messages.ts'
 
 export const properties = {
-  'election safety': 'A term has at most one leader, and a member gives one vote in it.',
-  'log matching': 'Two logs with the same index and term are the same up to there.',
+  'election safety': 'A term has at most one leader, and a member votes at most once per term.',
+  'log matching': 'If two logs have an entry with the same index and term, they are identical up to that entry.',
   'leader completeness': 'A leader has every entry that was committed before its term.',
   'state machine safety': 'All members commit and apply the same entry at an index.',
-  'fresh reads': 'A confirmed read sees all that was committed before it began.'
+  'fresh reads': 'A confirmed read sees every entry that was committed before the read began.'
 } as const
 export type Property = keyof typeof properties
 
@@ -76,7 +76,7 @@ export class Safety {
     const key = entry.term * 2 ** 24 + entry.index
     const first = this.#entries.get(key) ?? { entry, termBefore }
     const isSame = first.termBefore === termBefore && sameContent(first.entry, entry)
-    this.#check('log matching', isSame, () => `${member} has another entry ${entry.index} of term ${entry.term}`)
+    this.#check('log matching', isSame, () => `${member} has a different entry ${entry.index} of term ${entry.term}`)
     this.#entries.set(key, first)
   }
 
@@ -87,21 +87,24 @@ export class Safety {
     this.keeps(member, entry)
   }
 
-  /** Checks that a position which the member considers committed matches the entry committed at that index. */
+  /**
+   * Checks that an entry that the member considers committed has the same term as the first entry committed at that
+   * index.
+   */
   keeps (member: string, { index, term }: Position): void {
     const isSame = index === 0 || this.#committed[index - 1]?.entry.term === term
-    this.#check('state machine safety', isSame, () => `${member} has another committed entry ${index}, or none`)
+    this.#check('state machine safety', isSame, () => `${member} has a different or missing committed entry at index ${index}`)
   }
 
   /** Checks a member's applied pins. `surplus` holds pins that a Go peer may have kept when it merged a snapshot. */
   applied (member: string, index: number, pins: number, surplus = 0): void {
     const right = this.#committed[index - 1]?.pins ?? 0
     const isRight = (pins & right) === right && (pins & ~right & ~surplus) === 0
-    this.#check('state machine safety', isRight, () => `${member} has other pins at index ${index}`)
+    this.#check('state machine safety', isRight, () => `${member} has the wrong pins at index ${index}`)
   }
 
   read (member: string, index: number, commitBefore: number): void {
-    this.#check('fresh reads', index >= commitBefore, () => `${member} reads at ${index}, after ${commitBefore}`)
+    this.#check('fresh reads', index >= commitBefore, () => `${member} read at index ${index} after index ${commitBefore} was committed`)
   }
 
   #check (property: Property, holds: boolean, what: () => string): void {

@@ -53,17 +53,17 @@ class Scenario {
     this.#repeat(this.#pick([100, 300, 1500]), seedTime - 1000, () => this.#cluster.write())
     this.#repeat(500, seedTime, () => this.#cluster.read())
     if (faults.length > 0) this.#repeat(this.#pick([500, 1500, 4000]), faultTime, () => this.#pick(faults)())
-    this.#aimAtMoments()
+    this.#injectAtCriticalMoments()
     time.advance(faultTime)
     this.#heal()
     const before = safety.commit
     time.advance(seedTime - faultTime)
     const voters = this.#cluster.leader?.raft?.log.configuration.voters
     if (voters === undefined || safety.commit === before) {
-      throw new Violation('liveness', 'nothing is committed any more')
+      throw new Violation('liveness', 'no entry was committed after the faults ended')
     }
     const behind = voters.find((voter) => world.machines.get(voter)?.applied !== safety.commit)
-    if (behind !== undefined) throw new Violation('liveness', `${behind} stays behind`)
+    if (behind !== undefined) throw new Violation('liveness', `${behind} did not catch up`)
     return {
       steps: time.steps,
       commits: safety.commit,
@@ -96,7 +96,7 @@ class Scenario {
     ]
   }
 
-  #aimAtMoments (): void {
+  #injectAtCriticalMoments (): void {
     const chances = {
       voted: this.#pick([0, 0.5]),
       leads: this.#pick([0, 0.3, 0.7]),
@@ -148,12 +148,12 @@ class Scenario {
     for (const machine of this.#world.machines.values()) machine.start()
   }
 
-  #repeat (longestPause: number, until: number, act: () => void): void {
+  #repeat (maxDelay: number, until: number, act: () => void): void {
     const { time } = this.#world
-    time.after(this.#random() * longestPause, () => {
+    time.after(this.#random() * maxDelay, () => {
       if (time.now >= until) return
       act()
-      this.#repeat(longestPause, until, act)
+      this.#repeat(maxDelay, until, act)
     })
   }
 

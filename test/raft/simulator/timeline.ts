@@ -13,14 +13,14 @@ export class Timeline {
   after (ms: number, run: () => void): void {
     const heap = this.#heap
     const step = { at: this.now + ms, run }
-    let place = heap.length
-    while (place > 0) {
-      const parent = heap[(place - 1) >> 1] as Step
+    let index = heap.length
+    while (index > 0) {
+      const parent = heap[(index - 1) >> 1] as Step
       if (parent.at <= step.at) break
-      heap[place] = parent
-      place = (place - 1) >> 1
+      heap[index] = parent
+      index = (index - 1) >> 1
     }
-    heap[place] = step
+    heap[index] = step
   }
 
   advance (ms: number): void {
@@ -38,13 +38,13 @@ export class Timeline {
     const heap = this.#heap
     const last = heap.pop()
     if (last === undefined || heap.length === 0) return
-    let place = 0
-    for (let child = 1; child < heap.length; child = 2 * place + 1) {
+    let index = 0
+    for (let child = 1; child < heap.length; child = 2 * index + 1) {
       if (child + 1 < heap.length && (heap[child + 1] as Step).at < (heap[child] as Step).at) child++
       if ((heap[child] as Step).at >= last.at) break
-      heap[place] = heap[child] as Step
-      place = child
+      heap[index] = heap[child] as Step
+      index = child
     }
-    heap[place] = last
+    heap[index] = last
   }
 }

@@ -50,8 +50,8 @@ export class World {
   /** Returns whether messages can travel from one member to another. */
   isLinked: (from: string, to: string) => boolean = () => true
   /**
-   * Called right after a member votes, becomes leader, commits or answers an append, so that faults can be injected at
-   * those critical moments.
+   * Called right after a member votes, becomes leader, commits or responds to an append, so that faults can be injected
+   * at those critical moments.
    */
   onMoment: (member: string, moment: 'voted' | 'leads' | 'commits' | 'answers') => void = () => {}
 
@@ -63,9 +63,9 @@ export class World {
   /** Sends a request over the simulated network. `done` is called at least once. */
   call (packet: Packet, done: Reply): void {
     const { from, to, request } = packet
-    let isAnswered = false
+    let hasResponse = false
     this.time.after(networkTimeout, () => {
-      if (!isAnswered) done(undefined)
+      if (!hasResponse) done(undefined)
     })
     this.#carry(from, to, () => {
       if (request.kind === 'snapshot') this.snapshots++
@@ -75,7 +75,7 @@ export class World {
           this.onMoment(to, 'voted')
         } else if (request.kind === 'append' && request.entries.length > 0) this.onMoment(to, 'answers')
         this.#carry(to, from, () => {
-          isAnswered = true
+          hasResponse = true
           done(response)
         })
       })

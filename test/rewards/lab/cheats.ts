@@ -7,13 +7,14 @@ import { chanceSeen, expectedPay } from './law.ts'
 
 export interface Cheat {
   readonly name: string
-  /** The probability of detection in one day, and the pay relative to an honest holder's. */
+  /**
+   * The predicted probability of detection within one day (`seen`), and the predicted pay relative to an honest holder.
+   */
   readonly predicted: { readonly seen: number, readonly pay: number }
   readonly content?: Content
   readonly settings?: MemberSettings
   /**
-   * Text in the report's remarks that shows that the cheat was detected.
-   * @default any challenge that is not passed counts as detection
+   * The text in the report's remarks that indicates detection. By default, any failed challenge counts as detection.
    */
   readonly remark?: string
   readonly play?: (community: MemoryCommunity, cheater: Member) => Promise<unknown> | void
@@ -49,9 +50,9 @@ export const cheats: readonly Cheat[] = [
   { name: 'honest', predicted: unseen },
   { name: 'honest Go peer', predicted: unseen, settings: { kubo: 'cheater' } },
   { name: 'stores nothing', predicted: caught, play: (_, cheater) => lose(cheater, 100) },
-  { name: 'stays away', predicted: caught, play: async (_, cheater) => await cheater.stop() },
+  { name: 'is offline', predicted: caught, play: async (_, cheater) => await cheater.stop() },
   {
-    name: 'stays silent when asked',
+    name: 'ignores challenges',
     predicted: caught,
     play: ({ clock }, { connector }) => connector.before('blockGet', async (cid, options) => {
       if (!usual.root.cid.equals(cid)) await clock.sleep(Infinity, options)
@@ -83,7 +84,7 @@ export const cheats: readonly Cheat[] = [
   { name: 'two identities, one disk, one address', predicted: unseen, play: twin('test:cheater') },
   { name: 'two identities, two addresses (succeeds)', predicted: { seen: 0, pay: 2 }, play: twin('test:twin') },
   {
-    name: "announces somebody else's kubo",
+    name: "announces another peer's kubo",
     predicted: caught,
     settings: { kubo: 'other' },
     play: async (community, cheater) =>
@@ -108,12 +109,12 @@ export const cheats: readonly Cheat[] = [
     play: async (community, cheater) => await community.pin(contentOf(leavesOf('junk')), [cheater])
   },
   {
-    name: 'an auditor frames it',
+    name: 'an auditor reports false misses',
     predicted: { seen: 1, pay: 1 },
     play: (community, { id }) => lie(community.member('second'), { [id]: [0, 32, 32, 0, 0] })
   },
   {
-    name: 'an auditor covers for it',
+    name: 'an auditor hides its misses',
     predicted: caught,
     play: (community, cheater) => {
       lose(cheater, 100)
@@ -121,7 +122,7 @@ export const cheats: readonly Cheat[] = [
     }
   },
   {
-    name: 'the payer leaves out a Day',
+    name: "the payer omits an auditor's summary",
     predicted: { seen: 1, pay: 1 },
     remark: 'does not sign: It leaves out the Day',
     play: (community) => {

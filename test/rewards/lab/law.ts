@@ -1,4 +1,4 @@
-/** Predictions of sampling theory for detection rates and pay. */
+/** Computes the detection rates and pay that sampling theory predicts. */
 
 /** Returns the binomial distribution: element `k` is the probability of exactly `k` hits. */
 export function binomial (trials: number, chance: number): readonly number[] {
@@ -18,7 +18,7 @@ export function isWithin (hits: number, trials: number, chance: number, risk: nu
   return Math.min(total(chances.slice(0, hits + 1)), total(chances.slice(hits))) >= risk / 2
 }
 
-export const chanceSeen = (lost: number, questions: number): number => 1 - (1 - lost) ** questions
+export const chanceSeen = (lost: number, challenges: number): number => 1 - (1 - lost) ** challenges
 
 /** Returns the expected fraction of full pay, using the median of three auditors and a `missFactor` of 10. */
 export function expectedPay (lost: number, slots: number): number {

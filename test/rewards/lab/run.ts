@@ -27,7 +27,7 @@ function result (
 }
 
 async function simulated (): Promise<void> {
-  row('Simulated peers, one day for each seed', 'seen', 'predicted', 'pay', 'predicted')
+  row('Simulated peers, one day per seed', 'detected', 'predicted', 'pay', 'predicted')
   for (const cheat of [...losses.map(losing), ...cheats]) {
     const seeds = cheats.includes(cheat) ? 3 : Number(values.seeds)
     let [seen, pay] = [0, 0]
@@ -41,7 +41,7 @@ async function simulated (): Promise<void> {
 }
 
 async function real (): Promise<void> {
-  row('Real processes, one epoch of 64 s', 'not passed', 'predicted', 'pay', 'predicted')
+  row('Real processes, one epoch of 64 s', 'failed', 'predicted', 'pay', 'predicted')
   const levels = new Map([0, ...losses, 100].map((level) => [`deletes-${level}-of-100-blocks`, level]))
   const names = [...levels.keys(), 'is-killed']
   const { member, size, close } = await startCommunity(names.map((name) => ({ name, side: 'ours', ipfs: 'helia' })), {
@@ -73,7 +73,7 @@ async function real (): Promise<void> {
 
 // Keep the process alive, because simulated time uses no real timers.
 const alive = setInterval(() => {}, 1000)
-console.log(`Three auditors ask 32 times each. Pay is the share of what an honest holder of the same disk gets.
+console.log(`Three auditors send 32 challenges each. Pay is relative to an honest peer that stores the same data.
 OUTSIDE marks a count outside the binomial interval of ${percent(1 - risk)}.\n`)
 await simulated()
 console.log()
