@@ -11,7 +11,7 @@ export async function* merged<I, O> (
   concurrency: number
 ): AsyncGenerator<O> {
   const failures: unknown[] = []
-  for await (const outcome of mapConcurrently(inputs, concurrency, work, 'as they come')) {
+  for await (const outcome of mapConcurrently(inputs, concurrency, work, 'completion')) {
     if ('error' in outcome) failures.push(outcome.error)
     else yield outcome.value
   }

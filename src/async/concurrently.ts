@@ -20,7 +20,7 @@ export async function* mapConcurrently<I, O> (
   items: Iterable<I> | AsyncIterable<I>,
   limit: number,
   work: (item: I) => Promise<O>,
-  order: 'of items' | 'as they come' = 'of items'
+  order: 'input' | 'completion' = 'input'
 ): AsyncGenerator<Outcome<I, O>, void> {
   const running: Array<PromiseWithResolvers<Outcome<I, O>>> = []
   const open: typeof running = []
@@ -29,7 +29,7 @@ export async function* mapConcurrently<I, O> (
     running.push(own)
     open.push(own)
     const end = (outcome: Outcome<I, O>): void => {
-      const slot = order === 'of items' ? own : open.shift()
+      const slot = order === 'input' ? own : open.shift()
       slot?.resolve(outcome)
     }
     work(item).then((value) => {

@@ -48,7 +48,7 @@ describe('mapConcurrently', () => {
     const { run, end } = work()
     const found: string[] = []
     const all = (async () => {
-      for await (const { item } of mapConcurrently(['a', 'b', 'c'], 2, run, 'as they come')) found.push(item)
+      for await (const { item } of mapConcurrently(['a', 'b', 'c'], 2, run, 'completion')) found.push(item)
     })()
     await settle()
     await end('b')

@@ -235,7 +235,7 @@ describe('the connection status printed by join', () => {
           }
         },
       clock,
-      tell: (text) => messages.push(text)
+      err: (text) => messages.push(text)
     })
     return { messages, clock, done }
   }

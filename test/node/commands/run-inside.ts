@@ -24,7 +24,7 @@ export async function runInside (
       stdout += Buffer.from(bytes).toString()
       await Promise.resolve()
     },
-    tell: (text) => {
+    err: (text) => {
       stderr += text
     },
     onSignal: () => () => {},

@@ -65,7 +65,7 @@ async function add (...args: readonly string[]): Promise<CtlResult> {
     write: async (bytes) => {
       out += Buffer.from(bytes).toString()
     },
-    tell: (text) => {
+    err: (text) => {
       error += text
     },
     onSignal: () => () => {},

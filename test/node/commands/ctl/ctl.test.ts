@@ -76,7 +76,7 @@ async function inProcess (args: readonly string[], environment: NodeJS.ProcessEn
       write: async (bytes) => {
         stdout.push(Buffer.from(bytes))
       },
-      tell: (text) => {
+      err: (text) => {
         stderr += text
       },
       onSignal: () => () => {},

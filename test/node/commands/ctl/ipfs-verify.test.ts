@@ -29,7 +29,7 @@ async function ctl (
     write: async (bytes) => {
       stdout += new TextDecoder().decode(bytes)
     },
-    tell: (text) => {
+    err: (text) => {
       stderr += text
     },
     onSignal: () => () => {},

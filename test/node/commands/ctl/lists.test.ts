@@ -74,7 +74,7 @@ async function ctl (...args: readonly string[]): Promise<CtlResult> {
     write: async (bytes) => {
       stdout += new TextDecoder().decode(bytes)
     },
-    tell: (text) => {
+    err: (text) => {
       stderr += text
     },
     onSignal: () => () => {},

@@ -39,7 +39,7 @@ export async function ctlFor (
       write: async (bytes) => {
         out += Buffer.from(bytes).toString()
       },
-      tell: (text) => {
+      err: (text) => {
         error += text
       },
       onSignal: () => () => {},
