@@ -14,8 +14,16 @@ import { delimiter, dirname, join, normalize } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { publint } from 'publint'
 import { formatMessage } from 'publint/utils'
-import { mainJob } from './main-job.ts'
-import { command, install, installAsDocumented, pack, programs, refuseGlobalFromGit, tryOut } from './packed.ts'
+import {
+  checkInstallation,
+  command,
+  install,
+  installAsDocumented,
+  pack,
+  programs,
+  refuseGlobalFromGit
+} from './packed.ts'
+import { smokeTest } from './smoke.ts'
 
 const root = join(import.meta.dirname, '..')
 const folder = await mkdtemp(join(tmpdir(), 'pinswarm-package-'))
@@ -154,15 +162,17 @@ try {
   const missing = await missingTypes(consumer)
   if (missing.length > 0) throw new Error(`declarations need packages that are not installed: ${missing.join('; ')}`)
   const loose = await untested(consumer)
-  if (loose.length > 0) throw new Error(`imported packages that are neither bundled nor pinned to an exact version: ${loose.join(', ')}`)
-  tryOut(consumer)
+  if (loose.length > 0) {
+    throw new Error(`imported packages that are neither bundled nor pinned to an exact version: ${loose.join(', ')}`)
+  }
+  checkInstallation(consumer)
   for (const module of ['nodenext', 'preserve'] as const) await typeCheck(consumer, module)
-  await mainJob('npm start --', root)
+  await smokeTest('npm start --', root)
   const prefix = join(folder, 'global')
   refuseGlobalFromGit(prefix)
   await installAsDocumented(prefix, tarball)
-  await mainJob('pinswarm', folder, { PATH: `${join(prefix, 'bin')}${delimiter}${process.env['PATH']}` })
-  await mainJob('npx --no -- pinswarm', await fromGit)
+  await smokeTest('pinswarm', folder, { PATH: `${join(prefix, 'bin')}${delimiter}${process.env['PATH']}` })
+  await smokeTest('npx --no -- pinswarm', await fromGit)
   process.stdout.write(
     `${files.length} files; publint, arethetypeswrong, programs, entry points and types passed; the smoke test passed for this clone, the README's installation and an installation from git\n`
   )

@@ -94,7 +94,7 @@ export function refuseGlobalFromGit (prefix: string): void {
 }
 
 /** Checks that every program starts and every entry point can be imported. */
-export function tryOut (consumer: string): void {
+export function checkInstallation (consumer: string): void {
   for (const program of programs) {
     process.stdout.write(
       command(process.execPath, [join(consumer, 'node_modules/.bin', program), '--version'], consumer)

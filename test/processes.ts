@@ -164,7 +164,9 @@ export async function createPeerProcess (settings: PeerSettings): Promise<PeerPr
     start: async (args = []) => {
       const begin = performance.now()
       const credentials = env['CLUSTER_RESTAPI_BASICAUTHCREDENTIALS']
-      const headers: Record<string, string> = credentials === undefined ? {} : { Authorization: `Basic ${btoa(credentials)}` }
+      const headers: Record<string, string> = credentials === undefined
+        ? {}
+        : { Authorization: `Basic ${btoa(credentials)}` }
       const child = spawn(process.execPath, [
         settings.program ?? programPath('ipfs-cluster-service'),
         'daemon',

@@ -5,7 +5,7 @@
 import { mkdtemp, readdir, rm, stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { command, install, pack, tryOut } from './packed.ts'
+import { checkInstallation, command, install, pack } from './packed.ts'
 
 const limit = 150
 const folder = await mkdtemp(join(tmpdir(), 'pinswarm-size-'))
@@ -24,7 +24,7 @@ try {
   const bytes = await bytesBelow(join(consumer, 'node_modules'))
   const disk = Number(command('du', ['-sk', 'node_modules'], consumer).split('\t')[0]) / 1024
   const packages = command('npm', ['ls', '--all', '--parseable'], consumer).trim().split('\n').length - 1
-  tryOut(consumer)
+  checkInstallation(consumer)
   process.stdout.write(
     `tarball ${(size / 1e6).toFixed(1)} MB; installed ${(bytes / 1e6).toFixed(0)} MB in ${packages} packages (${
       disk.toFixed(0)

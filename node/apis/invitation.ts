@@ -53,5 +53,9 @@ export async function resolvedInvitation (
     {},
     async (options) => await Promise.all([addresses, announced].map((list) => resolveNames(list, resolve, options)))
   )
-  return invitationOf({ ...config, cluster: { ...config.cluster, announceMultiaddress: advertised ?? [] } }, self, listening ?? [])
+  return invitationOf(
+    { ...config, cluster: { ...config.cluster, announceMultiaddress: advertised ?? [] } },
+    self,
+    listening ?? []
+  )
 }

@@ -45,7 +45,15 @@ const withAuth = (forward: Forwarder['forward'], authorization: string | undefin
     return await forward(
       headers.get('authorization') !== null
         ? request
-        : { method, url, headers, headerList: [...headerList, ['Authorization', authorization]], body, remoteAddress, signal }
+        : {
+          method,
+          url,
+          headers,
+          headerList: [...headerList, ['Authorization', authorization]],
+          body,
+          remoteAddress,
+          signal
+        }
     )
   }
 

@@ -63,7 +63,9 @@ export const webUi = (folder: string): Pages => async ({ method, headers }, path
   // Redirect only browsers from `/` to the dashboard. Other clients get a 404, as they do from the Go implementation.
   if (path === '/' && method === 'GET' && headers.get('accept')?.includes('text/html') === true) return toDashboard()
   if (path !== '/webui' && !path.startsWith('/webui/')) return undefined
-  if (method !== 'GET' && method !== 'HEAD') return plain(405, 'the dashboard only supports GET and HEAD\n', [['Allow', 'GET, HEAD']])
+  if (method !== 'GET' && method !== 'HEAD') {
+    return plain(405, 'the dashboard only supports GET and HEAD\n', [['Allow', 'GET, HEAD']])
+  }
   if (path === '/webui') return toDashboard()
   const file = fileOf(path.slice('/webui/'.length))
   const content = file === undefined ? undefined : await contentOf(folder, file)

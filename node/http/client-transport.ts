@@ -256,7 +256,9 @@ export const nodeTransport =
             signal.clear()
           }),
           (error) =>
-            timedOut() ? new TimeoutError(`the response did not complete within ${timeout / 1000} seconds`, { cause: error }) : error
+            timedOut()
+              ? new TimeoutError(`the response did not complete within ${timeout / 1000} seconds`, { cause: error })
+              : error
         )
         return { ...response, body }
       } catch (error) {

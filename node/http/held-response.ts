@@ -96,13 +96,15 @@ const isStream = (body: Body | undefined): body is AsyncIterable<Uint8Array> =>
  */
 export async function whenUploaded (response: ApiResponse, upload: Upload | null): Promise<ApiResponse> {
   const { body } = response
-  const { isEarly, instead } = response instanceof UploadResponse ? response : { isEarly: false, instead: undefined }
+  const { isEarly, errorResponse: instead } = response instanceof UploadResponse
+    ? response
+    : { isEarly: false, errorResponse: undefined }
   if (upload === null || !isStream(body)) return response
   // An upload that arrived together with its headers is complete after one turn of the event loop.
-  if (upload.isUnderWay) await turn()
+  if (upload.isReceiving) await turn()
   const isAwaited = instead !== undefined && upload.isForwarded
   // Responses forwarded from kubo start immediately, unless the upload comes through a proxy.
-  const isUnderWay = upload.isUnderWay && (instead !== undefined || (upload.isTaken && upload.isForwarded))
+  const isUnderWay = upload.isReceiving && (instead !== undefined || (upload.isStarted && upload.isForwarded))
   if (!isUnderWay && !isAwaited) return response
   const ahead = new ReadAhead(body)
   if (isEarly && !upload.isForwarded) {

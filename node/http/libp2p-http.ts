@@ -135,7 +135,9 @@ export async function connectLibp2pHttp (
     })
     const [id] = found.flatMap((each) => each.getComponents().findLast(({ name }) => name === 'p2p')?.value ?? [])
     if (id === undefined) {
-      throw new Error(`${address} does not resolve to a peer ID${failures.length === 0 ? '' : `: ${failures.join('; ')}`}`)
+      throw new Error(
+        `${address} does not resolve to a peer ID${failures.length === 0 ? '' : `: ${failures.join('; ')}`}`
+      )
     }
     return [peerIdFromString(id), found.filter((each) => each.toString().endsWith(`/p2p/${id}`))]
   }

@@ -256,7 +256,7 @@ class ApiHttpServer implements HttpServer {
       )
       // Close the connection if `100 Continue` was never sent, because the server cannot tell whether further bytes
       // belong to the upload or to the next request.
-      if (request.body?.isUnwanted === true) outgoing.setHeader('Connection', 'close')
+      if (request.body?.isAwaitingContinue === true) outgoing.setHeader('Connection', 'close')
       length = await send(outgoing, response, this.#scheduler, async () => {
         if (!incoming.complete && !incoming.destroyed) await drainUpload(incoming, outgoing)
       })

@@ -34,15 +34,15 @@ export class Upload implements AsyncIterable<Uint8Array> {
   }
 
   /** Whether the API has started reading the body. */
-  get isTaken (): boolean {
+  get isStarted (): boolean {
     return this.#isStarted
   }
   /** Whether more of the body is still to be received. */
-  get isUnderWay (): boolean {
+  get isReceiving (): boolean {
     return !this.#incoming.complete && !this.#incoming.destroyed
   }
   /** Whether the client is still waiting for `100 Continue` because the API has not read the body. */
-  get isUnwanted (): boolean {
+  get isAwaitingContinue (): boolean {
     return this.#sendContinue !== undefined && !this.#isStarted
   }
 

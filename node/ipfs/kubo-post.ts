@@ -7,7 +7,7 @@ import { Agent, request as httpRequest } from 'node:http'
 import { Agent as SecureAgent, request as httpsRequest } from 'node:https'
 import type { KuboPost, KuboPostAll, KuboRequest } from '../../src/ipfs/kubo/http.ts'
 import { headersOf, unixProtocol } from '../../src/ipfs/kubo/http.ts'
-import type { KuboPipeline } from './kubo-ask.ts'
+import type { KuboPipeline } from './kubo-pipeline.ts'
 
 export interface KuboPoster {
   readonly post: KuboPost
@@ -64,7 +64,7 @@ export function nodeKuboPost (): KuboPoster {
     },
     ask: async (urls, request) => {
       // Imported lazily, because undici is slow to load.
-      pipeline ??= import('./kubo-ask.ts').then(({ nodeKuboPipeline }) => nodeKuboPipeline())
+      pipeline ??= import('./kubo-pipeline.ts').then(({ nodeKuboPipeline }) => nodeKuboPipeline())
       return await (await pipeline).ask(urls, request)
     },
     close: () => {

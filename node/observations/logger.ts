@@ -128,7 +128,10 @@ const textOf = (value: unknown): string => {
 /** Substitutes values for placeholders such as `%s`, and appends the remaining values. */
 function fill (message: string, values: readonly unknown[]): string {
   let used = 0
-  const text = message.replaceAll(/%[sdiocp]/gi, (placeholder) => used < values.length ? textOf(values[used++]) : placeholder)
+  const text = message.replaceAll(
+    /%[sdiocp]/gi,
+    (placeholder) => used < values.length ? textOf(values[used++]) : placeholder
+  )
   return [text, ...values.slice(used).map(textOf)].join(' ')
 }
 

@@ -35,7 +35,7 @@ export async function prepareRaft (
   }
   const storage = new RaftFolder(folder, raft, logger.forComponent('raft'))
   if (options.joinThrough.length > 0 && await storage.hasGoData()) {
-    await storage.setStanding('voter')
+    await storage.setMembership('voter')
     await storage.backUp()
   }
   await storage.refuseGoData()

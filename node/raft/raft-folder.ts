@@ -6,7 +6,7 @@ import { dirname, join, resolve, sep } from 'node:path'
 import type { Logger } from '../../src/component.ts'
 import { errorText } from '../../src/component.ts'
 import type { RaftConfig } from '../../src/config/sections/raft.ts'
-import type { RaftStorage, RaftStores, Standing } from '../../src/consensus/raft/storage.ts'
+import type { MembershipState, RaftStorage, RaftStores } from '../../src/consensus/raft/storage.ts'
 import { InvalidConfigError } from '../../src/errors.ts'
 import { StoreError } from '../../src/store/errors.ts'
 import { MemoryStore } from '../../src/store/memory.ts'
@@ -37,7 +37,10 @@ export class RaftFolder implements RaftStorage {
   constructor (folder: Folder, config: RaftConfig, log: Logger) {
     this.path = resolve(folder.at(config.dataFolder))
     if ((resolve(folder.path) + sep).startsWith(join(this.path, sep))) {
-      throw new InvalidConfigError('consensus.raft.data_folder', 'must be a dedicated folder, because backups rename it')
+      throw new InvalidConfigError(
+        'consensus.raft.data_folder',
+        'must be a dedicated folder, because backups rename it'
+      )
     }
     this.snapshots = new SnapshotFolder(join(this.path, 'snapshots'))
     this.#folder = folder
@@ -125,7 +128,7 @@ export class RaftFolder implements RaftStorage {
       const result = await make(staging)
       // Mark the peer as a voter first, so that it does not found an empty cluster if it crashes between the two
       // renames.
-      await this.setStanding('voter')
+      await this.setMembership('voter')
       await this.backUp()
       await rm(path, { recursive: true, force: true })
       await rename(staging.path, path)
@@ -136,13 +139,13 @@ export class RaftFolder implements RaftStorage {
     }
   }
 
-  async standing (): Promise<Standing> {
+  async membership (): Promise<MembershipState> {
     const text = (await readIfExists(this.#folder.at(standingName)))?.trim() ?? 'new'
     return text === 'new' || text === 'invited' ? text : 'voter'
   }
 
-  async setStanding (standing: Standing): Promise<void> {
-    if (await this.standing() !== standing) await writeAtomic(this.#folder.at(standingName), `${standing}\n`, 0o644)
+  async setMembership (standing: MembershipState): Promise<void> {
+    if (await this.membership() !== standing) await writeAtomic(this.#folder.at(standingName), `${standing}\n`, 0o644)
   }
 
   async #replaceDamaged (path: string): Promise<Store> {

@@ -18,7 +18,9 @@ export const payerFiles = (folder: Folder, payer: string): PayerFiles => ({
   termsName,
   readTerms: async () => {
     const bytes = await bytesIfExists(folder.at(termsName))
-    if (bytes === undefined) throw new RewardsError('file not found. Create it with `ipfs-cluster-service rewards init`')
+    if (bytes === undefined) {
+      throw new RewardsError('file not found. Create it with `ipfs-cluster-service rewards init`')
+    }
     return readTerms(parseJsonText(decodeText(bytes, termsName), termsName), payer)
   },
   save: async (epoch, make) => {

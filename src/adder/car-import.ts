@@ -49,7 +49,10 @@ export class CarImport {
     let size: number | undefined
     for await (const block of blocks) {
       if (!codecs.has(block.cid.code)) {
-        throw new InvalidValueError('format', `block ${block.cid} has an unsupported codec: use dag-pb, raw or dag-cbor`)
+        throw new InvalidValueError(
+          'format',
+          `block ${block.cid} has an unsupported codec: use dag-pb, raw or dag-cbor`
+        )
       }
       if (!await matchesCid(block.cid, block.bytes)) throw new BlockMismatchError(block.cid)
       bytes += block.bytes.length

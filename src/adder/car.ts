@@ -109,7 +109,9 @@ export interface CarContent {
 export async function readCar (source: AsyncIterable<Uint8Array>): Promise<CarContent> {
   const reader = new ByteReader(source)
   const length = await reader.varint()
-  if (length === undefined || length === 0 || length > maxHeader) throw new DecodeError('CAR: missing or oversized header')
+  if (length === undefined || length === 0 || length > maxHeader) {
+    throw new DecodeError('CAR: missing or oversized header')
+  }
   const roots = decodeRoots(await reader.take(length))
   return { roots, blocks: sections(reader) }
 }

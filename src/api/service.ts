@@ -101,7 +101,8 @@ export function createService<C> (
     values.map((value) => [name, value] as const)
   )
 
-  const errorResponse = (error: unknown): ApiResponse => problem(statusOf(error), errorText(error), [], candidatesIn(error))
+  const errorResponse = (error: unknown): ApiResponse =>
+    problem(statusOf(error), errorText(error), [], candidatesIn(error))
 
   const route = async (
     request: ApiRequest,
@@ -179,7 +180,7 @@ export function createService<C> (
       if (checked instanceof ApiResponse) return checked.with(extra)
       const preflight = cors.preflight(request)
       if (preflight !== undefined) return new ApiResponse({ status: 204, headers: preflight })
-      const response = cors.refuses(request)
+      const response = cors.isForbidden(request)
         ? problem(
           403,
           'forbidden: cors_allowed_origins and cors_allowed_methods do not allow this cross-origin request'

@@ -2,7 +2,7 @@ export interface TokenBucketOptions {
   /** Refill rate, in tokens per second. */
   readonly perSecond: number
   /** Bucket capacity, in tokens. */
-  readonly atOnce: number
+  readonly burst: number
 }
 
 /** A token bucket rate limiter. Allows a burst up to its capacity, and refills over time. */
@@ -16,7 +16,7 @@ export class TokenBucket {
   constructor (options: TokenBucketOptions, now: () => number) {
     this.#options = options
     this.#now = now
-    this.#left = options.atOnce
+    this.#left = options.burst
     this.#at = now()
   }
 
@@ -37,8 +37,8 @@ export class TokenBucket {
 
   #fill (): void {
     const now = this.#now()
-    const { perSecond, atOnce } = this.#options
-    this.#left = Math.min(atOnce, this.#left + Math.max(0, now - this.#at) * perSecond / 1000)
+    const { perSecond, burst } = this.#options
+    this.#left = Math.min(burst, this.#left + Math.max(0, now - this.#at) * perSecond / 1000)
     this.#at = now
   }
 }

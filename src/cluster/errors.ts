@@ -1,4 +1,3 @@
-
 /**
  * Returns true if the remote peer denied the RPC call. Callers leave a peer that denies a call out of their results.
  */

@@ -254,7 +254,7 @@ export class ClusterPeer implements Peer {
     const lacks: Readonly<Record<Lacking, boolean>> = {
       // With Raft, `dirty` means that there is no leader.
       consensus: !background.isConsensusReady || (consensus.name === 'raft' && dirty),
-      ipfs: !metrics.ipfsAnswers || (background.isConsensusReady && !background.isReady),
+      ipfs: !metrics.isIpfsUp || (background.isConsensusReady && !background.isReady),
       sync: dirty || synced < known
     }
     return (['consensus', 'ipfs', 'sync'] as const).filter((part) => lacks[part])

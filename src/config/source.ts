@@ -2,7 +2,7 @@
 import { withTimeout } from '../async/signals.ts'
 import type { AbortOptions } from '../component.ts'
 import { errorText, systemClock } from '../component.ts'
-import { withoutLogin } from '../encoding/basic-auth.ts'
+import { splitCredentials } from '../encoding/basic-auth.ts'
 import { concat } from '../encoding/bytes.ts'
 import { isObject } from '../encoding/object-fields.ts'
 import { InvalidConfigError } from '../errors.ts'
@@ -55,7 +55,7 @@ export async function fetchSource (
   { fetch: get = fetch, signal }: AbortOptions & { readonly fetch?: typeof fetch } = {}
 ): Promise<JsonObject> {
   if (!URL.canParse(source)) throw new InvalidConfigError('source', 'must be an http or https URL')
-  const { address, headers } = withoutLogin(source)
+  const { address, headers } = splitCredentials(source)
   let response: Response, bytes: Uint8Array
   try {
     ;[response, bytes] = await withTimeout(systemClock, 60_000, { signal }, async (options) => {

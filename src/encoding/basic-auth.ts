@@ -1,14 +1,14 @@
 /** HTTP Basic authentication headers. */
 
 /** Builds the value of the `Authorization` header (RFC 7617). */
-export const basicLogin = (user: string, password: string): string =>
+export const basicAuthHeader = (user: string, password: string): string =>
   `Basic ${btoa(String.fromCharCode(...new TextEncoder().encode(`${user}:${password}`)))}`
 
 /**
  * Moves the credentials of a URL (`https://ana:secret@example.org/`) into a header, because `fetch` rejects such URLs.
  * The returned address has no password, so it is safe to show in errors.
  */
-export function withoutLogin (
+export function splitCredentials (
   text: string
 ): { readonly address: string, readonly headers: Readonly<Record<string, string>> } {
   const url = new URL(text)
@@ -17,6 +17,6 @@ export function withoutLogin (
   url.username = url.password = ''
   return {
     address: url.href,
-    headers: { Authorization: basicLogin(decodeURIComponent(username), decodeURIComponent(password)) }
+    headers: { Authorization: basicAuthHeader(decodeURIComponent(username), decodeURIComponent(password)) }
   }
 }

@@ -27,7 +27,9 @@ export async function* framesOf (source: AsyncIterable<Uint8Array>, limit: numbe
         offset += part.length
         if (headerFilled < headerLength) break
         const length = new DataView(header.buffer).getUint32(0)
-        if (length === 0 || length > limit) throw new DecodeError(`invalid frame length ${length}: must be 1 to ${limit} bytes`)
+        if (length === 0 || length > limit) {
+          throw new DecodeError(`invalid frame length ${length}: must be 1 to ${limit} bytes`)
+        }
         body = new Uint8Array(length)
         bodyFilled = 0
       }

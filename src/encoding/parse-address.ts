@@ -17,13 +17,13 @@ const maxInlineKey = 42
  * Checks that a peer ID identifies a public key. libp2p also accepts URLs, padded keys and hashes of the wrong length
  * as peer IDs, but cannot parse such IDs back from their string form.
  */
-export function namesKey (peer: PeerId): boolean {
+export function identifiesKey (peer: PeerId): boolean {
   const { size } = peer.toMultihash()
   return peer.type === 'RSA' ? size === 32 : peer.type !== 'url' && size <= maxInlineKey
 }
 
 export function withKey (peer: PeerId): PeerId {
-  if (!namesKey(peer)) throw new Error('it does not identify a public key')
+  if (!identifiesKey(peer)) throw new Error('it does not identify a public key')
   return peer
 }
 

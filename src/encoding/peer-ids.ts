@@ -7,7 +7,7 @@ import * as Digest from 'multiformats/hashes/digest'
 import { LruMap } from '../collections/bounded-map.ts'
 import { errorText } from '../component.ts'
 import { DecodeError } from '../errors.ts'
-import { encodableAddress, namesKey, peerIdOfText, withKey } from './parse-address.ts'
+import { encodableAddress, identifiesKey, peerIdOfText, withKey } from './parse-address.ts'
 
 const maxShared = 2048
 /**
@@ -57,7 +57,7 @@ const anyPeerId = peerIdReader((peer) => peer)
  * Decodes the peer IDs in a pin's allocations. Skips IDs that do not identify a public key, so that a stored pin with
  * such an ID can still be read and removed.
  */
-export const allocationsFromBytes = (list: readonly Uint8Array[]): PeerId[] => list.map(anyPeerId).filter(namesKey)
+export const allocationsFromBytes = (list: readonly Uint8Array[]): PeerId[] => list.map(anyPeerId).filter(identifiesKey)
 
 function sharedByText<T> (parse: (text: string) => T): (text: string) => T {
   const known = new LruMap<string, T>(maxShared)

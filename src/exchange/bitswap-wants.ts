@@ -214,7 +214,9 @@ export class BitswapWants {
   /** Requests the block from the best peer. If no peer is likely to have it, also broadcasts a `have` want. */
   #request (want: Want): void {
     const now = this.#options.clock.now()
-    const open = [...this.#peers.entries()].filter(([name, { requested }]) => !want.tried.has(name) && !requested.has(want))
+    const open = [...this.#peers.entries()].filter(([name, { requested }]) =>
+      !want.tried.has(name) && !requested.has(want)
+    )
     const available = open.filter(([, state]) => !this.#inBackoff(state))
     const guesses = available.filter(([name, { good }]) => good || want.likely.has(name))
     if (guesses.length === 0) this.#broadcast(want)

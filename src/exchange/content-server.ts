@@ -86,7 +86,11 @@ export async function serveContent (stream: ByteStream, components: ServeCompone
 const tooSlow = new Error('the peer is not reading the content it requested')
 const stopping = new Error('this peer is stopping')
 
-async function respond (stream: ByteStream, { want, cids }: ContentRequest, components: ServeComponents): Promise<void> {
+async function respond (
+  stream: ByteStream,
+  { want, cids }: ContentRequest,
+  components: ServeComponents
+): Promise<void> {
   const reading: Array<Promise<PendingResponse>> = []
   try {
     for (let index = 0; index < cids.length; index++) {

@@ -28,7 +28,7 @@ const minRequest = 8
 /** A chunk of up to this many bytes is assumed to hold only have/don't-have responses, and no block content. */
 const maxPresenceBytes = 5 * maxOutstanding
 /** Rate limit for corrupt blocks from the peer. Exceeding it fails the session's requests. */
-const damagedBlocks = { perSecond: 1 / 30, atOnce: 3 }
+const damagedBlocks = { perSecond: 1 / 30, burst: 3 }
 /** Maximum delay before requesting a corrupt block from this peer again, in ms. */
 const maxBackoff = 600_000
 

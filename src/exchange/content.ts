@@ -166,7 +166,10 @@ export class ContentExchange implements BlockExchange {
     const pending = new Map(
       peers.map((
         peer
-      ) => [peer, this.#request(peer, cid, 'have', options).then((response) => ({ peer, here: response?.here === true }))])
+      ) => [
+        peer,
+        this.#request(peer, cid, 'have', options).then((response) => ({ peer, here: response?.here === true }))
+      ])
     )
     // Prevent unhandled rejections: a request may be aborted after the caller has stopped waiting for it.
     for (const request of pending.values()) request.catch(() => {})

@@ -4,8 +4,8 @@
  */
 import { concat } from '../encoding/bytes.ts'
 import { InvalidValueError } from '../errors.ts'
-import type { Place } from './json-place.ts'
-import { faultIn } from './json-place.ts'
+import type { TextPosition } from './json-error-position.ts'
+import { locateJsonError } from './json-error-position.ts'
 
 const lineEnd = 0x0a
 const remedy = 'save it as UTF-8'
@@ -95,7 +95,10 @@ export class TextPieces {
       throw new InvalidValueError(this.#name, `${reason}: ${remedy}`, { cause })
     }
     if (text.includes('\0')) {
-      throw new InvalidValueError(this.#name, `contains NUL bytes and may be UTF-16 without a byte-order mark: ${remedy}`)
+      throw new InvalidValueError(
+        this.#name,
+        `contains NUL bytes and may be UTF-16 without a byte-order mark: ${remedy}`
+      )
     }
     this.#lines += countLineEnds(bytes)
     return text
@@ -115,7 +118,7 @@ export function decodeText (bytes: Uint8Array, name?: string): string {
  * Parses one JSON value. The InvalidValueError gives the position of a syntax error but never the content, which may be
  * secret. `start` is the position of the text in its file.
  */
-export function parseJsonText (text: string, name = unnamed, start?: Place): unknown {
+export function parseJsonText (text: string, name = unnamed, start?: TextPosition): unknown {
   // Strip the byte-order mark that Windows editors add.
   const json = text.startsWith('\uFEFF') ? text.slice(1) : text
   try {
@@ -123,7 +126,7 @@ export function parseJsonText (text: string, name = unnamed, start?: Place): unk
   } catch {
     throw new InvalidValueError(
       name,
-      json.trim() === '' ? 'is empty' : `not valid JSON at ${faultIn(json, start).place}`
+      json.trim() === '' ? 'is empty' : `not valid JSON at ${locateJsonError(json, start).place}`
     )
   }
 }

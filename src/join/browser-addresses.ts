@@ -44,6 +44,8 @@ export function browserAddresses (
   // Pick addresses from each transport in turn. On a host with many networks, one transport could otherwise fill the
   // link and exclude the only transport that a page can dial.
   const kinds = [0, 1, 2].map((kind) => sorted.filter((address) => kindOf(address) === kind))
-  const chosen = new Set(sorted.flatMap((_, index) => kinds.flatMap((same) => same[index] ?? [])).slice(0, maxAddresses))
+  const chosen = new Set(
+    sorted.flatMap((_, index) => kinds.flatMap((same) => same[index] ?? [])).slice(0, maxAddresses)
+  )
   return sorted.filter((address) => chosen.has(address))
 }

@@ -243,7 +243,9 @@ export class MetricStore {
   /** Drops older values of the peer's other metrics until `size` fits. */
   #thin (entry: PeerMetrics, except: string, size: number, maxLength: number): boolean {
     for (const [name, ring] of entry.byName) {
-      while (name !== except && ring.length > 1 && entry.length + size > maxLength) entry.length -= lengthOf(ring.shift())
+      while (name !== except && ring.length > 1 && entry.length + size > maxLength) {
+        entry.length -= lengthOf(ring.shift())
+      }
     }
     return entry.length + size <= maxLength
   }

@@ -21,7 +21,7 @@ export interface Metric {
  * Names of the alerts that are not caused by an expired metric. The `value` of such an alert describes the peer's
  * problem.
  */
-export const troubles: ReadonlySet<string> = new Set(['clock', 'identity'])
+export const problemAlertNames: ReadonlySet<string> = new Set(['clock', 'identity'])
 
 /** An alert for a metric that expired without a new value, or for a clock or identity problem. */
 export interface Alert extends Metric {

@@ -58,7 +58,9 @@ export class PeerClocks {
 
   /** Returns the offsets of recently seen peers, or undefined if it is too early to know. */
   all (now: number): readonly PeerClock[] | undefined {
-    const clocks = this.#byPeer.values().filter(({ samples }) => now - (samples.at(-1)?.receivedAt ?? 0) < longestSilence)
+    const clocks = this.#byPeer.values().filter(({ samples }) =>
+      now - (samples.at(-1)?.receivedAt ?? 0) < longestSilence
+    )
       .map(({ peer, samples }) => ({ peer, ahead: aheadBy(samples) }))
     return clocks.length === 0 && now - this.#since < settling ? undefined : clocks
   }

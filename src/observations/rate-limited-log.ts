@@ -18,7 +18,7 @@ const maxMessages = 1000
 export function limitedLog (
   log: Logger,
   now: () => number = () => performance.now(),
-  limit: LogLimit = { perSecond: 1 / 5, atOnce: 20 }
+  limit: LogLimit = { perSecond: 1 / 5, burst: 20 }
 ): Logger {
   const quotas = new LruMap<string, { readonly bucket: TokenBucket, dropped: number }>(maxMessages)
   const limited = (level: keyof Logger): Logger['info'] => (message, ...values) => {

@@ -19,7 +19,7 @@ const maxPrefixMatches = 5000
  * Returns the range of store keys that start with `prefix` and sort after the CID `after`. `prefix` ends with a slash,
  * which replaces the leading slash of the CID's key.
  */
-export const rangeBehind = (
+export const rangeAfter = (
   prefix: string,
   after: PinsFilter['after']
 ): { readonly gte: string, readonly lt: string } | { readonly gt: string, readonly lt: string } => {
@@ -36,7 +36,7 @@ export async function candidates (
   indexes: string,
   { types = allPinTypes, name = '', namePrefix: beginning = '', after, signal }: PinsFilter
 ): Promise<Keys | undefined> {
-  const keysAfter = (prefix: string): Keys => store.keys({ ...rangeBehind(prefix, after), signal })
+  const keysAfter = (prefix: string): Keys => store.keys({ ...rangeAfter(prefix, after), signal })
   if (name !== '') {
     return inOrder(
       distinct(spellings(name).map((text) => indexes + namePrefix(text))).map((prefix) => keysOf(keysAfter(prefix)))

@@ -9,7 +9,7 @@ import { allPinTypes } from '../pin/pin.ts'
 import { lineTest } from '../pin/selection.ts'
 import { decodeRecord, partOf, readRecord } from '../records/record.ts'
 import type { Records } from '../records/records.ts'
-import { candidates, rangeBehind } from './candidates.ts'
+import { candidates, rangeAfter } from './candidates.ts'
 import { expiredRange, keyOfEntry, pinOf } from './pin-view.ts'
 import type { PinsetReader, PinsFilter } from './pinset.ts'
 
@@ -130,7 +130,7 @@ export class StoredPinset implements PinsetReader {
     const keys = await candidates(this.#records.store, this.#records.layout.indexes, filter)
     if (keys === undefined) {
       yield* this.#records.store.values({
-        ...rangeBehind(this.#records.layout.records, filter.after),
+        ...rangeAfter(this.#records.layout.records, filter.after),
         signal: filter.signal
       })
     } else for await (const chunk of keys) yield (await this.#recordsOf(chunk, filter)).map(([, record]) => record)
@@ -142,7 +142,7 @@ export class StoredPinset implements PinsetReader {
     const keys = await candidates(this.#records.store, indexes, filter)
     if (keys === undefined) {
       for await (
-        const chunk of this.#records.store.entries({ ...rangeBehind(records, filter.after), signal: filter.signal })
+        const chunk of this.#records.store.entries({ ...rangeAfter(records, filter.after), signal: filter.signal })
       ) {
         yield chunk.map(([key, record]) => [keyOf(key), record])
       }

@@ -19,7 +19,7 @@ export interface ItemChange<T> {
   /** Undefined if the item was removed. */
   readonly item: T | undefined
   /** True if the value changed, and false if another writer only rewrote the same value. */
-  readonly isOther: boolean
+  readonly isChanged: boolean
 }
 
 export interface RecordEffects<T> {
@@ -59,7 +59,7 @@ export function recordEffects<T extends object> (
     count: countOf(part) - countOf(before?.part),
     // Report no change for an undecodable value. A newer version may have written it, and reporting it as a removal
     // would unpin content.
-    change: item && { key, item, isOther: !isSame }
+    change: item && { key, item, isChanged: !isSame }
   }
 }
 
@@ -73,7 +73,7 @@ const removal = <T extends object>(
 ): RecordEffects<T> => ({
   operations: [{ type: 'del', key: layout.record(key) }, ...indexed(view, layout, key, before, undefined)],
   count: -countOf(before.part),
-  change: before.part && { key, item: undefined, isOther: true }
+  change: before.part && { key, item: undefined, isChanged: true }
 })
 
 /** Returns the operations that update a key's index entries from the old item to the new one. */

@@ -14,7 +14,9 @@ export const amountText = (amount: bigint | string | number): string =>
 export function readAmount (text: string): number {
   const [, whole, part = ''] = /^(\d{1,9})(?:\.(\d{1,6}))?$/.exec(text.trim()) ?? []
   if (whole === undefined) {
-    throw new RewardsError(`${JSON.stringify(text)} is not a valid amount: use a number such as 10 or 0.08, with up to six decimals`)
+    throw new RewardsError(
+      `${JSON.stringify(text)} is not a valid amount: use a number such as 10 or 0.08, with up to six decimals`
+    )
   }
   return Number(whole + part.padEnd(6, '0'))
 }

@@ -31,7 +31,7 @@ export class ClaimIntake {
 
   constructor (context: RewardsContext) {
     this.#context = context
-    this.#newcomers = new TokenBucket({ atOnce: claimsPerDay, perSecond: claimsPerDay / 86_400 }, context.clock.now)
+    this.#newcomers = new TokenBucket({ burst: claimsPerDay, perSecond: claimsPerDay / 86_400 }, context.clock.now)
   }
 
   /** Submits one of this peer's records to the first ledger writer that responds. */

@@ -61,7 +61,9 @@ export async function admit (
     ? newestByPeer(await ledger.list('claim', peer)).get(peer)?.body.operator
     : readAddress(payTo)
   if (operator === undefined) {
-    throw new RewardsError(`${peer} has not submitted a claim. If it is a Go peer, pass its payout address with --pay-to`)
+    throw new RewardsError(
+      `${peer} has not submitted a claim. If it is a Go peer, pass its payout address with --pay-to`
+    )
   }
   adapters[policy.adapter].validateAddress(operator)
   const { admitted } = await ledger.roster()
@@ -81,11 +83,15 @@ export async function admit (
   )
   if (payTo === undefined && siblings.length > 0 && !isVouched) {
     throw new RewardsError(
-      `${operator} is already the payout address of ${siblings[0]}. Its owner must confirm on that peer: ipfs-cluster-ctl rewards vouch ${peer}`
+      `${operator} is already the payout address of ${
+        siblings[0]
+      }. Its owner must confirm on that peer: ipfs-cluster-ctl rewards vouch ${peer}`
     )
   }
   if (auditorsOf(policy, fromEpoch, operator, [peer, ...siblings]).length === 0) {
-    throw new RewardsError('an operator cannot audit its own peers, and there is no other auditor: add one to the policy first')
+    throw new RewardsError(
+      'an operator cannot audit its own peers, and there is no other auditor: add one to the policy first'
+    )
   }
   const body = { peer, operator, seq: nextNumber(before?.seq, clock.now()), fromEpoch }
   await ledger.put(await ledger.sign('admission', body))

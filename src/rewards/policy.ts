@@ -61,7 +61,9 @@ export function readTerms (file: unknown, payer: string): Terms {
   const auditors = [...new Set(given.auditors)]
   const terms = { ...given, auditors, closes: 'closes' in file ? given.closes : Math.min(2, auditors.length) }
   const signers = new Set([payer, ...auditors]).size
-  if (terms.closes > signers) throw new DecodeError(`closes: must not exceed the number of signers, ${signers} (the payer and the auditors)`)
+  if (terms.closes > signers) {
+    throw new DecodeError(`closes: must not exceed the number of signers, ${signers} (the payer and the auditors)`)
+  }
   if (terms.closeAfterMs <= Math.max(0, ...terms.retryAfterMs) + terms.deadlineMs) {
     throw new DecodeError('closeAfterMs: must be greater than the largest retryAfterMs plus deadlineMs')
   }

@@ -58,13 +58,13 @@ const methods = {
 
 export type Method = keyof typeof methods
 export type Argument<M extends Method> = v.InferOutput<typeof methods[M][0]>
-export type Answer<M extends Method> = v.InferOutput<typeof methods[M][1]>
+export type Result<M extends Method> = v.InferOutput<typeof methods[M][1]>
 export type Handlers = {
   readonly [M in Method]: (
     argument: Argument<M>,
     caller: string,
     options: AbortOptions
-  ) => Promise<Answer<M>> | AsyncIterable<Answer<M>>
+  ) => Promise<Result<M>> | AsyncIterable<Result<M>>
 }
 
 const requestSchema = v.object({ method: v.picklist(Object.keys(methods) as Method[]), argument: v.unknown() })
@@ -76,7 +76,7 @@ export function decodeRequest (bytes: Uint8Array): { readonly method: Method, re
 }
 
 /** Decodes a response. Throws RewardsError if it is an error response. */
-export function decodeAnswer<M extends Method> (method: M, bytes: Uint8Array): Answer<M> {
+export function decodeResponse<M extends Method> (method: M, bytes: Uint8Array): Result<M> {
   const response = decodeValidated(responseSchema, bytes)
   if ('error' in response) throw new RewardsError(response.error)
   return validated(methods[method][1], response.value)
@@ -97,12 +97,12 @@ export class RewardsClient {
     method: M,
     argument: Argument<M>,
     options: AbortOptions
-  ): AsyncGenerator<Answer<M>> {
+  ): AsyncGenerator<Result<M>> {
     const stream = await this.#transport.openStream(peerIdOfText(peer), rewardsProtocol, options)
     const unsubscribe = onAbort(options.signal, () => stream.abort(callEnded))
     try {
       await stream.write(frameOf({ method, argument }), options)
-      for await (const body of framesOf(stream.source, maxResponse)) yield decodeAnswer(method, body)
+      for await (const body of framesOf(stream.source, maxResponse)) yield decodeResponse(method, body)
     } catch (error) {
       options.signal?.throwIfAborted()
       throw error
@@ -117,7 +117,7 @@ export class RewardsClient {
     method: M,
     argument: Argument<M>,
     options: AbortOptions
-  ): Promise<Answer<M>> {
+  ): Promise<Result<M>> {
     for await (const response of this.stream(peer, method, argument, options)) return response
     throw new Error(`${peer} closed the stream without a response`)
   }

@@ -128,7 +128,11 @@ export class Rewards implements Startable {
     this.#repeat('submitting the claim', interval, withPolicy(async () => await this.#sendClaim()))
     this.#repeat('auditing', interval, withPolicy((policy) => this.#auditor.tick(policy, this.#stopped)))
     this.#repeat('closing epochs', interval, withPolicy(async (policy) => await this.#ends.tick(policy)))
-    this.#repeat('building Merkle trees', slot, withPolicy(async (policy) => await this.#slicer.round(policy, this.#stopped)))
+    this.#repeat(
+      'building Merkle trees',
+      slot,
+      withPolicy(async (policy) => await this.#slicer.round(policy, this.#stopped))
+    )
   }
 
   async stop (): Promise<void> {
@@ -163,7 +167,9 @@ export class Rewards implements Startable {
   async vouch (peer: string, options: AbortOptions): Promise<Body<'vouch'>> {
     const { self, ledger } = this.context
     const operator = (await ledger.roster()).admitted.get(self)?.body.operator
-    if (operator === undefined) throw new RewardsError('this peer is not admitted: run the vouch command on an admitted peer')
+    if (operator === undefined) {
+      throw new RewardsError('this peer is not admitted: run the vouch command on an admitted peer')
+    }
     await this.#intake.submit(await ledger.sign('vouch', { peer, operator }), options)
     return { peer, operator }
   }
@@ -176,7 +182,9 @@ export class Rewards implements Startable {
     const { self, ledger, client, transport, clock } = this.context
     const policy = await this.reader.policy()
     if (peer !== self) {
-      if (!ledger.writers.includes(self)) throw new RewardsError('only the payer and the auditors can audit other peers')
+      if (!ledger.writers.includes(self)) {
+        throw new RewardsError('only the payer and the auditors can audit other peers')
+      }
       return await this.#auditor.auditNow(peer, policy, options)
     }
     const connected = new Set(transport.connectedPeers().map(String))

@@ -139,6 +139,8 @@ export function termsText (terms: TermsJson, offered: number, bytesText: (bytes:
     `A pin stored on all peers is paid as ${terms.copies} copies in total. One payout address is paid for ${
       bytesText(maxBytes)
     } at most.`,
-    `The reward pool is ${money(terms.poolMicro, unit)} ${epoch}. If more is due, all payments are reduced proportionally.`
+    `The reward pool is ${
+      money(terms.poolMicro, unit)
+    } ${epoch}. If more is due, all payments are reduced proportionally.`
   ]
 }

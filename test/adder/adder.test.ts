@@ -10,7 +10,7 @@ import { collect } from '../contract/values.ts'
 import { sleep } from '../contract/waiting.ts'
 import { MemoryConnector } from '../doubles/memory-connector.ts'
 import rest from '../vectors/rest/rest-api.json' with { type: 'json' }
-import { alpha, beta, bigFile, FakeCluster, file, folder, gamma, recorded, shown, utf8 } from './fake-cluster.ts'
+import { alpha, beta, bigFile, FakeCluster, file, folder, gamma, recorded, summarize, utf8 } from './fake-cluster.ts'
 
 const hello = (): AddEntry => file('hello.txt', 'hello world\n')
 
@@ -27,12 +27,14 @@ describe('matches recorded responses of the Go implementation', () => {
     ['add directory', () => [folder('d'), file('d/a.txt', 'aaa'), file('d/sub/b.txt', 'bbb')], {}]
   ]
   it.each(cases)('%s', async (name, entries, options) => {
-    expect(shown(await collect(new FakeCluster().add(entries(), options)))).toEqual(recorded(name))
+    expect(summarize(await collect(new FakeCluster().add(entries(), options)))).toEqual(recorded(name))
   })
 
   it('adds a 2 MiB file', async () => {
     const [expected] = recorded('add sharded').filter((object) => (object as { name: string }).name === 'big.bin')
-    expect(shown(await collect(new FakeCluster().add([file('big.bin', await bigFile())], { chunker: 'size-262144' }))))
+    expect(
+      summarize(await collect(new FakeCluster().add([file('big.bin', await bigFile())], { chunker: 'size-262144' })))
+    )
       .toEqual([expected])
   })
 
@@ -67,7 +69,7 @@ describe('pins and destinations', () => {
     const objects = await collect(
       cluster.add([hello()], { pin: { ...defaultPinOptions, name: 'hello', mode: 'direct' } })
     )
-    expect(cluster.asked).toHaveLength(1)
+    expect(cluster.allocationRequests).toHaveLength(1)
     expect(cluster.pins).toMatchObject([{
       name: 'hello',
       mode: 'recursive',
@@ -264,12 +266,12 @@ describe('directory trees', () => {
     )
     expect(objects.map(({ name }) => name)).toEqual(['one.txt', 'two/x.txt', 'two', 'three.txt', 'again.txt', ''])
     expect(cluster.pins.map(({ cid }) => String(cid))).toEqual([0, 2, 3, 5].map((index) => String(objects[index]?.cid)))
-    expect(cluster.asked).toHaveLength(1)
+    expect(cluster.allocationRequests).toHaveLength(1)
   })
 
   it('still pins the remaining top-level entries if one entry has too few replicas, and then throws', async () => {
     const cluster = new FakeCluster()
-    cluster.refuse = (pin) =>
+    cluster.pinError = (pin) =>
       pin.cid.toString().startsWith('Qm') && cluster.pins.push(pin) === 1
         ? new FewerCopiesError('one', 1, 2, [])
         : undefined
@@ -329,8 +331,8 @@ describe('directory trees', () => {
 
   it('adds an unnamed file (stdin) and an empty file', async () => {
     const objects = await collect(new FakeCluster().add([file('', 'hello world\n')]))
-    expect(shown(objects)).toEqual([{ name: '', cid: 'QmT78zSuBmuS4z925WZfrqQ1qHaJ56DQaTfyMUF7F8ff5o', size: 20 }])
-    expect(shown(await collect(new FakeCluster().add([file('empty')])))).toEqual([{
+    expect(summarize(objects)).toEqual([{ name: '', cid: 'QmT78zSuBmuS4z925WZfrqQ1qHaJ56DQaTfyMUF7F8ff5o', size: 20 }])
+    expect(summarize(await collect(new FakeCluster().add([file('empty')])))).toEqual([{
       name: 'empty',
       cid: 'QmbFMke1KXqnYyBBWxB74N4c5SBnJMVAiMNRcGu6x1AwQH',
       size: 6
@@ -347,7 +349,7 @@ describe('directory trees', () => {
 
   it('names unnamed files by their CID in the wrapper directory, as the Go implementation does', async () => {
     const objects = await collect(new FakeCluster().add([file('', 'x'), file('a', 'y')], { wrapWithDirectory: true }))
-    expect(shown(objects).at(-1)).toEqual({
+    expect(summarize(objects).at(-1)).toEqual({
       name: '',
       cid: 'QmRHyu5SnmWTwbkBZdiQ3rsNZpzuFBHiBqJFMyk1NEekXh',
       size: 153
@@ -367,7 +369,7 @@ describe('directory trees', () => {
 
 it('accepts the same large chunk sizes as the Go implementation', async () => {
   const objects = await collect(new FakeCluster().add([file('a', '\0'.repeat(3_000_000))], { chunker: 'size-2000000' }))
-  expect(shown(objects)).toEqual([{
+  expect(summarize(objects)).toEqual([{
     name: 'a',
     cid: 'QmYy4DTRsYqGE3r9m2bPnc8UXRhwmhUsEs4XeQJswqSKmY',
     size: 3_000_133

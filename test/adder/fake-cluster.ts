@@ -22,11 +22,11 @@ export const gamma = peerIdFromString('12D3KooWHdPpr1qqT3ZceJkywMdcra2SnvmZSLtRX
 export class FakeCluster {
   readonly stores = new Map<string, MemoryConnector>()
   readonly pins: Pin[] = []
-  readonly asked: PinOptions[] = []
+  readonly allocationRequests: PinOptions[] = []
   readonly received: NodeWithMeta[] = []
   readonly failing = new Map<string, Error>()
   allocations: readonly PeerId[] = [alpha, beta]
-  refuse: (pin: Pin) => Error | undefined = () => undefined
+  pinError: (pin: Pin) => Error | undefined = () => undefined
 
   readonly rpc: Pick<RpcClient, 'stream'> = {
     stream: (peer, _method, args) => this.#receive(peer, args as AsyncIterable<NodeWithMeta>) as never
@@ -37,11 +37,11 @@ export class FakeCluster {
     rpc: this.rpc,
     logger: silentLogger,
     allocate: (pin) => {
-      this.asked.push(pin)
+      this.allocationRequests.push(pin)
       return this.allocations
     },
     pin: async (pin, { onCommitted } = {}) => {
-      const refusal = this.refuse(pin)
+      const refusal = this.pinError(pin)
       if (refusal !== undefined) throw refusal
       this.#remove(this.pins.find(({ cid }) => cid.equals(pin.cid)))
       this.pins.push(pin)
@@ -93,7 +93,7 @@ export const file = (path: string, ...chunks: ReadonlyArray<string | Uint8Array>
   content: each(chunks.map((chunk) => typeof chunk === 'string' ? utf8.encode(chunk) : chunk))
 })
 export const folder = (path: string): AddEntry => ({ kind: 'directory', path })
-export const shown = (objects: readonly Added[]): unknown[] =>
+export const summarize = (objects: readonly Added[]): unknown[] =>
   objects.map(({ name, cid, bytes, size }) => ({
     name,
     cid: cid?.toString() ?? null,

@@ -10,7 +10,7 @@ import type { PinOptions } from '../../src/pin/pin.ts'
 import { defaultPinOptions } from '../../src/pin/pin.ts'
 import { each } from '../contract/ipfs-connector.ts'
 import { collect } from '../contract/values.ts'
-import { alpha, beta, bigFile, FakeCluster, file, folder, gamma, recorded, shown } from './fake-cluster.ts'
+import { alpha, beta, bigFile, FakeCluster, file, folder, gamma, recorded, summarize } from './fake-cluster.ts'
 
 const sharded = (pin: Partial<PinOptions> = {}): Partial<AddOptions> => ({
   shard: true,
@@ -22,7 +22,7 @@ const cidOf = async (index: number): Promise<CID> =>
 
 describe('matches the sharded add of the Go implementation', () => {
   it('emits the same shards, cluster DAG and root in the same order', async () => {
-    expect(shown(await collect(new FakeCluster().add(await big(), sharded())))).toEqual(recorded('add sharded'))
+    expect(summarize(await collect(new FakeCluster().add(await big(), sharded())))).toEqual(recorded('add sharded'))
   })
 
   it('creates the same pins', async () => {
@@ -131,7 +131,7 @@ describe('shards', () => {
     const objects = await collect(
       cluster.add([folder('d'), file('d/a.txt', 'aaa'), file('d/sub/b.txt', 'bbb')], sharded())
     )
-    expect(shown(objects).slice(0, 4)).toEqual(shown(plain))
+    expect(summarize(objects).slice(0, 4)).toEqual(summarize(plain))
     expect(String(cluster.pins.at(-1)?.cid)).toBe(String(plain.at(-1)?.cid))
   })
 })
@@ -139,7 +139,7 @@ describe('shards', () => {
 describe('a failed sharded add', () => {
   it('unpins its shards if the root is already pinned with another pin type', async () => {
     const cluster = new FakeCluster()
-    cluster.refuse = ({ type }) =>
+    cluster.pinError = ({ type }) =>
       type === 'meta-pin' ? new Error('cannot repin CID with different tracking method') : undefined
     await expect(collect(cluster.add(await big(), sharded()))).rejects.toThrow('different tracking method')
     expect(cluster.pins).toEqual([])
@@ -148,7 +148,7 @@ describe('a failed sharded add', () => {
   it('keeps shards that were pinned before the add', async () => {
     const cluster = new FakeCluster()
     await collect(cluster.add(await big(), sharded()))
-    cluster.refuse = ({ type }) => type === 'meta-pin' ? new Error('no') : undefined
+    cluster.pinError = ({ type }) => type === 'meta-pin' ? new Error('no') : undefined
     await expect(collect(cluster.add(await big(), sharded()))).rejects.toThrow('no')
     expect(new Set(cluster.pins.map(({ name }) => name))).toEqual(
       new Set(['sh-shard-0', 'sh-shard-1', 'sh-shard-2', 'sh-clusterDAG', 'sh'])

@@ -364,7 +364,9 @@ test('waitFor with `durable` waits for a copy on a server, ignoring browser tabs
     members: () =>
       [alpha, beta].map((id) => ({ id, name: '', kind: id === alpha ? 'tab' : 'server', state: 'present' }))
   })
-  expect(await countPolls([['pinned', 'remote'], ['pinned', 'cluster_error'], ['pinned', 'pinning'], ['remote', 'pinned']]))
+  expect(
+    await countPolls([['pinned', 'remote'], ['pinned', 'cluster_error'], ['pinned', 'pinning'], ['remote', 'pinned']])
+  )
     .toBe(4)
   await expect(countPolls([['pinned', 'pin_error']])).rejects.toMatchObject({ name: 'WaitFailedError' })
 })

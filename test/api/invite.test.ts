@@ -117,7 +117,10 @@ describe('cluster secret in join links', () => {
    */
   const unprivileged: Readonly<Record<string, Call>> = {
     'a program on this machine': { headers: { host: '127.0.0.1:9094' }, remoteAddress: '127.0.0.1' },
-    'nginx with its default configuration': { headers: { host: '127.0.0.1:9094', connection: 'close' }, remoteAddress: '127.0.0.1' },
+    'nginx with its default configuration': {
+      headers: { host: '127.0.0.1:9094', connection: 'close' },
+      remoteAddress: '127.0.0.1'
+    },
     'a proxy that sets X-Forwarded-For': {
       headers: { host: '127.0.0.1:9094', 'x-forwarded-for': '8.8.8.8' },
       remoteAddress: '127.0.0.1'

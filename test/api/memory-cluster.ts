@@ -83,7 +83,7 @@ export class MemoryCluster implements Cluster {
   /** The candidate peers to list in "not enough peers" errors. Leave it undefined to behave like a Go peer. */
   candidates: readonly Candidates[] | undefined
   /** The unmet readiness conditions to report. */
-  lacks: readonly Lacking[] = []
+  unmetConditions: readonly Lacking[] = []
 
   #peer (index: number): PeerInfo {
     const [peer, other] = index === 0 ? [members[0], members[1]] : [members[1], members[0]]
@@ -182,7 +182,7 @@ export class MemoryCluster implements Cluster {
     for await (const pin of this.pins(filter)) yield [encodePinLine(pin, { fromState: true })]
   }
 
-  lacking = (): readonly Lacking[] => this.lacks
+  lacking = (): readonly Lacking[] => this.unmetConditions
   pinCount = (): number => this.pinset.size
   settled = async (): Promise<void> => {}
 
@@ -472,7 +472,7 @@ export class MemoryCluster implements Cluster {
  * Simulates a client that disconnects right after its next pin is created, and returns that client's abort signal. The
  * cluster then rejects any unpin that uses this signal.
  */
-export function leaveOncePinned (cluster: MemoryCluster): AbortSignal {
+export function abortAfterNextPin (cluster: MemoryCluster): AbortSignal {
   const controller = new AbortController()
   const [pin, unpin] = [cluster.pin.bind(cluster), cluster.unpin.bind(cluster)]
   cluster.pin = async (...args) => {

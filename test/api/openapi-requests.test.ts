@@ -43,9 +43,12 @@ describe('requests generated from the OpenAPI document', () => {
           createApi(cluster, { describe: openApiOf, invitation: invitation('ab'.repeat(32)) }),
           request
         )
-        expect(validator.wrong(request.method, request.path, response), response.text.slice(0, 300)).toBeUndefined()
+        expect(validator.violation(request.method, request.path, response), response.text.slice(0, 300)).toBeUndefined()
         if (response.status >= 500) {
-          expect(expectedErrors.some((text) => text.test((JSON.parse(response.text) as { message: string }).message)), response.text)
+          expect(
+            expectedErrors.some((text) => text.test((JSON.parse(response.text) as { message: string }).message)),
+            response.text
+          )
             .toBe(true)
         }
         if (response.status >= 400 || method === 'get') expect(JSON.stringify([...cluster.pinset.keys()])).toBe(before)

@@ -7,7 +7,7 @@ import { pinsvcRoutes } from '../../src/api/pinsvc/routes.ts'
 import type { ServiceOptions } from '../../src/api/service.ts'
 import { InsufficientAllocationsError } from '../../src/errors.ts'
 import { candidates } from '../contract/rest-api-cases.ts'
-import { alpha, beta, leaveOncePinned, MemoryCluster } from './memory-cluster.ts'
+import { abortAfterNextPin, alpha, beta, MemoryCluster } from './memory-cluster.ts'
 
 const cid = 'bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky'
 const other = 'bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq'
@@ -170,7 +170,7 @@ test('replaces a pin with a new CID, or updates it in place if the CID is the sa
 test('completes a replacement even if the client disconnects', async () => {
   const { cluster, api } = setup()
   await cluster.pin(CID.parse(cid))
-  const abortSignal = leaveOncePinned(cluster)
+  const abortSignal = abortAfterNextPin(cluster)
   await api.fetch({
     method: 'POST',
     url: `http://x/pins/${cid}`,

@@ -11,7 +11,7 @@ import type { ProxyOptions } from '../../src/api/proxy/proxy.ts'
 import { createProxy } from '../../src/api/proxy/proxy.ts'
 import { parseTarget } from '../../src/api/proxy/target.ts'
 import recorded from '../vectors/rest/ipfs-proxy.json' with { type: 'json' }
-import { leaveOncePinned, MemoryCluster } from './memory-cluster.ts'
+import { abortAfterNextPin, MemoryCluster } from './memory-cluster.ts'
 
 const cid = 'bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky'
 const other = 'bafkreifjjcie6lypi6ny7amxnfftagclbuxndqonfipmb64f2km2devei4'
@@ -256,7 +256,7 @@ describe('commands handled by the cluster', () => {
       url: `http://localhost/api/v0/pin/update?arg=${cid}&arg=${other}`,
       headers: new Headers(),
       body: null,
-      signal: leaveOncePinned(cluster)
+      signal: abortAfterNextPin(cluster)
     })
     expect([...cluster.pinset.keys()]).toEqual([other])
   })

@@ -5,5 +5,5 @@ restApiContract('in process', async (api) => ({
   stop: async () => {
     api.close()
   },
-  ask: async (request) => await requestInProcess(api, request)
+  send: async (request) => await requestInProcess(api, request)
 }))

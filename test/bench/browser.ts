@@ -9,7 +9,7 @@ import { Figures } from './browser/figures.ts'
 import { benchMember } from './browser/member.ts'
 import { benchPins } from './browser/pins.ts'
 import { bundleSizes } from './browser/size.ts'
-import { onStage } from './browser/tabs.ts'
+import { withHarness } from './browser/tabs.ts'
 
 export interface BrowserBenchOptions {
   readonly rounds: number
@@ -33,7 +33,7 @@ export async function benchBrowser ({ rounds, only, pins, profile }: BrowserBenc
   }
   if (wants('scroll')) await buildWebui()
   // Do not minify when profiling, so that function names match the sources.
-  await onStage(profile === undefined, async (stage) => {
+  await withHarness(profile === undefined, async (stage) => {
     if (wants('member')) await benchMember(stage, figures, rounds)
     if (wants('content')) await benchContent(stage, figures, 100, rounds, profile)
     if (wants('tabs')) await benchTabs(stage, figures, 50, rounds, profile)

@@ -6,7 +6,7 @@ import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import { connect } from 'node:net'
 
-export interface SmallAnswer {
+export interface SmallResponse {
   readonly status: number
   /** The raw body, including chunk framing if the response was chunked. */
   readonly text: string
@@ -16,7 +16,7 @@ export interface SmallAnswer {
 
 interface PendingRequest {
   readonly start: number
-  readonly resolve: (response: SmallAnswer) => void
+  readonly resolve: (response: SmallResponse) => void
   readonly reject: (error: Error) => void
 }
 
@@ -50,7 +50,7 @@ export class Connection {
   }
 
   /** Sends a request. The response must be small. */
-  async ask (method: string, path: string): Promise<SmallAnswer> {
+  async request (method: string, path: string): Promise<SmallResponse> {
     return await new Promise((resolve, reject) => {
       if (this.#waiting !== undefined || this.#socket.destroyed) {
         reject(new Error('the connection is busy or closed'))

@@ -103,7 +103,7 @@ async function networkCosts (): Promise<readonly Cost[]> {
   try {
     return [
       await timed('loopback round trip to another thread', 5000, async () => {
-        await connection.ask('GET', '/')
+        await connection.request('GET', '/')
       })
     ]
   } finally {

@@ -3,17 +3,17 @@ import { join } from 'node:path'
 import { createGoPeer, newSecret } from '../interop/programs.ts'
 import { createPeerProcess } from '../processes.ts'
 import { call } from './load.ts'
+import type { MockKuboProcess } from './mock-kubo-process.ts'
+import { startMockKuboProcess } from './mock-kubo-process.ts'
 import { profiling } from './profile.ts'
-import type { Kind, Opening, Server } from './server.ts'
-import type { StandIn } from './stand-in-process.ts'
-import { startStandIn } from './stand-in-process.ts'
+import type { OpenOptions, Server, ServerKind } from './server.ts'
 import { fillStore } from './sync.ts'
 
 /** Uses the default ping interval and minimal logging, so that the peers do no more work than in production. */
 const peerEnv = { CLUSTER_MONITORPINGINTERVAL: '15s', IPFS_CLUSTER_LOG_LEVEL: 'error' }
 
-const labelOf = (kind: string, { role }: Opening): string => role === undefined ? kind : `${kind}, ${role}`
-const joining = ({ join: address }: Opening): NodeJS.ProcessEnv =>
+const labelOf = (kind: string, { role }: OpenOptions): string => role === undefined ? kind : `${kind}, ${role}`
+const joining = ({ join: address }: OpenOptions): NodeJS.ProcessEnv =>
   address === undefined ? {} : { CLUSTER_PEERADDRESSES: address }
 
 /** Returns a peer's first TCP multiaddr, including its peer ID. */
@@ -39,7 +39,7 @@ export async function closeAll (): Promise<void> {
  */
 async function startServer (
   label: string,
-  standIn: StandIn | undefined,
+  standIn: MockKuboProcess | undefined,
   peer: {
     readonly base: string,
     readonly pid: () => number,
@@ -73,7 +73,7 @@ async function startServer (
     pid: peer.pid,
     log: peer.log,
     close,
-    control: { start, stop: peer.stop, address: async () => await addressOf(peer.base), standIn }
+    control: { start, stop: peer.stop, address: async () => await addressOf(peer.base), mock: standIn }
   }
 }
 
@@ -81,12 +81,12 @@ async function startServer (
 export const builtProgram = join(import.meta.dirname, '../../dist/bin/ipfs-cluster-service.js')
 
 /** A pinswarm server, run from the sources or from the given program. */
-export const ours = (program?: string): Kind => ({
+export const pinswarmKind = (program?: string): ServerKind => ({
   name: 'pinswarm',
   controlled: true,
-  ours: true,
+  isPinswarm: true,
   open: async (opening = {}) => {
-    const standIn = opening.helia === true ? undefined : await startStandIn()
+    const standIn = opening.helia === true ? undefined : await startMockKuboProcess()
     const peer = await createPeerProcess({
       name: 'bench',
       secret: opening.secret ?? newSecret(),
@@ -99,12 +99,12 @@ export const ours = (program?: string): Kind => ({
   }
 })
 
-export const go: Kind = {
+export const go: ServerKind = {
   name: 'Go',
   controlled: true,
-  ours: false,
+  isPinswarm: false,
   open: async (opening = {}) => {
-    const standIn = await startStandIn()
+    const standIn = await startMockKuboProcess()
     const peer = await createGoPeer({
       name: 'bench',
       secret: opening.secret ?? newSecret(),
@@ -116,9 +116,9 @@ export const go: Kind = {
 }
 
 /** Describes a server that is already running (`--url`). It is never restarted, so its pinset grows with each round. */
-export const given = (name: string, base: string, pid: number | undefined): Kind => ({
+export const externalKind = (name: string, base: string, pid: number | undefined): ServerKind => ({
   name,
   controlled: false,
-  ours: false,
+  isPinswarm: false,
   open: async () => ({ label: name, base, pid: pid === undefined ? undefined : () => pid, close: async () => {} })
 })

@@ -7,9 +7,9 @@ import * as Digest from 'multiformats/hashes/digest'
 import { randomBytes } from 'node:crypto'
 import { Agent, request } from 'node:http'
 import { onConnections } from './connection.ts'
-import type { StandIn } from './stand-in-process.ts'
+import type { MockKuboProcess } from './mock-kubo-process.ts'
 
-export interface Answer {
+export interface TimedResponse {
   readonly status: number
   readonly bytes: number
   readonly lines: number
@@ -27,7 +27,7 @@ export async function call (
   path: string,
   body?: Iterable<Uint8Array>,
   headers: Record<string, string> = {}
-): Promise<Answer> {
+): Promise<TimedResponse> {
   const start = performance.now()
   return await new Promise((resolve, reject) => {
     const outgoing = request(new URL(path, base), { agent, method, headers }, (incoming) => {
@@ -88,7 +88,7 @@ export interface PinRunOptions {
   /** @default -1 (pin everywhere) */
   readonly replication?: number
   /** The server's mock kubo. If given, its pin count is polled instead of the server's queue. */
-  readonly standIn?: Pick<StandIn, 'pins'> | undefined
+  readonly standIn?: Pick<MockKuboProcess, 'pins'> | undefined
   /** Called every few seconds with a progress message. */
   readonly progress?: (text: string) => void
 }
@@ -139,7 +139,7 @@ export async function pinRun (
     await onConnections(base, clients, async (connection) => {
       while (next < count) {
         const cid = next++ === 0 ? sample : freshCid()
-        const { status, text, total } = await connection.ask(
+        const { status, text, total } = await connection.request(
           'POST',
           `/pins/ipfs/${cid}?name=bench&replication-min=${replication}&replication-max=${replication}`
         )
@@ -180,7 +180,9 @@ export async function addRun (base: string, mebibytes: number, local: boolean): 
     multipart(mebibytes << 20, boundary),
     { 'content-type': `multipart/form-data; boundary=${boundary}` }
   )
-  if (response.status !== 200 || response.lines === 0) throw new Error(`POST /add returned ${response.status}: ${response.body}`)
+  if (response.status !== 200 || response.lines === 0) {
+    throw new Error(`POST /add returned ${response.status}: ${response.body}`)
+  }
   return mebibytes / response.total * 1000
 }
 
@@ -208,7 +210,9 @@ export async function addSmallRun (base: string, count: number): Promise<number>
   })
   if (response.status !== 200 || response.lines < count + 1) {
     throw new Error(
-      `POST /add returned ${response.status}, ${response.lines} lines for ${count} files: ${response.body.slice(0, 1000)}`
+      `POST /add returned ${response.status}, ${response.lines} lines for ${count} files: ${
+        response.body.slice(0, 1000)
+      }`
     )
   }
   return count / response.total * 1000

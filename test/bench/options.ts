@@ -1,9 +1,9 @@
 /** Parses the command line of the server benchmark. */
 import { existsSync } from 'node:fs'
 import { has } from '../prerequisites.ts'
-import { builtProgram, given, go, ours } from './kinds.ts'
+import { builtProgram, externalKind, go, pinswarmKind } from './kinds.ts'
 import type { RowSettings } from './rows/row.ts'
-import type { Kind } from './server.ts'
+import type { ServerKind } from './server.ts'
 
 export const rowNames = ['accept', 'list', 'one', 'memory', 'restart', 'newcomer', 'add', 'small', 'api'] as const
 export type RowName = typeof rowNames[number]
@@ -28,7 +28,7 @@ export interface RawOptions {
 }
 
 export interface ServerBenchOptions {
-  readonly kinds: readonly Kind[]
+  readonly kinds: readonly ServerKind[]
   readonly pins: number
   readonly clients: number
   readonly rounds: number
@@ -59,16 +59,16 @@ function rowsOf (only: string): ReadonlySet<RowName> {
 /**
  * Returns the servers to measure: pinswarm, then the Go peer if it is installed and enabled, then the `--url` servers.
  */
-function kindsOf (options: RawOptions): readonly Kind[] {
+function kindsOf (options: RawOptions): readonly ServerKind[] {
   const pids = new Map(options.pid.map(pair))
   const others = options.url.map(pair).map(([name, base]) =>
-    given(name, base, pids.has(name) ? count('pid', pids.get(name) ?? '') : undefined)
+    externalKind(name, base, pids.has(name) ? count('pid', pids.get(name) ?? '') : undefined)
   )
   if (options['only-urls']) return others
   if (options.built && !existsSync(builtProgram)) throw new Error('--built requires a build; run `npm run build` first')
   // The Go peer takes hours for a million pins, so --million includes it only if --go is given.
   return [
-    ours(options.built ? builtProgram : undefined),
+    pinswarmKind(options.built ? builtProgram : undefined),
     ...has('go') && (!options.million || options.go) ? [go] : [],
     ...others
   ]

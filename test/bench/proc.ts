@@ -16,7 +16,7 @@ export const residentMemory = (pid: number): number | undefined => field(pid, 'V
 export const peakMemory = (pid: number): number | undefined => field(pid, 'VmHWM')
 
 /** Returns the CPU seconds used by all threads of a process, or NaN if it does not exist. Linux counts in 1/100 s. */
-export function processorTime (pid: number): number {
+export function cpuTime (pid: number): number {
   try {
     const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? []
     return (Number(fields[11]) + Number(fields[12])) / 100
@@ -28,15 +28,15 @@ export function processorTime (pid: number): number {
 /**
  * Functions that return the PID of each process in a run, by process name. An entry is undefined if the PID is unknown.
  */
-export type Parties = Readonly<Record<string, (() => number) | undefined>>
+export type ProcessIds = Readonly<Record<string, (() => number) | undefined>>
 
 /** Runs the function, and returns the CPU seconds that each process used meanwhile. */
 export async function withCosts<T> (
-  parties: Parties,
+  parties: ProcessIds,
   run: () => Promise<T>
 ): Promise<{ readonly result: T, readonly seconds: ReadonlyMap<string, number> }> {
   const used = (): Map<string, number> =>
-    new Map(Object.entries(parties).flatMap(([name, pid]) => pid === undefined ? [] : [[name, processorTime(pid())]]))
+    new Map(Object.entries(parties).flatMap(([name, pid]) => pid === undefined ? [] : [[name, cpuTime(pid())]]))
   const before = used()
   const result = await run()
   return {

@@ -10,9 +10,7 @@ function rows ({ servers, rows: all }: Table): string {
   const ratio = servers.length > 1 ? `${servers[0]}/${servers[1]}` : ''
   const head = ['', ...servers, ratio].map((cell) => `<th>${escapeHtml(cell)}</th>`).join('')
   const body = all.map((row) =>
-    `<tr>${
-      [row.title, ...row.cells, row.ratio].map((cell) => `<td>${escapeHtml(cell)}</td>`).join('')
-    }</tr>`
+    `<tr>${[row.title, ...row.cells, row.ratio].map((cell) => `<td>${escapeHtml(cell)}</td>`).join('')}</tr>`
   )
   return `<table><thead><tr>${head}</tr></thead><tbody>${body.join('\n')}</tbody></table>`
 }

@@ -123,7 +123,9 @@ async function* proving (store: Store, path: string, gibibytes: number): AsyncGe
   })
   const [pin, begin] = [root.cid.toString(), performance.now()]
   const tree = await trees.build(pin)
-  yield `building the Merkle tree of ${gibibytes} GiB: ${(tree.bytes / 1000 / (performance.now() - begin)).toFixed(0)} MB/s`
+  yield `building the Merkle tree of ${gibibytes} GiB: ${
+    (tree.bytes / 1000 / (performance.now() - begin)).toFixed(0)
+  } MB/s`
   // Evicts the file from the page cache.
   execFileSync('dd', [`if=${path}`, 'iflag=nocache', 'count=0', 'status=none'])
   const times: number[] = []
@@ -131,7 +133,9 @@ async function* proving (store: Store, path: string, gibibytes: number): AsyncGe
     const index = randomInt(tree.pieces)
     times.push(
       await msOf(async () => {
-        if (!isInTree(tree, index, await trees.prove(pin, index))) throw new Error(`the proof of piece ${index} is invalid`)
+        if (!isInTree(tree, index, await trees.prove(pin, index))) {
+          throw new Error(`the proof of piece ${index} is invalid`)
+        }
       })
     )
   }

@@ -89,7 +89,9 @@ if (values.browser) {
     pins,
     profile: values.profile
   })
-  console.log([`${machine}; the peers and a headless Chromium run on the same machine; values are medians`, ...lines].join('\n'))
+  console.log(
+    [`${machine}; the peers and a headless Chromium run on the same machine; values are medians`, ...lines].join('\n')
+  )
 } else if (values.sync) {
   const sizes = (values.pins ?? '20000,100000').split(',').map(Number)
   console.log([machine, ...await syncLines(sizes, Number(values.rounds ?? 3), Number(values.batch))].join('\n'))

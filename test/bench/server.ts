@@ -1,5 +1,5 @@
 /** Types for a REST API server under test, and for starting more servers of its kind. */
-import type { StandIn } from './stand-in-process.ts'
+import type { MockKuboProcess } from './mock-kubo-process.ts'
 
 export interface Server {
   /** The server's kind and role as shown in the plot, such as `pinswarm` or `pinswarm, source`. */
@@ -23,10 +23,10 @@ export interface Control {
   /** Returns the multiaddr at which other peers can reach the server. */
   readonly address: () => Promise<string>
   /** The server's mock kubo. Undefined with an embedded Helia. */
-  readonly standIn?: StandIn | undefined
+  readonly mock?: MockKuboProcess | undefined
 }
 
-export interface Opening {
+export interface OpenOptions {
   /** The server's purpose, if it is not the round's main server. */
   readonly role?: string
   readonly secret?: string
@@ -41,12 +41,12 @@ export interface Opening {
 }
 
 /** A kind of server: each `open` starts a fresh one, unless it was given by URL. */
-export interface Kind {
+export interface ServerKind {
   readonly name: string
   /** True if the benchmark can start and stop the server, which some rows require. */
   readonly controlled: boolean
-  readonly ours: boolean
-  readonly open: (opening?: Opening) => Promise<Server>
+  readonly isPinswarm: boolean
+  readonly open: (opening?: OpenOptions) => Promise<Server>
 }
 
 /** Runs `body` with the server, and always closes the server afterwards. */

@@ -15,9 +15,9 @@ import { memory } from './rows/memory.ts'
 import { joinAll, newcomer } from './rows/newcomer.ts'
 import { one } from './rows/one.ts'
 import { restart } from './rows/restart.ts'
-import type { OwnRow, ServerRow, Stage } from './rows/row.ts'
+import type { OwnRow, RowContext, ServerRow } from './rows/row.ts'
 import { small } from './rows/small.ts'
-import type { Kind, Server } from './server.ts'
+import type { Server, ServerKind } from './server.ts'
 import { withServer } from './server.ts'
 
 /**
@@ -40,7 +40,7 @@ async function watched (log: MemoryLog, opening: Promise<Server>): Promise<Serve
   const { pid, control } = server
   const ends = [
     ...pid === undefined ? [] : [log.watch(server.label, pid)],
-    ...control?.standIn === undefined ? [] : [log.watch(`mock kubo of ${server.label}`, control.standIn.pid)]
+    ...control?.mock === undefined ? [] : [log.watch(`mock kubo of ${server.label}`, control.mock.pid)]
   ]
   return {
     ...server,
@@ -53,7 +53,7 @@ async function watched (log: MemoryLog, opening: Promise<Server>): Promise<Serve
 
 async function round (
   options: ServerBenchOptions,
-  kind: Kind,
+  kind: ServerKind,
   number: number,
   log: MemoryLog,
   note: (figure: FigureName, value: number | string) => void
@@ -63,14 +63,14 @@ async function round (
   const say = (text: string): void => {
     process.stderr.write(`${new Date().toISOString().slice(11, 19)} round ${number}, ${kind.name}, ${doing}: ${text}\n`)
   }
-  const stage: Stage = {
+  const stage: RowContext = {
     kind,
     pins,
     clients,
     settings,
-    say,
+    log: say,
     open: async (opening, other = kind) => await watched(log, other.open(opening)),
-    note: (figure, value) => {
+    record: (figure, value) => {
       note(figure, value)
       say(`${figure} ${typeof value === 'number' ? value.toFixed(1) : value}`)
     }
@@ -83,7 +83,7 @@ async function round (
   log.begin(`${kind.name}, round ${number}`)
   phase('start')
   if (rows.has('accept') || sharedRows.some(({ name }) => rows.has(name))) {
-    const profile = kind.ours ? settings.profile : undefined
+    const profile = kind.isPinswarm ? settings.profile : undefined
     const secret = newSecret()
     await withServer(stage.open({ profile, secret }), async (server) => {
       /** Restarts the server to finish the current profile and start the next. */

@@ -139,9 +139,11 @@ export async function syncLines (sizes: readonly number[], rounds: number, batch
   for (const pins of sizes) {
     const { seconds, processor } = await benchSync(pins, rounds, batch)
     lines.push(
-      `${pins.toLocaleString('en')} pins, ${batch} per delta: synced in ${seconds.toFixed(2)} s (median of ${rounds}), ${
-        Math.round(pins / seconds).toLocaleString('en')
-      } pins/s; ${processor.toFixed(2)} s of CPU time for both peers`
+      `${pins.toLocaleString('en')} pins, ${batch} per delta: synced in ${
+        seconds.toFixed(2)
+      } s (median of ${rounds}), ${Math.round(pins / seconds).toLocaleString('en')} pins/s; ${
+        processor.toFixed(2)
+      } s of CPU time for both peers`
     )
   }
   return lines

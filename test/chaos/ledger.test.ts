@@ -7,14 +7,14 @@ const acknowledged = (ledger: Ledger, peer: string, cid: string, value: string |
   return operation
 }
 const read = (ledger: Ledger, peer: string, cid: string, value: string | undefined): string | undefined =>
-  ledger.look(peer, cid)(value)
+  ledger.startRead(peer, cid)(value)
 
 describe('the ledger', () => {
   it('reports an acknowledged pin that is missing', () => {
     const ledger = new Ledger()
     acknowledged(ledger, 'a', 'x', '1')
-    expect(ledger.judge('x', '1')).toBeUndefined()
-    expect(ledger.judge('x', undefined)).toMatch(/pin 1 .* is missing/)
+    expect(ledger.check('x', '1')).toBeUndefined()
+    expect(ledger.check('x', undefined)).toMatch(/pin 1 .* is missing/)
   })
 
   it('allows a pin to be present or absent if an unpin may have removed it', () => {
@@ -22,11 +22,11 @@ describe('the ledger', () => {
     const pin = ledger.begin('a', 'x', '1')
     acknowledged(ledger, 'b', 'x', undefined)
     ledger.acknowledge(pin)
-    for (const value of ['1', undefined]) expect(ledger.judge('x', value)).toBeUndefined()
+    for (const value of ['1', undefined]) expect(ledger.check('x', value)).toBeUndefined()
     const doubtful = new Ledger()
     acknowledged(doubtful, 'a', 'x', '1')
     doubtful.doubt(doubtful.begin('b', 'x', undefined))
-    for (const value of ['1', undefined]) expect(doubtful.judge('x', value)).toBeUndefined()
+    for (const value of ['1', undefined]) expect(doubtful.check('x', value)).toBeUndefined()
   })
 
   it('reports a missing pin if it was made after every unpin of its CID', () => {
@@ -34,23 +34,23 @@ describe('the ledger', () => {
     acknowledged(ledger, 'a', 'x', '1')
     acknowledged(ledger, 'b', 'x', undefined)
     acknowledged(ledger, 'a', 'x', '2')
-    expect(ledger.judge('x', undefined)).toMatch(/pin 2 .* is missing/)
+    expect(ledger.check('x', undefined)).toMatch(/pin 2 .* is missing/)
     // Pin 2 supersedes pin 1, because peer a had seen pin 1. The unpin by peer b may not have removed pin 1.
-    expect(ledger.judge('x', '1')).toMatch(/in place of the later pin 2/)
-    expect(ledger.judge('x', '2')).toBeUndefined()
+    expect(ledger.check('x', '1')).toMatch(/in place of the later pin 2/)
+    expect(ledger.check('x', '2')).toBeUndefined()
   })
 
   it('reports a pin that reappears after being unpinned by a peer that had seen it', () => {
     const ledger = new Ledger()
     acknowledged(ledger, 'a', 'x', '1')
     acknowledged(ledger, 'a', 'x', undefined)
-    expect(ledger.judge('x', '1')).toMatch(/although unpinned/)
-    expect(ledger.judge('x', undefined)).toBeUndefined()
+    expect(ledger.check('x', '1')).toMatch(/although unpinned/)
+    expect(ledger.check('x', undefined)).toBeUndefined()
     const elsewhere = new Ledger()
     acknowledged(elsewhere, 'a', 'x', '1')
     expect(read(elsewhere, 'b', 'x', '1')).toBeUndefined()
     acknowledged(elsewhere, 'b', 'x', undefined)
-    expect(elsewhere.judge('x', '1')).toMatch(/although unpinned/)
+    expect(elsewhere.check('x', '1')).toMatch(/although unpinned/)
   })
 
   it('derives the order of pins from what a peer has read, including other CIDs', () => {
@@ -59,12 +59,12 @@ describe('the ledger', () => {
     acknowledged(ledger, 'a', 'y', '2')
     read(ledger, 'b', 'y', '2')
     acknowledged(ledger, 'b', 'x', '3')
-    expect(ledger.judge('x', '1')).toMatch(/in place of the later pin 3/)
-    expect(ledger.judge('x', '3')).toBeUndefined()
+    expect(ledger.check('x', '1')).toMatch(/in place of the later pin 3/)
+    expect(ledger.check('x', '3')).toBeUndefined()
     const apart = new Ledger()
     acknowledged(apart, 'a', 'x', '1')
     acknowledged(apart, 'b', 'x', '2')
-    for (const value of ['1', '2']) expect(apart.judge('x', value)).toBeUndefined()
+    for (const value of ['1', '2']) expect(apart.check('x', value)).toBeUndefined()
   })
 
   it('accepts an older pin if the newer pin may have been unpinned', () => {
@@ -73,15 +73,15 @@ describe('the ledger', () => {
     read(ledger, 'b', 'x', '1')
     acknowledged(ledger, 'b', 'x', '2')
     ledger.doubt(ledger.begin('c', 'x', undefined))
-    for (const value of ['1', '2', undefined]) expect(ledger.judge('x', value)).toBeUndefined()
+    for (const value of ['1', '2', undefined]) expect(ledger.check('x', value)).toBeUndefined()
   })
 
   it('accepts either outcome of an unacknowledged pin, and reports pins that were never requested', () => {
     const ledger = new Ledger()
     ledger.doubt(ledger.begin('a', 'x', '1'))
-    for (const value of ['1', undefined]) expect(ledger.judge('x', value)).toBeUndefined()
-    expect(ledger.judge('x', '2')).toMatch(/never asked for/)
-    expect(ledger.judge('y', '1')).toMatch(/never asked for/)
+    for (const value of ['1', undefined]) expect(ledger.check('x', value)).toBeUndefined()
+    expect(ledger.check('x', '2')).toMatch(/never asked for/)
+    expect(ledger.check('y', '1')).toMatch(/never asked for/)
     expect(() => ledger.begin('b', 'x', '1')).toThrow(/twice/)
   })
 
@@ -89,7 +89,7 @@ describe('the ledger', () => {
     const ledger = new Ledger()
     acknowledged(ledger, 'a', 'x', '1')
     ledger.refuse(ledger.begin('b', 'x', undefined))
-    expect(ledger.judge('x', undefined)).toMatch(/is missing/)
+    expect(ledger.check('x', undefined)).toMatch(/is missing/)
   })
 
   it('reports a peer that loses a pin after returning or acknowledging it', () => {
@@ -103,7 +103,7 @@ describe('the ledger', () => {
 
   it('allows a read to miss a pin that was acknowledged after the read began', () => {
     const ledger = new Ledger()
-    const seen = ledger.look('a', 'x')
+    const seen = ledger.startRead('a', 'x')
     acknowledged(ledger, 'a', 'x', '1')
     expect(seen(undefined)).toBeUndefined()
     expect(read(ledger, 'a', 'x', undefined)).toMatch(/is missing/)
@@ -115,8 +115,8 @@ describe('the ledger', () => {
       ledger.acknowledge(ledger.begin('a', `cid ${value}`, value), mark)
     }
     ledger.lose('a', 1)
-    expect(ledger.judge('cid 1', undefined)).toMatch(/is missing/)
-    expect(ledger.judge('cid 2', undefined)).toBeUndefined()
+    expect(ledger.check('cid 1', undefined)).toMatch(/is missing/)
+    expect(ledger.check('cid 2', undefined)).toBeUndefined()
     expect(read(ledger, 'a', 'cid 2', undefined)).toBeUndefined()
   })
 
@@ -124,7 +124,7 @@ describe('the ledger', () => {
     const ledger = new Ledger()
     acknowledged(ledger, 'a', 'x', '1')
     acknowledged(ledger, 'a', 'y', '2')
-    expect(ledger.judgeAll(new Map([['x', '1'], ['y', '2']]))).toEqual([])
-    expect(ledger.judgeAll(new Map([['x', '1'], ['z', '3']]))).toHaveLength(2)
+    expect(ledger.checkAll(new Map([['x', '1'], ['y', '2']]))).toEqual([])
+    expect(ledger.checkAll(new Map([['x', '1'], ['z', '3']]))).toHaveLength(2)
   })
 })

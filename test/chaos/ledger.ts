@@ -97,7 +97,7 @@ export class Ledger {
   }
 
   /** Starts a read of a CID on a peer. The returned function takes the value read, and returns any violation. */
-  look (peer: string, cid: string): (value: string | undefined, mark?: number) => string | undefined {
+  startRead (peer: string, cid: string): (value: string | undefined, mark?: number) => string | undefined {
     // Changes that are still buffered in the peer's memory need not be visible yet.
     const before = new Set(this.#knowledge(peer).filter(({ mark }) => mark < Infinity).map(({ id }) => id))
     return (value, mark = 0) => {
@@ -105,7 +105,7 @@ export class Ledger {
       const known = shown === undefined ? undefined : this.#knowledge(peer).find(({ id }) => id === shown.id)
       if (known !== undefined) known.mark = Math.min(known.mark, mark)
       else if (shown !== undefined) this.#knowledge(peer).push({ id: shown.id, mark })
-      return this.judge(cid, value, ({ id }) => before.has(id))
+      return this.check(cid, value, ({ id }) => before.has(id))
     }
   }
 
@@ -113,7 +113,7 @@ export class Ledger {
    * Checks a value that was read for a CID, and returns the rule that it violates, if any. `merged` selects the
    * operations that the reader is known to have merged.
    */
-  judge (
+  check (
     cid: string,
     value: string | undefined,
     merged: (operation: Operation) => boolean = ({ state }) => state === 'acknowledged'
@@ -140,9 +140,9 @@ export class Ledger {
   }
 
   /** Checks a whole pinset, given as values by CID. */
-  judgeAll (pinset: ReadonlyMap<string, string>): readonly string[] {
+  checkAll (pinset: ReadonlyMap<string, string>): readonly string[] {
     const cids = new Set([...this.#byCid.keys(), ...pinset.keys()])
-    return [...cids].flatMap((cid) => this.judge(cid, pinset.get(cid)) ?? [])
+    return [...cids].flatMap((cid) => this.check(cid, pinset.get(cid)) ?? [])
   }
 
   /**

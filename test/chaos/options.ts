@@ -34,7 +34,9 @@ export function readOptions (args: readonly string[]): ChaosOptions {
     }
   })
   const { only } = values
-  if (only !== undefined && only !== 'sim' && only !== 'processes') throw new Error(`--only ${only}: expected sim or processes`)
+  if (only !== undefined && only !== 'sim' && only !== 'processes') {
+    throw new Error(`--only ${only}: expected sim or processes`)
+  }
   return {
     seeds: { sim: whole('seeds', values.seeds) ?? 200, processes: whole('processes', values.processes) ?? 20 },
     suites: only === undefined ? ['sim', 'processes'] : [only],

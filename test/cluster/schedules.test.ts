@@ -38,7 +38,9 @@ it.each([1, 2, 3, 4, 5, 6])('all peers converge and hold their allocated pins (s
       const allocated = first.filter(({ allocations }) => allocations.some((peer) => peer.equals(id))).map(({ cid }) =>
         cid.toString()
       )
-      expect((await collect(connector.pins())).map(({ cid }) => cid.toString()).toSorted()).toEqual(allocated.toSorted())
+      expect((await collect(connector.pins())).map(({ cid }) => cid.toString()).toSorted()).toEqual(
+        allocated.toSorted()
+      )
     }
     // Check only the minimum replication factor. A pin can exceed its maximum, because it keeps any holder that was
     // unreachable when the pin changed.

@@ -119,7 +119,9 @@ export class TestCluster {
       for (const { peer } of members) {
         for (const name of ['ping', 'freespace']) {
           const known = new Set(peer.metrics(name).map((metric) => metric.peer.toString()))
-          if (!ids.every((id) => known.has(id))) throw new Error(`${peer.peerId.toString()} has not received metrics from every peer`)
+          if (!ids.every((id) => known.has(id))) {
+            throw new Error(`${peer.peerId.toString()} has not received metrics from every peer`)
+          }
         }
       }
     })

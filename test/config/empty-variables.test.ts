@@ -8,7 +8,7 @@ import type { Fields, Schema } from '../../src/config/schema/schema.ts'
 import { sections } from '../../src/config/sections.ts'
 import { raftSchema } from '../../src/config/sections/raft.ts'
 import { testPeer } from '../contract/values.ts'
-import { emptied, kept, ours, refused, secret, unusual } from './empty-variables.ts'
+import { emptied, kept, pinswarmOnly, refused, secret, unusual } from './empty-variables.ts'
 
 const variablesOf = (section: Schema<Fields>, prefix: string): readonly string[] =>
   Object.entries(section.fields).flatMap(([property, field]) =>
@@ -52,13 +52,14 @@ test('every non-Raft variable is listed in one of the tables of expected behavio
   const all = sections.filter(({ schema }) => schema !== raftSchema).flatMap(({ schema, prefix }) =>
     variablesOf(schema, prefix)
   )
-  expect([...kept, ...Object.keys(emptied), ...refused, ...ours.kept, ...ours.refused].toSorted()).toEqual(
-    all.toSorted()
-  )
+  expect([...kept, ...Object.keys(emptied), ...refused, ...pinswarmOnly.kept, ...pinswarmOnly.refused].toSorted())
+    .toEqual(
+      all.toSorted()
+    )
 })
 
 test('empty string, duration and listen address variables keep the value from the file', () => {
-  for (const variable of [...kept, ...ours.kept]) {
+  for (const variable of [...kept, ...pinswarmOnly.kept]) {
     const before = read(documentFor(variable), {})
     expect([before.errors, read(documentFor(variable), { [variable]: '' }).errors], variable).toEqual([[], []])
     expect(read(documentFor(variable), { [variable]: '' }).written, variable).toEqual(before.written)
@@ -90,7 +91,7 @@ test('an empty variable causes no warning if the file has an equivalent value', 
 })
 
 test('an empty number, boolean or required variable causes an error that names the variable', () => {
-  for (const variable of [...refused, ...ours.refused]) {
+  for (const variable of [...refused, ...pinswarmOnly.refused]) {
     expect(read(documentFor(variable), { [variable]: '' }).errors, variable).toEqual([
       expect.stringMatching(new RegExp(`^${variable}: .*set, but empty`))
     ])

@@ -213,7 +213,7 @@ export const refused: readonly string[] = [
  * Variables that exist only in pinswarm: those that are ignored when empty (`kept`), and those that prevent startup
  * (`refused`).
  */
-export const ours = {
+export const pinswarmOnly = {
   kept: [
     'CLUSTER_SECRET',
     'CLUSTER_PREVIOUSSECRETS',

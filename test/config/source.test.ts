@@ -39,7 +39,9 @@ describe('remote configuration', () => {
   })
   test('reports invalid URLs, failed requests and invalid documents', async () => {
     expect(() => sourceOf({ source: 'ipfs://x' })).toThrow('source: must be an http or https URL')
-    await expect(fetchSource('http://x/y', respondWith('gone', 404))).rejects.toThrow('unsuccessful request (404): gone')
+    await expect(fetchSource('http://x/y', respondWith('gone', 404))).rejects.toThrow(
+      'unsuccessful request (404): gone'
+    )
     await expect(fetchSource('http://x/y', respondWith('{"source": "http://z"}'))).rejects.toThrow(
       'a sourced configuration cannot point to another source'
     )

@@ -8,13 +8,13 @@ import type { Pin } from '../../src/pin/pin.ts'
 import { runningCluster } from '../cluster/test-cluster.ts'
 import { collect } from './values.ts'
 
-export interface UploadAnswer {
+export interface UploadResponse {
   readonly status: number
   readonly text: string
   readonly streamError: string | undefined
 }
 /** Sends a body with this Content-Type to `/add?<query>` of the peer's API. */
-export type Upload = (peer: Peer, query: string, type: string, body: string) => Promise<UploadAnswer>
+export type Upload = (peer: Peer, query: string, type: string, body: string) => Promise<UploadResponse>
 
 const part = (name: string, body: string, type = 'application/octet-stream'): string =>
   `--B\r\nContent-Disposition: form-data; name="file"; filename="${name}"\r\nContent-Type: ${type}\r\n\r\n${body}\r\n`

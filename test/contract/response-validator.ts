@@ -120,7 +120,7 @@ export class ResponseValidator {
    * Returns how a response deviates from the description. Returns undefined if it conforms or the operation is
    * undocumented.
    */
-  wrong (method: string, url: string, { status, headers, text }: TestResponse): string | undefined {
+  violation (method: string, url: string, { status, headers, text }: TestResponse): string | undefined {
     const operation = this.operation(method, url)
     if (operation === undefined) return undefined
     const declared = operation.responses[status]

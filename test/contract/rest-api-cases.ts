@@ -328,7 +328,7 @@ const otherCases: readonly Case[] = [
   get('/health/ready', 200, { value: { ready: true, missing: [] } }),
   get('/health/ready', 503, {
     before: (cluster) => {
-      cluster.lacks = ['ipfs']
+      cluster.unmetConditions = ['ipfs']
     },
     value: { ready: false, missing: ['ipfs'] }
   }),

@@ -18,7 +18,7 @@ import { cases, cid, unknown } from './rest-api-cases.ts'
 
 /** A transport for sending requests to an API. */
 export interface ApiTransport {
-  readonly ask: (request: TestRequest) => Promise<TestResponse>
+  readonly send: (request: TestRequest) => Promise<TestResponse>
   readonly stop: () => Promise<void>
 }
 export type OpenApiTransport = (api: Api) => Promise<ApiTransport>
@@ -45,9 +45,9 @@ async function setup (openTransport: OpenApiTransport, options: ApiOptions = {})
   onTestFinished(transport.stop)
   const validator = options.login === undefined ? open : secured
   const send = async (request: TestRequest): Promise<TestResponse> => {
-    const response = await transport.ask(request)
+    const response = await transport.send(request)
     expect(
-      validator.wrong(request.method, request.path, response),
+      validator.violation(request.method, request.path, response),
       `${request.method} ${request.path} ${response.text.slice(0, 500)}`
     ).toBeUndefined()
     return response

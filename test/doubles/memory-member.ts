@@ -23,7 +23,7 @@ import type {
 import type { MemoryLink } from './memory-link.ts'
 
 /** The network operations that a peer's transport depends on. */
-export interface Switchboard {
+export interface NetworkBackend {
   readonly clock: Clock
   readonly logger: ComponentLogger
   named: (name: string) => Member | undefined
@@ -51,7 +51,7 @@ export class Member implements Transport {
   readonly name: string
   readonly pubsub: PubSub
   readonly counters: BandwidthCounter
-  readonly #network: Switchboard
+  readonly #network: NetworkBackend
   readonly #log: Logger
   readonly misconduct: PeerBans
   readonly #handlers = new Map<
@@ -64,7 +64,7 @@ export class Member implements Transport {
   #sequence = 0
   started = false
 
-  constructor (network: Switchboard, peerId: PeerId) {
+  constructor (network: NetworkBackend, peerId: PeerId) {
     this.#network = network
     this.peerId = peerId
     this.name = peerId.toString()

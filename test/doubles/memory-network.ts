@@ -4,7 +4,7 @@ import { type Clock, type ComponentLogger, silentLogger, systemClock } from '../
 import { DialError, StreamResetError } from '../../src/transport/errors.ts'
 import type { ByteStream, PubSubMessage, Transport } from '../../src/transport/transport.ts'
 import { MemoryLink } from './memory-link.ts'
-import { Member, type Switchboard } from './memory-member.ts'
+import { Member, type NetworkBackend } from './memory-member.ts'
 import { memoryStreamPair } from './memory-stream.ts'
 import { seededRandom } from './random.ts'
 
@@ -53,7 +53,7 @@ export const createMemoryNetwork = (options: MemoryNetworkOptions = {}): MemoryN
 
 const linkKey = (one: Member, other: Member): string => [one.name, other.name].sort().join(' ')
 
-class Network implements MemoryNetwork, Switchboard {
+class Network implements MemoryNetwork, NetworkBackend {
   readonly clock: Clock
   readonly logger: ComponentLogger
   readonly #options: MemoryNetworkOptions

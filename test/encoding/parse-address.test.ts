@@ -48,7 +48,9 @@ it('rejects an overlong peer ID in a binary multiaddr', () => {
   }
   const long = multiaddr(`/dns4/${'a'.repeat(200)}/tcp/1/ws/p2p/${peer}`)
   expect(multiaddrFromBytes(long.bytes).toString()).toBe(long.toString())
-  expect(multiaddrFromBytes(addressWithPeerId(testPeer(1).toMultihash().bytes)).toString()).toBe(`/ip4/1.2.3.4/tcp/1/ws/p2p/${peer}`)
+  expect(multiaddrFromBytes(addressWithPeerId(testPeer(1).toMultihash().bytes)).toString()).toBe(
+    `/ip4/1.2.3.4/tcp/1/ws/p2p/${peer}`
+  )
   expect(() => multiaddrFromBytes(addressWithPeerId(new Uint8Array(4000).fill(200)))).toThrow('its peer ID is too long')
 })
 

@@ -82,7 +82,9 @@ it.each([
 ])('bitswap rejects %s before decoding, and disconnects a peer that keeps sending it', async (_, message) => {
   expect(() => decodeMessage(message)).toThrow('bitswap message')
   const { cid, bytes } = await newBlock('a block')
-  const { send, isConnected, honestFetch } = await open({ get: async (requested) => requested.equals(cid) ? bytes : undefined })
+  const { send, isConnected, honestFetch } = await open({
+    get: async (requested) => requested.equals(cid) ? bytes : undefined
+  })
   for (let times = 0; times < 12 && isConnected(); times++) {
     const stream = await send(bitswapProtocols[0], frameMessage(message)).catch(() => undefined)
     if (stream !== undefined) {
@@ -101,7 +103,9 @@ it('discards unknown fields of a bitswap message', () => {
 
 it('bitswap disconnects a peer whose incomplete messages exceed the buffer limit', async () => {
   const { cid, bytes } = await newBlock('a block')
-  const { send, isConnected, honestFetch } = await open({ get: async (requested) => requested.equals(cid) ? bytes : undefined })
+  const { send, isConnected, honestFetch } = await open({
+    get: async (requested) => requested.equals(cid) ? bytes : undefined
+  })
   // Declare a 4 MiB message but send only 3 MiB.
   const almost = concat([Uint8Array.of(...varint(4_194_304)), new Uint8Array(3_145_728)])
   const streams: ByteStream[] = []

@@ -127,7 +127,7 @@ export function countBranches (): void {
 }
 
 /** Resets the hit counts, to exclude code that runs only while modules load. */
-export const forgetHits = (): void => {
+export const resetHits = (): void => {
   hits.fill(0)
 }
 

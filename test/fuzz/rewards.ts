@@ -4,7 +4,7 @@
  */
 import * as dagCbor from '@ipld/dag-cbor'
 import { readRecord } from '../../src/rewards/ledger/records.ts'
-import { decodeAnswer, decodeRequest } from '../../src/rewards/protocol.ts'
+import { decodeRequest, decodeResponse } from '../../src/rewards/protocol.ts'
 import { signedEpoch } from '../rewards/values.ts'
 import type { Decoder } from './decoder.ts'
 
@@ -29,6 +29,6 @@ export const rewardsDecoders: readonly Decoder[] = [
     name: 'rewards-response',
     errors: ['DecodeError', 'RewardsError'],
     seeds: () => [dagCbor.encode({ value: { piece: new Uint8Array(9), path: [new Uint8Array(32)] } })],
-    decode: (bytes) => decodeAnswer('Piece', bytes)
+    decode: (bytes) => decodeResponse('Piece', bytes)
   }
 ]

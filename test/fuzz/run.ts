@@ -161,7 +161,9 @@ async function fuzz ({ name }: Decoder, { inputs, seed }: Options, stopped: Abor
           const done = before + shared.done
           const rate = Math.round(done / (performance.now() - begun) * 1000)
           showProgress(
-            `${name}: ${count(done)} of ${count(inputs)}, ${count(rate)}/s, ${shared.ran} branches, ${shared.kept} in the corpus`
+            `${name}: ${count(done)} of ${count(inputs)}, ${
+              count(rate)
+            }/s, ${shared.ran} branches, ${shared.kept} in the corpus`
           )
         }
       }

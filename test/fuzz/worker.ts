@@ -1,7 +1,7 @@
 /** The worker thread that fuzzes one decoder by mutating inputs that increased coverage. */
 import { getHeapStatistics } from 'node:v8'
 import { parentPort, workerData } from 'node:worker_threads'
-import { countBranches, coverage, forgetHits, isNew } from './coverage.ts'
+import { countBranches, coverage, isNew, resetHits } from './coverage.ts'
 import type { Decoder, Finding } from './decoder.ts'
 import { extremeInputs } from './extremes.ts'
 import { longInputs } from './long.ts'
@@ -77,7 +77,7 @@ async function run ({ decoder: name, inputs, skipped, seed, buffer }: WorkerTask
   ).toReversed()
   const reported = new Set<string>()
   const { stackTraceLimit } = Error
-  forgetHits()
+  resetHits()
   // Disable stack traces. Most inputs throw, and capturing the traces would dominate the run time.
   Error.stackTraceLimit = 0
   let [time, held] = [performance.now(), memory()]

@@ -129,7 +129,9 @@ it.each([24, 25, 26, 27])(
         expect(wanted.filter((cid) => !accepted.includes(cid) && !reported.includes(cid)), text).toEqual([])
         // Check for decoy CIDs only in complete lists, because truncation can cut off the marker (such as `indirect`)
         // that excludes a decoy.
-        if (drawn.every(({ cut }) => cut === 0)) expect(accepted.filter((cid) => !wanted.includes(cid)), text).toEqual([])
+        if (drawn.every(({ cut }) => cut === 0)) {
+          expect(accepted.filter((cid) => !wanted.includes(cid)), text).toEqual([])
+        }
       }),
       { seed, numRuns: 500 }
     )

@@ -97,7 +97,11 @@ describe('formats that are read without problems', () => {
     ['CIDs within prose', `See ipfs://${a} and [y](/ipfs/${b}).\n\nThat is all.`, [`${b} y`, a]],
     ['nested YAML', `pins:\n- name: x\n  cid: "${a}"\n  meta:\n    from: ${c}\n- cid: ${b} # note\n`, [`${a} x`, b]],
     ['key-value lines', `Name: x\nCID: ${a}\n\nName: y\nCID: ${b}\n`, [`${a} x`, `${b} y`]],
-    ['CIDs in other multibase encodings', `${testCid(1).toString(base64url)}\n${testCid(2).toString(base36)}\nbafkqaaa`, [a, b, 'bafkqaaa']]
+    [
+      'CIDs in other multibase encodings',
+      `${testCid(1).toString(base64url)}\n${testCid(2).toString(base36)}\nbafkqaaa`,
+      [a, b, 'bafkqaaa']
+    ]
   ])('reads %s', (_, text, pins) => {
     expect(read(text)).toEqual({ pins, problems: [] })
   })
@@ -108,7 +112,12 @@ describe('problem reports', () => {
     ['CIDs in a second column', `parent,cid\n${c},${a}\n${d},\n`, [a], ['3: there is no CID', `2: ${c}`, `3: ${d}`]],
     ['a CID in a nested list', JSON.stringify({ cid: a, files: [{ cid: c }] }, undefined, 1), [a], [`5: ${c}`]],
     ['a CID in an unrelated JSON field', json({ cid: a, parent: c }, { parent: d }), [a], [`1: ${c}`, `2: ${d}`]],
-    ['a CID that a duplicate JSON key hides', `{"x":"${c}",\n"x":"${a}","y":"${b}"}`, [`${a} x`, `${b} y`], [`1: ${c}`]],
+    [
+      'a CID that a duplicate JSON key hides',
+      `{"x":"${c}",\n"x":"${a}","y":"${b}"}`,
+      [`${a} x`, `${b} y`],
+      [`1: ${c}`]
+    ],
     ['a CID used as a page cursor', json({ cursor: c, results: [{ root: a }] }), [a], [`1: ${c}`]],
     ['rows between stray quotation marks', `cid,name\n${a},"x\n${b},7"\n`, [a], [`3: ${b}`]],
     ['a first row without a CID', `name,cid\nx,pending\ny,${a}\n`, [`${a} y`], ['2: there is no CID']],

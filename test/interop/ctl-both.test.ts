@@ -173,7 +173,9 @@ describe.skipIf(!present)(
           let [goOutput, pinswarmOutput] = await both()
           // Retries once, because the peer's state may have changed between the two runs.
           if (goOutput !== pinswarmOutput) [goOutput, pinswarmOutput] = await both()
-          if (goOutput !== pinswarmOutput) differ.push(`${[...encoding, line].join(' ')}\n  Go: ${goOutput}\n  pinswarm: ${pinswarmOutput}`)
+          if (goOutput !== pinswarmOutput) {
+            differ.push(`${[...encoding, line].join(' ')}\n  Go: ${goOutput}\n  pinswarm: ${pinswarmOutput}`)
+          }
         }
       }
       expect(differ.join('\n')).toBe('')

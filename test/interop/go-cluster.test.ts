@@ -128,7 +128,10 @@ describe.runIf(present).each(
       }
       await vi.waitFor(async () => {
         for (
-          const metrics of [go.ctl('health', 'metrics', 'freespace'), await pinswarmCtl('health', 'metrics', 'freespace')]
+          const metrics of [
+            go.ctl('health', 'metrics', 'freespace'),
+            await pinswarmCtl('health', 'metrics', 'freespace')
+          ]
         ) expect(metrics.trim().split('\n')).toHaveLength(2)
       }, wait)
       go.ctl('recover')

@@ -7,8 +7,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createServer } from 'node:tls'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { ask } from '../node/http/ask.ts'
 import { certificate } from '../node/http/certificate.ts'
+import { sendRequest } from '../node/http/send-request.ts'
 import { has, needs } from '../prerequisites.ts'
 import type { PeerProcess } from '../processes.ts'
 import { createPeerProcess, freePort } from '../processes.ts'
@@ -93,7 +93,10 @@ describe.runIf(has('kubo')).each(['helia', 'kubo', 'kubo behind TLS'] as const)(
     })
 
     test('adds, pins, lists, replaces and removes content', async () => {
-      const [first, second] = [await succeeds(['add', '-Q'], 'one'), await succeeds(['add', '-Q', '--pin=false'], 'two')]
+      const [first, second] = [
+        await succeeds(['add', '-Q'], 'one'),
+        await succeeds(['add', '-Q', '--pin=false'], 'two')
+      ]
       expect(await succeeds(['pin', 'ls'])).toBe(`${first} recursive`)
       expect(await succeeds(['pin', 'update', first, second])).toBe(`updated ${first} to ${second}`)
       expect(await succeeds(['pin', 'ls', '--stream'])).toBe(`${second} recursive`)
@@ -227,7 +230,7 @@ describe.runIf(has('kubo')).each(['helia', 'kubo', 'kubo behind TLS'] as const)(
         headers: Readonly<Record<string, string>>,
         method = 'POST'
       ): Promise<number> =>
-        (await ask({ host: '127.0.0.1', port: at }, false, { method, path: `/api/v0/${path}`, headers })).status
+        (await sendRequest({ host: '127.0.0.1', port: at }, false, { method, path: `/api/v0/${path}`, headers })).status
       for (const [headers, isAllowed] of pages) {
         const shown = JSON.stringify(headers)
         if (upstream !== undefined) {

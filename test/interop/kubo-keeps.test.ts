@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto'
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, beforeAll, describe, expect, test, vi } from 'vitest'
-import { startStandIn } from '../bench/stand-in-process.ts'
+import { startMockKuboProcess } from '../bench/mock-kubo-process.ts'
 import { has, needs } from '../prerequisites.ts'
 import type { PeerProcess } from '../processes.ts'
 import { createPeerProcess } from '../processes.ts'
@@ -91,7 +91,7 @@ describe.runIf(has('kubo'))(
       }
       kubo = await createKubo()
       await kubo.start()
-      const mocks = [await startStandIn(), await startStandIn()] as const
+      const mocks = [await startMockKuboProcess(), await startMockKuboProcess()] as const
       peer = await createPeerProcess({ name: 'operator', secret, ipfs: kubo.apiPort, env })
       holder = await createPeerProcess({ name: 'holder', secret, ipfs: mocks[0].port, env })
       spare = await createPeerProcess({ name: 'spare', secret, ipfs: mocks[1].port, env })

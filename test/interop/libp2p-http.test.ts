@@ -62,7 +62,12 @@ describe.runIf(has('go', 'kubo'))(
       pinningServices = { go: goPins.host, ours: pinswarmPins.host }
       go = await createGoPeer({ name: 'go', secret, kuboApiPort: kubo.apiPort, env: { ...forGo.env, ...goPins.env } })
       await go.start()
-      ours = await createPeerProcess({ name: 'ours', secret, ipfs: 'helia', env: { ...forPinswarm.env, ...pinswarmPins.env } })
+      ours = await createPeerProcess({
+        name: 'ours',
+        secret,
+        ipfs: 'helia',
+        env: { ...forPinswarm.env, ...pinswarmPins.env }
+      })
       await ours.start(['--bootstrap', go.addresses.tcp])
       raft = await createGoPeer({ name: 'raft', secret, kuboApiPort: kubo.apiPort, consensus: 'raft' })
       await raft.start()
@@ -130,7 +135,9 @@ describe.runIf(has('go', 'kubo'))(
 
     test('requires the cluster secret for an API inside the private network', async () => {
       const host = raft.addresses.tcp
-      expect(await pinswarmCtl(host, '--secret', secret, 'version')).toBe(await goCtl(host, '--secret', secret, 'version'))
+      expect(await pinswarmCtl(host, '--secret', secret, 'version')).toBe(
+        await goCtl(host, '--secret', secret, 'version')
+      )
       expect((await run('ipfs-cluster-ctl', ['--host', host, '--secret', newSecret(), 'version'])).code).toBe(1)
       const without = await run('ipfs-cluster-ctl', ['--host', host, 'version'])
       expect([without.code, `${without.stdout.toString()}${without.stderr}`.includes(secret)]).toEqual([1, false])

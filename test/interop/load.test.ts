@@ -4,7 +4,7 @@
  */
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { call, pinRun } from '../bench/load.ts'
-import { startStandIn } from '../bench/stand-in-process.ts'
+import { startMockKuboProcess } from '../bench/mock-kubo-process.ts'
 import { has, needs } from '../prerequisites.ts'
 import type { PeerProcess } from '../processes.ts'
 import { createPeerProcess } from '../processes.ts'
@@ -24,7 +24,7 @@ describe.runIf(has('go'))(
 
     beforeAll(async () => {
       const secret = newSecret()
-      for (let i = 0; i < 2; i++) mocks.push(await startStandIn())
+      for (let i = 0; i < 2; i++) mocks.push(await startMockKuboProcess())
       go = await createGoPeer({ name: 'go', secret, kuboApiPort: mocks[0]?.port ?? 0 })
       await go.start()
       pinswarm = await createPeerProcess({ name: 'ours', secret, ipfs: mocks[1]?.port ?? 0 })

@@ -8,7 +8,7 @@ import { base64pad } from 'multiformats/bases/base64'
 import { CID } from 'multiformats/cid'
 import { createIdentity } from '../../node/folder/identity.ts'
 import { closestAmong } from '../../src/pin/distance.ts'
-import { startStandIn } from '../bench/stand-in-process.ts'
+import { startMockKuboProcess } from '../bench/mock-kubo-process.ts'
 import { sleep } from '../contract/waiting.ts'
 import { createPeerProcess, run } from '../processes.ts'
 import type { Kubo } from './programs.ts'
@@ -64,7 +64,7 @@ export interface MixedCluster {
   readonly members: readonly Member[]
   readonly member: (name: string) => Member
   /** Runs the ctl of the given implementation against a peer and returns stdout. */
-  readonly ask: (side: Side, member: Member, ...args: string[]) => Promise<string>
+  readonly ctl: (side: Side, member: Member, ...args: string[]) => Promise<string>
   readonly close: () => Promise<void>
 }
 
@@ -74,7 +74,9 @@ export const output = async (
   env: NodeJS.ProcessEnv = {}
 ): Promise<string> => {
   const { code, stdout, stderr } = await run(program, args, { env })
-  if (code !== 0) throw new Error(`pinswarm's ${program} ${args.join(' ')} exited with ${code}: ${stdout.toString()}${stderr}`)
+  if (code !== 0) {
+    throw new Error(`pinswarm's ${program} ${args.join(' ')} exited with ${code}: ${stdout.toString()}${stderr}`)
+  }
   return stdout.toString()
 }
 
@@ -146,7 +148,7 @@ export async function startMixed (
       if (found === undefined) throw new Error(`no member ${name}`)
       return found
     },
-    ask: async (side, { host }, ...args) => await ctlOf[side](host, ...args)
+    ctl: async (side, { host }, ...args) => await ctlOf[side](host, ...args)
   }
 }
 
@@ -194,7 +196,7 @@ async function ipfsOf (
 ): Promise<{ readonly kubo?: Kubo, readonly port: number }> {
   if (ipfs === 'helia') return { port: 0 }
   if (ipfs === 'stand-in') {
-    const { port, stop } = await startStandIn()
+    const { port, stop } = await startMockKuboProcess()
     cleanups.push(stop)
     return { port }
   }

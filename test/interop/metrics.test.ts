@@ -45,7 +45,9 @@ describe.runIf(has('go', 'kubo'))(
       const pinswarmFamilies = await pinswarm.families()
       const ofCluster = [...names].filter(([name]) => name.startsWith('ipfscluster_'))
       expect(ofCluster.length).toBeGreaterThanOrEqual(12)
-      for (const [name, { type, help }] of ofCluster) expect(pinswarmFamilies.get(name), name).toMatchObject({ type, help })
+      for (const [name, { type, help }] of ofCluster) {
+        expect(pinswarmFamilies.get(name), name).toMatchObject({ type, help })
+      }
 
       const comparable = [
         'pins',

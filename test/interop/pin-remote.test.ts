@@ -76,7 +76,11 @@ describe.runIf(has('kubo')).each(['helia', 'kubo'] as const)(
     })
 
     test('adds and lists a service, and rejects a wrong token', async () => {
-      expect((await succeeds(['pin', 'remote', 'service', 'ls', '--stat'])).split(/\s+/)).toEqual(['ours', url, '0/0/0/0'])
+      expect((await succeeds(['pin', 'remote', 'service', 'ls', '--stat'])).split(/\s+/)).toEqual([
+        'ours',
+        url,
+        '0/0/0/0'
+      ])
       await succeeds(['pin', 'remote', 'service', 'add', 'stranger', url, `${token}x`])
       const refused = await ipfs(['pin', 'remote', 'ls', '--service=stranger'])
       expect(refused.code).toBe(1)
@@ -92,7 +96,11 @@ describe.runIf(has('kubo')).each(['helia', 'kubo'] as const)(
       }
       expect(Object.values(peers).map(({ status }) => status)).toEqual(['pinned'])
       expect((await remote('ls', '--name=for all')).split(/\t/)).toEqual([cid, 'pinned', 'for all'])
-      expect((await succeeds(['pin', 'remote', 'service', 'ls', '--stat'])).split(/\s+/)).toEqual(['ours', url, '0/0/1/0'])
+      expect((await succeeds(['pin', 'remote', 'service', 'ls', '--stat'])).split(/\s+/)).toEqual([
+        'ours',
+        url,
+        '0/0/1/0'
+      ])
       await remote('rm', '--name=for all')
       expect(await remote('ls', everything)).toBe('')
     })

@@ -16,7 +16,7 @@ import { initKubo, kuboEnv } from '../kubo/repository.ts'
 import { goProgram } from '../prerequisites.ts'
 import { end, freePort } from '../processes.ts'
 
-export interface Counterpart {
+export interface DaemonProcess {
   readonly stop: (signal?: NodeJS.Signals) => Promise<void>
   readonly start: (args?: readonly string[]) => Promise<void>
   /** Returns the PID of the running process, or of the most recent process if none is running. */
@@ -31,7 +31,7 @@ function daemon (
   env: NodeJS.ProcessEnv,
   folder: string,
   isReady: () => Promise<boolean>
-): Counterpart {
+): DaemonProcess {
   let child: ChildProcess | undefined
   let log = ''
   return {
@@ -72,7 +72,7 @@ function runOrThrow (program: string, args: readonly string[], env: NodeJS.Proce
   return done.stdout
 }
 
-export interface Kubo extends Counterpart {
+export interface Kubo extends DaemonProcess {
   readonly apiPort: number
   /** Sends POST /api/v0/<call> and returns the response body. Throws unless the status is 200. */
   readonly call: (call: string) => Promise<string>
@@ -147,7 +147,7 @@ export async function runIpfs (api: string, args: readonly string[], input = '',
   return { code, stdout, stderr }
 }
 
-export interface GoPeer extends Counterpart {
+export interface GoPeer extends DaemonProcess {
   readonly folder: string
   readonly base: string
   /** Multiaddr of the REST API, for `ctl --host`. */

@@ -4,7 +4,7 @@
  */
 import { beforeAll, describe, expect, test, vi } from 'vitest'
 import { call, freshCid } from '../bench/load.ts'
-import { startStandIn } from '../bench/stand-in-process.ts'
+import { startMockKuboProcess } from '../bench/mock-kubo-process.ts'
 import { Link } from '../chaos/processes/link.ts'
 import { has, needs } from '../prerequisites.ts'
 import type { PeerProcess } from '../processes.ts'
@@ -54,7 +54,7 @@ describe.runIf(has('go'))(
     beforeAll(async () => {
       const cleanups: Array<() => Promise<void>> = []
       const secret = newSecret()
-      const kubo = await startStandIn()
+      const kubo = await startMockKuboProcess()
       cleanups.push(kubo.stop)
       go = await createGoPeer({
         name: 'go',

@@ -96,7 +96,14 @@ async function nginx (server: string, port: number): Promise<void> {
 /** Checks typical ctl operations through the proxy. */
 async function checkCtlCommands (port: number, tls: readonly string[] = []): Promise<void> {
   const ctl = async (...args: string[]) =>
-    await run('ipfs-cluster-ctl', ['--host', `/ip4/127.0.0.1/tcp/${port}`, ...tls, '--basic-auth', credentials, ...args])
+    await run('ipfs-cluster-ctl', [
+      '--host',
+      `/ip4/127.0.0.1/tcp/${port}`,
+      ...tls,
+      '--basic-auth',
+      credentials,
+      ...args
+    ])
   const large = await ctl('add', '-Q', join(home, 'large'))
   expect([large.code, large.stderr]).toEqual([0, ''])
   const folder = await ctl('add', '-r', join(home, 'folder'))

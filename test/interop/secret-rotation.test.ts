@@ -4,7 +4,7 @@
  */
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { freshCid } from '../bench/load.ts'
-import { startStandIn } from '../bench/stand-in-process.ts'
+import { startMockKuboProcess } from '../bench/mock-kubo-process.ts'
 import { has, needs } from '../prerequisites.ts'
 import { createPeerProcess } from '../processes.ts'
 import { createGoPeer, newSecret } from './programs.ts'
@@ -24,7 +24,7 @@ describe.runIf(has('go'))(
   () => {
     test('a pinswarm peer relays pins between Go peers that cannot query each other', async () => {
       const [old, next] = [newSecret(), newSecret()]
-      const ipfs = await Promise.all([startStandIn(), startStandIn(), startStandIn()])
+      const ipfs = await Promise.all([startMockKuboProcess(), startMockKuboProcess(), startMockKuboProcess()])
       onTestFinished(async () => {
         for (const { stop } of ipfs) await stop()
       })

@@ -246,7 +246,9 @@ async function keepLogs (members: readonly Member[]): Promise<void> {
 
 async function main (): Promise<number> {
   if (!has('go')) {
-    process.stdout.write('skipped: the soak test needs the Go IPFS Cluster programs; set GO_CLUSTER_BIN to their folder\n')
+    process.stdout.write(
+      'skipped: the soak test needs the Go IPFS Cluster programs; set GO_CLUSTER_BIN to their folder\n'
+    )
     return 0
   }
   const [minutes, rate] = [Number(values.minutes), Number(values.rate)]

@@ -101,8 +101,14 @@ describe('join links', () => {
           url.replace(':', '-3A').replaceAll('/', '_').replace('#', '-23').replace('join=', 'join-3D')
         }&d=DwMF`
     ],
-    ['an email filter that replaces the #', (url) => `https://urldefense.example/v3/__${url.replace('#', '*')}__;Iw!!x`],
-    ['the surrounding command that `invite` prints', (url) => `  ipfs-cluster-service join ${url.split('join=')[1] ?? ''}`],
+    [
+      'an email filter that replaces the #',
+      (url) => `https://urldefense.example/v3/__${url.replace('#', '*')}__;Iw!!x`
+    ],
+    [
+      'the surrounding command that `invite` prints',
+      (url) => `  ipfs-cluster-service join ${url.split('join=')[1] ?? ''}`
+    ],
     ['invisible characters', (url) => url.replaceAll(/.{40}/g, '$&\u200B')]
   ])('decodes a link with %s', (_, change) => {
     // The cluster names give JSON lengths of 0, 1 and 2 modulo 3, because each remainder ends differently in base64url.

@@ -7,14 +7,14 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import { createServer } from 'node:http'
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
-import type { KuboAnswer, Walk } from './pins.ts'
-import { answerOf, KuboPins, refusal } from './pins.ts'
+import type { KuboResponse, Walk } from './pins.ts'
+import { errorResponse, KuboPins, okResponse } from './pins.ts'
 
 export interface MockKuboOptions {
   /** Simulates the DAG walk of a pin. @default resolves immediately */
   readonly walk?: Walk | undefined
   /** Runs before each API call. If it returns a response, the mock sends that response instead of handling the call. */
-  readonly before?: ((call: string, query: URLSearchParams) => Promise<KuboAnswer | undefined>) | undefined
+  readonly before?: ((call: string, query: URLSearchParams) => Promise<KuboResponse | undefined>) | undefined
 }
 
 export interface MockKubo {
@@ -27,18 +27,19 @@ export function mockKubo ({ walk, before }: MockKuboOptions = {}): MockKubo {
   const pins = new KuboPins(walk)
   let repoSize = 0
 
-  async function handleCall (call: string, query: URLSearchParams, signal: AbortSignal): Promise<KuboAnswer> {
+  async function handleCall (call: string, query: URLSearchParams, signal: AbortSignal): Promise<KuboResponse> {
     switch (call) {
       case 'id':
-        return answerOf({ ID: id, Addresses: [], AgentVersion: 'stand-in' })
+        return okResponse({ ID: id, Addresses: [], AgentVersion: 'stand-in' })
       case 'repo/stat':
-        return answerOf({ RepoSize: repoSize, StorageMax: 1e15, NumObjects: 0 })
+        return okResponse({ RepoSize: repoSize, StorageMax: 1e15, NumObjects: 0 })
       case 'swarm/peers':
-        return answerOf({ Peers: [] })
+        return okResponse({ Peers: [] })
       case 'stand-in/pins':
-        return answerOf({ Pins: pins.size })
+        return okResponse({ Pins: pins.size })
       default:
-        return await pins.answer(call, query, signal) ?? { ...refusal(`the stand-in has no ${call}`), status: 404 }
+        return await pins.handle(call, query, signal)
+          ?? { ...errorResponse(`the stand-in has no ${call}`), status: 404 }
     }
   }
 

@@ -27,8 +27,8 @@ import { TestCluster } from '../cluster/test-cluster.ts'
 import { each } from '../contract/ipfs-connector.ts'
 import { collect, ManualClock } from '../contract/values.ts'
 import type { Kubo } from '../interop/programs.ts'
-import type { RunInside } from '../node/commands/run-inside.ts'
-import { runInside } from '../node/commands/run-inside.ts'
+import type { RunResult } from '../node/commands/run-in-process.ts'
+import { runInProcess } from '../node/commands/run-in-process.ts'
 
 export interface KuboPeersOptions {
   /** Awaited before each request to kubo. If it returns a URL, the request is sent to that URL instead. */
@@ -45,7 +45,7 @@ export interface KuboPeers {
   /** The clock of the kubo connector. */
   readonly clock: ManualClock
   /** Runs `ipfs-cluster-ctl` against the kubo-backed peer. */
-  readonly ctl: (...args: string[]) => Promise<RunInside>
+  readonly ctl: (...args: string[]) => Promise<RunResult>
   readonly infoOf: (cid: CID) => Promise<PinInfoShort | undefined>
   /** Waits until the pin has the given status on the kubo-backed peer. */
   readonly hasStatus: (cid: CID, status: string) => Promise<void>
@@ -110,7 +110,7 @@ export async function kuboPeers (kubo: Kubo, { onRequest, beforePin }: KuboPeers
     peer,
     connector,
     clock,
-    ctl: async (...args) => await runInside(runCtl, ['--host', server.addresses()[0] ?? '', ...args]),
+    ctl: async (...args) => await runInProcess(runCtl, ['--host', server.addresses()[0] ?? '', ...args]),
     hasStatus: async (cid, status) => {
       await expect.poll(async () => (await infoOf(cid))?.status, eventually).toBe(status)
     }

@@ -4,7 +4,7 @@
  * is therefore no longer pinned.
  */
 
-export interface KuboAnswer {
+export interface KuboResponse {
   readonly status: number
   readonly lines: Iterable<string>
 }
@@ -15,11 +15,11 @@ export type Walk = (signal: AbortSignal) => Promise<void>
 type PinType = 'recursive' | 'direct'
 
 /** Returns an error response in kubo's format. */
-export const refusal = (message: string): KuboAnswer => ({
+export const errorResponse = (message: string): KuboResponse => ({
   status: 500,
   lines: [line({ Message: message, Code: 0, Type: 'error' })]
 })
-export const answerOf = (...values: readonly unknown[]): KuboAnswer => ({ status: 200, lines: values.map(line) })
+export const okResponse = (...values: readonly unknown[]): KuboResponse => ({ status: 200, lines: values.map(line) })
 const line = (value: unknown): string => JSON.stringify(value) + '\n'
 
 export class KuboPins {
@@ -39,7 +39,7 @@ export class KuboPins {
   }
 
   /** Handles `pin/add`, `pin/rm`, `pin/update` and `pin/ls`. Returns undefined for any other call. */
-  async answer (call: string, query: URLSearchParams, signal: AbortSignal): Promise<KuboAnswer | undefined> {
+  async handle (call: string, query: URLSearchParams, signal: AbortSignal): Promise<KuboResponse | undefined> {
     const cids = query.getAll('arg')
     try {
       switch (call) {
@@ -47,13 +47,15 @@ export class KuboPins {
           for (const cid of cids) {
             await this.#add(cid, query.get('recursive') === 'false' ? 'direct' : 'recursive', signal)
           }
-          return query.get('progress') === 'true' ? answerOf({ Progress: 1 }, { Pins: cids }) : answerOf({ Pins: cids })
+          return query.get('progress') === 'true'
+            ? okResponse({ Progress: 1 }, { Pins: cids })
+            : okResponse({ Pins: cids })
         case 'pin/update':
           await this.#update(cids[0] ?? '', cids[1] ?? '', query.get('unpin') !== 'false', signal)
-          return answerOf({ Pins: cids })
+          return okResponse({ Pins: cids })
         case 'pin/rm':
           for (const cid of cids) if (!this.#pins.delete(cid)) throw new Error('not pinned or pinned indirectly')
-          return answerOf({ Pins: cids })
+          return okResponse({ Pins: cids })
         case 'pin/ls':
           return {
             status: 200,
@@ -65,7 +67,7 @@ export class KuboPins {
           return undefined
       }
     } catch (error) {
-      return refusal(error instanceof Error ? error.message : String(error))
+      return errorResponse(error instanceof Error ? error.message : String(error))
     }
   }
 

@@ -47,7 +47,7 @@ export class Cluster {
   }
 
   /** Starts the first peer of the cluster with the commands from the documentation. */
-  async found (host: Host, env?: NodeJS.ProcessEnv): Promise<Daemon> {
+  async startFirst (host: Host, env?: NodeJS.ProcessEnv): Promise<Daemon> {
     const daemon = this.daemon(host, env)
     if (this.consensus === 'raft') await daemon.service('init', '--consensus', 'raft', '--ipfs', 'helia')
     await daemon.start()
@@ -118,7 +118,7 @@ export class Cluster {
    * Tests replication in both directions: the first daemon pushes added blocks to the other peers, and then the other
    * peers pull blocks that were added locally on the last daemon.
    */
-  async mainJob (megabytes = 2): Promise<void> {
+  async checkReplication (megabytes = 2): Promise<void> {
     const [first] = this.#running
     const last = this.#running.at(-1)
     if (first === undefined || last === undefined) throw new Error('no daemon is running')

@@ -71,7 +71,7 @@ describe.runIf(has('network')).concurrent(`network topologies${needs('network')}
     onTestFinished(async () => await cluster.remove())
     const { host } = await cluster.internet.server('one')
     await host.shell('ip link add name uplink up type bridge')
-    await expect(cluster.found(host)).rejects.toThrow('one has interfaces that may lead outside: uplink')
+    await expect(cluster.startFirst(host)).rejects.toThrow('one has interfaces that may lead outside: uplink')
   })
 
   it.for(['private', 'public'])(
@@ -79,11 +79,11 @@ describe.runIf(has('network')).concurrent(`network topologies${needs('network')}
     async (network, context) => {
       await scenario('crdt', async (cluster, internet) => {
         const { host, ip4 } = await internet.server('one')
-        const daemon = await cluster.found(host, network === 'public' ? { CLUSTER_HELIA_NETWORK: network } : {})
+        const daemon = await cluster.startFirst(host, network === 'public' ? { CLUSTER_HELIA_NETWORK: network } : {})
         const address = `/ip4/${ip4}/tcp/9096/p2p/${await daemon.peerId()}`
         expect(await addressesOf(daemon)).toContain(address)
         await eventually(async () => expect(daemon.log.split('  Addresses')[1]).toContain(address))
-        await cluster.mainJob()
+        await cluster.checkReplication()
       }, allTimers)(context)
     }
   )
@@ -100,7 +100,7 @@ describe.runIf(has('network')).concurrent(`network topologies${needs('network')}
       host.spawn(['ipfs', 'daemon', '--offline'], env).stdout.resume()
       await daemon.service('init')
       await daemon.start('service', 'daemon')
-      await cluster.mainJob()
+      await cluster.checkReplication()
     })
   )
 
@@ -108,7 +108,7 @@ describe.runIf(has('network')).concurrent(`network topologies${needs('network')}
     let events = ''
     await scenario('crdt', async (cluster, internet) => {
       const [current, old] = [await internet.server('current'), await internet.server('old')]
-      const daemon = await cluster.found(current.host, { CLUSTER_SECRET: secret })
+      const daemon = await cluster.startFirst(current.host, { CLUSTER_SECRET: secret })
       const address = `/ip4/${current.ip4}/tcp/9096/p2p/${await daemon.peerId()}`
       const script = join(import.meta.dirname, 'autonat-peer.ts')
       old.host.spawn([process.execPath, script, address], { CLUSTER_SECRET: secret }).stdout.on('data', (line) => {
@@ -121,11 +121,11 @@ describe.runIf(has('network')).concurrent(`network topologies${needs('network')}
   it(
     'replicates between three public hosts, a home peer behind NAT and a browser tab',
     scenario('crdt', async (cluster, internet) => {
-      const first = await cluster.found((await internet.server('first')).host)
+      const first = await cluster.startFirst((await internet.server('first')).host)
       for (const name of ['second', 'third']) await cluster.join((await internet.server(name)).host, first)
       await cluster.join(await (await internet.lan('router')).host('home'), first)
       await cluster.openTab(await (await internet.lan('cafe')).host('tab'), first)
-      await cluster.mainJob(soakMinutes === undefined ? 10 : 200)
+      await cluster.checkReplication(soakMinutes === undefined ? 10 : 200)
     }, allTimers)
   )
 
@@ -139,11 +139,11 @@ describe.runIf(has('network')).concurrent(`network topologies${needs('network')}
       scenario(consensus, async (cluster, internet) => {
         const env = { CLUSTER_LISTENMULTIADDRESS: '/ip4/0.0.0.0/tcp/9096,/ip6/::/tcp/9096' }
         const { host, ip6 } = await internet.server('dual', [4, 6])
-        const dual = await cluster.found(host, env)
+        const dual = await cluster.startFirst(host, env)
         expect(await addressesOf(dual)).toContain(`/ip6/${ip6}/tcp/9096/`)
         await cluster.join((await internet.server('ipv4', [4])).host, dual)
         await cluster.daemon((await internet.server('ipv6', [6])).host, env).start('join', await dual.invitation())
-        await cluster.mainJob()
+        await cluster.checkReplication()
       }, minutes)
     )
 
@@ -151,26 +151,26 @@ describe.runIf(has('network')).concurrent(`network topologies${needs('network')}
       'reconnects to a cloud host behind 1:1 NAT at the address used for joining',
       scenario(consensus, async (cluster, internet) => {
         const vpc = await internet.lan('gateway', '10.0.0')
-        const cloud = await cluster.found(await vpc.host('cloud', '1-65535'), { CLUSTER_SECRET: secret })
+        const cloud = await cluster.startFirst(await vpc.host('cloud', '1-65535'), { CLUSTER_SECRET: secret })
         const home = cluster.daemon(await (await internet.lan('router')).host('home'), { CLUSTER_SECRET: secret })
         await home.service('init', '--consensus', consensus, '--ipfs', 'helia')
         await home.start('--bootstrap', `/ip4/${vpc.router.ip4}/tcp/9096/p2p/${await cloud.peerId()}`)
         await cluster.formed()
         await home.stop()
         await home.start()
-        await cluster.mainJob()
+        await cluster.checkReplication()
       }, minutes)
     )
 
     it(
       'replicates between two home peers behind separate NATs and one public peer',
       scenario(consensus, async (cluster, internet) => {
-        const server = await cluster.found((await internet.server('server')).host)
+        const server = await cluster.startFirst((await internet.server('server')).host)
         for (const name of ['north', 'south']) {
           await cluster.join(await (await internet.lan(`${name}-router`)).host(name), server)
         }
         if (consensus === 'crdt') await cluster.openTab(await (await internet.lan('cafe')).host('tab'), server)
-        await cluster.mainJob()
+        await cluster.checkReplication()
         // These blocks go from one home to the other through the relay.
         for (const home of cluster.daemons.slice(-1)) await cluster.verify(await cluster.add(home, 10))
       })
@@ -182,14 +182,14 @@ describe.runIf(has('network')).concurrent(`network topologies${needs('network')}
         const machine = await internet.server('machine')
         const bridge = await internet.lan(machine, '172.17.0')
         const ports = ['tcp/9096', 'tcp/9098/ws', 'udp/9098/webrtc-direct']
-        const published = await cluster.found(await bridge.host('published', '9096-9098'), {
+        const published = await cluster.startFirst(await bridge.host('published', '9096-9098'), {
           CLUSTER_ANNOUNCEMULTIADDRESS: ports.map((port) => `/ip4/${machine.ip4}/${port}`).join(',')
         })
         expect(await addressesOf(published)).not.toContain('172.17.')
         if (consensus === 'crdt') await cluster.openTab(await (await internet.lan('cafe')).host('tab'), published)
         await cluster.join((await internet.server('outside')).host, published)
         await cluster.join(await bridge.host('unpublished'), published)
-        await cluster.mainJob()
+        await cluster.checkReplication()
       }, minutes)
     )
 
@@ -220,7 +220,7 @@ describe.runIf(has('network')).concurrent(`network topologies${needs('network')}
           pod.host = hosts[index] ?? pod.host
         }
         await Promise.all(pods.map(async (pod) => await pod.start()))
-        await cluster.mainJob()
+        await cluster.checkReplication()
 
         const [kept, , removed] = pods as [Daemon, Daemon, Daemon]
         await removed.stop()
@@ -238,7 +238,7 @@ describe.runIf(has('network')).concurrent(`network topologies${needs('network')}
           const site = await internet.server(name)
           await internet.limitUplink(site, 10)
           const [first] = cluster.daemons
-          await (first === undefined ? cluster.found(site.host) : cluster.join(site.host, first))
+          await (first === undefined ? cluster.startFirst(site.host) : cluster.join(site.host, first))
         }
         await cluster.formed()
         const state = async (daemon: Daemon) =>
@@ -257,12 +257,12 @@ describe.runIf(has('network')).concurrent(`network topologies${needs('network')}
     it(
       'three public hosts and a home peer behind NAT recover from a network partition',
       scenario(consensus, async (cluster, internet) => {
-        const first = await cluster.found((await internet.server('first')).host)
+        const first = await cluster.startFirst((await internet.server('first')).host)
         await cluster.join((await internet.server('second')).host, first)
         const [third, lan] = [await internet.server('third'), await internet.lan('router')]
         await cluster.join(third.host, first)
         const home = await cluster.join(await lan.host('home'), first)
-        await cluster.mainJob()
+        await cluster.checkReplication()
         return async () => {
           // With Raft, cut off only the home peer, because the other peers need a majority to accept pins.
           await internet.partition(...consensus === 'crdt' ? [lan.router, third] : [lan.router])

@@ -28,7 +28,7 @@ describe('Raft peer processes', { timeout: 300_000 }, () => {
       faults: 3,
       seed: 1,
       isConfirmed: true,
-      say: () => {}
+      log: () => {}
     })
     expect(verdict.wrong).toEqual([])
     expect(verdict.reads).toBeGreaterThan(300)

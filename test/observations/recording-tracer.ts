@@ -52,10 +52,10 @@ export class RecordingTracer implements Tracer {
 
   current (): TracePlace | undefined {
     const span = this.#stack.at(-1)
-    return span === undefined ? undefined : this.placeOf(span)
+    return span === undefined ? undefined : this.contextOf(span)
   }
 
-  placeOf (span: Recorded): TracePlace {
+  contextOf (span: Recorded): TracePlace {
     return {
       traceId: '0af7651916cd43dd8448eb211c80319c',
       spanId: String(this.spans.indexOf(span)).padStart(16, '0'),

@@ -145,7 +145,7 @@ it('links IPFS requests to the pinset change that caused them', async () => {
   expect(
     tracer.spans.slice(1).map(({ name, options: { causes }, attributes }) => [name, causes, attributes['ipfs.cid']])
   ).toEqual([
-    ['ipfsconn/Pin', [tracer.placeOf(change)], testCid(1).toString()],
+    ['ipfsconn/Pin', [tracer.contextOf(change)], testCid(1).toString()],
     ['ipfsconn/Pin', [], testCid(1).toString()],
     ['ipfsconn/Unpin', [], testCid(2).toString()]
   ])

@@ -12,7 +12,7 @@ consensusContract('Raft', async (count) =>
   (await new MemoryCluster().found(count)).map((member) => ({
     peerId: member.peerId,
     consensus: member.consensus,
-    hookCalls: member.told,
+    hookCalls: member.hookCalls,
     metrics: [],
     restart: async () => {
       await member.stop()
@@ -111,11 +111,11 @@ describe('Raft snapshots', () => {
     // Stop the leader, because it has kept the log entries that the offline member is missing. The next leader has
     // compacted those entries and must send a snapshot.
     await leader.stop()
-    offline.told.length = 0
+    offline.hookCalls.length = 0
     cluster.network.heal()
     expect(await confirmedNames(offline)).toEqual(['2', '3', '4'])
     expect(offline.lines.join()).toContain('took the snapshot')
-    expect(offline.told).toEqual([`pinned ${testCid(3)} 3`, `pinned ${testCid(4)} 4`, `unpinned ${testCid(1)}`])
+    expect(offline.hookCalls).toEqual([`pinned ${testCid(3)} 3`, `pinned ${testCid(4)} 4`, `unpinned ${testCid(1)}`])
   })
 
   it('a lagging member receives log entries instead of a snapshot if the leader still has them', async () => {

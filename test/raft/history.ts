@@ -27,7 +27,7 @@ export interface HistoryOptions {
    * reads.
    */
   readonly isConfirmed: boolean
-  readonly say: (line: string) => void
+  readonly log: (line: string) => void
 }
 
 export interface Verdict {
@@ -106,8 +106,10 @@ export async function checkHistory (cluster: RaftProcesses, options: HistoryOpti
       const fault = faults[counts.faults++ % faults.length] ?? 'kill'
       const leader = await cluster.leader()
       const victim = random() < 0.7 ? leader : anyMember()
-      options.say(`${counts.answered} operations completed; ${fault}: ${victim === leader ? 'the leader' : 'a follower'}`)
-      await cluster.harm(victim, fault, 1500 + 1500 * random())
+      options.log(
+        `${counts.answered} operations completed; ${fault}: ${victim === leader ? 'the leader' : 'a follower'}`
+      )
+      await cluster.injectFault(victim, fault, 1500 + 1500 * random())
       await sleep(800)
     }
   } finally {

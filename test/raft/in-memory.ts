@@ -13,7 +13,7 @@ import { defaultsOf } from '../../src/config/schema/schema.ts'
 import { raftSchema } from '../../src/config/sections/raft.ts'
 import type { RaftOptions } from '../../src/consensus/raft/options.ts'
 import { RaftConsensus } from '../../src/consensus/raft/raft-consensus.ts'
-import type { RaftStorage, RaftStores, SnapshotFiles, Standing } from '../../src/consensus/raft/storage.ts'
+import type { MembershipState, RaftStorage, RaftStores, SnapshotFiles } from '../../src/consensus/raft/storage.ts'
 import { concat } from '../../src/encoding/bytes.ts'
 import { informers } from '../../src/informer/index.ts'
 import { StoreError } from '../../src/store/errors.ts'
@@ -40,7 +40,7 @@ export class MemoryStorage implements RaftStorage {
   backups = 0
   syncs = 0
   isFull = false
-  #standing: Standing = 'new'
+  #standing: MembershipState = 'new'
 
   readonly snapshots: SnapshotFiles = {
     write: async ({ index }, chunks) => void this.files.set(index, concat(await collect(chunks))),
@@ -73,11 +73,11 @@ export class MemoryStorage implements RaftStorage {
     this.backups++
   }
 
-  async standing (): Promise<Standing> {
+  async membership (): Promise<MembershipState> {
     return this.#standing
   }
 
-  async setStanding (standing: Standing): Promise<void> {
+  async setMembership (standing: MembershipState): Promise<void> {
     this.#standing = standing
   }
 }
@@ -91,7 +91,7 @@ export class MemoryMember {
   readonly peerId: PeerId
   readonly transport: Transport
   /** The recorded pinset events, each as `pinned CID NAME` or `unpinned CID`. */
-  readonly told: string[] = []
+  readonly hookCalls: string[] = []
   readonly lines: string[] = []
   storage = new MemoryStorage()
   peer!: Peer
@@ -129,8 +129,8 @@ export class MemoryMember {
       },
       { peername: this.peerId.toString(), ...peerOptions }
     )
-    this.peer.addEventListener('pin:added', ({ detail }) => this.told.push(`pinned ${detail.cid} ${detail.name}`))
-    this.peer.addEventListener('pin:removed', ({ detail }) => this.told.push(`unpinned ${detail}`))
+    this.peer.addEventListener('pin:added', ({ detail }) => this.hookCalls.push(`pinned ${detail.cid} ${detail.name}`))
+    this.peer.addEventListener('pin:removed', ({ detail }) => this.hookCalls.push(`unpinned ${detail}`))
     await this.peer.start()
     return this
   }

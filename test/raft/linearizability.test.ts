@@ -9,7 +9,11 @@ it.each([
   ['a stale read', false, [write('a', 0, 1), write('b', 2, 3), read('a', 4, 5)]],
   ['a lost write', false, [write('a', 0, 1), read('', 2, 3)]],
   ['a read of a value that is written later', false, [read('a', 0, 1), write('a', 2, 3)]],
-  ['a read that returns an older value than an earlier read', false, [write('a', 0, 9), read('a', 1, 2), read('', 3, 4)]],
+  ['a read that returns an older value than an earlier read', false, [
+    write('a', 0, 9),
+    read('a', 1, 2),
+    read('', 3, 4)
+  ]],
   ['a failed write that is applied twice', false, [write('a', 0), read('a', 1, 2), write('b', 3, 4), read('a', 5, 6)]],
   ['a failed write that is applied late', true, [write('a', 0), write('b', 1, 2), read('b', 3, 4), read('a', 5, 6)]],
   ['a failed write that is never applied', true, [write('a', 0), read('', 1, 2)]],

@@ -33,7 +33,13 @@ const cluster = new RaftProcesses({
 process.once('SIGINT', () => void cluster.close().finally(() => process.exit(130)))
 try {
   await cluster.found(Array.from({ length: peers }, () => 'ours'), { canPart: true })
-  const verdict = await checkHistory(cluster, { operations, seed, say: print, faults: 4, isConfirmed: !values['local-reads'] })
+  const verdict = await checkHistory(cluster, {
+    operations,
+    seed,
+    log: print,
+    faults: 4,
+    isConfirmed: !values['local-reads']
+  })
   const { answered, reads, open, faults, wrong } = verdict
   if (wrong.length > 0) print(JSON.stringify(wrong[0]))
   print(`${answered} operations completed (${reads} reads), ${open} writes with unknown outcome, ${faults} faults`)

@@ -5,19 +5,19 @@ import { cp } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createIdentity } from '../../node/folder/identity.ts'
 import type { RaftJson } from '../../src/api/json/raft.ts'
-import { type StandIn, startStandIn } from '../bench/stand-in-process.ts'
+import { type MockKuboProcess, startMockKuboProcess } from '../bench/mock-kubo-process.ts'
 import { Link } from '../chaos/processes/link.ts'
 import { output, type Side } from '../interop/members.ts'
-import { type Counterpart, createGoPeer, newSecret } from '../interop/programs.ts'
+import { createGoPeer, type DaemonProcess, newSecret } from '../interop/programs.ts'
 import { createPeerProcess, freePort } from '../processes.ts'
 
-export interface RaftProcess extends Counterpart, Endpoint {
+export interface RaftProcess extends DaemonProcess, Endpoint {
   readonly side: Side
   readonly folder: string
   readonly base: string
   readonly host: string
   readonly address: string
-  readonly ipfs: StandIn
+  readonly ipfs: MockKuboProcess
   readonly get: (path: string) => Promise<string>
   /** Runs this implementation's service program on the peer's folder, and returns its stdout. */
   readonly service: (...args: string[]) => Promise<string>
@@ -57,7 +57,7 @@ export const raftOf = async ({ base }: Pick<RaftProcess, 'base'>): Promise<RaftJ
   await (await fetch(`${base}/raft`)).json() as RaftJson
 
 /** Starts the peer and waits until it logs that it is ready. */
-export async function startReady (peer: Pick<Counterpart, 'start' | 'log'>, args?: readonly string[]): Promise<void> {
+export async function startReady (peer: Pick<DaemonProcess, 'start' | 'log'>, args?: readonly string[]): Promise<void> {
   const from = peer.log().length
   await peer.start(args)
   await eventually(() => peer.log().includes('IPFS Cluster is READY', from))
@@ -98,7 +98,7 @@ export class RaftProcesses {
   /** Creates a peer without starting it. */
   async create (side: Side, more: NodeJS.ProcessEnv = {}, endpoint?: Endpoint): Promise<RaftProcess> {
     const { id, key, port } = endpoint ?? await newEndpoint()
-    const ipfs = await startStandIn()
+    const ipfs = await startMockKuboProcess()
     const env = {
       ...this.#env,
       ...more,
@@ -119,7 +119,7 @@ export class RaftProcesses {
   }
 
   /** Creates a peer of the given implementation on a copy of a stopped member's folder. */
-  async takeOver (member: RaftProcess, side: Side): Promise<RaftProcess> {
+  async migrate (member: RaftProcess, side: Side): Promise<RaftProcess> {
     const next = await this.create(side, {}, member)
     await cp(member.folder, next.folder, { recursive: true })
     return next
@@ -141,7 +141,7 @@ export class RaftProcesses {
   }
 
   /** Injects the fault into the member for `ms` milliseconds. */
-  async harm (member: RaftProcess, fault: Fault, ms: number): Promise<void> {
+  async injectFault (member: RaftProcess, fault: Fault, ms: number): Promise<void> {
     if (fault === 'kill') await member.stop('SIGKILL')
     else if (fault === 'pause') process.kill(member.pid(), 'SIGSTOP')
     else this.partition([member], fault)

@@ -65,7 +65,7 @@ export async function pinUnderFaults (cluster: RaftProcesses, count: number): Pr
       for (const member of cluster.members) {
         const enough = cids.length + count / 3 / cluster.members.length
         if (fault === 'kill') starting = member
-        await cluster.harm(member, fault, 3000)
+        await cluster.injectFault(member, fault, 3000)
         starting = undefined
         await pinAt(member)
         await eventually(() => cids.length >= enough)

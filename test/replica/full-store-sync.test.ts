@@ -12,8 +12,8 @@ it('backs off fetching a block that a full store cannot save, and merges it once
   if (below === undefined || head === undefined) throw new Error('three blocks were expected')
   const store = new MemoryStore()
   const peer = await openLonePeer({ store })
-  peer.has(...blocks.slice(1))
-  peer.hear([head.cid])
+  peer.provide(...blocks.slice(1))
+  peer.receiveHeads([head.cid])
   await peer.clock.advance(120_000)
   expect(peer.consensus.stats()).toMatchObject({ merged: 2, missing: 1 })
   const batch = store.batch.bind(store)
@@ -22,7 +22,7 @@ it('backs off fetching a block that a full store cannot save, and merges it once
     refused++
     throw new StoreError('full', 'no room')
   }
-  peer.has(below)
+  peer.provide(below)
   const before = peer.fetched.length
   await peer.clock.advance(3_600_000)
   expect(refused).toBeGreaterThan(1)

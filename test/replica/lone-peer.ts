@@ -28,13 +28,13 @@ export interface LonePeer {
   readonly fetching: { now: number, most: number }
   /** The heads that this peer announced, one array per message. */
   readonly sent: string[][]
-  readonly told: string[]
+  readonly hookCalls: string[]
   /** Delivers another peer's announcement. Returns false if the message is rejected. */
-  readonly hear: (heads: readonly CID[], from?: PeerId) => boolean
-  readonly hearBytes: (bytes: Uint8Array, from?: PeerId) => boolean
+  readonly receiveHeads: (heads: readonly CID[], from?: PeerId) => boolean
+  readonly receiveBytes: (bytes: Uint8Array, from?: PeerId) => boolean
   /** Simulates a peer connecting. */
-  readonly meet: () => void
-  readonly has: (...blocks: readonly DeltaBlock[]) => void
+  readonly connectPeer: () => void
+  readonly provide: (...blocks: readonly DeltaBlock[]) => void
 }
 
 export interface LoneOptions extends CrdtConsensusOptions {
@@ -137,13 +137,13 @@ export async function openLonePeer (
     fetched,
     fetching,
     sent,
-    told,
-    hearBytes,
-    hear: (heads, from) => hearBytes(encodeBroadcast(heads), from),
-    meet: () => {
+    hookCalls: told,
+    receiveBytes: hearBytes,
+    receiveHeads: (heads, from) => hearBytes(encodeBroadcast(heads), from),
+    connectPeer: () => {
       onConnect?.(testPeer(2))
     },
-    has: (...blocks) => {
+    provide: (...blocks) => {
       for (const { cid, bytes } of blocks) network.set(cid.toString(), bytes)
     }
   }

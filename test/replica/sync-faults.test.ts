@@ -165,15 +165,15 @@ describe('a new peer fetching a chain of blocks', () => {
     const blocks = chain(2000)
     const options = { store, fetching: { maxWaitingBlocks: 200 } }
     const first = await openLonePeer(options)
-    first.has(...blocks.slice(800))
-    first.hear([lastOf(blocks)])
+    first.provide(...blocks.slice(800))
+    first.receiveHeads([lastOf(blocks)])
     await waitFor(() => {
       expect(first.fetched).toContain(blocks[799]?.cid.toString())
     })
     await first.consensus.stop()
     const again = await openLonePeer(options)
     expect(again.consensus.progress()).toMatchObject({ dirty: true, known: 2000 })
-    again.has(...blocks)
+    again.provide(...blocks)
     await again.clock.advance(60_000)
     await waitFor(() => {
       expect(again.consensus.stats()).toMatchObject({ merged: 2000, missing: 0, dirty: false })
@@ -184,13 +184,13 @@ describe('a new peer fetching a chain of blocks', () => {
   it('retries immediately when a peer connects, regardless of the backoff', async () => {
     const peer = await openLonePeer()
     const blocks = chain(10)
-    peer.has(...blocks.slice(5))
-    peer.hear([lastOf(blocks)])
+    peer.provide(...blocks.slice(5))
+    peer.receiveHeads([lastOf(blocks)])
     await peer.clock.advance(3_600_000)
     expect(peer.consensus.stats()).toMatchObject({ merged: 5, missing: 1 })
     while (peer.fetching.now > 0) await peer.clock.advance(500)
-    peer.has(...blocks)
-    peer.meet()
+    peer.provide(...blocks)
+    peer.connectPeer()
     // The clock does not advance, so the retry cannot come from the backoff timer.
     await waitFor(() => {
       expect(peer.consensus.stats()).toMatchObject({ merged: 10, missing: 0 })
@@ -209,12 +209,12 @@ describe('a peer that announces nonexistent blocks', () => {
     const peer = await openLonePeer()
     const blocks = chain(200)
     const bad = wide(10_000, 5000)
-    peer.has(bad, ...blocks)
-    peer.hear([bad.cid, ...Array.from({ length: 100 }, (_, index) => missingCid(50_000 + index))], testPeer(66))
+    peer.provide(bad, ...blocks)
+    peer.receiveHeads([bad.cid, ...Array.from({ length: 100 }, (_, index) => missingCid(50_000 + index))], testPeer(66))
     await waitFor(() => {
       expect(peer.fetching.now).toBe(50)
     })
-    peer.hear([lastOf(blocks)], testPeer(2))
+    peer.receiveHeads([lastOf(blocks)], testPeer(2))
     // The clock does not advance, so none of the hanging fetches times out.
     await waitFor(() => {
       expect(peer.consensus.log.pinset.count()).toBe(200)
@@ -225,12 +225,12 @@ describe('a peer that announces nonexistent blocks', () => {
   it('cannot delay a valid head by announcing it first, queued after many nonexistent heads', async () => {
     const peer = await openLonePeer()
     const [block] = chain(1)
-    peer.has(block)
+    peer.provide(block)
     for (let first = 0; first < 1000; first += 100) {
-      peer.hear(Array.from({ length: 100 }, (_, index) => missingCid(first + index)), testPeer(66))
+      peer.receiveHeads(Array.from({ length: 100 }, (_, index) => missingCid(first + index)), testPeer(66))
     }
-    peer.hear([block.cid], testPeer(66))
-    peer.hear([block.cid], testPeer(2))
+    peer.receiveHeads([block.cid], testPeer(66))
+    peer.receiveHeads([block.cid], testPeer(2))
     await waitFor(() => {
       expect(peer.consensus.log.pinset.count()).toBe(1)
     })

@@ -95,7 +95,7 @@ describe('group commit', () => {
     }
     const results = await Promise.allSettled(numbers(5).map((number) => peer.consensus.log.put(testPin(number))))
     expect(results.map(({ status }) => status)).toEqual(numbers(5).map(() => 'rejected'))
-    expect([peer.sent, peer.consensus.log.pinset.count(), peer.told]).toEqual([[], 0, []])
+    expect([peer.sent, peer.consensus.log.pinset.count(), peer.hookCalls]).toEqual([[], 0, []])
     store.batch = batch
     await peer.consensus.log.put(testPin(1))
     expect(peer.consensus.log.pinset.count()).toBe(1)
@@ -201,7 +201,7 @@ describe('batching', () => {
     await other.consensus.log.put(testPin(1, { name: 'new' }))
     const [head] = other.consensus.stats().heads
     peer.network.set(head?.cid.toString() ?? '', await other.consensus.blocks.get(head?.cid as CID) as Uint8Array)
-    peer.hear([head?.cid as CID])
+    peer.receiveHeads([head?.cid as CID])
     await vi.waitFor(() => {
       expect(peer.consensus.stats().merged).toBe(2)
     })

@@ -12,14 +12,14 @@ import type { RpcClient } from '../../src/rpc/rpc.ts'
 import { collect } from '../contract/values.ts'
 import live from '../vectors/wire/live-capture.json' with { type: 'json' }
 import streams from '../vectors/wire/rpc-streams.json' with { type: 'json' }
-import { kept } from './golden.ts'
+import { normalizeGolden } from './golden.ts'
 import { exchange, openPair, openServed, replay } from './peers.ts'
 
 const cid = CID.parse('bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq')
 const vector = (name: string): { readonly client: string, readonly server: string } => {
   const found = streams.find((stream) => stream.name.startsWith(name))
   if (found === undefined) throw new Error(`no vector ${name}`)
-  return { client: found.client_to_server_hex, server: kept(found.server_to_client_hex) }
+  return { client: found.client_to_server_hex, server: normalizeGolden(found.server_to_client_hex) }
 }
 
 /** A stream handler that consumes all arguments and yields no replies. */
@@ -78,7 +78,9 @@ describe('RPC server against golden vectors', () => {
           trusted: !name.startsWith('auth error'),
           network: { chunkSize }
         })
-        expect(await exchange(served, request, { halfClose: name.endsWith('streaming') })).toBe(kept(response))
+        expect(await exchange(served, request, { halfClose: name.endsWith('streaming') })).toBe(
+          normalizeGolden(response)
+        )
       })
     }
   }

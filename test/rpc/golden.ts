@@ -2,7 +2,7 @@
  * Adjusts the hex of a golden vector (bytes recorded from Go) to what pinswarm encodes. Removes sub-millisecond times,
  * and the empty strings that Go encodes despite `omitempty` because they are behind a non-nil pointer.
  */
-export const kept = (hex: string): string =>
+export const normalizeGolden = (hex: string): string =>
   hex
     .replaceAll('a81d6f34546553f100', 'a81d5353006553f100')
     .replaceAll('ac00000005ffffffffffffffff', 'ac00000000ffffffffffffffff')

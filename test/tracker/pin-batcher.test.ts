@@ -158,7 +158,10 @@ describe('pin batching against kubo', () => {
       const [respondToList, error] of [
         [untilAborted, `IPFS request (${listRequest}) timed out: no answer within 0.2 s`],
         [async () => '', 'IPFS did not say whether CID is pinned'],
-        [async () => '{"Message":"datastore closed"}', `IPFS error (${listRequest}). Code: 500. Message: datastore closed`]
+        [
+          async () => '{"Message":"datastore closed"}',
+          `IPFS error (${listRequest}). Code: 500. Message: datastore closed`
+        ]
       ] as const
     ) {
       const { errors, calls } = await withKubo(async () => '{"Pins":["x"]}', respondToList)

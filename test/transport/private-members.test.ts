@@ -43,7 +43,7 @@ it.each(outboundMembers)('GossipPubSub throws if gossipsub lacks %s', (member) =
   expect(() =>
     new GossipPubSub(gossip, log, {
       clock: new ManualClock(),
-      heard: () => {},
+      onAuthor: () => {},
       isRefused: () => false,
       penalize: () => {},
       onBytes: () => {},

@@ -11,11 +11,11 @@ import { deleteDatabase } from '../../web/store/database.ts'
 import { openIdbStore } from '../../web/store/idb-store.ts'
 import first from './stored/0.1.0.json' with { type: 'json' }
 import second from './stored/0.2.0.json' with { type: 'json' }
-import type { CutOff } from './stored/cut-off.ts'
+import type { Interruption } from './stored/cut-off.ts'
 import type { StoredDatabase } from './stored/databases.ts'
 import { load, valueOf } from './stored/databases.ts'
 import { stored } from './stored/make.ts'
-import { formatKey, inFront, nextVersion } from './stored/next.ts'
+import { formatKey, nextVersion, prefixByte } from './stored/next.ts'
 
 const latest = second as unknown as readonly StoredDatabase[]
 const released: ReadonlyArray<[version: string, databases: readonly StoredDatabase[]]> = [
@@ -47,9 +47,9 @@ async function entriesOf (store: Store): Promise<ReadonlyMap<string, Uint8Array>
 /** Returns the expected entries after the `nextVersion` migration. */
 const rewritten = (databases: readonly StoredDatabase[]): ReadonlyMap<string, Uint8Array> =>
   new Map([
-    [formatKey, new Uint8Array([inFront])],
+    [formatKey, new Uint8Array([prefixByte])],
     ...(stateOf(databases).stores['entries'] ?? []).map(([key, value]) =>
-      [key, new Uint8Array([inFront, ...valueOf(value) as Uint8Array])] as const
+      [key, new Uint8Array([prefixByte, ...valueOf(value) as Uint8Array])] as const
     )
   ])
 
@@ -86,7 +86,7 @@ it.each(released)('migrates the data of version %s in batches', async (_, databa
 it('applies several migrations in order, to both existing and new stores', async () => {
   const again: ReadonlyMap<string, Uint8Array> = new Map(
     [...rewritten(latest)].map(([key, value]) =>
-      [key, key === formatKey ? value : new Uint8Array([inFront, ...value])] as const
+      [key, key === formatKey ? value : new Uint8Array([prefixByte, ...value])] as const
     )
   )
   const steps = [nextVersion(), nextVersion()]
@@ -94,16 +94,16 @@ it('applies several migrations in order, to both existing and new stores', async
     again
   )
   const created = await open(`test-stored-${crypto.randomUUID()}`, { steps })
-  expect(await entriesOf(created)).toEqual(new Map([[formatKey, new Uint8Array([inFront])]]))
+  expect(await entriesOf(created)).toEqual(new Map([[formatKey, new Uint8Array([prefixByte])]]))
 })
 
-it.each<CutOff['at']>(['change', 0, 2])('resumes a migration interrupted by a closed tab: %s', async (at) => {
+it.each<Interruption['at']>(['change', 0, 2])('resumes a migration interrupted by a closed tab: %s', async (at) => {
   const name = await copyOf(latest)
   const worker = new Worker(new URL('./stored/cut-off.ts', import.meta.url), { type: 'module' })
   await new Promise((resolve, reject) => {
     worker.addEventListener('message', resolve)
     worker.addEventListener('error', reject)
-    worker.postMessage({ name, at } satisfies CutOff)
+    worker.postMessage({ name, at } satisfies Interruption)
   })
   worker.terminate()
   const store = await open(name, { steps: [nextVersion()] })
@@ -117,7 +117,7 @@ it('waits for an older page to close the database and migrates its pending write
   const writing = older.batch([{ type: 'put', key: '/a', value: new Uint8Array([1]) }])
   const newer = await open(name, { steps: [nextVersion()] })
   await writing
-  expect(await newer.get('/a')).toEqual(new Uint8Array([inFront, 1]))
+  expect(await newer.get('/a')).toEqual(new Uint8Array([prefixByte, 1]))
   expect(onClosed.mock.calls).toEqual([[expect.objectContaining({ name: 'StoreError', reason: 'unavailable' })]])
   await expect(older.get('/a')).rejects.toThrow('another tab is deleting or upgrading it')
 })

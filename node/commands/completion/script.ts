@@ -16,7 +16,9 @@ const shells: Readonly<Record<string, (program: CompletionProgram) => string>> =
 /** Returns the completion script for `shell`. Throws RangeError if the shell is not supported. */
 export async function completionScript (shell: string, program: Program): Promise<string> {
   const write = Object.hasOwn(shells, shell) ? shells[shell] : undefined
-  if (write === undefined) throw new RangeError(`unsupported shell. Supported shells: ${Object.keys(shells).join(', ')}`)
+  if (write === undefined) {
+    throw new RangeError(`unsupported shell. Supported shells: ${Object.keys(shells).join(', ')}`)
+  }
   const commands = allCommands(program).map(async ([words, command]) => ({
     path: words.join(' '),
     summary: command.summary,

@@ -17,7 +17,7 @@ export const selectionFlags = {
 } as const
 
 /** Throws UsageError if a filter or pagination flag is set. Used when a command is given explicit CIDs. */
-export function refuseSelection (flags: Values<typeof selectionFlags>): void {
+export function rejectSelection (flags: Values<typeof selectionFlags>): void {
   const given = Object.keys(selectionFlags).find((key) =>
     !['', '0'].includes(String(flags[key as keyof typeof selectionFlags]))
   )

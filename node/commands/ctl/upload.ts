@@ -4,7 +4,7 @@ import { createReadStream, existsSync, readdirSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import type { UploadEntry } from '../../../src/api/multipart/writer.ts'
-import { withoutLogin } from '../../../src/encoding/basic-auth.ts'
+import { splitCredentials } from '../../../src/encoding/basic-auth.ts'
 import { nameOfBytes } from '../../../src/encoding/file-names.ts'
 import { proxiedFetch } from '../../http/proxied-fetch.ts'
 import { UsageError } from './command.ts'
@@ -28,7 +28,7 @@ function nameOfUrl (url: string): string {
 }
 
 async function fromUrl (url: string, name: string, signal: AbortSignal): Promise<UploadEntry> {
-  const { address, headers } = withoutLogin(url)
+  const { address, headers } = splitCredentials(url)
   const response = await proxiedFetch(address, { headers, signal })
   if (!response.ok) throw new UsageError(`error : ${address} returned HTTP ${response.status}`)
   return { kind: 'file', path: name, content: bytesOf(response.body), source: url }
@@ -63,7 +63,7 @@ export interface Source {
 }
 
 /** Formats a source for error messages, without URL credentials. */
-const shown = ({ path }: Source): string => isUrl(path) ? withoutLogin(path).address : path.toWellFormed()
+const shown = ({ path }: Source): string => isUrl(path) ? splitCredentials(path).address : path.toWellFormed()
 
 async function digestOf (path: string): Promise<string> {
   const hash = createHash('sha256')

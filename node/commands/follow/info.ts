@@ -1,7 +1,7 @@
 /** `ipfs-cluster-follow <name> info`. */
 import { errorText, silentLogger } from '../../../src/component.ts'
 import { sourceOf } from '../../../src/config/source.ts'
-import { withoutLogin } from '../../../src/encoding/basic-auth.ts'
+import { splitCredentials } from '../../../src/encoding/basic-auth.ts'
 import { readDocument } from '../../folder/folder.ts'
 import { exists } from '../../folder/setup.ts'
 import { followerClient } from './client.ts'
@@ -29,7 +29,7 @@ export async function info (context: FollowContext): Promise<number> {
   if (!await exists(folder.config)) return notInitialized(context)
   const loaded = await loadIfReachable(context)
   const given = sourceOf(await readDocument(folder))
-  const source = given === undefined ? '' : withoutLogin(given).address
+  const source = given === undefined ? '' : splitCredentials(given).address
   out(`Information about follower peer for Cluster "${name}":\n\nConfig folder: ${folder.path}\n`)
   out(
     `Config source URL: ${

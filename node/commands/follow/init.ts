@@ -4,7 +4,7 @@ import { exists, setUpFromSource } from '../../folder/setup.ts'
 import type { FollowContext } from './context.ts'
 import { FollowError, programName } from './context.ts'
 import type { SettingFlags } from './settings.ts'
-import { askForUnit, besideSource, settingsOf } from './settings.ts'
+import { besideSource, confirmMissingUnit, settingsOf } from './settings.ts'
 
 export interface InitFlags extends SettingFlags {
   readonly gateway?: string | undefined
@@ -61,7 +61,7 @@ export async function init (
     return 0
   }
   const settings = settingsOf(flags)
-  await askForUnit(context, flags)
+  await confirmMissingUnit(context, flags)
   const { url, notice } = sourceUrl(given, flags.gateway ?? (environment['IPFS_GATEWAY'] || defaultGateway))
   out(notice)
   try {

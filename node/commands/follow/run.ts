@@ -16,7 +16,7 @@ import type { InitFlags } from './init.ts'
 import { init } from './init.ts'
 import { waitForKubo } from './kubo-online.ts'
 import { defaultKubo, loadFollower, usesHelia } from './load.ts'
-import { askForUnit } from './settings.ts'
+import { confirmMissingUnit } from './settings.ts'
 
 export interface RunFlags extends InitFlags {
   readonly init?: string | undefined
@@ -56,7 +56,7 @@ export async function run (context: FollowContext, flags: RunFlags): Promise<num
   const { folder, name, out, environment } = context
   // Ignore output errors from here on, so that a failure to print the startup messages does not end the process.
   context.serving?.()
-  if (flags.init === undefined || flags.init === '') await askForUnit(context, flags)
+  if (flags.init === undefined || flags.init === '') await confirmMissingUnit(context, flags)
   else await init(context, flags.init, flags, true)
   if (!await exists(folder.config)) return notInitialized(context)
   out(`Starting the IPFS Cluster follower peer for "${name}".\nCTRL-C to stop it.\n`)

@@ -38,14 +38,17 @@ export interface SettingFlags {
  * Asks for confirmation on a terminal if `--max-storage` has no unit. Such a value means bytes, which is rarely
  * intended.
  */
-export async function askForUnit (context: FollowContext, { maxStorage }: SettingFlags): Promise<void> {
+export async function confirmMissingUnit (context: FollowContext, { maxStorage }: SettingFlags): Promise<void> {
   const { stdin } = context
   if (
     maxStorage === undefined || Number(maxStorage) === 0 || !lacksUnit(maxStorage)
     || !('isTTY' in stdin && stdin.isTTY === true)
   ) return
   if (
-    await confirm(context, `--max-storage ${maxStorage} means ${maxStorage} bytes. For gigabytes, use "${maxStorage}GB".`)
+    await confirm(
+      context,
+      `--max-storage ${maxStorage} means ${maxStorage} bytes. For gigabytes, use "${maxStorage}GB".`
+    )
     !== true
   ) throw new FollowError('cancelled: nothing was changed')
 }

@@ -2,7 +2,7 @@
 import type { Finding } from '../../../src/config/schema/diagnostics.ts'
 import { Findings } from '../../../src/config/schema/diagnostics.ts'
 import { sourceOf } from '../../../src/config/source.ts'
-import { withoutLogin } from '../../../src/encoding/basic-auth.ts'
+import { splitCredentials } from '../../../src/encoding/basic-auth.ts'
 import { printable } from '../../../src/encoding/printable.ts'
 import { inspectFolder } from '../../folder/folder.ts'
 import { inspectStart } from '../../preflight.ts'
@@ -34,9 +34,11 @@ export async function configCheck (
   try {
     const inspected = await inspectFolder(folder, environment)
     const source = sourceOf(inspected.document)
-    if (source !== undefined) file = withoutLogin(source).address
+    if (source !== undefined) file = splitCredentials(source).address
     findings = inspected.findings
-    if (inspected.isLegacy) findings.warn('cluster.private_key', ` will be moved to ${folder.identity} at the next start`)
+    if (inspected.isLegacy) {
+      findings.warn('cluster.private_key', ` will be moved to ${folder.identity} at the next start`)
+    }
     const isRunning = await inspectStart({ folder, config: inspected.config, findings }, { resync })
     if (isRunning) {
       err('Skipped the check for ports in use, because a peer is running in this folder.\n')

@@ -43,7 +43,7 @@ export async function init (context: ServiceContext, source: string | undefined,
     && await confirm(context, 'The configuration file will be overwritten.') !== true
   ) return
   const log = context.logger.forComponent('config')
-  const secret = flags.customSecret === true && source === undefined ? await askSecret(context) : undefined
+  const secret = flags.customSecret === true && source === undefined ? await promptSecret(context) : undefined
   const options: SetupOptions = {
     ipfs: flags.ipfs === 'helia' ? 'helia' : 'ipfshttp',
     consensus: flags.consensus === 'raft' ? 'raft' : 'crdt',
@@ -80,7 +80,7 @@ export async function init (context: ServiceContext, source: string | undefined,
 }
 
 /** Reads the cluster secret (64 hexadecimal characters) from stdin. */
-export async function askSecret (context: ServiceContext): Promise<string> {
+export async function promptSecret (context: ServiceContext): Promise<string> {
   context.out('Enter cluster secret (32-byte hex string): ')
   const secret = (await nextLine(context) ?? '').trim()
   if (!/^[0-9a-f]{64}$/i.test(secret)) {

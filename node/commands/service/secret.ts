@@ -8,7 +8,7 @@ import { readDocument } from '../../folder/folder.ts'
 import { writeAtomic } from '../../system/files.ts'
 import type { ServiceContext } from './context.ts'
 import { CommandError, doing } from './context.ts'
-import { askSecret } from './init.ts'
+import { promptSecret } from './init.ts'
 
 export interface RotateFlags {
   readonly customSecret?: boolean
@@ -43,7 +43,7 @@ const save = async ({ folder }: ServiceContext, document: JsonObject): Promise<v
 
 export async function rotate (context: ServiceContext, { customSecret }: RotateFlags): Promise<void> {
   const document = await ownDocument(context)
-  const next = customSecret === true ? await askSecret(context) : randomBytes(32).toString('hex')
+  const next = customSecret === true ? await promptSecret(context) : randomBytes(32).toString('hex')
   if (next.toLowerCase() === secretOf(document).toLowerCase()) {
     context.err('This peer already has that secret. Nothing was changed.\n')
     return

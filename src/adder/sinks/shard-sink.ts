@@ -103,7 +103,9 @@ export class ShardSink implements BlockSink {
   }
 
   async #open (): Promise<Shard> {
-    if (this.#shards.length === maxLinks) throw new Error(`the upload exceeds the limit of ${maxLinks} shards. Increase shard-size`)
+    if (this.#shards.length === maxLinks) {
+      throw new Error(`the upload exceeds the limit of ${maxLinks} shards. Increase shard-size`)
+    }
     return { ...await openStream(this.#components, this.#options, this.#signal), links: [], size: 0 }
   }
 

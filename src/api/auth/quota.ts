@@ -12,14 +12,18 @@ interface Owned {
   /** The CIDs of the owner's pins that are in the pinset. */
   readonly pinned: Set<string>
   /** Reservations for pins that are in progress or queued. */
-  readonly coming: Map<symbol, string | undefined>
+  readonly reservations: Map<symbol, string | undefined>
 }
 
 /**
  * Checks whether the owner can pin `cids` without exceeding `max` pins. A CID that the owner has already pinned or
  * reserved needs no additional slot.
  */
-function fitsQuota ({ pinned, coming }: Owned, max: number, cids: ReadonlyArray<string | undefined>): boolean {
+function fitsQuota (
+  { pinned, reservations: coming }: Owned,
+  max: number,
+  cids: ReadonlyArray<string | undefined>
+): boolean {
   const named = new Set([...coming.values()].flatMap((each) => each === undefined || pinned.has(each) ? [] : [each]))
   const unnamed = [...coming.values()].filter((each) => each === undefined).length
   const more = cids.filter((each) => each === undefined || !(pinned.has(each) || named.has(each))).length
@@ -64,7 +68,7 @@ export class Quota {
   async reserve (owner: string, max: number, cid: CID | undefined): Promise<QuotaReservation> {
     let entry = this.#owners.get(owner)
     if (entry === undefined) {
-      const owned: Owned = { pinned: new Set(), coming: new Map() }
+      const owned: Owned = { pinned: new Set(), reservations: new Map() }
       entry = { owned, counted: this.#count(owner, owned) }
       this.#owners.set(owner, entry)
       entry.counted.catch(() => {
@@ -73,7 +77,7 @@ export class Quota {
     }
     await entry.counted
     const { owned } = entry
-    const { pinned, coming } = owned
+    const { pinned, reservations: coming } = owned
     const slots: symbol[] = []
     const take = (cids: ReadonlyArray<CID | undefined>): void => {
       for (const slot of slots) if (coming.get(slot) === undefined) coming.delete(slot)

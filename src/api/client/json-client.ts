@@ -7,7 +7,7 @@ import type { VerifyOptions } from '../../cluster/ipfs/verify.ts'
 import type { RepoGcOptions } from '../../cluster/types.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
-import { basicLogin } from '../../encoding/basic-auth.ts'
+import { basicAuthHeader } from '../../encoding/basic-auth.ts'
 import { percentEncode } from '../../encoding/file-names.ts'
 import type { Json, JsonObject } from '../../encoding/go/json.ts'
 import { asList, asObject, asText } from '../../encoding/go/json.ts'
@@ -115,7 +115,7 @@ export class JsonClient {
       : {
         Authorization: 'token' in credentials
           ? `Bearer ${credentials.token}`
-          : basicLogin(credentials.user, credentials.password)
+          : basicAuthHeader(credentials.user, credentials.password)
       }
     this.#transport = transport
   }

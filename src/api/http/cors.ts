@@ -29,7 +29,7 @@ export interface Cors {
    * could otherwise pin on the visitor's machine. Requests without an origin (non-browser clients) are allowed. Matches
    * Go's http.CrossOriginProtection.
    */
-  readonly refuses: (request: ApiRequest) => boolean
+  readonly isForbidden: (request: ApiRequest) => boolean
 }
 
 const safeMethods = new Set(['GET', 'HEAD', 'OPTIONS'])
@@ -94,7 +94,7 @@ export function createCors (
         ...maxAge >= 1000 ? [['Access-Control-Max-Age', String(Math.floor(maxAge / 1000))] as const] : []
       ]
     },
-    refuses: (request) =>
+    isForbidden: (request) =>
       !safeMethods.has(request.method) && !isSameOrigin(request)
       && !isAllowed(request.headers.get('origin') ?? '', request.method),
     headers: (request) => {

@@ -6,31 +6,31 @@ import type { Body, HeaderList } from './response.ts'
 import { ApiResponse } from './response.ts'
 
 export interface UploadResponseInit {
-  readonly answer: ApiResponse
+  readonly response: ApiResponse
   /** Start the response while the upload is still in progress. */
   readonly isEarly: boolean
   /**
    * Returns the error response to send instead of this one, if the upload failed before this response started. Pass
    * `error` for a failure that occurred outside the response body.
    */
-  readonly instead: (error?: unknown) => ApiResponse | undefined
+  readonly errorResponse: (error?: unknown) => ApiResponse | undefined
 }
 
 export class UploadResponse extends ApiResponse {
   readonly isEarly: boolean
-  readonly instead: UploadResponseInit['instead']
+  readonly errorResponse: UploadResponseInit['errorResponse']
 
-  constructor ({ answer, isEarly, instead }: UploadResponseInit) {
+  constructor ({ response: answer, isEarly, errorResponse: instead }: UploadResponseInit) {
     super(answer)
     this.isEarly = isEarly
-    this.instead = instead
+    this.errorResponse = instead
   }
 
   override with (headers: HeaderList): UploadResponse {
     return new UploadResponse({
-      answer: super.with(headers),
+      response: super.with(headers),
       isEarly: this.isEarly,
-      instead: (error) => this.instead(error)?.with(headers)
+      errorResponse: (error) => this.errorResponse(error)?.with(headers)
     })
   }
 }
@@ -40,6 +40,6 @@ export function withBody (answer: ApiResponse, body: Body): ApiResponse {
   const { status, headers, trailers } = answer
   const changed = new ApiResponse({ status, headers, body, trailers })
   return answer instanceof UploadResponse
-    ? new UploadResponse({ answer: changed, isEarly: answer.isEarly, instead: answer.instead })
+    ? new UploadResponse({ response: changed, isEarly: answer.isEarly, errorResponse: answer.errorResponse })
     : changed
 }

@@ -57,11 +57,11 @@ export interface Operation {
 
 export const jsonOf = (schema: Schema): Readonly<Record<string, Media>> => ({ 'application/json': { schema } })
 /** Describes a response with a single JSON value. */
-export const answer = (description: string, schema: Schema): Answer => ({ description, content: jsonOf(schema) })
+export const jsonResponse = (description: string, schema: Schema): Answer => ({ description, content: jsonOf(schema) })
 export const value = (name: ValueName, description: string): Readonly<Record<number, Answer>> => ({
-  200: answer(description, ref(name))
+  200: jsonResponse(description, ref(name))
 })
-export const nothing = (description: string): Readonly<Record<number, Answer>> => ({
+export const emptyResponse = (description: string): Readonly<Record<number, Answer>> => ({
   204: { description, content: undefined }
 })
 

@@ -39,8 +39,16 @@ export const pinOptionParameters: readonly Parameter[] = [
     'shard size in bytes',
     orEmpty(integer(undefined, { minimum: 0, maximum: Number.MAX_SAFE_INTEGER }))
   ),
-  inQuery('user-allocations', 'comma-separated IDs of the peers that should store the pin; invalid IDs are ignored', text()),
-  inQuery('expire-at', 'the time at which the pin expires; takes precedence over expire-in', orEmpty(text('RFC 3339', { format: 'date-time' }))),
+  inQuery(
+    'user-allocations',
+    'comma-separated IDs of the peers that should store the pin; invalid IDs are ignored',
+    text()
+  ),
+  inQuery(
+    'expire-at',
+    'the time at which the pin expires; takes precedence over expire-in',
+    orEmpty(text('RFC 3339', { format: 'date-time' }))
+  ),
   inQuery(
     'expire-in',
     'the duration after which the pin expires; at least one second',
@@ -87,7 +95,7 @@ export const addParameters: readonly Parameter[] = [
   inQuery('layout', 'the DAG layout of files', choice(['', 'balanced', 'trickle'])),
   inQuery('chunker', 'size-N, rabin, rabin-min-avg-max or buzhash', text()),
   inQuery('hash', 'the multihash function name', text()),
-  inQuery('the CID version', 'of the CIDs', choice(['', '0', '1'])),
+  inQuery('cid-version', 'the CID version', choice(['', '0', '1'])),
   ...Object.entries(uploadFlags).map(([name, description]) => inQuery(name, description, goBoolean)),
   inQuery('stream-channels', '`false`: send a single response when the operation is complete', goBoolean),
   inQuery('nocopy', 'not supported; `true` is rejected', goBoolean)

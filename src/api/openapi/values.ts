@@ -97,7 +97,9 @@ const pins = {
 } satisfies Record<string, Schema>
 
 const peers = {
-  IpfsId: object({ id: peerId, addresses: orNull(listOf(address)), error: text('empty if the IPFS node responded') }, ['id']),
+  IpfsId: object({ id: peerId, addresses: orNull(listOf(address)), error: text('empty if the IPFS node responded') }, [
+    'id'
+  ]),
   Peer: object({
     id: peerId,
     addresses: orNull(listOf(address)),

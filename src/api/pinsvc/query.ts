@@ -98,7 +98,9 @@ function statusesOf (query: URLSearchParams): ReadonlySet<Status> {
 function limitOf (query: URLSearchParams): number {
   const text = query.get('limit') ?? ''
   if (text === '') return defaultLimit
-  if (!/^\d{1,20}$/.test(text)) throw badRequest(`error parsing 'limit' query param: ${truncated(text)} is not a number`)
+  if (!/^\d{1,20}$/.test(text)) {
+    throw badRequest(`error parsing 'limit' query param: ${truncated(text)} is not a number`)
+  }
   return Math.min(Number(text), maxLimit)
 }
 
@@ -120,7 +122,9 @@ function metadataWanted (query: URLSearchParams): PinConditions['metadata'] {
     for (const [key, value] of Object.entries(
       attempt("error unmarshalling 'meta' query param", () => metadataOf(parseJson(text)))
     )) {
-      if ((wanted.get(key) ?? value) !== value) throw badRequest(`query param 'meta' has two values for ${truncated(key)}`)
+      if ((wanted.get(key) ?? value) !== value) {
+        throw badRequest(`query param 'meta' has two values for ${truncated(key)}`)
+      }
       wanted.set(key, value)
     }
   }

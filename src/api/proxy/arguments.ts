@@ -32,7 +32,10 @@ async function bodyArguments ({ request: { headers, body } }: ProxyContext): Pro
     for await (const chunk of part.body) {
       length += chunk.length
       if (length > maxBodyBytes) {
-        throw new KuboApiError(500, `the arguments exceed the limit of ${maxBodyBytes / 2 ** 20} MiB. Split them into several calls`)
+        throw new KuboApiError(
+          500,
+          `the arguments exceed the limit of ${maxBodyBytes / 2 ** 20} MiB. Split them into several calls`
+        )
       }
       chunks.push(chunk)
     }

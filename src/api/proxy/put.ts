@@ -13,18 +13,18 @@ import { kuboLines } from './responses.ts'
 /** A stored CID and the response line that reports it. */
 interface Stored {
   readonly cid: CID
-  readonly answer: JsonObject
+  readonly line: JsonObject
 }
 
 function storedBlock (value: Json): Stored {
   const { Key, Size } = asObject(value, 'block')
   const cid = decodeCid(asText(Key, 'Key'))
-  return { cid, answer: { Key: cid.toString(), Size: asBigInt(Size, 'Size') } }
+  return { cid, line: { Key: cid.toString(), Size: asBigInt(Size, 'Size') } }
 }
 
 function storedNode (value: Json): Stored {
   const cid = decodeCid(asText(asObject(asObject(value, 'node')['Cid'], 'Cid')['/'], 'Cid./'))
-  return { cid, answer: { Cid: { '/': cid.toString() } } }
+  return { cid, line: { Cid: { '/': cid.toString() } } }
 }
 
 async function* bytesOf (body: Body | undefined): AsyncGenerator<Uint8Array> {
@@ -49,7 +49,7 @@ const putting =
             log.error(`failed to pin ${stored.cid.toString()}:`, errorText(error))
             failures.push(errorText(error))
           })
-          yield `${encodeJson(stored.answer)}\n`
+          yield `${encodeJson(stored.line)}\n`
         }
       }
       failures.push(

@@ -49,14 +49,14 @@ export function kuboLines (
     }
   }
   return new UploadResponse({
-    answer: new ApiResponse({
+    response: new ApiResponse({
       status: 200,
       headers: [['Trailer', 'X-Stream-Error'], ...headers],
       body: body(),
       trailers
     }),
     isEarly,
-    instead: (error) =>
+    errorResponse: (error) =>
       error === undefined && fatal[0] === undefined ? undefined : kuboError(fatal[0] ?? errorText(error))
   })
 }

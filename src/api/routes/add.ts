@@ -175,9 +175,9 @@ const add: Handler = async ({ cluster, clock, request, query }) => {
       emptyTrailer: false
     })
     return new UploadResponse({
-      answer,
+      response: answer,
       isEarly: options.progress === true,
-      instead: (error = failed) => error === undefined ? undefined : errorResponse(error)
+      errorResponse: (error = failed) => error === undefined ? undefined : errorResponse(error)
     })
   }
   const added = await addUpload(cluster, request, options)

@@ -178,7 +178,9 @@ function typesOf ({ query }: RouteContext): ReadonlySet<string> {
   const types = text.split(',')
   const unknown = types.find((type) => !isEventType(type))
   if (unknown !== undefined) {
-    throw badRequest(`types: ${JSON.stringify(unknown.slice(0, 64))} is not an event type. Valid types: ${eventTypes.join(', ')}`)
+    throw badRequest(
+      `types: ${JSON.stringify(unknown.slice(0, 64))} is not an event type. Valid types: ${eventTypes.join(', ')}`
+    )
   }
   return new Set(types)
 }

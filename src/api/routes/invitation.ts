@@ -30,7 +30,9 @@ export async function invite (context: RouteContext, { secret, ...link }: Invita
     throw badRequest(`secret: ${JSON.stringify(wanted.slice(0, 32))} is invalid. Use true or false`)
   }
   if (link.isRaft === true) throw new ApiError(409, `${noTabsInRaft}. For servers: ipfs-cluster-service invite`)
-  if (secret === '') throw new ApiError(409, 'cluster.secret is empty: browsers can only join a cluster that has a secret')
+  if (secret === '') {
+    throw new ApiError(409, 'cluster.secret is empty: browsers can only join a cluster that has a secret')
+  }
   if (link.addresses.length === 0) {
     throw new ApiError(
       409,

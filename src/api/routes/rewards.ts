@@ -52,7 +52,9 @@ export function rewardsRoutes (running: Rewards | undefined): readonly RestRoute
   const vouch = route(async (rewards, context) => await rewards.vouch(peerOf(context), context.request))
   const audit = route(async (rewards, context) => await rewards.auditNow(peerOf(context), context.request))
   const epoch = route(async (rewards, { param }) => await rewards.reader.epoch(await epochOf(rewards, param('epoch'))))
-  const records = route(async (rewards, { param }) => await rewards.reader.records(await epochOf(rewards, param('epoch'))))
+  const records = route(async (rewards, { param }) =>
+    await rewards.reader.records(await epochOf(rewards, param('epoch')))
+  )
   const file = route(async (rewards, { param, query }) => {
     const format = fileFormats.find((each) => each === (query.get('format') ?? 'payout'))
     if (format === undefined) throw badRequest(`the format must be one of ${fileFormats.join(', ')}`)

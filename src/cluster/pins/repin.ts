@@ -138,7 +138,11 @@ export class Repinner {
   }
 
   /** Re-allocates the pins of the lost peers. Returns true if any pin could not be re-allocated. */
-  async #repinFrom (lost: Round['lost'], isResponsible: (cid: CID) => boolean, options: AbortOptions): Promise<boolean> {
+  async #repinFrom (
+    lost: Round['lost'],
+    isResponsible: (cid: CID) => boolean,
+    options: AbortOptions
+  ): Promise<boolean> {
     const { consensus: { log: { pinset } }, clock, log } = this.#components
     const names = new Set(lost().map(String))
     const round: Round = { lost, scanned: 0, moved: 0, failed: 0, loggedAt: clock.now() }

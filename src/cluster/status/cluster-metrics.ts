@@ -73,7 +73,12 @@ const ownMetrics: readonly ClusterMetric[] = [
     'Number of CRDT blocks known to exist, including merged blocks',
     ({ sync }) => sync.known
   ),
-  metric('gauge', 'crdt_blocks_wanted', 'Number of missing CRDT blocks that merged blocks link to', ({ sync }) => sync.wanted),
+  metric(
+    'gauge',
+    'crdt_blocks_wanted',
+    'Number of missing CRDT blocks that merged blocks link to',
+    ({ sync }) => sync.wanted
+  ),
   metric('gauge', 'crdt_queue', 'Number of CRDT blocks being fetched or queued', ({ sync }) => sync.queue),
   metric(
     'gauge',

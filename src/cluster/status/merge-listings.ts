@@ -17,11 +17,11 @@ export interface Listing<T extends Keyed> {
   readonly limit: number
 }
 
-export type Answers<T> = ReadonlyArray<readonly [peer: PeerId, item: T]>
+export type PeerEntries<T> = ReadonlyArray<readonly [peer: PeerId, item: T]>
 
 export interface MergeOptions<T extends Keyed, R> {
   /** Builds one result from the peers' entries for a CID (at least one) and from the peers whose listings failed. */
-  readonly join: (entries: Answers<T>, failures: ReadonlyMap<PeerId, unknown>) => R
+  readonly join: (entries: PeerEntries<T>, failures: ReadonlyMap<PeerId, unknown>) => R
   /** Called when a peer's listing fails, unless the peer denied authorization. */
   readonly onFailure: (peer: PeerId, error: unknown) => void
 }

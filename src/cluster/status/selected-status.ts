@@ -14,7 +14,7 @@ import type { PinsetReader } from '../../pinset/pinset.ts'
 export interface SelectedComponents {
   readonly pinset: Pick<PinsetReader, 'count' | 'listed'>
   /** Queries the status of each of these pins. */
-  readonly ask: (cids: readonly CID[]) => Promise<readonly GlobalPinInfo[]>
+  readonly query: (cids: readonly CID[]) => Promise<readonly GlobalPinInfo[]>
   /** Lists the status of all pins in the range, as lines in key order. */
   readonly list: (range: PinRange) => AsyncIterable<readonly string[]>
 }
@@ -25,7 +25,7 @@ const queryBatchSize = 100
 
 /** Yields the status of the selected pins as JSON lines without newlines, in key order. */
 export async function* selectedLines (
-  { pinset, ask, list }: SelectedComponents,
+  { pinset, query: ask, list }: SelectedComponents,
   filter: StatusFilter,
   { limit = Infinity, signal, ...range }: PinSelection & AbortOptions
 ): AsyncGenerator<readonly string[]> {

@@ -174,7 +174,9 @@ export class StatusQueries {
       if (cid === undefined) break
       infos.set(cid, { ...info, cid, peer })
     }
-    if (infos.size < cids.length) throw new RpcError(`expected ${cids.length} pin statuses, received ${infos.size}`, 'client')
+    if (infos.size < cids.length) {
+      throw new RpcError(`expected ${cids.length} pin statuses, received ${infos.size}`, 'client')
+    }
     return infos
   }
 }

@@ -16,7 +16,7 @@ import type { PeerContext } from '../components.ts'
 import { MemberVersions } from '../members/versions.ts'
 import type { LocalOptions } from '../types.ts'
 import { reportedFailures } from './light-peer-filter.ts'
-import type { Answers, Keyed, Listing, MergeOptions } from './merge-listings.ts'
+import type { Keyed, Listing, MergeOptions, PeerEntries } from './merge-listings.ts'
 import { mergeListings } from './merge-listings.ts'
 import { GlobalInfoBuilder, globalOf, placeholderInfo } from './pin-infos.ts'
 import { selectedLines } from './selected-status.ts'
@@ -86,7 +86,10 @@ export class StatusService {
       local
         ? await Promise.all(cids.map(async (cid) => await this.status(cid, { local, signal })))
         : await this.#queries.many(cids, { signal }, lost)
-    yield* selectedLines({ pinset: this.#components.consensus.log.pinset, ask: query, list }, filter, { ...selection, signal })
+    yield* selectedLines({ pinset: this.#components.consensus.log.pinset, query, list }, filter, {
+      ...selection,
+      signal
+    })
   }
 
   async *#lines (
@@ -149,7 +152,9 @@ export class StatusService {
     const lost = new Map(members.map((peer) => [peer.toString(), new AbortController()]))
     // Abort a peer's listing when its ping expires. Otherwise a crashed peer would block the listing forever.
     const unsubscribe = monitor.onAlert((alert) => {
-      if (alert.name === 'ping') lost.get(alert.peer.toString())?.abort(new Error('the peer is offline: its ping expired'))
+      if (alert.name === 'ping') {
+        lost.get(alert.peer.toString())?.abort(new Error('the peer is offline: its ping expired'))
+      }
     })
     const limit = Math.max(minListed, 4 * consensus.log.pinset.count())
     const { synced, known } = consensus.progress()
@@ -220,7 +225,7 @@ async function* textsOf (
 }
 
 /** Returns the CID that these entries refer to. */
-function cidOf (entries: Answers<Keyed>): CID {
+function cidOf (entries: PeerEntries<Keyed>): CID {
   const [first] = entries
   if (first === undefined) throw new Error('no statuses to merge')
   return keyToCid(first[1].key)
@@ -242,7 +247,7 @@ const placeholderFor = ({ monitor, clock }: Named, cid: CID, peer: PeerId, error
  * peer ID in the entry.
  */
 const joinInfos =
-  (parts: Named) => (entries: Answers<InfoItem>, failures: ReadonlyMap<PeerId, unknown>): GlobalPinInfo => {
+  (parts: Named) => (entries: PeerEntries<InfoItem>, failures: ReadonlyMap<PeerId, unknown>): GlobalPinInfo => {
     const cid = cidOf(entries)
     const builder = new GlobalInfoBuilder()
     for (const [peer, { info }] of entries) builder.add({ ...info, peer })
@@ -256,17 +261,18 @@ const joinInfos =
   }
 
 /** Like `joinInfos`, but builds a JSON line. The last entry that is not an error provides the pin's details. */
-const joinTexts = (parts: Named) => (entries: Answers<StatusText>, failures: ReadonlyMap<PeerId, unknown>): string => {
-  const shorts = entries.map(([peer, { short }]) => [peer.toString(), short] as const)
-  const described = entries.findLast(([, { isError }]) => isError !== true) ?? entries[0]
-  if (described === undefined) throw new Error('no statuses to merge')
-  const reported = reportedFailures(
-    parts.monitor,
-    failures,
-    () => entries.map(([peer, { short }]) => [peer, /"status":"(\w+)"/.exec(short)?.[1]])
-  )
-  const placeholders = reported.map(([peer, error]) =>
-    [peer.toString(), shortText(placeholderFor(parts, cidOf(entries), peer, error))] as const
-  )
-  return globalText(described[1].summary, [...shorts, ...placeholders])
-}
+const joinTexts =
+  (parts: Named) => (entries: PeerEntries<StatusText>, failures: ReadonlyMap<PeerId, unknown>): string => {
+    const shorts = entries.map(([peer, { short }]) => [peer.toString(), short] as const)
+    const described = entries.findLast(([, { isError }]) => isError !== true) ?? entries[0]
+    if (described === undefined) throw new Error('no statuses to merge')
+    const reported = reportedFailures(
+      parts.monitor,
+      failures,
+      () => entries.map(([peer, { short }]) => [peer, /"status":"(\w+)"/.exec(short)?.[1]])
+    )
+    const placeholders = reported.map(([peer, error]) =>
+      [peer.toString(), shortText(placeholderFor(parts, cidOf(entries), peer, error))] as const
+    )
+    return globalText(described[1].summary, [...shorts, ...placeholders])
+  }

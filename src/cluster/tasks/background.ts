@@ -162,7 +162,7 @@ export class Background implements Startable {
    */
   async announce ({ isLeaving = false, ...options }: AnnounceOptions): Promise<void> {
     if (!this.#isReady) return
-    if (isLeaving) return await this.#components.metrics.publishFarewell(options)
+    if (isLeaving) return await this.#components.metrics.publishFinalPing(options)
     await this.publishInformers(options)
     await this.#components.metrics.publishPing(options)
   }

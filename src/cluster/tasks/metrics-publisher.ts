@@ -40,7 +40,7 @@ export class MetricsPublisher {
   }
 
   /** True if the last IPFS ID request succeeded. */
-  get ipfsAnswers (): boolean {
+  get isIpfsUp (): boolean {
     return this.#isIpfsUp
   }
 
@@ -81,7 +81,7 @@ export class MetricsPublisher {
    * Publishes a ping with a short TTL, so that other peers soon notice the departure. Skips the IPFS ID request,
    * because a closing page has no time for it.
    */
-  async publishFarewell (options: AbortOptions = {}): Promise<void> {
+  async publishFinalPing (options: AbortOptions = {}): Promise<void> {
     await this.#publishPing(finalPingTtl, options)
   }
 

@@ -28,7 +28,7 @@ const maxRefusals = 3
  * Rate limit for prompts: a burst of three, then one every ten minutes, so that a flapping connection causes few
  * writes.
  */
-const rateLimit = { atOnce: 3, perSecond: 1 / 600 }
+const rateLimit = { burst: 3, perSecond: 1 / 600 }
 /**
  * Milliseconds after which a Go peer's gossipsub has certainly added this peer to its mesh. That happens on its
  * heartbeat, every 10 s by default. Messages published earlier may not reach this peer.

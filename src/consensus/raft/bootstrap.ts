@@ -124,7 +124,7 @@ export class RaftBootstrap {
    */
   async #joinOrFound (abort: AbortOptions): Promise<void> {
     const { self, transport, storage, options, voter, log } = this.#components
-    const membership = voter.running === undefined ? await storage.standing() : 'invited'
+    const membership = voter.running === undefined ? await storage.membership() : 'invited'
     const others = await survey(this.#components, [
       ...options.knownAddresses,
       ...options.initPeerset,
@@ -185,7 +185,9 @@ export class RaftBootstrap {
       if (poll?.isRemoved !== true) throw new MembershipError(this.#otherCluster(member))
     }
     if (voters.includes(self)) {
-      log.warn('this peer is still listed as a voter but has lost its Raft log: removing it from the cluster and rejoining')
+      log.warn(
+        'this peer is still listed as a voter but has lost its Raft log: removing it from the cluster and rejoining'
+      )
     }
     // Remove this peer from the cluster before discarding its log, because a voter must never lose its log. Do so even
     // if the contacted member does not list this peer, since its list may be stale.

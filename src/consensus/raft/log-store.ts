@@ -41,7 +41,10 @@ export class LogStore {
       & Omit<DurableState, 'entries'>
       & { readonly version: number }
     if (version !== format) {
-      throw new StoreError('unavailable', `unsupported Raft log format ${version}, written by a newer version: upgrade pinswarm`)
+      throw new StoreError(
+        'unavailable',
+        `unsupported Raft log format ${version}, written by a newer version: upgrade pinswarm`
+      )
     }
     this.#kept = { after: stored.base.index, last: stored.lastIndex }
     let { base } = stored

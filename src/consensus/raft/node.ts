@@ -193,9 +193,11 @@ export class RaftNode {
         : await client.call(to, request, onProgress)
     } catch (error) {
       if (error instanceof StoreError && error.reason === 'damaged') this.#isSnapshotDamaged = true
-      if (!this.hasEnded && this.raft.leading === leader) limitedLog.warn(`Raft request to ${to} failed:`, errorText(error))
+      if (!this.hasEnded && this.raft.leading === leader) {
+        limitedLog.warn(`Raft request to ${to} failed:`, errorText(error))
+      }
     }
-    this.raft.answered(call, response)
+    this.raft.onResponse(call, response)
     this.wake()
   }
 

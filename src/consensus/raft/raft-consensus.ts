@@ -77,7 +77,7 @@ export class RaftConsensus implements Consensus {
       random,
       log,
       // Raft can hit the same error ten times a second.
-      limitedLog: limitedLog(log, clock.now, { perSecond: 1 / 60, atOnce: 1, perMessage: true }),
+      limitedLog: limitedLog(log, clock.now, { perSecond: 1 / 60, burst: 1, perMessage: true }),
       snapshots: storage.snapshots,
       conditions: new Conditions(),
       client: new RaftClient(transport, clock, options.networkTimeout),
@@ -147,7 +147,7 @@ export class RaftConsensus implements Consensus {
     const { voter, storage } = this.#components
     if (voter.isOpen) throw new Error('the state can only be cleaned while consensus is stopped')
     await storage.backUp()
-    await storage.setStanding('new')
+    await storage.setMembership('new')
   }
 
   /**
@@ -207,7 +207,7 @@ export class RaftConsensus implements Consensus {
     await bootstrap.enter(this.#stopped)
     const reason = await watchPeers(this.#components, this.#stopped)
     // Record that this peer was a voter, so that the next start looks for its cluster instead of founding a new one.
-    if (reason instanceof LostLogError) await this.#components.storage.setStanding('voter')
+    if (reason instanceof LostLogError) await this.#components.storage.setMembership('voter')
     this.#isRemoved = reason instanceof RemovedError || reason instanceof LostLogError
     this.#end.resolve(reason)
   }
@@ -239,7 +239,9 @@ export class RaftConsensus implements Consensus {
       for (const other of others) transport.protect(peerIdOfText(other))
       if (others.length === 0) return
       log.info(`the voters are ${voters.join(', ')}`)
-      await storage.setStanding('voter').catch((error: unknown) => log.warn('failed to save the membership state:', errorText(error)))
+      await storage.setMembership('voter').catch((error: unknown) =>
+        log.warn('failed to save the membership state:', errorText(error))
+      )
     })
   }
 

@@ -97,7 +97,7 @@ export class StateMachine implements Records {
   /**
    * Rebuilds the records if `markForRedo` was called, the store may have lost writes, or the view version has changed.
    */
-  async mend (log: RaftLog): Promise<void> {
+  async repair (log: RaftLog): Promise<void> {
     const mark = await this.store.get(redoKey)
     if (mark === undefined && this.store.mayHaveGaps !== true && this.#progress.view === pinView.version) return
     const committed = mark === undefined ? this.applied : decode(uint, mark)

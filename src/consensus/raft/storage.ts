@@ -31,13 +31,13 @@ export interface RaftStores {
  * - `invited`: the peer must join the peers that it knows.
  * - `voter`: the peer has been a voter in a cluster with other peers.
  */
-export type Standing = 'new' | 'invited' | 'voter'
+export type MembershipState = 'new' | 'invited' | 'voter'
 
 export interface RaftStorage {
   readonly snapshots: SnapshotFiles
   open: () => Promise<RaftStores>
   /** Moves the stores and snapshots to a backup. The stores must be closed. */
   backUp: () => Promise<void>
-  standing: () => Promise<Standing>
-  setStanding: (standing: Standing) => Promise<void>
+  membership: () => Promise<MembershipState>
+  setMembership: (standing: MembershipState) => Promise<void>
 }

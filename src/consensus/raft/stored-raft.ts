@@ -22,9 +22,12 @@ export async function openStoredRaft (storage: RaftStorage, log: Logger): Promis
     const { state, damage } = await logStore.load()
     const lastIndex = state?.lastIndex ?? 0
     if (machine.applied > lastIndex) {
-      return [stored, { state, damage: damage ?? `it ends at entry ${lastIndex}, but ${machine.applied} entries were applied` }]
+      return [stored, {
+        state,
+        damage: damage ?? `it ends at entry ${lastIndex}, but ${machine.applied} entries were applied`
+      }]
     }
-    if (state !== undefined) await machine.mend(new RaftLog(state, 0))
+    if (state !== undefined) await machine.repair(new RaftLog(state, 0))
     return [stored, { state, damage: damage ?? (stores.hasLostWrites ? 'a completed write was lost' : undefined) }]
   } catch (error) {
     if (error instanceof StoreError && error.reason === 'damaged') {

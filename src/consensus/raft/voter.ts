@@ -117,7 +117,9 @@ export class Voter {
       const failure = this.#failure
       if (failure instanceof MembershipError) return onEnd(failure)
       if (failure instanceof StoreError && failure.reason === 'damaged') return onEnd(this.damagedLog(failure.message))
-      if (!signal.aborted) log.error('Raft is paused on this peer until it can write to disk again:', errorText(failure))
+      if (!signal.aborted) {
+        log.error('Raft is paused on this peer until it can write to disk again:', errorText(failure))
+      }
       await pauseFor(clock, backoffTime(failures, heartbeatTimeout, 4 * heartbeatTimeout), signal)
     }
   }

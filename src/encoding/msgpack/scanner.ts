@@ -59,7 +59,7 @@ export class ValueScanner {
   #length = 0
 
   /** The minimum number of bytes still needed to complete the value. */
-  get owed (): number {
+  get needed (): number {
     return this.#values + this.#skip + this.#lengthBytes
   }
 

@@ -78,7 +78,7 @@ export class ValueReader {
       const part = this.#chunk.subarray(this.#at, end === -1 ? this.#chunk.length : end)
       this.#at += part.length
       length += part.length
-      if (length + scanner.owed > maxBytes) throw new DecodeError(`msgpack: value exceeds ${maxBytes} bytes`)
+      if (length + scanner.needed > maxBytes) throw new DecodeError(`msgpack: value exceeds ${maxBytes} bytes`)
       onBytes()
       parts.push(part)
       this.#onHeld(part.length)

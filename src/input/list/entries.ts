@@ -3,7 +3,7 @@
  * each.
  */
 import { isObject } from '../../encoding/object-fields.ts'
-import { faultIn } from '../json-place.ts'
+import { locateJsonError } from '../json-error-position.ts'
 import type { Entry } from './entry.ts'
 import { recordsIn } from './records.ts'
 import { countLines, tableEntries } from './table.ts'
@@ -79,7 +79,7 @@ export function* entriesIn (text: string): Generator<Entry> {
     if (/\w/.test(text.slice(done, start))) yield* tableEntries(text.slice(done, start), line)
     advance(start)
     if (value === undefined) {
-      const { place, isEnd } = faultIn(json, { line, column: start - lineStart + 1 })
+      const { place, isEnd } = locateJsonError(json, { line, column: start - lineStart + 1 })
       const error = `not valid JSON: ${isEnd ? 'unexpected end of input at' : 'syntax error at'} ${place}`
       yield { line, group: '', values: [], error }
       // Skip to the next JSON value, so that the remainder of the invalid JSON is not parsed as a table. CIDs in the

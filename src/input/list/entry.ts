@@ -103,6 +103,6 @@ export function stateOf ({ values }: Entry): PinState | undefined {
  * Returns true if the text is unlikely to be a pin name: a number, a date, a media type, or a status word that programs
  * print next to a CID.
  */
-export const isNoName = (text: string): boolean =>
+export const isUnlikelyName = (text: string): boolean =>
   /^(?:[\d\s.,:+/TZ-]*|recursive|direct|indirect|pinned|pinning|queued|failed|true|false|null|pin|[a-z]+\/[\w.+-]+)$/i
     .test(text)

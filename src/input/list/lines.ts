@@ -1,7 +1,7 @@
 /** Parses single lines of a pin list: either the output of kubo and cluster commands, or free text. */
 import { cidsIn, hasCid, isCid } from './cids.ts'
 import type { Entry, Value } from './entry.ts'
-import { isNoName } from './entry.ts'
+import { isUnlikelyName } from './entry.ts'
 
 const group = 'text'
 const cidValue = (text: string): Value => ({ field: 'text', key: 'cid', text })
@@ -67,7 +67,7 @@ function labelOf (words: readonly string[]): string {
   const text = words.join(' ')
   if (text.length > 255 || /<\/?\w+[ >]|^<\w+$/.test(text)) return ''
   const label = text.replace(/^(?:[-*•+:=>#|]+|\d+[.)])(?: |$)/, '').replace(/ ?(?::| [-=>–—]+)$/, '')
-  return isNoName(label) ? '' : label
+  return isUnlikelyName(label) ? '' : label
 }
 
 const markdownLink = /\[([^[\]]{0,1000})\]\(([^()\s]{1,2000})\)/g

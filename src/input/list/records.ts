@@ -5,7 +5,7 @@ import { pinFromJson } from '../../pin/pin-json.ts'
 import type { PinRequest } from '../../pin/pin.ts'
 import { hasCid, isCid } from './cids.ts'
 import type { Entry, Value } from './entry.ts'
-import { isCidKey, isNameKey, isNoName } from './entry.ts'
+import { isCidKey, isNameKey, isUnlikelyName } from './entry.ts'
 
 type Fields = Readonly<Record<string, unknown>>
 
@@ -95,7 +95,7 @@ function keyEntry (cid: string, member: unknown, path: string, line: number): En
   const values: Value[] = [{ field: join(path, 'keys'), key: 'cid', text: cid }]
   if (text === undefined) flatten(member, join(path, 'values'), '', values)
   else {
-    const key = isCid(text) ? '' : isNoName(text) ? 'type' : 'name'
+    const key = isCid(text) ? '' : isUnlikelyName(text) ? 'type' : 'name'
     values.push({ field: join(path, 'values'), key, text })
   }
   return { line, group: path, values }

@@ -6,7 +6,7 @@
  */
 import { hasCid, isCid, isCommonCid, looksLikeCid } from './cids.ts'
 import type { Entry, Value } from './entry.ts'
-import { isCidKey, isMainCidKey, isNameKey, isNoName } from './entry.ts'
+import { isCidKey, isMainCidKey, isNameKey, isUnlikelyName } from './entry.ts'
 import { isClusterLine, listingEntry, textEntries } from './lines.ts'
 import { isYaml, yamlEntries } from './yaml.ts'
 
@@ -103,7 +103,7 @@ class Columns {
     this.cid = cids.indexOf(Math.max(...cids))
     this.hasOnlyCids = rows.every((cells) => cells.every((cell) => cell === '' || isCid(cell)))
     const scores = columns.map((cells) => {
-      const names = cells.filter((cell) => !isNoName(cell) && !looksLikeCid(cell))
+      const names = cells.filter((cell) => !isUnlikelyName(cell) && !looksLikeCid(cell))
       // A column with the same value in every row does not hold names.
       return names.length > 2 && new Set(names).size === 1 ? 0 : names.length
     })
@@ -123,7 +123,7 @@ class Columns {
   takeHeader (cells: readonly string[], isAboveData: boolean): boolean {
     const title = cells[this.cid] ?? ''
     const isHeader = cells.some(isMainCidKey)
-      || (cells.some(isCidKey) && cells.every((cell) => !isNoName(cell) && !looksLikeCid(cell)))
+      || (cells.some(isCidKey) && cells.every((cell) => !isUnlikelyName(cell) && !looksLikeCid(cell)))
       || cells.every((cell, column) => cell === this.#header[column])
       || (isAboveData && title !== '' && !looksLikeCid(title) && !isCidKey(this.#header[this.cid] ?? '')
         && (cells.filter((cell) => cell !== '').length > 1 || isCidKey(title)))

@@ -93,7 +93,12 @@ class Search implements LostPinSearch {
       const roots = await this.#checkRoots(signal)
       await this.#clock.sleep(this.#options.delay, { signal })
       const whole = await this.#readBack(signal)
-      this.#log.info('pin check finished: %d roots found, %d pins fully verified, %d incomplete', roots, whole, this.#lost)
+      this.#log.info(
+        'pin check finished: %d roots found, %d pins fully verified, %d incomplete',
+        roots,
+        whole,
+        this.#lost
+      )
     } catch (error) {
       if (!signal.aborted) this.#log.warn('failed to check the stored pins: %s', errorText(error))
     }

@@ -88,7 +88,9 @@ export class KuboBlockWriter {
         measures.bytesAdded += sent.bytes.length
         yield sent.cid
       }
-      if (stored < blocks.length) throw new IpfsUnreachableError(`IPFS stored only ${stored} of ${blocks.length} blocks`)
+      if (stored < blocks.length) {
+        throw new IpfsUnreachableError(`IPFS stored only ${stored} of ${blocks.length} blocks`)
+      }
     } catch (error) {
       measures.blockPutErrors++
       throw error

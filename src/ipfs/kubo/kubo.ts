@@ -119,7 +119,10 @@ export class KuboConnector implements IpfsConnector {
     const clock = components.clock ?? systemClock
     const origin = originOf(node)
     if (options.post === undefined && origin.startsWith(unixProtocol)) {
-      throw new InvalidConfigError(addressKey, '`fetch` does not support Unix sockets: pass a custom `post` to the connector')
+      throw new InvalidConfigError(
+        addressKey,
+        '`fetch` does not support Unix sockets: pass a custom `post` to the connector'
+      )
     }
     this.#http = new KuboHttp(origin, {
       post: options.post,

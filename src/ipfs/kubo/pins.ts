@@ -94,7 +94,9 @@ export class KuboPins {
     try {
       const path = `pin/add?${argumentsOf(missing)}&recursive=true&offline=true`
       const pinned = decodePinCount(await this.#components.http.value(path, call))
-      if (pinned !== missing.length) throw new IpfsUnreachableError(`IPFS pinned only ${pinned} of ${missing.length} CIDs`)
+      if (pinned !== missing.length) {
+        throw new IpfsUnreachableError(`IPFS pinned only ${pinned} of ${missing.length} CIDs`)
+      }
     } catch (error) {
       for (const cid of missing) this.#uncounted.add(cid.toString())
       throw error
@@ -151,7 +153,12 @@ export class KuboPins {
       return true
     } catch (error) {
       signal?.throwIfAborted()
-      this.#components.log.warn('failed to update pin %s to %s, falling back to a full pin: %s', from, cid, errorText(error))
+      this.#components.log.warn(
+        'failed to update pin %s to %s, falling back to a full pin: %s',
+        from,
+        cid,
+        errorText(error)
+      )
       return false
     }
   }
@@ -190,7 +197,9 @@ function statusIn (result: KuboResult | undefined, cid: CID, type: PinType, path
     if (notPinned.test(result.refused)) return 'unpinned'
     throw new IpfsError(path, result.status, result.refused)
   }
-  if (result?.value === undefined) throw new IpfsUnreachableError(`empty IPFS response to the pin status request for ${cid}`)
+  if (result?.value === undefined) {
+    throw new IpfsUnreachableError(`empty IPFS response to the pin status request for ${cid}`)
+  }
   return decodePinLine(result.value).type === type ? type : 'unpinned'
 }
 

@@ -106,7 +106,7 @@ export class BulkSync {
       const busy = this.#isOverLimit(stream.remotePeer) || this.#serving.size >= maxServed
         || [...this.#serving.keys()].some(({ remotePeer }) => remotePeer.equals(stream.remotePeer))
       const serving = serveSync(stream, replica, logger, {
-        patience: 3 * this.#options.answerTimeout,
+        idleTimeout: 3 * this.#options.answerTimeout,
         onBadRequest: (reason) => {
           streams.penalize(stream.remotePeer, reason, 10)
         }
@@ -240,7 +240,7 @@ export class BulkSync {
 }
 
 /**
- * Yields a stream's chunks, and aborts the stream if it is too slow. Waiting uses up a time budget of `patience` ms,
+ * Yields a stream's chunks, and aborts the stream if it is too slow. Waiting uses up a time budget of `idleTimeout` ms,
  * and received bytes refill the budget. Progress is measured per chunk, because one large frame may take longer than
  * the whole budget.
  */

@@ -155,7 +155,9 @@ export class BulkReceiver {
   /** Merges the blocks that are still held back when the stream ends. Resolves with the number of blocks received. */
   async end (): Promise<number> {
     if (this.#plan === undefined) throw new DecodeError('the stream ended without a plan frame')
-    if (this.#unlinked.size > this.#heads + maxUnlinkedAtEnd) throw new DecodeError('too many blocks are unreachable from any head')
+    if (this.#unlinked.size > this.#heads + maxUnlinkedAtEnd) {
+      throw new DecodeError('too many blocks are unreachable from any head')
+    }
     for (const id of this.#unlinked.keys()) this.#accept(id)
     await this.#merge()
     await this.#merging

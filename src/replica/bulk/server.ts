@@ -5,7 +5,7 @@ import { sortedHeads } from '../../crdt/heads.ts'
 import { framesOf } from '../../encoding/frames.ts'
 import { DecodeError } from '../../errors.ts'
 import type { ByteStream } from '../../transport/transport.ts'
-import { type Place, placePriority } from '../store/block-order.ts'
+import { type SortKey, sortKeyPriority } from '../store/block-order.ts'
 import type { BlockMerger } from '../store/stored-replica.ts'
 import {
   blocksPerFrame,
@@ -25,7 +25,7 @@ const maxHeadsFirst = 1024
 
 export interface SyncServerOptions {
   /** Timeout in ms for a requester that stops reading. */
-  readonly patience: number
+  readonly idleTimeout: number
   /** Called with the reason when a request is malformed. */
   readonly onBadRequest: (reason: string) => void
 }
@@ -35,7 +35,7 @@ export async function serveSync (
   stream: ByteStream,
   replica: BlockMerger,
   log: Logger,
-  { patience, onBadRequest }: SyncServerOptions,
+  { idleTimeout: patience, onBadRequest }: SyncServerOptions,
   isBusy: boolean
 ): Promise<void> {
   let timer: ReturnType<typeof setTimeout> | undefined
@@ -125,9 +125,9 @@ async function sendBlocks (
   await flush()
 }
 
-function within (sortKeys: readonly Place[], ranges: readonly PriorityRange[]): readonly Place[] {
+function within (sortKeys: readonly SortKey[], ranges: readonly PriorityRange[]): readonly SortKey[] {
   return sortKeys.filter((sortKey) => {
-    const priority = placePriority(sortKey)
+    const priority = sortKeyPriority(sortKey)
     return ranges.some(({ from, upTo }) => priority >= from && priority <= upTo)
   })
 }

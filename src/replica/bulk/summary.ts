@@ -1,6 +1,6 @@
 /** Compact summaries of a peer's blocks. Comparing two summaries shows in which priority ranges the peers differ. */
-import type { Place } from '../store/block-order.ts'
-import { placeHash, placePriority } from '../store/block-order.ts'
+import type { SortKey } from '../store/block-order.ts'
+import { sortKeyHash, sortKeyPriority } from '../store/block-order.ts'
 import { hashLength, maxRanges, type RangeSummary } from './frames.ts'
 
 interface Sum {
@@ -10,15 +10,15 @@ interface Sum {
 
 const newSum = (): Sum => ({ blocks: 0, hash: new Uint8Array(hashLength) })
 
-function add (sum: Sum, sortKey: Place): void {
-  const hash = placeHash(sortKey)
+function add (sum: Sum, sortKey: SortKey): void {
+  const hash = sortKeyHash(sortKey)
   for (let at = 0; at < hashLength; at++) sum.hash[at] = (sum.hash[at] ?? 0) ^ (hash[at] ?? 0)
   sum.blocks++
 }
 
 /** Summarizes the blocks in ranges of about equal size. Blocks with the same priority are always in the same range. */
 export async function summarize (
-  order: AsyncIterable<readonly Place[]>,
+  order: AsyncIterable<readonly SortKey[]>,
   blocks: number
 ): Promise<readonly RangeSummary[]> {
   const most = Math.max(1, Math.ceil(blocks / (maxRanges / 2)))
@@ -27,7 +27,7 @@ export async function summarize (
   let upTo = -1
   for await (const sortKeys of order) {
     for (const sortKey of sortKeys) {
-      const priority = placePriority(sortKey)
+      const priority = sortKeyPriority(sortKey)
       if (priority !== upTo && sum.blocks >= most && ranges.length < maxRanges - 1) {
         ranges.push({ upTo, ...sum })
         sum = newSum()
@@ -54,7 +54,7 @@ export interface Difference {
  * Returns the ranges in which the remote summary differs from the local blocks, and the number of local blocks in them.
  */
 export async function difference (
-  order: AsyncIterable<readonly Place[]>,
+  order: AsyncIterable<readonly SortKey[]>,
   remoteRanges: readonly RangeSummary[]
 ): Promise<Difference> {
   const all = [...remoteRanges, { upTo: Number.MAX_SAFE_INTEGER, ...newSum() }]
@@ -62,7 +62,7 @@ export async function difference (
   let at = 0
   for await (const sortKeys of order) {
     for (const sortKey of sortKeys) {
-      const priority = placePriority(sortKey)
+      const priority = sortKeyPriority(sortKey)
       while (at < all.length - 1 && priority > (all[at]?.upTo ?? 0)) at++
       const sum = sums[at]
       if (sum !== undefined) add(sum, sortKey)

@@ -14,7 +14,7 @@ import { prefixRange } from '../../store/store.ts'
 import type { Layout } from './layout.ts'
 
 /** A block's sort key: its priority (big-endian uint64) followed by its SHA-256. Sorts bytewise in block order. */
-export type Place = Uint8Array
+export type SortKey = Uint8Array
 
 const priorityLength = 8
 const sortKeyLength = priorityLength + 32
@@ -26,14 +26,14 @@ const maxRun = 1000
 
 const multihashPrefix = Uint8Array.of(0x12, 32)
 
-export const placePriority = (place: Place): number =>
+export const sortKeyPriority = (place: SortKey): number =>
   Number(new DataView(place.buffer, place.byteOffset).getBigUint64(0))
-export const placeHash = (place: Place): Uint8Array => place.subarray(priorityLength)
+export const sortKeyHash = (place: SortKey): Uint8Array => place.subarray(priorityLength)
 /** Returns the ID of the block with this sort key. */
-export const placeId = (place: Place): string =>
-  '/' + base32upper.baseEncode(concat([multihashPrefix, placeHash(place)]))
+export const sortKeyId = (place: SortKey): string =>
+  '/' + base32upper.baseEncode(concat([multihashPrefix, sortKeyHash(place)]))
 
-export function placeOf (priority: number, hash: Uint8Array): Place {
+export function sortKeyOf (priority: number, hash: Uint8Array): SortKey {
   const place = new Uint8Array(sortKeyLength)
   new DataView(place.buffer).setBigUint64(0, BigInt(priority))
   place.set(hash, priorityLength)
@@ -42,9 +42,9 @@ export function placeOf (priority: number, hash: Uint8Array): Place {
 
 /** Returns the store operations that add these blocks to the order index. */
 export const orderOperations = (layout: Layout, blocks: readonly DeltaBlock[]): StoreOperation[] =>
-  runs(layout, blocks.map(({ cid, delta }) => placeOf(delta.priority, cid.multihash.digest)))
+  runs(layout, blocks.map(({ cid, delta }) => sortKeyOf(delta.priority, cid.multihash.digest)))
 
-function runs (layout: Layout, sortKeys: Place[]): StoreOperation[] {
+function runs (layout: Layout, sortKeys: SortKey[]): StoreOperation[] {
   sortKeys.sort(compareBytes)
   const operations: StoreOperation[] = []
   for (let from = 0; from < sortKeys.length; from += maxRun) {
@@ -63,12 +63,14 @@ export async function rebuildOrder (store: Store, layout: Layout): Promise<void>
   for await (const keys of store.keys(prefixRange(layout.order))) {
     await store.batch(keys.map((key) => ({ type: 'del', key })))
   }
-  const sortKeys: Place[] = []
+  const sortKeys: SortKey[] = []
   for await (const chunk of store.entries(prefixRange(layout.blocks))) {
     for (const [key, bytes] of chunk) {
       const priority = blockPriority(bytes)
       const hash = base32upper.baseDecode(key.slice(layout.blocks.length)).subarray(multihashPrefix.length)
-      if (priority !== undefined && hash.length === sortKeyLength - priorityLength) sortKeys.push(placeOf(priority, hash))
+      if (priority !== undefined && hash.length === sortKeyLength - priorityLength) {
+        sortKeys.push(sortKeyOf(priority, hash))
+      }
     }
   }
   const operations = runs(layout, sortKeys)
@@ -80,10 +82,10 @@ export async function* blockOrder (
   store: Store,
   layout: Layout,
   options: AbortOptions = {}
-): AsyncGenerator<readonly Place[]> {
+): AsyncGenerator<readonly SortKey[]> {
   const merger = new RunMerger()
   for await (const chunk of store.values({ ...prefixRange(layout.order), signal: options.signal })) {
-    const sortKeys: Place[] = []
+    const sortKeys: SortKey[] = []
     for (const run of chunk) {
       // Emit every sort key below this run's first key. Runs are ordered by their first key, so no later run has a
       // smaller one.
@@ -92,7 +94,7 @@ export async function* blockOrder (
     }
     if (sortKeys.length > 0) yield sortKeys
   }
-  const rest: Place[] = []
+  const rest: SortKey[] = []
   merger.take(rest)
   if (rest.length > 0) yield rest
 }
@@ -100,7 +102,7 @@ export async function* blockOrder (
 interface Cursor {
   readonly run: Uint8Array
   at: number
-  place: Place
+  place: SortKey
 }
 
 /** Merges sorted runs into one sequence. `#open` holds a cursor for each run, with the smallest sort key last. */
@@ -112,7 +114,7 @@ class RunMerger {
   }
 
   /** Appends to `places` all remaining sort keys that are smaller than `before`. */
-  take (sortKeys: Place[], before?: Place): void {
+  take (sortKeys: SortKey[], before?: SortKey): void {
     for (let cursor = this.#open.at(-1); cursor !== undefined; cursor = this.#open.at(-1)) {
       if (before !== undefined && compareBytes(cursor.place, before) >= 0) return
       const last = sortKeys.at(-1)

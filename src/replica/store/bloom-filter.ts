@@ -1,7 +1,7 @@
 /** Avoids store lookups for keys that are certainly absent, which is nearly all of them during an initial sync. */
 import type { Store } from '../../store/store.ts'
 import { prefixRange } from '../../store/store.ts'
-import { blockOrder, placeId } from './block-order.ts'
+import { blockOrder, sortKeyId } from './block-order.ts'
 import type { Layout } from './layout.ts'
 
 /** Bits per key. The filter is sized for twice as many keys as expected, which gives one false positive in 5,000. */
@@ -33,7 +33,7 @@ export class BloomFilter {
     const filter = new BloomFilter(layout, 2 * (has + more))
     for await (const keys of store.keys(prefixRange(layout.records))) for (const key of keys) filter.add(key)
     for await (const sortKeys of blockOrder(store, layout)) {
-      for (const sortKey of sortKeys) filter.add(layout.block(placeId(sortKey)))
+      for (const sortKey of sortKeys) filter.add(layout.block(sortKeyId(sortKey)))
     }
     return filter
   }

@@ -44,7 +44,7 @@ export function applyChange<T extends object> (
   })
   effects.operations.push(...operations)
   effects.items += count
-  if (change !== undefined && (change.isOther || (winner !== undefined && merged.has(winner.id)))) {
+  if (change !== undefined && (change.isChanged || (winner !== undefined && merged.has(winner.id)))) {
     effects.changes.push(change)
   }
 }

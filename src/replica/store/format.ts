@@ -170,7 +170,9 @@ async function checkCount (store: Store, layout: Layout, state: ReplicaState): P
   if (!await isOrdered(store, layout)) throw new DecodeError('the block order index is missing after a crash')
   let blocks = 0
   for await (const sortKeys of blockOrder(store, layout)) blocks += sortKeys.length
-  if (blocks !== state.blocks) throw new DecodeError(`${state.blocks} blocks were merged, but the index lists ${blocks}`)
+  if (blocks !== state.blocks) {
+    throw new DecodeError(`${state.blocks} blocks were merged, but the index lists ${blocks}`)
+  }
 }
 
 /**

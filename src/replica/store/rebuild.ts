@@ -11,7 +11,7 @@ import type { DeltaBlock } from '../../crdt/block.ts'
 import { readBlock } from '../../crdt/block.ts'
 import type { Store, StoreOperation } from '../../store/store.ts'
 import { prefixRange } from '../../store/store.ts'
-import { placeOf } from './block-order.ts'
+import { sortKeyOf } from './block-order.ts'
 import type { Layout } from './layout.ts'
 
 /** Number of blocks merged per step. A step holds both the blocks and their merge result in memory. */
@@ -43,7 +43,7 @@ export async function setAside (store: Store, layout: Layout, logger: Logger): P
 function sortKeyIn (key: string, bytes: Uint8Array, layout: Layout, logger: Logger): string | undefined {
   try {
     const { cid, id, delta } = readBlock(bytes)
-    if (layout.block(id) === key) return base16.baseEncode(placeOf(delta.priority, cid.multihash.digest))
+    if (layout.block(id) === key) return base16.baseEncode(sortKeyOf(delta.priority, cid.multihash.digest))
     logger.error('dropping a corrupt stored block', key)
   } catch (error) {
     logger.error('dropping a corrupt stored block', key, errorText(error))

@@ -10,7 +10,7 @@ import type { View } from '../../records/view.ts'
 import type { Store, StoreOperation } from '../../store/store.ts'
 import { prefixRange } from '../../store/store.ts'
 import { applyRules, type Rules } from '../rules.ts'
-import { blockOrder, placeId } from './block-order.ts'
+import { blockOrder, sortKeyId } from './block-order.ts'
 import { applyChange, type Effects, noEffects } from './effects.ts'
 import type { ReplicaStorage } from './format.ts'
 import type { Layout } from './layout.ts'
@@ -38,17 +38,17 @@ function isIntact<T extends object> (view: View<T>, key: string, bytes: Uint8Arr
   return part.tag === record.part.tag && equals(part.bytes, record.part.bytes)
 }
 
-export interface Healed<T> {
+export interface Repaired<T> {
   readonly effects: Effects<T>
   /** True if blocks are missing or damaged, so that the result may be incomplete. */
   readonly incomplete: boolean
 }
 
 /** Computes new records for these keys, and the resulting counter changes. Reads every block. */
-export async function healKeys<T extends object> (
+export async function repairKeys<T extends object> (
   { store, layout, view, rules }: ReplicaStorage<T>,
   keys: ReadonlySet<string>
-): Promise<Healed<T>> {
+): Promise<Repaired<T>> {
   const { blocks, incomplete } = await blocksOf(store, layout, rules, keys)
   const own = new Set(blocks.map(({ id }) => id))
   const named = [...new Set(blocks.flatMap(({ delta }) => delta.tombstones.map(({ id }) => id)))].filter((id) =>
@@ -95,7 +95,7 @@ async function blocksOf (
   const blocks: DeltaBlock[] = []
   let incomplete = false
   for await (const sortKeys of blockOrder(store, layout)) {
-    for (const bytes of await store.getMany(sortKeys.map((sortKey) => layout.block(placeId(sortKey))))) {
+    for (const bytes of await store.getMany(sortKeys.map((sortKey) => layout.block(sortKeyId(sortKey))))) {
       const block = bytes === undefined ? undefined : blockIn(bytes)
       if (block === undefined) {
         incomplete = true

@@ -16,7 +16,7 @@ import { CachingView, type View } from '../../records/view.ts'
 import type { Store, StoreOperation } from '../../store/store.ts'
 import { prefixRange } from '../../store/store.ts'
 import { anyChange, applyRules, type Rules } from '../rules.ts'
-import { blockOrder, type Place, placeId } from './block-order.ts'
+import { blockOrder, type SortKey, sortKeyId } from './block-order.ts'
 import { BloomFilter } from './bloom-filter.ts'
 import { beginRebuild, clearReplica, endRebuild, loadReplica, type ReplicaStorage } from './format.ts'
 import { type Layout, layoutOf } from './layout.ts'
@@ -25,7 +25,7 @@ import { type KnownBlocks, missingOrDamaged } from './missing.ts'
 import { draftOf, type Operation } from './operations.ts'
 import { DamagedRecordsError, earlyTombstones, type KeyReads, mergedAmong, readKeys, type Reads } from './reads.ts'
 import { blocksAside, setAside } from './rebuild.ts'
-import { damagedKeys, healKeys } from './repair.ts'
+import { damagedKeys, repairKeys } from './repair.ts'
 import { emptyState, stateOperation } from './state.ts'
 
 /** Number of stored blocks checked per lock acquisition. Commits can run in between. */
@@ -139,8 +139,9 @@ export class StoredReplica<T extends object> {
       })
     } catch (error) {
       const name = error instanceof Error ? error.name : ''
-      if (name === 'RulesChangedError') this.#logger.info('rebuilding the CRDT state from the stored blocks:', errorText(error))
-      else if (name !== 'DecodeError') throw error
+      if (name === 'RulesChangedError') {
+        this.#logger.info('rebuilding the CRDT state from the stored blocks:', errorText(error))
+      } else if (name !== 'DecodeError') throw error
       else {
         this.#logger.error('the CRDT state is corrupt, rebuilding it from the stored blocks:', errorText(error))
       }
@@ -200,13 +201,13 @@ export class StoredReplica<T extends object> {
   }
 
   /** Yields the sort keys of all merged blocks in chunks, parents first. */
-  order (options: { readonly signal?: AbortSignal | undefined } = {}): AsyncIterable<readonly Place[]> {
+  order (options: { readonly signal?: AbortSignal | undefined } = {}): AsyncIterable<readonly SortKey[]> {
     return blockOrder(this.#store, this.#layout, options)
   }
 
   /** Returns the blocks with these sort keys. */
-  async blocksAt (sortKeys: readonly Place[]): Promise<ReadonlyArray<Uint8Array | undefined>> {
-    return await this.#store.getMany(sortKeys.map((sortKey) => this.#layout.block(placeId(sortKey))))
+  async blocksAt (sortKeys: readonly SortKey[]): Promise<ReadonlyArray<Uint8Array | undefined>> {
+    return await this.#store.getMany(sortKeys.map((sortKey) => this.#layout.block(sortKeyId(sortKey))))
   }
 
   /** Returns the block's links to blocks that are not merged. */
@@ -396,7 +397,7 @@ export class StoredReplica<T extends object> {
       keys.size,
       [...keys].slice(0, 3).join(' ')
     )
-    const { effects, incomplete } = await healKeys(this.#storage, keys)
+    const { effects, incomplete } = await repairKeys(this.#storage, keys)
     const state = { ...this.#state, items: this.#state.items + effects.items, early: this.#state.early + effects.early }
     const mark: StoreOperation[] = incomplete
       ? [{ type: 'put', key: this.#layout.dirty, value: new Uint8Array(0) }]

@@ -50,7 +50,7 @@ export interface DagSyncOptions {
 /** Initial backoff in ms before a head that no peer has is requested again. Doubles with each attempt. */
 const headBackoff = 1_000
 /** Limits the warnings about blocks that cannot be fetched, so that other peers cannot flood the log. */
-const warningLimit = { perSecond: 1 / 10, atOnce: 1 }
+const warningLimit = { perSecond: 1 / 10, burst: 1 }
 /** Interval in ms at which deadlines are checked. */
 const tick = 500
 /** Milliseconds after which waiting blocks are merged without their ancestors. A crash loses unmerged blocks. */
@@ -168,7 +168,7 @@ export class DagSync {
         this.#jobs.adopt(job, owner)
         continue
       }
-      if (!this.#jobs.makeRoom(owner, (other) => this.#waiting.isNeeded(other))) {
+      if (!this.#jobs.freeSlot(owner, (other) => this.#waiting.isNeeded(other))) {
         this.#limitedLog.warn('too many heads are being fetched, ignoring head', cid, from.toString())
         break
       }

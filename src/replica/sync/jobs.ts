@@ -106,7 +106,7 @@ export class SyncJobs {
    * Frees capacity for one more head announced by `owner`. If necessary, drops its oldest queued head that no fetched
    * block is waiting for. Returns false if no head can be dropped.
    */
-  makeRoom (owner: string, isNeeded: (id: string) => boolean): boolean {
+  freeSlot (owner: string, isNeeded: (id: string) => boolean): boolean {
     if (this.#heads.of(owner) < maxHeadsOfOwner && this.#all.size < maxJobs) return true
     const queue = this.#queues.get(owner) ?? []
     const at = queue.findIndex((job) => job.isHead && !isNeeded(job.id))

@@ -25,7 +25,7 @@ export interface Challenge {
    * Sends the challenge. Rejects unless the peer responds correctly and in time. If the response reveals a problem with
    * the pin itself, resolves with that finding.
    */
-  readonly ask: (options: AbortOptions) => Promise<Finding | undefined>
+  readonly send: (options: AbortOptions) => Promise<Finding | undefined>
 }
 
 export interface Subject {
@@ -85,7 +85,7 @@ export class ChallengeGenerator {
     const index = Math.floor(random() * tree.pieces)
     return {
       text: `piece ${index} of ${cid}`,
-      ask: async (options) => {
+      send: async (options) => {
         const proof = await within(
           clock,
           policy.deadlineMs,
@@ -105,7 +105,7 @@ export class ChallengeGenerator {
     const offset = Math.floor(random() * bytes)
     return {
       text: `byte ${offset} of ${cid}`,
-      ask: async (options) => {
+      send: async (options) => {
         const reached = await within(
           clock,
           policy.deadlineMs,

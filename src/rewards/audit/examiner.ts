@@ -157,7 +157,7 @@ export class Examiner {
     { policy, onFinding }: Round,
     options: AbortOptions
   ): Promise<string | undefined> {
-    const finding = await question.ask(options).catch((error: unknown) =>
+    const finding = await question.send(options).catch((error: unknown) =>
       error instanceof Error && error.name === 'TimeoutError'
         ? `no answer within ${policy.deadlineMs / 1000} s`
         : asSentence(error)

@@ -61,7 +61,10 @@ const bodies = {
       peerText,
       v.pipe(
         v.strictTuple([v.union([whole(), v.pipe(v.bigint(), v.minValue(0n))]), count, count, count, count]),
-        v.check(([, asked, missed, late]) => missed + late <= asked, 'has more missed and late challenges than challenges sent')
+        v.check(
+          ([, asked, missed, late]) => missed + late <= asked,
+          'has more missed and late challenges than challenges sent'
+        )
       )
     ),
     findings: listOf(findingSchema, maxFindings)
@@ -141,7 +144,9 @@ export async function verifyRecord (bytes: Uint8Array, { clusterName, payer }: C
   if (['policy', 'admission', 'close'].includes(type) && signer !== payer) {
     throw new DecodeError(`only the payer may sign a record of type ${type}`)
   }
-  if (record.type === 'claim' && record.body.peer !== signer) throw new DecodeError("a claim must be signed by the peer that it names")
+  if (record.type === 'claim' && record.body.peer !== signer) {
+    throw new DecodeError('a claim must be signed by the peer that it names')
+  }
   if (!await isSigned(signer, signedBytes(clusterName, type, body), sig)) {
     throw new DecodeError('invalid signature')
   }

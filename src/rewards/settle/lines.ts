@@ -68,7 +68,9 @@ export function outvotedMisses (report: Report): readonly string[] {
   return report.days.flatMap(({ auditor, rows }) => {
     const peers = unblamed.filter((peer) => (rows[peer]?.missed ?? 0) > 0)
     const named = listText(peers.slice(0, maxNamed), peers.length)
-    return named === '' ? [] : `The auditor ${auditor} reports missed challenges for ${named}. It was outvoted, so pay is not reduced.`
+    return named === ''
+      ? []
+      : `The auditor ${auditor} reports missed challenges for ${named}. It was outvoted, so pay is not reduced.`
   })
 }
 

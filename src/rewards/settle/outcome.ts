@@ -60,7 +60,9 @@ export function judgeClose (
     remarks: [remark]
   })
   const inputs = inputsOf(close, records)
-  if (inputs === undefined) return without('incomplete', 'Some records that the epoch result references have not been received yet.')
+  if (inputs === undefined) {
+    return without('incomplete', 'Some records that the epoch result references have not been received yet.')
+  }
   const inconsistency = inconsistencyOf(epoch, inputs)
   if (inconsistency !== undefined) return without('wrong', inconsistency)
   const report = makeReport(clusterName, epoch, inputs)
@@ -134,6 +136,8 @@ export async function verifyBundle (bundle: RecordsJson): Promise<Outcome> {
     bundle.records.map(async (text) => await verifyRecord(base64pad.baseDecode(text), bundle))
   )
   const outcome = judgeEpoch(bundle, bundle.epoch, records)
-  if (outcome === undefined) throw new RewardsError(`the records contain no result (Close record) for epoch ${bundle.epoch}`)
+  if (outcome === undefined) {
+    throw new RewardsError(`the records contain no result (Close record) for epoch ${bundle.epoch}`)
+  }
   return outcome
 }

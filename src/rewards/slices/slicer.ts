@@ -47,7 +47,10 @@ export class Slicer {
       await this.#slice(pin, size, options).catch((error: unknown) => {
         options.signal?.throwIfAborted()
         this.#failed.failed(pin)
-        log.debug(`failed to build or submit the Merkle tree of ${pin}, so it is audited by whole blocks:`, errorText(error))
+        log.debug(
+          `failed to build or submit the Merkle tree of ${pin}, so it is audited by whole blocks:`,
+          errorText(error)
+        )
       })
     }
   }

@@ -178,7 +178,7 @@ class ShareKeeper implements Keeper {
     const key = cid.toString()
     // Ignore a pin that is no longer in this peer's share. It is cleaned up elsewhere.
     if (!this.#share.has(key)) return true
-    const gone = this.#share.inTheWayOf(key, bytes)
+    const gone = this.#share.evictionsFor(key, bytes)
     for (const each of gone) this.#write(this.#share.remove(each))
     this.#unpinEvicted(gone)
     if (this.#share.grows(key, bytes)) return true

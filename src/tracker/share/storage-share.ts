@@ -150,7 +150,7 @@ export class StorageShare {
    * Returns the lower-priority CIDs that must be evicted so that this pin can grow to `size` bytes. Returns an empty
    * list if evicting them would not free enough space.
    */
-  inTheWayOf (key: string, size: number): readonly string[] {
+  evictionsFor (key: string, size: number): readonly string[] {
     const kept = this.#kept.get(key)
     return kept === undefined ? [] : this.#after(kept.rank, size - kept.size) ?? []
   }

@@ -143,7 +143,7 @@ class NodeTransport implements Libp2pTransport {
         streams.touch()
       },
       neighbours: () => connections.peers().flatMap((peer) => connections.to(peer) ?? []),
-      heard: (peer) => {
+      onAuthor: (peer) => {
         autoDialer.onAuthor(peer)
       }
     })

@@ -28,7 +28,7 @@ const maxBan = 3_600_000
 /** Maximum number of tracked peers. The peers that were penalized least recently are evicted first. */
 const maxPeers = 4096
 /** Rate limit for ban warnings in the log. Suppressed warnings are only counted. */
-const lines = { perSecond: 1 / 30, atOnce: 10 }
+const lines = { perSecond: 1 / 30, burst: 10 }
 
 interface Record {
   points: number

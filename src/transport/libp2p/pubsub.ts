@@ -86,7 +86,7 @@ interface Subscription {
 /** Callbacks through which the transport observes and restricts gossiping peers. */
 export interface GossipPolicy {
   /** Called with the author of each delivered message. */
-  readonly heard: (author: PeerId) => void
+  readonly onAuthor: (author: PeerId) => void
   readonly isRefused: (author: PeerId) => boolean
   readonly penalize: (peer: PeerId, offence: string, points: number) => void
   readonly clock: Clock
@@ -124,7 +124,7 @@ export class GossipPubSub implements PubSub {
   constructor (
     gossip: GossipSub,
     log: Logger,
-    { heard, isRefused, penalize, clock, onBytes, neighbours }: GossipPolicy
+    { onAuthor: heard, isRefused, penalize, clock, onBytes, neighbours }: GossipPolicy
   ) {
     needMembers('@libp2p/gossipsub', gossip, outboundMembers)
     this.#gossip = gossip

@@ -44,7 +44,12 @@ export class SecretWatch {
 
   /** Logs that a connection uses a previous cluster secret. */
   reportPrevious (remote: Multiaddr, direction: 'inbound' | 'outbound'): void {
-    this.#warn('previous ', remote, direction, 'uses a previous cluster secret: that peer does not have the new secret yet')
+    this.#warn(
+      'previous ',
+      remote,
+      direction,
+      'uses a previous cluster secret: that peer does not have the new secret yet'
+    )
   }
 
   #warn (kind: string, remote: Multiaddr, direction: 'inbound' | 'outbound', what: string): void {

@@ -74,7 +74,7 @@ export class MemberProof {
   get opening (): ProofFrame {
     return { kind: 'nonce', body: this.#components.nonce }
   }
-  get answered (): boolean {
+  get hasRemoteNonce (): boolean {
     return this.#remoteNonce !== undefined
   }
 
@@ -97,7 +97,9 @@ export class MemberProof {
       if (role === 'listener') return [this.opening]
       return isRepeated ? [] : [this.#proof('dialler', body)]
     }
-    if (this.#remoteNonce === undefined || this.#done) throw new MemberProofError('the remote peer sent an unexpected proof')
+    if (this.#remoteNonce === undefined || this.#done) {
+      throw new MemberProofError('the remote peer sent an unexpected proof')
+    }
     const secret = this.#secretOf(body, this.#remoteNonce)
     if (secret === undefined) throw new DifferentSecretError()
     this.#done = true

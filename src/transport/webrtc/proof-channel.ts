@@ -105,7 +105,7 @@ class Exchange<T> {
   }
 
   #open (): void {
-    if (this.#role === 'dialler' && !this.#proof.answered) this.#send(this.#proof.opening)
+    if (this.#role === 'dialler' && !this.#proof.hasRemoteNonce) this.#send(this.#proof.opening)
   }
 
   #send (frame: ProofFrame): void {
@@ -118,7 +118,9 @@ class Exchange<T> {
 
   #receive (data: unknown): void {
     try {
-      if (!(data instanceof ArrayBuffer)) throw new MemberProofError('the remote peer sent an invalid membership proof frame')
+      if (!(data instanceof ArrayBuffer)) {
+        throw new MemberProofError('the remote peer sent an invalid membership proof frame')
+      }
       for (const frame of this.#proof.receive(decodeProofFrame(new Uint8Array(data)))) this.#send(frame)
       if (!this.#proof.done) return
       this.#channel.onopen = this.#channel.onclose = this.#channel.onmessage = null

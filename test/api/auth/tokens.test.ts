@@ -194,12 +194,16 @@ test("sets the token's owner on every pin and enforces its name prefix", async (
   // Neither API lets the token overwrite or remove another owner's pin.
   expect((await send(rest, 'POST', `/pins/${cids[1]}?name=ana/2`, token)).status).toBe(403)
   expect((await send(rest, 'DELETE', `/pins/${cids[1]}`, token)).status).toBe(403)
-  expect((await send(pinsvc, 'POST', `/pins/${cids[1]}`, token, JSON.stringify({ cid: cids[2], name: 'ana/3' }))).status)
+  expect(
+    (await send(pinsvc, 'POST', `/pins/${cids[1]}`, token, JSON.stringify({ cid: cids[2], name: 'ana/3' }))).status
+  )
     .toBe(403)
   expect((await send(pinsvc, 'DELETE', `/pins/${cids[1]}`, token)).status).toBe(403)
   expect([...cluster.pinset.keys()].toSorted()).toEqual([cids[0], cids[1]].toSorted())
   // A replacement without a name keeps the old pin's name.
-  expect((await send(pinsvc, 'POST', `/pins/${cids[0]}`, token, JSON.stringify({ cid: cids[2], name: 'bob/2' }))).status)
+  expect(
+    (await send(pinsvc, 'POST', `/pins/${cids[0]}`, token, JSON.stringify({ cid: cids[2], name: 'bob/2' }))).status
+  )
     .toBe(403)
   expect((await send(pinsvc, 'POST', `/pins/${cids[0]}`, token, JSON.stringify({ cid: cids[2] }))).status).toBe(202)
   expect([...cluster.pinset.keys()].toSorted()).toEqual([cids[1], cids[2]].toSorted())

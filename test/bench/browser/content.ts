@@ -6,17 +6,20 @@ import type { Page } from 'playwright'
 import { freshBytes } from './bytes.ts'
 import type { Figures } from './figures.ts'
 import { profiled } from './profile.ts'
-import type { Stage } from './tabs.ts'
+import type { BrowserHarness } from './tabs.ts'
 import { openTab } from './tabs.ts'
 
 /** Adds content through a peer's API without pinning it. Returns the root CID. */
 async function addUnpinned (base: string, mebibytes: number): Promise<string> {
   const form = new FormData()
   form.append('file', new Blob(freshBytes(mebibytes)), 'bench.bin')
-  const response = await fetch(`${base}/add?no-pin=true&local=true&cid-version=1&raw-leaves=true&stream-channels=false`, {
-    method: 'POST',
-    body: form
-  })
+  const response = await fetch(
+    `${base}/add?no-pin=true&local=true&cid-version=1&raw-leaves=true&stream-channels=false`,
+    {
+      method: 'POST',
+      body: form
+    }
+  )
   if (!response.ok) throw new Error(`POST /add returned ${response.status}: ${await response.text()}`)
   const [{ cid } = { cid: '' }] = await response.json() as Array<{ readonly cid: string }>
   return cid
@@ -45,7 +48,7 @@ async function joined (page: Page, join: string): Promise<void> {
 }
 
 export async function benchContent (
-  stage: Stage,
+  stage: BrowserHarness,
   figures: Figures,
   mebibytes: number,
   rounds: number,
@@ -80,7 +83,7 @@ const waitForDirect = async (page: Page, other: string): Promise<void> => {
 }
 
 export async function benchTabs (
-  stage: Stage,
+  stage: BrowserHarness,
   figures: Figures,
   mebibytes: number,
   rounds: number,

@@ -1,9 +1,9 @@
 /** Measures the time from page navigation to joining the cluster, with a fresh profile and on reload. */
 import type { Figures } from './figures.ts'
-import type { Stage } from './tabs.ts'
+import type { BrowserHarness } from './tabs.ts'
 import { openTab } from './tabs.ts'
 
-export async function benchMember (stage: Stage, figures: Figures, rounds: number): Promise<void> {
+export async function benchMember (stage: BrowserHarness, figures: Figures, rounds: number): Promise<void> {
   const peer = await stage.peer({ name: 'entry' })
   const link = await stage.link(peer)
   for (let round = 0; round < rounds; round++) {

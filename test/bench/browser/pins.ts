@@ -9,7 +9,7 @@ import { fillStore } from '../sync.ts'
 import type { Figures } from './figures.ts'
 import { profiled } from './profile.ts'
 import { benchScroll } from './scroll.ts'
-import type { Stage } from './tabs.ts'
+import type { BrowserHarness } from './tabs.ts'
 import { openTab, rendererMemory } from './tabs.ts'
 
 export interface PinsCase {
@@ -24,7 +24,7 @@ export interface PinsOptions {
 
 /** For each pinset size, starts a peer with a prefilled store and lets new tabs join it. */
 export async function benchPins (
-  stage: Stage,
+  stage: BrowserHarness,
   figures: Figures,
   cases: readonly PinsCase[],
   { profile, scroll }: PinsOptions

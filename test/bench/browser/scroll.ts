@@ -7,7 +7,7 @@ import type { CDPSession, Page } from 'playwright'
 import { quantile } from '../load.ts'
 import type { Figures } from './figures.ts'
 import { profiled } from './profile.ts'
-import type { Stage } from './tabs.ts'
+import type { BrowserHarness } from './tabs.ts'
 import { openTab } from './tabs.ts'
 
 interface TraceEvent {
@@ -92,7 +92,7 @@ async function scroll (page: Page): Promise<void> {
 
 /** Opens the dashboard that this peer serves and scrolls through its pins. */
 export async function benchScroll (
-  stage: Stage,
+  stage: BrowserHarness,
   figures: Figures,
   base: string,
   pins: number,

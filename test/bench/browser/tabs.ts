@@ -16,7 +16,7 @@ import type { PeerProcess, PeerSettings } from '../../processes.ts'
 import { createPeerProcess } from '../../processes.ts'
 import type {} from '../../e2e/page/main.ts'
 
-export interface Stage {
+export interface BrowserHarness {
   /** URL of the lab page, a test page that runs a peer in the tab. */
   readonly lab: string
   /** Folder of the built pages. */
@@ -44,7 +44,7 @@ const args = [
 ]
 
 /** Builds and serves the pages, runs the benchmark, and then closes everything that it opened. */
-export async function onStage (minify: boolean, bench: (stage: Stage) => Promise<void>): Promise<void> {
+export async function withHarness (minify: boolean, bench: (stage: BrowserHarness) => Promise<void>): Promise<void> {
   const executablePath = needBrowser()
   const pages = await mkdtemp(join(tmpdir(), 'pinswarm-bench-'))
   const secret = randomBytes(32).toString('hex')

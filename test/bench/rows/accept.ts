@@ -2,14 +2,17 @@
 import { pinRun } from '../load.ts'
 import { costText, withCosts } from '../proc.ts'
 import type { Server } from '../server.ts'
-import type { Stage } from './row.ts'
+import type { RowContext } from './row.ts'
 
 /** Fills the round's server with pins, and returns one of their CIDs. */
-export async function accept ({ note, pins, clients, say }: Stage, { base, control, pid }: Server): Promise<string> {
-  const parties = { server: pid, 'mock kubo': control?.standIn?.pid, client: () => process.pid }
+export async function accept (
+  { record: note, pins, clients, log: say }: RowContext,
+  { base, control, pid }: Server
+): Promise<string> {
+  const parties = { server: pid, 'mock kubo': control?.mock?.pid, client: () => process.pid }
   const { result, seconds } = await withCosts(
     parties,
-    async () => await pinRun(base, pins, clients, { standIn: control?.standIn, progress: say })
+    async () => await pinRun(base, pins, clients, { standIn: control?.mock, progress: say })
   )
   note('accepted', result.acceptedPerSecond)
   note('pinned', result.pinnedPerSecond)

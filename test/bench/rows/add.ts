@@ -5,7 +5,7 @@ import { costText, withCosts } from '../proc.ts'
 import { nameProfile } from '../profile.ts'
 import type { Server } from '../server.ts'
 import { withServer } from '../server.ts'
-import type { OwnRow, Stage } from './row.ts'
+import type { OwnRow, RowContext } from './row.ts'
 
 async function untilTwoPeers ({ base }: Server): Promise<void> {
   while (
@@ -16,7 +16,7 @@ async function untilTwoPeers ({ base }: Server): Promise<void> {
 
 /** Runs one upload, and prints each process's CPU cost to stderr. */
 async function upload (
-  { note, say, settings }: Stage,
+  { record: note, log: say, settings }: RowContext,
   figure: 'add' | 'addLocal' | 'addHelia',
   { base, pid, control }: Server,
   second?: Server
@@ -24,7 +24,7 @@ async function upload (
   const parties = {
     server: pid,
     second: second?.pid,
-    'mock kubo': control?.standIn?.pid,
+    'mock kubo': control?.mock?.pid,
     client: () => process.pid
   }
   const { result, seconds } = await withCosts(
@@ -35,7 +35,7 @@ async function upload (
   say(`CPU time per MiB, ms: ${costText(seconds, settings.addMebibytes)}`)
 }
 
-async function addToTwoPeers (stage: Stage): Promise<void> {
+async function addToTwoPeers (stage: RowContext): Promise<void> {
   const secret = newSecret()
   const { profile } = stage.settings
   const named = async (name: string): Promise<void> => {
@@ -58,7 +58,7 @@ export const add: OwnRow = {
   measureOwn: async (stage) => {
     if (!stage.kind.controlled) return
     await addToTwoPeers(stage)
-    if (stage.kind.ours) {
+    if (stage.kind.isPinswarm) {
       await withServer(stage.open({ helia: true, role: 'with Helia' }), async (server) => {
         await upload(stage, 'addHelia', server)
       })

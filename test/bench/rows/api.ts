@@ -34,7 +34,7 @@ async function singles (base: string, paths: readonly string[]): Promise<Rate> {
   await onConnections(base, clients, async (connection) => {
     while (performance.now() - begin < span) {
       const path = paths[next++ % paths.length] ?? ''
-      const { status, total } = await connection.ask('GET', path)
+      const { status, total } = await connection.request('GET', path)
       if (status !== 200) throw new Error(`GET ${path} on ${base} returned ${status}`)
       times.push(total)
     }
@@ -60,14 +60,14 @@ async function listings (base: string, path: string, pins: number): Promise<Rate
 
 export const api: OwnRow = {
   name: 'api',
-  measureOwn: async ({ kind, note, say, open, pins: wanted }) => {
+  measureOwn: async ({ kind, record: note, log: say, open, pins: wanted }) => {
     const pins = Math.min(wanted, maxPins)
     const noteRate = (rate: FigureName, p99: FigureName, measured: Rate): void => {
       note(rate, measured.perSecond)
       note(p99, measured.p99)
     }
     await withServer(open(kind.controlled ? { role: 'api' } : {}), async ({ base, control }) => {
-      const run = await pinRun(base, pins, clients, { standIn: control?.standIn, progress: say })
+      const run = await pinRun(base, pins, clients, { standIn: control?.mock, progress: say })
       noteRate('apiPin', 'apiPinP99', { perSecond: run.acceptedPerSecond, p99: run.p99 })
       const { body } = await call(base, 'GET', '/allocations?filter=all')
       const cids = Array.from(body.matchAll(/"cid":"(\w+)"/g), ([, cid]) => cid ?? '')

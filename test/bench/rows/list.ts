@@ -10,7 +10,7 @@ const listings = [
 
 export const list: ServerRow = {
   name: 'list',
-  measure: async ({ note, pins, kind, settings: { profile } }, { base }) => {
+  measure: async ({ record: note, pins, kind, settings: { profile } }, { base }) => {
     const times = profile === undefined ? 1 : 10
     for (const [path, first, total] of listings.flatMap((listing) => Array.from({ length: times }, () => listing))) {
       const response = await call(base, 'GET', path)

@@ -4,7 +4,7 @@ import type { ServerRow } from './row.ts'
 
 export const memory: ServerRow = {
   name: 'memory',
-  measure: async ({ note }, { pid }) => {
+  measure: async ({ record: note }, { pid }) => {
     if (pid === undefined) return
     note('memory', residentMemory(pid()) ?? Number.NaN)
     note('memoryPeak', peakMemory(pid()) ?? Number.NaN)

@@ -5,9 +5,9 @@
 import { sleep } from '../../contract/waiting.ts'
 import { newSecret } from '../../interop/programs.ts'
 import { call, pinRun } from '../load.ts'
-import type { Kind, Server } from '../server.ts'
+import type { Server, ServerKind } from '../server.ts'
 import { withServer } from '../server.ts'
-import type { OwnRow, Stage } from './row.ts'
+import type { OwnRow, RowContext } from './row.ts'
 
 const names = {
   pinswarm: ['newcomerFirst', 'newcomer', 'newcomerPinned'],
@@ -25,7 +25,9 @@ function counter (base: string, isPinswarm: boolean): () => Promise<number> {
   return async () => {
     const begin = performance.now()
     if (begin < next) return has
-    has = isPinswarm ? (JSON.parse((await call(base, 'GET', '/sync')).body) as { pins: number }).pins : await listed(base)
+    has = isPinswarm
+      ? (JSON.parse((await call(base, 'GET', '/sync')).body) as { pins: number }).pins
+      : await listed(base)
     const now = performance.now()
     next = isPinswarm ? 0 : now + (now - begin) * 9
     return has
@@ -34,7 +36,7 @@ function counter (base: string, isPinswarm: boolean): () => Promise<number> {
 
 /** Records the sync times, or the progress made if the time limit is reached first. */
 async function watchNewcomer (
-  { note, say, settings: { newcomerPins: pins, newcomerLimit } }: Stage,
+  { record: note, log: say, settings: { newcomerPins: pins, newcomerLimit } }: RowContext,
   { base, control }: Server,
   begin: number,
   isPinswarm: boolean
@@ -45,7 +47,7 @@ async function watchNewcomer (
   let [kuboHas, has, reportedAt] = [0, 0, 0]
   let firstAt: number | undefined, allAt: number | undefined
   while ((allAt === undefined || kuboHas < pins) && elapsed() < newcomerLimit) {
-    kuboHas = await control?.standIn?.pins() ?? 0
+    kuboHas = await control?.mock?.pins() ?? 0
     if (allAt === undefined) {
       has = await count()
       if (has >= pins) allAt = elapsed()
@@ -66,22 +68,22 @@ async function watchNewcomer (
   note(pinned, kuboHas >= pins ? seconds : `${kuboHas} in ${newcomerLimit}`)
 }
 
-async function join (stage: Stage, source: Server, secret: string, newcomer: Kind): Promise<void> {
+async function join (stage: RowContext, source: Server, secret: string, newcomer: ServerKind): Promise<void> {
   const address = await source.control?.address() ?? ''
   // Include startup time, since an operator waits for that too.
   const begin = performance.now()
   await withServer(
     stage.open({ secret, role: `new peer syncing from ${stage.kind.name}`, join: address }, newcomer),
     async (server) => {
-      await watchNewcomer(stage, server, begin, newcomer.ours)
+      await watchNewcomer(stage, server, begin, newcomer.isPinswarm)
     }
   )
 }
 
 /** Joins one new peer of each kind, one after another. */
-export async function joinAll (stage: Stage, source: Server, secret: string): Promise<void> {
+export async function joinAll (stage: RowContext, source: Server, secret: string): Promise<void> {
   for (const each of stage.settings.newcomers) {
-    stage.say(`new ${each.name} peer`)
+    stage.log(`new ${each.name} peer`)
     await join(stage, source, secret, each)
   }
 }
@@ -89,17 +91,19 @@ export async function joinAll (stage: Stage, source: Server, secret: string): Pr
 export const newcomer: OwnRow = {
   name: 'newcomer',
   measureOwn: async (stage) => {
-    const { kind, settings, clients, say } = stage
+    const { kind, settings, clients, log: say } = stage
     if (!kind.controlled) return
     const secret = newSecret()
     await withServer(
-      stage.open(kind.ours ? { secret, role: 'source', unbatched: settings.newcomerPins } : { secret, role: 'source' }),
+      stage.open(
+        kind.isPinswarm ? { secret, role: 'source', unbatched: settings.newcomerPins } : { secret, role: 'source' }
+      ),
       async (source) => {
-        const standIn = source.control?.standIn
+        const standIn = source.control?.mock
         // Wait until the source's kubo holds all pins. The source must have one delta per pin. A Go peer writes deltas
         // that way, so it is filled through its API. A pinswarm peer would batch the pins, so its store was prefilled
         // and only needs a recover request.
-        if (kind.ours) await call(source.base, 'POST', '/pins/recover?local=true')
+        if (kind.isPinswarm) await call(source.base, 'POST', '/pins/recover?local=true')
         else await pinRun(source.base, settings.newcomerPins, clients, { standIn, progress: say })
         while (standIn !== undefined && await standIn.pins() < settings.newcomerPins) await sleep(100)
         await joinAll(stage, source, secret)

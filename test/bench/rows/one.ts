@@ -14,7 +14,7 @@ async function times (base: string, cid: string): Promise<number[]> {
   const all: number[] = []
   await onConnections(base, 1, async (connection) => {
     for (const end = performance.now() + span; performance.now() < end;) {
-      const { status, total } = await connection.ask('GET', `/allocations/${cid}`)
+      const { status, total } = await connection.request('GET', `/allocations/${cid}`)
       if (status !== 200) throw new Error(`GET /allocations/${cid} returned ${status}`)
       all.push(total)
     }
@@ -24,7 +24,7 @@ async function times (base: string, cid: string): Promise<number[]> {
 
 export const one: ServerRow = {
   name: 'one',
-  measure: async ({ note }, { base }, sample) => {
+  measure: async ({ record: note }, { base }, sample) => {
     note('one', median(await times(base, sample)))
     // Use a separate process, so that reading the listings does not block the measured client.
     const reader = spawn(process.execPath, [join(import.meta.dirname, '../list-reader.ts'), base, '/pins?local=true'], {

@@ -7,7 +7,7 @@ import type { ServerRow } from './row.ts'
 
 export const restart: ServerRow = {
   name: 'restart',
-  measure: async ({ note }, { base, control }, sample) => {
+  measure: async ({ record: note }, { base, control }, sample) => {
     if (control === undefined) return
     await control.stop()
     note('restart', await control.start() / 1000)

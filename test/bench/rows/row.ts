@@ -1,18 +1,18 @@
 /** Types for benchmark rows. A row exercises a server and produces one or more measurements. */
 import type { FigureName } from '../figures.ts'
 import type { RowName } from '../options.ts'
-import type { Kind, Opening, Server } from '../server.ts'
+import type { OpenOptions, Server, ServerKind } from '../server.ts'
 
 /** The context passed to a row. */
-export interface Stage {
-  readonly kind: Kind
+export interface RowContext {
+  readonly kind: ServerKind
   readonly pins: number
   readonly clients: number
   readonly settings: RowSettings
-  readonly note: (figure: FigureName, value: number | string) => void
-  readonly say: (text: string) => void
+  readonly record: (figure: FigureName, value: number | string) => void
+  readonly log: (text: string) => void
   /** Opens another server, by default of the same kind, and monitors it until it is closed. */
-  readonly open: (opening: Opening, kind?: Kind) => Promise<Server>
+  readonly open: (opening: OpenOptions, kind?: ServerKind) => Promise<Server>
 }
 
 export interface RowSettings {
@@ -34,18 +34,18 @@ export interface RowSettings {
    */
   readonly profile?: string | undefined
   /** The kinds of server that join as new peers. */
-  readonly newcomers: readonly Kind[]
+  readonly newcomers: readonly ServerKind[]
 }
 
 /** A row that is measured on the round's shared server, in table order. */
 export interface ServerRow {
   readonly name: RowName
   /** `sample` is the CID of one of the server's pins. */
-  readonly measure: (stage: Stage, server: Server, sample: string) => Promise<void>
+  readonly measure: (stage: RowContext, server: Server, sample: string) => Promise<void>
 }
 
 /** A row that starts separate servers, after the round's shared server has stopped. */
 export interface OwnRow {
   readonly name: RowName
-  readonly measureOwn: (stage: Stage) => Promise<void>
+  readonly measureOwn: (stage: RowContext) => Promise<void>
 }

@@ -3,18 +3,18 @@ import { addSmallRun } from '../load.ts'
 import { costText, withCosts } from '../proc.ts'
 import type { Server } from '../server.ts'
 import { withServer } from '../server.ts'
-import type { OwnRow, Stage } from './row.ts'
+import type { OwnRow, RowContext } from './row.ts'
 
 /** Measures one upload, after a smaller run that warms up the peer and its IPFS backend. */
 async function measure (
-  { note, say, settings: { smallFiles } }: Stage,
+  { record: note, log: say, settings: { smallFiles } }: RowContext,
   figure: 'small' | 'smallHelia',
   { base, pid, control }: Server
 ): Promise<void> {
   await addSmallRun(base, Math.ceil(smallFiles / 10))
   const { result, seconds } = await withCosts({
     server: pid,
-    'mock kubo': control?.standIn?.pid,
+    'mock kubo': control?.mock?.pid,
     client: () => process.pid
   }, async () => await addSmallRun(base, smallFiles))
   note(figure, result)
@@ -29,7 +29,7 @@ export const small: OwnRow = {
     await withServer(stage.open(stage.kind.controlled ? { role: 'small files' } : {}), async (server) => {
       await measure(stage, 'small', server)
     })
-    if (stage.kind.ours) {
+    if (stage.kind.isPinswarm) {
       await withServer(stage.open({ helia: true, role: 'small files with Helia' }), async (server) => {
         await measure(stage, 'smallHelia', server)
       })

@@ -2,8 +2,8 @@
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
 import { mockKubo } from '../../kubo/mock.ts'
-import type { KuboAnswer } from '../../kubo/pins.ts'
-import { answerOf, refusal } from '../../kubo/pins.ts'
+import type { KuboResponse } from '../../kubo/pins.ts'
+import { errorResponse, okResponse } from '../../kubo/pins.ts'
 
 export type KuboFault = 'none' | 'hangs' | 'slow' | 'fails' | 'lies'
 
@@ -29,13 +29,13 @@ export async function startFaultyKubo (random: () => number): Promise<FaultyKubo
     if (fault === 'fails') throw new Error('simulated kubo failure')
   }
 
-  async function before (call: string, query: URLSearchParams): Promise<KuboAnswer | undefined> {
+  async function before (call: string, query: URLSearchParams): Promise<KuboResponse | undefined> {
     // For `pin/add`, only the `lies` fault (a false success) is injected here. The `walk` hook injects the other faults
     // during the DAG walk, after the mock has removed any existing pin.
     if (call === 'pin/add') {
-      return fault === 'lies' && random() < 0.5 ? answerOf({ Pins: query.getAll('arg') }) : undefined
+      return fault === 'lies' && random() < 0.5 ? okResponse({ Pins: query.getAll('arg') }) : undefined
     }
-    return await injectFault().then(() => undefined, (error: Error) => refusal(error.message))
+    return await injectFault().then(() => undefined, (error: Error) => errorResponse(error.message))
   }
 
   const { server, pins } = mockKubo({ walk: injectFault, before })

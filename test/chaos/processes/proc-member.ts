@@ -149,7 +149,7 @@ export class ProcMember {
   }
 
   /** Returns true if the peer's API responds. */
-  async isThere (): Promise<boolean> {
+  async isResponding (): Promise<boolean> {
     const id = await idOf(this.base)
     if (id !== undefined) this.id = id
     return id !== undefined

@@ -10,7 +10,7 @@ import { newSecret } from '../../interop/programs.ts'
 import { has } from '../../prerequisites.ts'
 import { Ledger } from '../ledger.ts'
 import type { Outcome } from '../outcome.ts'
-import { Dice } from '../simulation/scenario.ts'
+import { RandomSource } from '../simulation/scenario.ts'
 import type { KuboFault } from './faulty-kubo.ts'
 import type { LinkState } from './link.ts'
 import { ProcMember } from './proc-member.ts'
@@ -28,7 +28,7 @@ export const runProcesses = async (seed: number): Promise<Outcome> => await new 
 
 class ProcessRun {
   readonly #seed: number
-  readonly #dice: Dice
+  readonly #dice: RandomSource
   readonly #ledger = new Ledger()
   readonly #members: ProcMember[] = []
   readonly #work = new Set<Promise<void>>()
@@ -44,7 +44,7 @@ class ProcessRun {
 
   constructor (seed: number) {
     this.#seed = seed
-    this.#dice = new Dice(seed)
+    this.#dice = new RandomSource(seed)
     this.#count = this.#dice.between(2, 3)
     this.#goPeers = this.#dice.chance(0.4) && has('go') ? 1 : 0
     this.#steps = this.#dice.between(30, 60)
@@ -101,7 +101,7 @@ class ProcessRun {
 
   async #open (): Promise<void> {
     const secret = newSecret()
-    const random = new Dice(this.#seed + 0x10000).number
+    const random = new RandomSource(this.#seed + 0x10000).number
     const wanted = Array.from({ length: this.#count + this.#goPeers }, (_, index) => ({
       go: index >= this.#count,
       smallDisk: index < this.#count && this.#dice.chance(0.5)
@@ -127,7 +127,7 @@ class ProcessRun {
     if (
       !await within(convergeTimeout, async () => {
         member.start()
-        return await member.isThere()
+        return await member.isResponding()
       })
     ) throw new Error(`${member.name} failed to start: ${member.log().slice(-2_000)}`)
   }
@@ -225,7 +225,7 @@ class ProcessRun {
 
   /** Reads a pin through the REST API and checks the result. Returns false if there was no response. */
   async #read (member: ProcMember, cid: string): Promise<boolean> {
-    const seen = this.#ledger.look(member.name, cid)
+    const seen = this.#ledger.startRead(member.name, cid)
     const response = await nameOf(member.base, cid)
     if (response.result === 'unknown') return false
     const name = response.result === 'done' ? response.name : undefined
@@ -284,7 +284,7 @@ class ProcessRun {
       if (!same) this.#note(`final pinset of ${name}: ${pins?.length ?? 'no'} pins\n${texts(pins)}`)
       if (pins === undefined) continue
       this.#pins = pins.length
-      for (const violation of this.#ledger.judgeAll(new Map(pins.map((one) => [one.cid, one.name])))) {
+      for (const violation of this.#ledger.checkAll(new Map(pins.map((one) => [one.cid, one.name])))) {
         this.#fail(`final pinset of ${name}: ${violation}`)
       }
     }

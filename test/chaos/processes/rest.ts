@@ -4,7 +4,7 @@
  * The outcome of a REST call. `absent` means that there is no such pin. `unknown` means that the response was missing
  * or inconclusive.
  */
-export type Said = 'done' | 'absent' | 'unknown'
+export type CallResult = 'done' | 'absent' | 'unknown'
 
 const timeout = 30_000
 
@@ -16,18 +16,18 @@ async function call (base: string, method: string, path: string): Promise<Respon
   }
 }
 
-const resultOf = async (response: Response | undefined): Promise<Said> => {
+const resultOf = async (response: Response | undefined): Promise<CallResult> => {
   if (response === undefined) return 'unknown'
   const text = await response.text().catch(() => undefined)
   if (text === undefined) return 'unknown'
   return response.status === 200 ? 'done' : response.status === 404 ? 'absent' : 'unknown'
 }
 
-export const pin = async (base: string, cid: string, name: string): Promise<Said> =>
+export const pin = async (base: string, cid: string, name: string): Promise<CallResult> =>
   await resultOf(
     await call(base, 'POST', `/pins/${cid}?name=${encodeURIComponent(name)}&meta-value=${encodeURIComponent(name)}`)
   )
-export const unpin = async (base: string, cid: string): Promise<Said> =>
+export const unpin = async (base: string, cid: string): Promise<CallResult> =>
   await resultOf(await call(base, 'DELETE', `/pins/${cid}`))
 
 /** Reads the name of a pin. `result` is `absent` if there is no such pin, and `unknown` if the request failed. */

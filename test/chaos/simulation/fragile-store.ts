@@ -5,7 +5,7 @@ import type { Clock } from '../../../src/component.ts'
 import { StoreError } from '../../../src/store/errors.ts'
 import { MemoryStore } from '../../../src/store/memory.ts'
 import type { BatchOptions, Store, StoreOperation, StoreRange } from '../../../src/store/store.ts'
-import type { Life } from './life.ts'
+import type { ProcessState } from './process-state.ts'
 
 interface Write {
   readonly operations: readonly StoreOperation[]
@@ -52,7 +52,11 @@ export class Disk {
     return this.#writes - this.#unsynced.length
   }
 
-  async write (operations: readonly StoreOperation[], { sync = false }: BatchOptions, life: Life): Promise<void> {
+  async write (
+    operations: readonly StoreOperation[],
+    { sync = false }: BatchOptions,
+    life: ProcessState
+  ): Promise<void> {
     await life.pass()
     const write: Write = { operations, applied: false }
     this.#pending.push(write)
@@ -109,10 +113,10 @@ export class Disk {
 /** A Store on top of the simulated disk, valid from one start of its peer until the peer stops or crashes. */
 export class FragileStore implements Store {
   readonly #disk: Disk
-  readonly #life: Life
+  readonly #life: ProcessState
   #closed = false
 
-  constructor (disk: Disk, life: Life) {
+  constructor (disk: Disk, life: ProcessState) {
     this.#disk = disk
     this.#life = life
   }

@@ -14,17 +14,17 @@ import type {
   StreamHandlerOptions,
   Transport
 } from '../../../src/transport/transport.ts'
-import type { Life } from './life.ts'
+import type { ProcessState } from './process-state.ts'
 
 export class FragileTransport implements Transport, AddressBook {
   readonly pubsub: PubSub
   readonly #inner: Transport
-  readonly #life: Life
+  readonly #life: ProcessState
   readonly #known = new Map<string, KnownPeer>()
   readonly #cleanups = new Set<() => void>()
   readonly #protocols = new Set<string>()
 
-  constructor (inner: Transport, life: Life) {
+  constructor (inner: Transport, life: ProcessState) {
     this.#inner = inner
     this.#life = life
     this.pubsub = {

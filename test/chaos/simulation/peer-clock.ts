@@ -1,14 +1,14 @@
 /** The clock of one peer. It has an adjustable skew, and its timers stall while the peer is paused. */
 import type { AbortOptions, Clock } from '../../../src/component.ts'
-import type { Life } from './life.ts'
+import type { ProcessState } from './process-state.ts'
 
 export class PeerClock implements Clock {
   /** How far this peer's clock is ahead, in ms. */
   skew = 0
   readonly #base: Clock
-  readonly #life: () => Life
+  readonly #life: () => ProcessState
 
-  constructor (base: Clock, life: () => Life) {
+  constructor (base: Clock, life: () => ProcessState) {
     this.#base = base
     this.#life = life
   }

@@ -3,7 +3,7 @@ import type { CrdtConsensusOptions } from '../../../src/consensus/crdt/crdt-cons
 import { seededRandom } from '../../doubles/random.ts'
 
 /** A seeded source of random choices. */
-export class Dice {
+export class RandomSource {
   readonly number: () => number
 
   constructor (seed: number) {
@@ -46,9 +46,14 @@ export interface NetworkConditions {
   chunkSize: readonly [number, number]
 }
 
-export const calm = (): NetworkConditions => ({ latency: [0, 0], loss: 0, duplicate: 0, chunkSize: [65_536, 65_536] })
+export const idealConditions = (): NetworkConditions => ({
+  latency: [0, 0],
+  loss: 0,
+  duplicate: 0,
+  chunkSize: [65_536, 65_536]
+})
 
-export const drawConditions = (dice: Dice): NetworkConditions => ({
+export const drawConditions = (dice: RandomSource): NetworkConditions => ({
   latency: dice.of([[0, 0], [1, 20], [5, 400], [50, 3_000]] as const),
   loss: dice.of([0, 0, 0.1, 0.5, 1]),
   duplicate: dice.of([0, 0.3]),
@@ -66,7 +71,7 @@ export interface Scenario {
   readonly text: string
 }
 
-export function drawScenario (dice: Dice): Scenario {
+export function drawScenario (dice: RandomSource): Scenario {
   const members = dice.between(3, 5)
   const sync = dice.chance(0.6)
   const batching = Array.from(

@@ -18,8 +18,8 @@ import { seededRandom } from '../../doubles/random.ts'
 import { FaultyIpfs } from './faulty-ipfs.ts'
 import { Disk, FragileStore } from './fragile-store.ts'
 import { FragileTransport } from './fragile-transport.ts'
-import { Life } from './life.ts'
 import { PeerClock } from './peer-clock.ts'
+import { ProcessState } from './process-state.ts'
 
 export interface SimMemberOptions {
   readonly number: number
@@ -43,7 +43,7 @@ export class SimMember {
   readonly #options: SimMemberOptions
   readonly #endpoint: Transport
   readonly #random: () => number
-  #life = new Life()
+  #life = new ProcessState()
   #transport: FragileTransport | undefined
   #peer: Peer | undefined
   #consensus: CrdtConsensus | undefined
@@ -64,7 +64,7 @@ export class SimMember {
     this.isSyncing = crdt.sync === true
   }
 
-  get life (): Life {
+  get life (): ProcessState {
     return this.#life
   }
   get isUp (): boolean {
@@ -89,7 +89,7 @@ export class SimMember {
 
   async start (): Promise<void> {
     if (this.#peer !== undefined) return
-    this.#life = new Life()
+    this.#life = new ProcessState()
     this.#transport = new FragileTransport(this.#endpoint, this.#life)
     const peer = this.#create(this.#transport, new FragileStore(this.disk, this.#life))
     this.#peer = peer

@@ -7,7 +7,14 @@ import { createMemoryNetwork, type MemoryNetwork } from '../../doubles/memory-ne
 import { Ledger } from '../ledger.ts'
 import type { Outcome } from '../outcome.ts'
 import type { IpfsFault } from './faulty-ipfs.ts'
-import { calm, Dice, drawConditions, drawScenario, type NetworkConditions, type Scenario } from './scenario.ts'
+import {
+  drawConditions,
+  drawScenario,
+  idealConditions,
+  type NetworkConditions,
+  RandomSource,
+  type Scenario
+} from './scenario.ts'
 import { SimMember } from './sim-member.ts'
 
 /** Names of the errors that guarantee that a request changed nothing. */
@@ -23,7 +30,7 @@ const longestBatch = 15_000
 export const simulate = async (seed: number): Promise<Outcome> => await new Simulation(seed).run()
 
 class Simulation {
-  readonly #dice: Dice
+  readonly #dice: RandomSource
   readonly #scenario: Scenario
   readonly #clock = new ManualClock()
   readonly #conditions: NetworkConditions
@@ -36,12 +43,12 @@ class Simulation {
   #values = 0
 
   constructor (seed: number) {
-    const dice = new Dice(seed)
+    const dice = new RandomSource(seed)
     this.#dice = dice
     this.#scenario = drawScenario(dice)
     const conditions = drawConditions(dice)
     this.#conditions = conditions
-    const network = new Dice(seed + 0x10000).number
+    const network = new RandomSource(seed + 0x10000).number
     this.#network = createMemoryNetwork({
       clock: this.#clock,
       random: network,
@@ -251,7 +258,7 @@ class Simulation {
   async #read (member: SimMember, number: number): Promise<void> {
     const { life, peer, disk, name } = member
     const cid = testCid(number)
-    const seen = this.#ledger.look(name, cid.toString())
+    const seen = this.#ledger.startRead(name, cid.toString())
     const value = await valueOf(peer, number)
     if (life.isDead) return
     const violation = seen(value, disk.mark)
@@ -293,7 +300,7 @@ class Simulation {
   /** Removes all faults and restarts stopped peers. Clock skews remain. */
   async #heal (): Promise<void> {
     this.#note('all faults removed')
-    Object.assign(this.#conditions, calm(), { latency: [1, 50] })
+    Object.assign(this.#conditions, idealConditions(), { latency: [1, 50] })
     this.#network.heal()
     for (const { disk, ipfs, life } of this.#members) {
       disk.full = false
@@ -324,7 +331,9 @@ class Simulation {
     if (!same) {
       for (const [index, { name, peer, consensus }] of this.#members.entries()) {
         this.#fail(
-          `the pinsets did not converge: ${name} has ${peer.pinCount()} pins, ${JSON.stringify(consensus.stats())}, missing on the first peer: ${
+          `the pinsets did not converge: ${name} has ${peer.pinCount()} pins, ${
+            JSON.stringify(consensus.stats())
+          }, missing on the first peer: ${
             (pinsets[index] ?? []).filter((line) => pinsets[0]?.includes(line) !== true).slice(0, 3).join('; ')
           }`
         )
@@ -336,14 +345,16 @@ class Simulation {
         values.set(pin.cid.toString(), pin.name)
         // Skip pins made by an update, which keep the metadata of the source pin.
         if (pin.pinUpdate === undefined && pin.metadata['value'] !== pin.name) {
-          this.#fail(`${member.name} has a pin with options from different writes: ${pin.name}, ${JSON.stringify(pin.metadata)}`)
+          this.#fail(
+            `${member.name} has a pin with options from different writes: ${pin.name}, ${JSON.stringify(pin.metadata)}`
+          )
         }
       }
       if (values.size !== member.peer.pinCount()) {
         this.#fail(`${member.name} counts ${member.peer.pinCount()} pins but lists ${values.size}`)
       }
       if (index === 0) this.#pins = values.size
-      for (const violation of this.#ledger.judgeAll(values)) this.#fail(`final pinset of ${member.name}: ${violation}`)
+      for (const violation of this.#ledger.checkAll(values)) this.#fail(`final pinset of ${member.name}: ${violation}`)
     }
     if (this.#failures.length === 0) await this.#checkIpfsPins()
     return agreedAfter

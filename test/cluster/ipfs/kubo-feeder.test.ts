@@ -38,7 +38,7 @@ async function feeding (cluster: TestCluster, options: MemberOptions = {}): Prom
 
 interface GoMember {
   readonly address: string
-  readonly asked: () => number
+  readonly idRequests: () => number
   readonly ping: () => Promise<void>
 }
 
@@ -94,7 +94,7 @@ async function goMember (
       })
     )
   }
-  return { address: address.toString(), asked: () => idRequests, ping }
+  return { address: address.toString(), idRequests: () => idRequests, ping }
 }
 
 it("serves blocks to a Go peer's kubo once a pin is allocated to that peer, and stops when the peer leaves", async () => {
@@ -116,7 +116,7 @@ it("serves blocks to a Go peer's kubo once a pin is allocated to that peer, and 
   await one.ping()
   await cluster.clock.advance(30_000)
   expect(fed()).toEqual([one.address])
-  expect([one.asked(), other.asked()]).toEqual([1, 1])
+  expect([one.idRequests(), other.idRequests()]).toEqual([1, 1])
 })
 
 it("serves blocks to a Go peer's kubo if the pin was allocated before that peer was discovered", async () => {
@@ -145,6 +145,6 @@ it('does not connect to the kubo of a pinswarm peer, and skips the ID request if
   for (const { ping } of [old, tab, current]) await ping()
   await member.peer.consensus.log.put({ ...pinOf(1), replicationFactorMin: -1, replicationFactorMax: -1 })
   await cluster.clock.advance(5_000)
-  expect([old.asked(), tab.asked(), current.asked()]).toEqual([1, 0, 0])
+  expect([old.idRequests(), tab.idRequests(), current.idRequests()]).toEqual([1, 0, 0])
   expect(fed()).toEqual([])
 })

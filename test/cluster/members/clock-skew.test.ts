@@ -30,7 +30,9 @@ async function clusterWith (...ahead: readonly number[]): Promise<TestCluster> {
 }
 
 const clockAlerts = ({ peer }: Member): readonly string[] =>
-  peer.alerts().filter(({ name }) => name === 'clock').map(({ peer: source, value }) => `${source.toString()}: ${value}`)
+  peer.alerts().filter(({ name }) => name === 'clock').map(({ peer: source, value }) =>
+    `${source.toString()}: ${value}`
+  )
 
 it('a peer whose clock is ahead removes no pin early and reports its own skew', async () => {
   const cluster = await clusterWith(20 * minute, 0, 0)

@@ -177,7 +177,11 @@ describe('pinning in a cluster', () => {
   it('rejects pins that violate the validation rules', async () => {
     const cluster = await runningCluster(1)
     const { peer } = cluster.at(0)
-    const expectRejected = async (number: number, options: Parameters<typeof peer.pin>[1], reason: string): Promise<void> => {
+    const expectRejected = async (
+      number: number,
+      options: Parameters<typeof peer.pin>[1],
+      reason: string
+    ): Promise<void> => {
       await expect(peer.pin(testCid(number), options)).rejects.toThrow(reason)
     }
     await expectRejected(
@@ -185,7 +189,11 @@ describe('pinning in a cluster', () => {
       { replicationFactorMin: 3, replicationFactorMax: 2 },
       'cluster.replication_factor_min is larger than max'
     )
-    await expectRejected(1, { replicationFactorMin: -2, replicationFactorMax: 2 }, 'cluster.replication_factor_min is wrong')
+    await expectRejected(
+      1,
+      { replicationFactorMin: -2, replicationFactorMax: 2 },
+      'cluster.replication_factor_min is wrong'
+    )
     await expectRejected(
       1,
       { replicationFactorMin: -1, replicationFactorMax: 2 },

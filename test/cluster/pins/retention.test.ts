@@ -26,7 +26,9 @@ const allocatedTo = (allocations: readonly PeerId[], min = allocations.length): 
 })
 
 /** Re-allocates a pin from an untrusted follower to two peers that cannot fetch its content. */
-async function movedFromFollower (): Promise<{ cluster: TestCluster, follower: Member, newHolders: readonly Member[] }> {
+async function movedFromFollower (): Promise<
+  { cluster: TestCluster, follower: Member, newHolders: readonly Member[] }
+> {
   const cluster = new TestCluster()
   const crdt = { trustedPeers: [testPeer(1)] }
   const newHolders = [cluster.create({ crdt }), cluster.create({ crdt })]

@@ -101,7 +101,7 @@ describe('the status of selected pins', () => {
               ).slice(0, limit).map(({ cid, name }) => pinToJson({ ...testPin(0), cid, name }))
             }
           },
-          ask: async (wantedCids) => {
+          query: async (wantedCids) => {
             queried += wantedCids.length
             return wantedCids.flatMap((cid) => infos.filter((info) => info.cid.equals(cid)))
           },

@@ -62,7 +62,11 @@ test('queries a pinswarm peer for all pins in one request, and ignores the CIDs 
     lost: [],
     statuses: ['2 pinned', '2 pinned', '2 pinned']
   })
-  expect((await query((cids) => [...cids, ...cids].map(infoFor))).statuses).toEqual(['2 pinned', '2 pinned', '2 pinned'])
+  expect((await query((cids) => [...cids, ...cids].map(infoFor))).statuses).toEqual([
+    '2 pinned',
+    '2 pinned',
+    '2 pinned'
+  ])
 })
 
 test('stops querying a peer that returns too few statuses', async () => {

@@ -270,7 +270,9 @@ describe('recovery', () => {
       connector,
       clock,
       tracker,
-      maintenance: new Maintenance(components as unknown as ConstructorParameters<typeof Maintenance>[0], { recoveredAtOnce: 3 }),
+      maintenance: new Maintenance(components as unknown as ConstructorParameters<typeof Maintenance>[0], {
+        recoveredAtOnce: 3
+      }),
       calls: (): number => connector.calls.filter((call) => call.startsWith('pin ')).length
     }
   }

@@ -9,7 +9,7 @@ import { metricSchema } from '../../../src/monitor/metric-codec.ts'
 import { pinToJson } from '../../../src/pin/pin-json.ts'
 import { repoGc } from '../../../src/rpc/gc-report.ts'
 import * as t from '../../../src/rpc/types.ts'
-import { kept } from '../../rpc/golden.ts'
+import { normalizeGolden } from '../../rpc/golden.ts'
 import { ipfsIdJson, metricJson, peerInfoJson, pinInfoJson, repoGcJson, texts } from '../../rpc/json.ts'
 import tolerance from '../../vectors/wire/decode-tolerance.json' with { type: 'json' }
 import vectors from '../../vectors/wire/msgpack.json' with { type: 'json' }
@@ -100,7 +100,7 @@ describe('msgpack test vectors from the Go implementation', () => {
       expect(codecOf.json(fromHex(hex))).toEqual(keptJson(json))
     })
     it(`encodes ${name} as Go does`, () => {
-      expect(toHex(codecOf.again(fromHex(hex)))).toBe(kept(hex))
+      expect(toHex(codecOf.again(fromHex(hex)))).toBe(normalizeGolden(hex))
     })
   }
 

@@ -54,7 +54,7 @@ describe.runIf(present).each(
     const fromAll = async (check: (text: string, from: string) => void, ...args: string[]): Promise<void> => {
       for (const member of cluster.members) {
         await Promise.all(sides.map(async (side) => {
-          check(await cluster.ask(side, member, ...args), `${side} ctl at ${member.name}`)
+          check(await cluster.ctl(side, member, ...args), `${side} ctl at ${member.name}`)
         }))
       }
     }

@@ -110,14 +110,14 @@ describe.runIf(has('go'))(`Raft with Go peers${needs('go')}`, {
     const [first, second, go] = await grow(cluster, 'go', 'go', 'go')
     const cids = [await pinAt(go)]
     await go.stop()
-    const pinswarm = await cluster.takeOver(go, 'ours')
+    const pinswarm = await cluster.migrate(go, 'ours')
     await expect(pinswarm.start()).rejects.toThrow('holds the Raft data of a Go peer')
     await startReady(pinswarm, ['--bootstrap', first.address])
     cids.push(await pinAt(pinswarm))
     await expectEverywhere([first, second, pinswarm], cids)
     await goCtl(first.host, 'peers', 'rm', pinswarm.id)
     await eventually(() => pinswarm.log().includes('shutdown complete'))
-    const back = await cluster.takeOver(pinswarm, 'go')
+    const back = await cluster.migrate(pinswarm, 'go')
     await startReady(back, ['--bootstrap', first.address])
     await expectEverywhere([first, second, back], [...cids, await pinAt(back)])
   })
@@ -136,7 +136,7 @@ describe.runIf(has('go'))(`Raft with Go peers${needs('go')}`, {
       await first.service('state', 'export', '-f', file)
       members = await Promise.all(members.map(async (member, index) => {
         await member.service('state', 'cleanup', '-f')
-        const next = await cluster.takeOver(member, sides[index] ?? 'go')
+        const next = await cluster.migrate(member, sides[index] ?? 'go')
         await next.service('state', 'import', '-f', file)
         return next
       }))

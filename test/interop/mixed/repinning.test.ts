@@ -105,7 +105,7 @@ describe.runIf(has('go', 'kubo'))(
       await vi.waitFor(async () => {
         for (const member of others) {
           for (const side of sides) {
-            const alerts = await cluster.ask(side, member, 'health', 'alerts')
+            const alerts = await cluster.ctl(side, member, 'health', 'alerts')
             for (const metric of ['ping', 'freespace', 'tag:group']) {
               expect(alerts, `${side} ctl at ${member.name}`).toContain(`${victim.id}: ${metric}. Expired at: `)
             }

@@ -4,7 +4,7 @@
  */
 import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { call, freshCid } from '../../bench/load.ts'
-import { startStandIn } from '../../bench/stand-in-process.ts'
+import { startMockKuboProcess } from '../../bench/mock-kubo-process.ts'
 import { has, needs } from '../../prerequisites.ts'
 import { createPeerProcess, editConfig } from '../../processes.ts'
 import type { MixedCluster } from '../members.ts'
@@ -38,7 +38,9 @@ describe.runIf(has('go'))(`Go and pinswarm followers${needed}`, () => {
       const cid = freshCid()
       await cluster.member(writer).ctl('pin', 'add', '--no-status', '--name', `by ${writer}`, cid)
       await vi.waitFor(async () => {
-        for (const queried of ['go', 'ours']) expect(await statusOf(cluster.member(queried), cid), queried).toEqual(pinned)
+        for (const queried of ['go', 'ours']) {
+          expect(await statusOf(cluster.member(queried), cid), queried).toEqual(pinned)
+        }
       }, wait)
       for (const follower of ['go follower', 'our follower']) {
         expect(await statusOf(cluster.member(follower), cid)).toEqual({ [follower]: 'pinned' })
@@ -143,7 +145,7 @@ describe.runIf(has('go'))(`partially trusted writers${needed}`, () => {
 test.runIf(has('go'))(
   `a pinswarm peer that starts to trust a Go peer receives that peer's earlier pins before the next rebroadcast${needed}`,
   async () => {
-    const { port, stop } = await startStandIn()
+    const { port, stop } = await startMockKuboProcess()
     const secret = newSecret()
     const go = await createGoPeer({
       name: 'go',

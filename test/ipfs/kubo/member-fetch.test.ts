@@ -168,5 +168,7 @@ it('reads a block from cluster peers if IPFS cannot find it', async () => {
 it('reads a block that a cluster peer obtains while IPFS is still searching', async () => {
   const block = await rawBlock('comes later')
   const late: MemberBlocks = { fetchNow: async () => undefined, fetch: async () => block.bytes }
-  expect(await withPeers(waiting(), late).blockGet(block.cid, { signal: AbortSignal.timeout(5000) })).toEqual(block.bytes)
+  expect(await withPeers(waiting(), late).blockGet(block.cid, { signal: AbortSignal.timeout(5000) })).toEqual(
+    block.bytes
+  )
 })

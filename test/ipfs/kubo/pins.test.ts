@@ -13,8 +13,8 @@ import { newMeasures } from '../../../src/observations/measures.ts'
 import { pinWith } from '../../../src/pin/pin.ts'
 import { TestPinset } from '../../contract/tracker.ts'
 import { ManualClock, testCid } from '../../contract/values.ts'
-import type { KuboAnswer, Walk } from '../../kubo/pins.ts'
-import { answerOf, KuboPins, refusal } from '../../kubo/pins.ts'
+import type { KuboResponse, Walk } from '../../kubo/pins.ts'
+import { errorResponse, KuboPins, okResponse } from '../../kubo/pins.ts'
 import { testTracker } from '../../tracker/test-tracker.ts'
 
 const node = multiaddr('/ip4/127.0.0.1/tcp/5001')
@@ -33,7 +33,7 @@ const never: Walk = async (signal) => {
 /** Creates a connector to the mock kubo. The `respond` option can override the mock's response to a call. */
 function setup (
   { respond, clock, ...options }: KuboOptions & {
-    readonly respond?: (call: string) => KuboAnswer | undefined,
+    readonly respond?: (call: string) => KuboResponse | undefined,
     readonly clock?: Clock
   } = {}
 ) {
@@ -56,8 +56,8 @@ function setup (
       aborted.reject(signal.reason as Error)
     }, { once: true })
     const { status, lines } =
-      await Promise.race([aborted.promise, respond?.(call) ?? kubo.answer(call, searchParams, signal)])
-        ?? refusal(`no ${call}`)
+      await Promise.race([aborted.promise, respond?.(call) ?? kubo.handle(call, searchParams, signal)])
+        ?? errorResponse(`no ${call}`)
     return {
       status,
       body: (async function* () {
@@ -123,9 +123,9 @@ it('upgrades a direct pin to recursive, but rejects the reverse', async () => {
 })
 
 it('sends no pin/add if the pin/ls check fails', async () => {
-  let failure: KuboAnswer = refusal('datastore closed')
+  let failure: KuboResponse = errorResponse('datastore closed')
   const { requested, connector } = setup({ respond: (call) => call === 'pin/ls' ? failure : undefined })
-  for (failure of [refusal('datastore closed'), { status: 200, lines: [] }]) {
+  for (failure of [errorResponse('datastore closed'), { status: 200, lines: [] }]) {
     await expect(connector.pin(pinWith(one))).rejects.toThrow()
     await expect(connector.pinLocal([one, two])).rejects.toThrow()
   }
@@ -195,8 +195,8 @@ describe('pinning with `pinUpdate`', () => {
     const { kubo, requested, connector } = setup({
       respond: (call) => {
         if (call !== 'pin/update') return undefined
-        void kubo.answer('pin/add', new URLSearchParams({ arg: two.toString() }), new AbortController().signal)
-        return refusal("'to' cid was already recursively pinned")
+        void kubo.handle('pin/add', new URLSearchParams({ arg: two.toString() }), new AbortController().signal)
+        return errorResponse("'to' cid was already recursively pinned")
       }
     })
     await connector.pin(pinWith(one))
@@ -212,7 +212,7 @@ describe('pinning with `pinUpdate`', () => {
       clock,
       requestTimeout: 200,
       respond: (call) =>
-        call === 'bitswap/stat' ? answerOf({ BlocksReceived: received, Wantlist: [{ '/': 'x' }] }) : undefined
+        call === 'bitswap/stat' ? okResponse({ BlocksReceived: received, Wantlist: [{ '/': 'x' }] }) : undefined
     })
     await connector.pin(pinWith(one))
     state.walk = never

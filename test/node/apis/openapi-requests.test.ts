@@ -13,7 +13,7 @@ import { ResponseValidator } from '../../contract/response-validator.ts'
 import { multipart, upload } from '../../contract/rest-api-cases.ts'
 import type { PeerProcess } from '../../processes.ts'
 import { createPeerProcess } from '../../processes.ts'
-import { ask } from '../http/ask.ts'
+import { sendRequest } from '../http/send-request.ts'
 
 const secret = 'c0ffee'.repeat(10) + 'c0fe'
 const description = JSON.parse(encodeJson(openApiOf(serverEndpoints, { isSecured: false }))) as OpenApi
@@ -61,10 +61,13 @@ describe('requests generated from the OpenAPI document, sent to a daemon', () =>
   test.each(operationsOf(description))('%s %s', async (template, method, operation) => {
     await fc.assert(
       fc.asyncProperty(requestsTo(template, method, operation, fc.constantFrom(...roots)), async (request) => {
-        const response = await ask(target, false, request)
-        expect(validator.wrong(request.method, request.path, response), response.text.slice(0, 300)).toBeUndefined()
+        const response = await sendRequest(target, false, request)
+        expect(validator.violation(request.method, request.path, response), response.text.slice(0, 300)).toBeUndefined()
         if (response.status >= 500) {
-          expect(expectedErrors.some((text) => text.test((JSON.parse(response.text) as { message: string }).message)), response.text)
+          expect(
+            expectedErrors.some((text) => text.test((JSON.parse(response.text) as { message: string }).message)),
+            response.text
+          )
             .toBe(true)
         }
       }),

@@ -16,8 +16,8 @@ import { MemoryCluster } from '../../api/memory-cluster.ts'
 import { cid, multipart, upload } from '../../contract/rest-api-cases.ts'
 import type { OpenApiTransport } from '../../contract/rest-api.ts'
 import { restApiContract } from '../../contract/rest-api.ts'
-import { ask } from '../http/ask.ts'
 import { certificate } from '../http/certificate.ts'
+import { sendRequest } from '../http/send-request.ts'
 import { serveApi } from '../http/serve-api.ts'
 
 const waitOptions = { timeout: 20_000, interval: 20 }
@@ -48,7 +48,7 @@ const over =
       stop: async () => {
         await server.stop()
       },
-      ask: async (request) => await ask(target, settings.tls !== undefined, request)
+      send: async (request) => await sendRequest(target, settings.tls !== undefined, request)
     }
   }
 const tcp = (address: string): RequestOptions => ({ host: '127.0.0.1', port: Number(address.split('/')[4]) })
@@ -74,7 +74,7 @@ describe('misbehaving clients', () => {
       return socket
     }
     const isResponsive = async (): Promise<boolean> =>
-      (await ask(where, false, { method: 'GET', path: '/version' })).status === 200
+      (await sendRequest(where, false, { method: 'GET', path: '/version' })).status === 200
     return { cluster, open, isResponsive }
   }
   const endpointsWithBodies = [

@@ -15,7 +15,7 @@ import { followProgram } from '../../../node/commands/follow/commands.ts'
 import { runFollow } from '../../../node/commands/follow/program.ts'
 import { serviceProgram } from '../../../node/commands/service/commands.ts'
 import { runService } from '../../../node/commands/service/program.ts'
-import { runInside } from './run-inside.ts'
+import { runInProcess } from './run-in-process.ts'
 
 const cid = 'bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky'
 let folder = ''
@@ -27,11 +27,13 @@ afterAll(async () => {
 })
 
 async function refused (
-  program: Parameters<typeof runInside>[0],
+  program: Parameters<typeof runInProcess>[0],
   args: readonly string[],
   text: string
 ): Promise<void> {
-  const { code, stdout, stderr } = await runInside(program, args, { env: { IPFS_CLUSTER_PATH: join(folder, 'peer') } })
+  const { code, stdout, stderr } = await runInProcess(program, args, {
+    env: { IPFS_CLUSTER_PATH: join(folder, 'peer') }
+  })
   expect([args.join(' '), code, stdout, stderr]).toEqual([args.join(' '), 1, '', expect.stringContaining(text)])
 }
 
@@ -119,7 +121,7 @@ describe('ipfs-cluster-service', () => {
 
   test('boolean flags accept a value, as in the Go implementation', async () => {
     const env = { IPFS_CLUSTER_PATH: join(folder, 'switches') }
-    const init = async (...flags: readonly string[]) => await runInside(runService, ['init', ...flags], { env })
+    const init = async (...flags: readonly string[]) => await runInProcess(runService, ['init', ...flags], { env })
     expect((await init('--randomports=true')).code).toBe(0)
     expect((await init('-force=false')).stdout).toMatch(/^The configuration file will be overwritten/)
     expect(await init('-force=T')).toMatchObject({ code: 0, stdout: '' })
@@ -133,7 +135,11 @@ describe('ipfs-cluster-service', () => {
         [['--scope', 'all'], '--scope']
       ] as const
     ) {
-      expect(await runInside(runService, ['token', 'create', '--scope', 'read', ...flags, 'ana'], { env: withCredentials }))
+      expect(
+        await runInProcess(runService, ['token', 'create', '--scope', 'read', ...flags, 'ana'], {
+          env: withCredentials
+        })
+      )
         .toEqual({ code: 1, stdout: '', stderr: expect.stringContaining(text) as string })
     }
   })
@@ -141,24 +147,26 @@ describe('ipfs-cluster-service', () => {
 
 test('short flags accept a value after =, as in the Go implementation', async () => {
   const [peer, file] = [join(folder, 'short'), join(folder, 'short.json')]
-  expect(await runInside(runService, [`-c=${peer}`, '-d=false', 'init'])).toMatchObject({
+  expect(await runInProcess(runService, [`-c=${peer}`, '-d=false', 'init'])).toMatchObject({
     code: 0,
     stderr: expect.stringContaining(`configuration written to ${peer}/service.json`) as string
   })
-  expect((await runInside(runService, [`-c=${peer}`, 'config', 'export', `-f=${file}`])).code).toBe(0)
+  expect((await runInProcess(runService, [`-c=${peer}`, 'config', 'export', `-f=${file}`])).code).toBe(0)
   expect(await readFile(file, 'utf8')).toContain('"cluster"')
-  expect((await runInside(runFollow, [`-c=${folder}`])).stdout).toContain('ipfs-cluster-follow "short"')
+  expect((await runInProcess(runFollow, [`-c=${folder}`])).stdout).toContain('ipfs-cluster-follow "short"')
 })
 
 test('short flags can be combined, and take an attached value', async () => {
   const peer = join(folder, 'a=b')
   for (const args of [[`-c${peer}`, 'init'], ['-fc', peer, 'init', '-f'], [`-fc${peer}`, 'init', '-f']]) {
-    expect((await runInside(runService, args)).stderr).toContain(`configuration written to ${peer}/service.json`)
+    expect((await runInProcess(runService, args)).stderr).toContain(`configuration written to ${peer}/service.json`)
   }
 })
 
 test('ipfs-cluster-service ignores --flag=false for a boolean flag of another command', async () => {
-  expect(await runInside(runService, ['version', '--debug=false'])).toEqual(await runInside(runService, ['version']))
+  expect(await runInProcess(runService, ['version', '--debug=false'])).toEqual(
+    await runInProcess(runService, ['version'])
+  )
 })
 
 describe('ipfs-cluster-follow', () => {

@@ -5,7 +5,7 @@ import { followProgram } from '../../../node/commands/follow/commands.ts'
 import { runFollow } from '../../../node/commands/follow/program.ts'
 import { serviceProgram } from '../../../node/commands/service/commands.ts'
 import { runService } from '../../../node/commands/service/program.ts'
-import { runInside } from './run-inside.ts'
+import { runInProcess } from './run-in-process.ts'
 
 const wide = (text: string): readonly string[] => text.split('\n').filter((line) => line.length > 120)
 
@@ -15,7 +15,7 @@ test.each([[serviceProgram.name, serviceProgram, runService, 20], [followProgram
     const commands = allCommands<never>(program)
     expect(commands.length).toBeGreaterThan(count)
     for (const [words] of commands) {
-      const { code, stdout } = await runInside(run, [...words, '--help'])
+      const { code, stdout } = await runInProcess(run, [...words, '--help'])
       expect([code, wide(stdout)], words.join(' ')).toEqual([0, []])
     }
   }

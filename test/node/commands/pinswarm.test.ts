@@ -25,8 +25,8 @@ import { version } from '../../../src/version.ts'
 import { ManualClock, testPeer } from '../../contract/values.ts'
 import { end, freePort, programPath } from '../../processes.ts'
 import { certificate } from '../http/certificate.ts'
-import type { RunInside } from './run-inside.ts'
-import { runInside } from './run-inside.ts'
+import type { RunResult } from './run-in-process.ts'
+import { runInProcess } from './run-in-process.ts'
 
 type Env = Readonly<Record<string, string>>
 
@@ -49,15 +49,15 @@ afterEach(async () => {
   await rm(home, { recursive: true, force: true, maxRetries: 3 })
 })
 
-async function pinswarm (args: readonly string[], outIsTerminal = false): Promise<RunInside> {
+async function pinswarm (args: readonly string[], outIsTerminal = false): Promise<RunResult> {
   const run = isClientCommand(args) ? runClient : runStart
-  return await runInside(async (given, streams) => await run(given, { ...streams, outIsTerminal }), args, {
+  return await runInProcess(async (given, streams) => await run(given, { ...streams, outIsTerminal }), args, {
     env: { IPFS_CLUSTER_PATH: folder }
   })
 }
 
 async function init (env: Env, ...args: readonly string[]): Promise<void> {
-  const { code, stderr } = await runInside(runService, ['-c', folder, 'init', '--ipfs', 'helia', ...args], { env })
+  const { code, stderr } = await runInProcess(runService, ['-c', folder, 'init', '--ipfs', 'helia', ...args], { env })
   expect(code, stderr).toBe(0)
 }
 
@@ -266,7 +266,7 @@ describe('the connection status printed by join', () => {
     await init({ CLUSTER_LISTENMULTIADDRESS: address }, '--consensus', 'raft')
     const second = join(home, 'second')
     const env = { ...quiet, IPFS_CLUSTER_PATH: second, CLUSTER_RAFT_WAITFORLEADERTIMEOUT: '100ms' }
-    const { code, stderr } = await runInside(runStart, ['join', '-'], {
+    const { code, stderr } = await runInProcess(runStart, ['join', '-'], {
       stdin: (await pinswarm(['invite'])).stdout,
       env
     })

@@ -20,7 +20,7 @@ import type { JsonObject } from '../../../src/config/json.ts'
 import { fetchSource } from '../../../src/config/source.ts'
 import { latin1, utf16 } from '../../input/encodings.ts'
 import { certificate } from '../http/certificate.ts'
-import { runInside } from './run-inside.ts'
+import { runInProcess } from './run-in-process.ts'
 
 const cid = 'bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq'
 const member = '12D3KooWRWTQEAfTUiRJnXDJ3gH6NP7jqgwFYSzrVmwKLMzV4Cay'
@@ -51,9 +51,9 @@ const inFile =
 
 /** Imports the file and returns the peer's exported pins. */
 async function imported (path: string): Promise<unknown> {
-  const { code, stderr } = await runInside(runService, ['state', 'import', '-f', path], { env })
+  const { code, stderr } = await runInProcess(runService, ['state', 'import', '-f', path], { env })
   if (code !== 0) throw new Error(stderr)
-  return (await runInside(runService, ['state', 'export'], { env })).stdout
+  return (await runInProcess(runService, ['state', 'export'], { env })).stdout
 }
 
 const formats: readonly Format[] = [
@@ -74,7 +74,11 @@ const formats: readonly Format[] = [
     read: inFile('identity-of.json', async (path) => (await loadIdentity(path, {}))?.peerId.toString())
   },
   { name: 'pins as JSON lines', text: `${pin('Zürich')}\n${pin('Öland')}\n`, read: inFile('pins.json', imported) },
-  { name: 'pins as a JSON array', text: `[\n  ${pin('Zürich')},\n  ${pin('Öland')}\n]\n`, read: inFile('pins.json', imported) },
+  {
+    name: 'pins as a JSON array',
+    text: `[\n  ${pin('Zürich')},\n  ${pin('Öland')}\n]\n`,
+    read: inFile('pins.json', imported)
+  },
   {
     name: 'tokens.json',
     text: encodeTokens([record]),

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { runService } from '../../../node/commands/service/program.ts'
 import { lockFolder } from '../../../node/folder/lock.ts'
-import { runInside } from '../commands/run-inside.ts'
+import { runInProcess } from '../commands/run-in-process.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
 
 const pin = JSON.stringify({ cid: 'QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn', allocations: [] })
@@ -27,7 +27,7 @@ test.skipIf(process.getuid?.() !== 0)('new files get the owner of the folder [as
       ['state', 'crdt', 'repair']
     ]
   ) {
-    const { code, stderr } = await runInside(runService, args, { env: { IPFS_CLUSTER_PATH: folder }, stdin: pin })
+    const { code, stderr } = await runInProcess(runService, args, { env: { IPFS_CLUSTER_PATH: folder }, stdin: pin })
     expect(code, stderr).toBe(0)
     await expectOwner(args.join(' '))
   }

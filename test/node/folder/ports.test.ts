@@ -13,7 +13,7 @@ import { createNodePeer } from '../../../node/peer.ts'
 import type { Config } from '../../../src/config/config.ts'
 import { defaultConfig } from '../../../src/config/config.ts'
 import { freePort } from '../../processes.ts'
-import { runInside } from '../commands/run-inside.ts'
+import { runInProcess } from '../commands/run-in-process.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
 
 const listening = (...addresses: string[]): Config => {
@@ -104,9 +104,9 @@ test('daemon reports a port that is in use and suggests --randomports, which rep
     CLUSTER_IPFSPROXY_LISTENMULTIADDRESS: '/ip4/127.0.0.1/tcp/0',
     CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS: '/ip4/127.0.0.1/tcp/0'
   }
-  expect((await runInside(runService, ['init', '--ipfs', 'helia'], { env })).code).toBe(0)
+  expect((await runInProcess(runService, ['init', '--ipfs', 'helia'], { env })).code).toBe(0)
   const own = { IPFS_CLUSTER_PATH: folder }
-  const refused = await runInside(runService, ['daemon'], { env: own })
+  const refused = await runInProcess(runService, ['daemon'], { env: own })
   expect(refused.code).toBe(1)
   expect(refused.stderr).toContain(
     `Another program has the port of /ip4/127.0.0.1/udp/${port}/webrtc-direct (cluster.listen_multiaddress)`
@@ -114,7 +114,7 @@ test('daemon reports a port that is in use and suggests --randomports, which rep
   expect(refused.stderr).toContain('daemon --randomports')
   // Startup fails again, because `--randomports` cannot replace a port that is set by an environment variable. The
   // ports in service.json are still replaced.
-  const again = await runInside(runService, ['daemon', '--randomports'], {
+  const again = await runInProcess(runService, ['daemon', '--randomports'], {
     env: { ...own, CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: `/ip4/127.0.0.1/tcp/${await takeTcp()}` }
   })
   expect(again.stderr).toContain('listens on free ports instead')

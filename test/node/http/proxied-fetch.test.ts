@@ -19,7 +19,7 @@ import { ClusterClient } from '../../../src/api/client.ts'
 import { defaultConfig } from '../../../src/config/config.ts'
 import { configText, encodeConfig } from '../../../src/config/encode.ts'
 import { run } from '../../processes.ts'
-import { runInside } from '../commands/run-inside.ts'
+import { runInProcess } from '../commands/run-in-process.ts'
 import { certificate } from './certificate.ts'
 
 describe('proxy selection', () => {
@@ -142,10 +142,10 @@ describe('CLI programs behind a proxy', () => {
     onTestFinished(() => {
       vi.unstubAllEnvs()
     })
-    expect(await runInside(runService, ['init', 'http://config.invalid/moved'], { env })).toMatchObject({ code: 0 })
+    expect(await runInProcess(runService, ['init', 'http://config.invalid/moved'], { env })).toMatchObject({ code: 0 })
     const authorization = `Basic ${btoa('ana:pw')}`
     for (const command of [['config', 'export'], ['identity', 'new']]) {
-      expect(await runInside(runService, command, { env })).toMatchObject({ code: 0 })
+      expect(await runInProcess(runService, command, { env })).toMatchObject({ code: 0 })
       expect(requests.splice(0)).toEqual([
         `GET http://config.invalid/moved ${authorization}`,
         `GET http://elsewhere.invalid/service.json ${authorization}`
@@ -186,7 +186,9 @@ describe('CLI programs behind a proxy', () => {
       })
     expect((await proxiedClient('http').json.id())['cluster']).toBeDefined()
     expect(requests.splice(0)).toEqual([`GET http://member.invalid:9094/id Basic ${btoa('ana:pw')}`])
-    await expect(proxiedClient('https').json.id()).rejects.toThrow(/ECONNREFUSED.*; by the proxy 127\.0\.0\.1:\d+: .*502/)
+    await expect(proxiedClient('https').json.id()).rejects.toThrow(
+      /ECONNREFUSED.*; by the proxy 127\.0\.0\.1:\d+: .*502/
+    )
     expect(requests.splice(0)).toEqual(['CONNECT member.invalid:9094'])
     await expect(proxiedClient('http', 'http://127.0.0.1:1').json.id()).rejects.toThrow(
       'by the proxy 127.0.0.1:1: connect ECONNREFUSED'

@@ -18,8 +18,8 @@ import { silentLogger } from '../../../src/component.ts'
 import { MemoryCluster } from '../../api/memory-cluster.ts'
 import { cid, multipart, unknown, upload } from '../../contract/rest-api-cases.ts'
 import { sleep } from '../../contract/waiting.ts'
-import { ask } from './ask.ts'
 import { certificate } from './certificate.ts'
+import { sendRequest } from './send-request.ts'
 
 setFlagsFromString('--expose-gc')
 const collectGarbage = runInNewContext('gc') as () => void
@@ -54,7 +54,7 @@ async function serve (options: Partial<HttpServerOptions> = {}, create: (cluster
     cluster,
     port,
     open,
-    ask: async (path: string) => await ask({ host: '127.0.0.1', port }, false, { method: 'GET', path })
+    ask: async (path: string) => await sendRequest({ host: '127.0.0.1', port }, false, { method: 'GET', path })
   }
 }
 

@@ -93,7 +93,7 @@ export class DamagedPeer {
   }
 
   /** Sets the blocks that other cluster peers can supply. */
-  othersHave (blocks: readonly Block[]): void {
+  setRemoteBlocks (blocks: readonly Block[]): void {
     this.#remoteBlocks.clear()
     for (const { cid, bytes } of blocks) this.#remoteBlocks.set(blockKey(cid), bytes)
   }
@@ -109,7 +109,7 @@ export class DamagedPeer {
     await this.connector.pin(this.allocate(dag, maxDepth))
   }
 
-  async reaches ({ root }: Dag, status: string): Promise<void> {
+  async waitForStatus ({ root }: Dag, status: string): Promise<void> {
     await vi.waitFor(async () => {
       expect((await this.tracker.status(root.cid)).status).toBe(status)
     }, { interval: 2, timeout: 10_000 })
@@ -140,7 +140,7 @@ export class DamagedPeer {
    * Returns the CIDs of the blocks that have no intact file. Reads the files directly, because reading through the
    * store would trigger its damage handling.
    */
-  async lacking (blocks: readonly Block[]): Promise<string[]> {
+  async damagedBlocks (blocks: readonly Block[]): Promise<string[]> {
     const files = await Promise.all(blocks.map(({ cid }) => readFile(this.#file(cid)).catch(() => undefined)))
     return blocks.filter(({ bytes }, index) => files[index]?.equals(bytes) !== true).map(({ cid }) => cid.toString())
   }

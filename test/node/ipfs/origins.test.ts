@@ -25,7 +25,10 @@ it.each([
   ['/tls/sni/…/ws', ['/ip4/127.0.0.1/tcp/PORT/tls/sni/localhost/ws']],
   ['nested /dnsaddr names', ['/dnsaddr/pins.test']],
   ['a /dnsaddr name listed with another that does not resolve', ['/dnsaddr/missing.test', '/dnsaddr/pins.test']],
-  ['an address listed with a /dnsaddr name that does not resolve', ['/dnsaddr/missing.test', '/dns4/localhost/tcp/PORT/tls/ws']]
+  ['an address listed with a /dnsaddr name that does not resolve', [
+    '/dnsaddr/missing.test',
+    '/dns4/localhost/tcp/PORT/tls/ws'
+  ]]
 ])('fetches a block through %s', async (_, addresses) => {
   const trusted = getCACertificates()
   setDefaultCACertificates([https.cert])

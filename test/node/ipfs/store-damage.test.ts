@@ -40,16 +40,16 @@ describe('garbage collection', () => {
     await peer.damage(dag.root, kind)
     const message = `garbage collection deleted nothing because pin ${dag.root.cid} is unreadable`
     await expect(gc(peer)).rejects.toThrow(message)
-    await peer.reaches(dag, 'pin_error')
+    await peer.waitForStatus(dag, 'pin_error')
     // The failed pin still protects its blocks after a restart, including from automatic garbage collection.
     await peer.start()
     await expect(evictUnpinned(peer.connector, {})).rejects.toThrow(message)
-    expect(await peer.lacking(dag.blocks)).toEqual([dag.root.cid.toString()])
+    expect(await peer.damagedBlocks(dag.blocks)).toEqual([dag.root.cid.toString()])
 
     peer.pinset.delete(dag.root.cid)
     await peer.connector.unpin(dag.root.cid)
     await gc(peer)
-    expect(await peer.lacking(dag.blocks)).toHaveLength(101)
+    expect(await peer.damagedBlocks(dag.blocks)).toHaveLength(101)
   })
 
   it.each(damageKinds)('continues if another peer has the unreadable block: %s', async (kind) => {
@@ -58,13 +58,13 @@ describe('garbage collection', () => {
     const dag = await parentOf(inner)
     await peer.add(dag)
     await putAll(peer.connector, [await rawBlock('garbage')])
-    peer.othersHave([inner.root])
+    peer.setRemoteBlocks([inner.root])
     await peer.damage(inner.root, kind)
     expect(await gc(peer)).toBe(1)
     await vi.waitFor(async () => {
-      expect(await peer.lacking(dag.blocks)).toEqual([])
+      expect(await peer.damagedBlocks(dag.blocks)).toEqual([])
     })
-    await peer.reaches(dag, 'pinned')
+    await peer.waitForStatus(dag, 'pinned')
   })
 
   it('frees space in a full store even if there is no space to store the refetched root block', async () => {
@@ -73,13 +73,13 @@ describe('garbage collection', () => {
     await peer.add(dag)
     await peer.damage(dag.root, 'flipped bit')
     await peer.connector.blockGetLocal(dag.root.cid)
-    await peer.reaches(dag, 'pin_error')
+    await peer.waitForStatus(dag, 'pin_error')
     const free = 2000 - Number((await peer.connector.repoStat()).repoSize)
     await putAll(peer.connector, [await rawBlock('x'.repeat(free))])
-    peer.othersHave([dag.root])
+    peer.setRemoteBlocks([dag.root])
     await peer.start()
-    await peer.reaches(dag, 'pinned')
-    expect(await peer.lacking(dag.blocks)).toEqual([])
+    await peer.waitForStatus(dag, 'pinned')
+    expect(await peer.damagedBlocks(dag.blocks)).toEqual([])
   })
 
   it('fails if a pinned block cannot be decoded', async () => {
@@ -88,7 +88,7 @@ describe('garbage collection', () => {
     await putAll(peer.connector, [root, other])
     await peer.store.batch([{ type: 'put', key: `pin/${root.cid}`, value: utf8('-1') }])
     await expect(gc(peer)).rejects.toThrow(`pin ${root.cid} is unreadable: block ${root.cid} does not parse`)
-    expect(await peer.lacking([root, other])).toEqual([])
+    expect(await peer.damagedBlocks([root, other])).toEqual([])
   })
 
   it('succeeds if the only missing blocks are raw leaves or direct pins', async () => {
@@ -127,25 +127,25 @@ describe('a corrupt block', () => {
     const { peer, shared, dags, unrelated } = await sharing()
     await peer.damage(shared, 'flipped bit')
     await find(peer, shared.cid)
-    for (const dag of dags) await peer.reaches(dag, 'pin_error')
-    await peer.reaches(unrelated, 'pinned')
+    for (const dag of dags) await peer.waitForStatus(dag, 'pin_error')
+    await peer.waitForStatus(unrelated, 'pinned')
     expect(await gc(peer)).toBe(0)
 
-    peer.othersHave([shared])
+    peer.setRemoteBlocks([shared])
     await peer.start()
-    for (const dag of dags) await peer.reaches(dag, 'pinned')
-    expect(await peer.lacking([shared])).toEqual([])
+    for (const dag of dags) await peer.waitForStatus(dag, 'pinned')
+    expect(await peer.damagedBlocks([shared])).toEqual([])
   })
 
   it.each(['flipped bit', 'I/O error'] as const)(
     'causes a pin_error event and is refetched automatically: %s',
     async (kind) => {
       const { peer, shared } = await sharing()
-      peer.othersHave([shared])
+      peer.setRemoteBlocks([shared])
       await peer.damage(shared, kind)
       expect(await peer.connector.blockGetLocal(shared.cid)).toBeUndefined()
       await vi.waitFor(async () => {
-        expect(await peer.lacking([shared])).toEqual([])
+        expect(await peer.damagedBlocks([shared])).toEqual([])
       })
       expect(peer.events).toContainEqual(expect.stringContaining(`pin_error block ${shared.cid} was not found`))
     }
@@ -162,7 +162,7 @@ describe('a corrupt block', () => {
     listing.mockRestore()
     expect(peer.events).toEqual([])
     await peer.start()
-    for (const dag of dags) await peer.reaches(dag, 'pin_error')
+    for (const dag of dags) await peer.waitForStatus(dag, 'pin_error')
   })
 
   it('sets pin_error on a pin that was in progress and had already read the block', async () => {
@@ -182,7 +182,7 @@ describe('a corrupt block', () => {
       await batch(operations)
     })
     await peer.connector.pin(peer.allocate(dag))
-    await peer.reaches(dag, 'pin_error')
+    await peer.waitForStatus(dag, 'pin_error')
   })
 
   it('is replaced when the same content is added again', async () => {
@@ -190,7 +190,7 @@ describe('a corrupt block', () => {
     await peer.start()
     await peer.damage(shared, 'flipped bit')
     await putAll(peer.connector, [shared])
-    expect(await peer.lacking([shared])).toEqual([])
+    expect(await peer.damagedBlocks([shared])).toEqual([])
   })
 
   it('is no longer requested from other peers once the same content is added again', async () => {
@@ -207,7 +207,7 @@ describe('a corrupt block', () => {
     await peer.connector.blockGetLocal(dag.root.cid)
     await fetching.promise
     await putAll(peer.connector, dag.blocks)
-    await peer.reaches(dag, 'pinned')
+    await peer.waitForStatus(dag, 'pinned')
   })
 
   it('is also replaced in the key-value store that holds small blocks', async () => {
@@ -226,23 +226,23 @@ describe('an unsupported codec', () => {
   it('causes a pin_error that names the codec, keeps the blocks, and does not block garbage collection', async () => {
     const peer = await open()
     const dag = await parentOf(single(await blockOf(0x90, utf8('header'))), await sampleDag('beside'))
-    peer.othersHave(dag.blocks)
+    peer.setRemoteBlocks(dag.blocks)
     peer.tracker.track(peer.allocate(dag))
-    await peer.reaches(dag, 'pin_error')
+    await peer.waitForStatus(dag, 'pin_error')
     expect((await peer.tracker.status(dag.root.cid)).error).toContain('unsupported codec eth-block (0x90)')
-    peer.othersHave([])
+    peer.setRemoteBlocks([])
     await putAll(peer.connector, [await rawBlock('garbage')])
     await peer.start()
-    await peer.reaches(dag, 'pin_error')
+    await peer.waitForStatus(dag, 'pin_error')
     expect(await gc(peer)).toBe(1)
-    expect(await peer.lacking(dag.blocks)).toEqual([])
+    expect(await peer.damagedBlocks(dag.blocks)).toEqual([])
   })
 
   it('can be pinned directly', async () => {
     const peer = await open()
     const dag = single(await blockOf(0x90, utf8('header')))
     await peer.add(dag, 0)
-    await peer.reaches(dag, 'pinned')
+    await peer.waitForStatus(dag, 'pinned')
   })
 })
 
@@ -271,19 +271,21 @@ describe('pins written by versions 0.1.0 and 0.2.0', () => {
     const peer = await legacyPeer(stored)
     await peer.start()
     await expect(gc(peer)).rejects.toThrow('is unreadable')
-    for (const dag of [git, signed, unknown]) await peer.reaches(dag, 'pin_error')
-    await peer.reaches(whole, 'pinned')
-    expect(await peer.lacking(stored.flatMap(({ blocks }) => blocks))).toEqual([])
+    for (const dag of [git, signed, unknown]) await peer.waitForStatus(dag, 'pin_error')
+    await peer.waitForStatus(whole, 'pinned')
+    expect(await peer.damagedBlocks(stored.flatMap(({ blocks }) => blocks))).toEqual([])
 
-    peer.othersHave([...git.blocks, ...payload.blocks])
+    peer.setRemoteBlocks([...git.blocks, ...payload.blocks])
     await peer.start()
-    for (const dag of [git, signed]) await peer.reaches(dag, 'pinned')
+    for (const dag of [git, signed]) await peer.waitForStatus(dag, 'pinned')
     expect(await gc(peer)).toBe(0)
-    expect(await peer.lacking([...git.blocks, ...payload.blocks, unknown.root])).toEqual([])
+    expect(await peer.damagedBlocks([...git.blocks, ...payload.blocks, unknown.root])).toEqual([])
   })
 
   it('are each checked for completeness only once, even if the check is interrupted', async () => {
-    const dags = await Promise.all(Array.from({ length: 40 }, async (_, index) => await parentOf(await leaf(`${index}`))))
+    const dags = await Promise.all(
+      Array.from({ length: 40 }, async (_, index) => await parentOf(await leaf(`${index}`)))
+    )
     const peer = await legacyPeer(dags)
     const reads = vi.spyOn(FileBlocks.prototype, 'get')
     onTestFinished(() => {
@@ -347,22 +349,22 @@ it('never deletes an intact pinned block or returns corrupt data, for any order 
         } else if (event[0] === 'read') {
           expectBytes(await peer.connector.blockGetLocal(event[1].cid), event[1])
           expectBytes(await peer.connector.blockGet(event[1].cid).catch(() => undefined), event[1])
-        } else if (event[0] === 'others have') peer.othersHave(event[1])
+        } else if (event[0] === 'others have') peer.setRemoteBlocks(event[1])
         else if (event[0] === 'restart') await peer.start()
         else if (event[0] === 'gc') {
           await gc(peer).catch((error: unknown) => {
             expect(error).toMatchObject({ name: 'UnreadablePinError' })
           })
         } else await peer.verify(event[0] === 'repair')
-        const missing = await peer.lacking(blocks)
+        const missing = await peer.damagedBlocks(blocks)
         expect(missing.filter((cid) => !damaged.includes(cid)), `deleted by ${event[0]}`).toEqual([])
         damaged = missing
       }
       // Give the other peers only the damaged blocks, which must be enough to repair all pins.
-      peer.othersHave(blocks.filter(({ cid }) => damaged.includes(cid.toString())))
+      peer.setRemoteBlocks(blocks.filter(({ cid }) => damaged.includes(cid.toString())))
       await vi.waitFor(async () => {
         await peer.verify(true)
-        expect(await peer.lacking(blocks)).toEqual([])
+        expect(await peer.damagedBlocks(blocks)).toEqual([])
         for (const { root } of dags) expect((await peer.tracker.status(root.cid)).status).toBe('pinned')
       }, { interval: 2, timeout: 10_000 })
     } finally {

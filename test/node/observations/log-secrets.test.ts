@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { endpoints } from '../../../src/api/api.ts'
 import type { PeerProcess } from '../../processes.ts'
 import { createPeerProcess, freePort, run } from '../../processes.ts'
-import { ask } from '../http/ask.ts'
+import { sendRequest } from '../http/send-request.ts'
 
 /** Returns the listen address from the peer's log. */
 function addressOf (peer: PeerProcess | undefined): string {
@@ -51,7 +51,7 @@ test('never exposes secrets in logs or responses, for any endpoint and credentia
   const target = { host: '127.0.0.1', port: Number(new URL(one.base).port) }
   const basic = `Basic ${btoa(`ana:${password}`)}`
   const { token } = JSON.parse(
-    (await ask(target, false, { method: 'POST', path: '/token', headers: { authorization: basic } })).text
+    (await sendRequest(target, false, { method: 'POST', path: '/token', headers: { authorization: basic } })).text
   ) as { token: string }
 
   let responses = ''
@@ -68,7 +68,7 @@ test('never exposes secrets in logs or responses, for any endpoint and credentia
     for (const [method, pattern] of endpoints) {
       if (['/events', '/invite', '/token'].includes(pattern)) continue
       const path = pattern.replaceAll(/:(?:path|namespace)\{[^}]*\}/g, 'ipfs').replaceAll(/:\w+/g, 'nonsense')
-      responses += (await ask(target, false, {
+      responses += (await sendRequest(target, false, {
         method,
         path,
         headers: { authorization },
@@ -76,7 +76,7 @@ test('never exposes secrets in logs or responses, for any endpoint and credentia
       })).text
     }
     for (const method of ['GET', 'POST']) {
-      responses += (await ask({ host: '127.0.0.1', port: pinsvc }, false, {
+      responses += (await sendRequest({ host: '127.0.0.1', port: pinsvc }, false, {
         method,
         path: '/pins',
         headers: { authorization },

@@ -9,5 +9,7 @@ it.each(plantedBugs)('the simulator detects the injected bug: $name', { timeout:
 })
 
 it('docs/raft-simulator.html is built from the current Raft core', async () => {
-  expect(await readFile(pagePath, 'utf8') === await buildPage(), 'run `npm run raft:page` to rebuild the page').toBe(true)
+  expect(await readFile(pagePath, 'utf8') === await buildPage(), 'run `npm run raft:page` to rebuild the page').toBe(
+    true
+  )
 })

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { runService } from '../../../node/commands/service/program.ts'
 import { runStart } from '../../../node/commands/service/start.ts'
-import { runInside } from '../commands/run-inside.ts'
+import { runInProcess } from '../commands/run-in-process.ts'
 
 const root = join(import.meta.dirname, '../../..')
 const read = async (path: string): Promise<string> => await readFile(join(root, path), 'utf8')
@@ -23,7 +23,7 @@ test('every documented example that exposes an API to the network sets credentia
   expect(opening.length).toBeGreaterThan(2)
   expect(opening.filter((text) => !/basic_?auth_?credentials/i.test(text))).toEqual([])
   for (const program of [runStart, runService]) {
-    expect((await runInside(program, ['invite', '--help'])).stdout).toMatch(
+    expect((await runInProcess(program, ['invite', '--help'])).stdout).toMatch(
       /basic_auth_credentials[^]*http_listen_multiaddress/
     )
   }

@@ -11,7 +11,7 @@ const [frameTime, pinInterval] = [50, 400]
 const [quickDisk, slowDisk] = [3, 3000]
 
 const world = new World(Math.random, { ...defaultRaftSettings, trailingLogs: 40 })
-world.weather = { ...calm, latency: 40 }
+world.conditions = { ...calm, latency: 40 }
 const cluster = new SimulatedCluster(world, 5)
 const partitioned = new Set<string>()
 cluster.partition(partitioned)
@@ -24,7 +24,11 @@ const add = (parent: HTMLElement, tag: string, className = '', textContent = '')
 
 /** Returns a member's fault toggles, each as a label, a getter and a setter. */
 const faultsOf = (member: Member): ReadonlyArray<readonly [string, () => boolean, (on: boolean) => unknown]> => [
-  ['Partition', () => partitioned.has(member.id), (on) => on ? partitioned.add(member.id) : partitioned.delete(member.id)],
+  [
+    'Partition',
+    () => partitioned.has(member.id),
+    (on) => on ? partitioned.add(member.id) : partitioned.delete(member.id)
+  ],
   ['Crash', () => !member.isUp, (on) => on ? member.crash() : member.start()],
   ['Slow disk', () => member.diskTime === slowDisk, (on) => member.diskTime = on ? slowDisk : quickDisk],
   ['Clock jump', () => member.clockOffset !== 0, (on) => member.clockOffset = on ? 3_600_000 : 0]

@@ -105,7 +105,7 @@ export class Member implements Machine {
       if (request.kind === 'vote') world.safety.voted(this.id, request.term, this.id)
       world.call({ from: this.id, to, request, pins }, (response) => {
         if (this.raft !== raft) return
-        raft.answered(output.call, response)
+        raft.onResponse(output.call, response)
         this.#settle(raft)
       })
     } else if (output.kind === 'write') {

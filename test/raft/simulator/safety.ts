@@ -93,7 +93,11 @@ export class Safety {
    */
   keeps (member: string, { index, term }: Position): void {
     const isSame = index === 0 || this.#committed[index - 1]?.entry.term === term
-    this.#check('state machine safety', isSame, () => `${member} has a different or missing committed entry at index ${index}`)
+    this.#check(
+      'state machine safety',
+      isSame,
+      () => `${member} has a different or missing committed entry at index ${index}`
+    )
   }
 
   /** Checks a member's applied pins. `surplus` holds pins that a Go peer may have kept when it merged a snapshot. */
@@ -104,7 +108,11 @@ export class Safety {
   }
 
   read (member: string, index: number, commitBefore: number): void {
-    this.#check('fresh reads', index >= commitBefore, () => `${member} read at index ${index} after index ${commitBefore} was committed`)
+    this.#check(
+      'fresh reads',
+      index >= commitBefore,
+      () => `${member} read at index ${index} after index ${commitBefore} was committed`
+    )
   }
 
   #check (property: Property, holds: boolean, what: () => string): void {

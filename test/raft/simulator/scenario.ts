@@ -86,7 +86,7 @@ class Scenario {
       },
       () => {
         const share = (): number => this.#pick([0, 0.02, 0.2])
-        world.weather = { latency: this.#pick([2, 30, 150]), lost: share(), doubled: share(), late: share() }
+        world.conditions = { latency: this.#pick([2, 30, 150]), lost: share(), doubled: share(), late: share() }
       },
       () => this.#pick(cluster.members).diskTime = this.#pick([3, 50, 800]),
       () => this.#pick(cluster.members).clockOffset += this.#pick([-3_600_000, -700, 700, 3_600_000]),
@@ -141,7 +141,7 @@ class Scenario {
   }
 
   #heal (): void {
-    this.#world.weather = calm
+    this.#world.conditions = calm
     this.#world.onMoment = () => {}
     this.#cluster.partition(new Set())
     for (const member of this.#cluster.members) Object.assign(member, { diskTime: 3, clockRate: 1 })

@@ -23,7 +23,7 @@ export interface Machine {
   receive: (packet: Packet, reply: Reply) => void
 }
 
-export interface Weather {
+export interface NetworkConditions {
   /** Usual maximum latency in ms. Each message gets its own random delay, so messages can be reordered. */
   readonly latency: number
   /** Fractions of messages that are lost, duplicated and delayed. */
@@ -32,7 +32,7 @@ export interface Weather {
   readonly late: number
 }
 
-export const calm: Weather = { latency: 5, lost: 0, doubled: 0, late: 0 }
+export const calm: NetworkConditions = { latency: 5, lost: 0, doubled: 0, late: 0 }
 
 /** Milliseconds after which a call without a response fails. */
 const networkTimeout = 400
@@ -44,7 +44,7 @@ export class World {
   readonly machines = new Map<string, Machine>()
   readonly random: () => number
   readonly settings: RaftSettings
-  weather = calm
+  conditions = calm
   /** Number of snapshots delivered. */
   snapshots = 0
   /** Returns whether messages can travel from one member to another. */
@@ -83,7 +83,7 @@ export class World {
   }
 
   #carry (from: string, to: string, arrive: () => void): void {
-    const { random, weather: { latency, lost, doubled, late } } = this
+    const { random, conditions: { latency, lost, doubled, late } } = this
     if (!this.isLinked(from, to) || random() < lost) return
     for (let copies = random() < doubled ? 2 : 1; copies > 0; copies--) {
       this.time.after(random() * (random() < late ? longestDelay : latency), arrive)

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import type { DeltaBlock } from '../../../src/crdt/block.ts'
 import { difference, summarize } from '../../../src/replica/bulk/summary.ts'
-import { placeId, placePriority } from '../../../src/replica/store/block-order.ts'
+import { sortKeyId, sortKeyPriority } from '../../../src/replica/store/block-order.ts'
 import { MemoryStore } from '../../../src/store/memory.ts'
 import { collect } from '../../contract/values.ts'
 import { below, chain, honestHistory, shuffled } from '../../crdt/random-dag.ts'
@@ -9,7 +9,7 @@ import { seededRandom } from '../../doubles/random.ts'
 import { openReplica, type PinReplica } from '../pin-replica.ts'
 
 const orderOf = async (replica: PinReplica): Promise<string[]> =>
-  (await collect(replica.order())).flat().map((place) => `${placePriority(place)} ${placeId(place)}`)
+  (await collect(replica.order())).flat().map((place) => `${sortKeyPriority(place)} ${sortKeyId(place)}`)
 const expected = (blocks: readonly DeltaBlock[]): string[] =>
   blocks.toSorted((one, other) =>
     one.delta.priority - other.delta.priority || (one.cid.multihash.digest < other.cid.multihash.digest ? -1 : 0)
@@ -30,7 +30,7 @@ describe('the block order index', () => {
       expect(priorities).toEqual(priorities.toSorted((one, other) => one - other))
       const places = (await collect(replica.order())).flat()
       expect((await replica.blocksAt(places)).map((bytes) => bytes?.length)).toEqual(
-        places.map((place) => blocks.find(({ id }) => id === placeId(place))?.bytes.length)
+        places.map((place) => blocks.find(({ id }) => id === sortKeyId(place))?.bytes.length)
       )
     }
   )

@@ -19,7 +19,11 @@ it('the Bloom filter has no false negatives and few false positives', async () =
   ).flat()
   const [existing, later, absent] = [names.slice(0, 2000), names.slice(2000, 4000), names.slice(4000)]
   await store.batch(
-    existing.filter((key) => key.startsWith(layout.records)).map((key) => ({ type: 'put', key, value: Uint8Array.of(1) }))
+    existing.filter((key) => key.startsWith(layout.records)).map((key) => ({
+      type: 'put',
+      key,
+      value: Uint8Array.of(1)
+    }))
   )
   const filter = await BloomFilter.of(store, layout, 2000, 2000)
   for (const key of [...existing.filter((name) => name.startsWith(layout.blocks)), ...later]) filter.add(key)

@@ -23,13 +23,13 @@ describe('fetching announced heads', () => {
   it('fetches all ancestors of an announced head, and adopts that head', async () => {
     const peer = await openLonePeer()
     const blocks = chain(10)
-    peer.has(...blocks)
-    peer.hear([last(blocks)])
+    peer.provide(...blocks)
+    peer.receiveHeads([last(blocks)])
     await synced(peer, 10)
     expect(peer.consensus.stats()).toMatchObject({ height: 10, dirty: false, merged: 10, missing: 0 })
     expect(peer.consensus.stats().heads.map(({ cid }) => cid.toString())).toEqual([last(blocks).toString()])
     expect(new Set(peer.fetched).size).toBe(peer.fetched.length)
-    peer.hear([last(blocks), blocks[0].cid])
+    peer.receiveHeads([last(blocks), blocks[0].cid])
     await settle()
     expect(peer.fetched.length).toBe(10)
   })
@@ -37,9 +37,9 @@ describe('fetching announced heads', () => {
   it('does not let an unavailable head delay another one', async () => {
     const peer = await openLonePeer()
     const [first] = chain(1)
-    peer.has(first)
-    peer.hear([bogus(1), bogus(2)])
-    peer.hear([first.cid])
+    peer.provide(first)
+    peer.receiveHeads([bogus(1), bogus(2)])
+    peer.receiveHeads([first.cid])
     await vi.waitFor(() => {
       expect(peer.consensus.log.pinset.count()).toBe(1)
     })
@@ -49,7 +49,7 @@ describe('fetching announced heads', () => {
     expect(peer.fetched.filter((cid) => cid === bogus(1).toString())).toHaveLength(3)
     await peer.clock.advance(7_200_000)
     expect(peer.fetched.length).toBe(7) // not retried until it is announced again
-    peer.hear([bogus(1)])
+    peer.receiveHeads([bogus(1)])
     await settle()
     expect(peer.fetched.length).toBe(8)
   })
@@ -57,14 +57,14 @@ describe('fetching announced heads', () => {
   it('retries a fetch on time even if the clock is set back', async () => {
     const peer = await openLonePeer()
     const [first, second] = chain(2)
-    peer.has(second as DeltaBlock)
-    peer.hear([(second as DeltaBlock).cid])
+    peer.provide(second as DeltaBlock)
+    peer.receiveHeads([(second as DeltaBlock).cid])
     await vi.waitFor(() => {
       expect(peer.fetched).toContain(first.cid.toString())
     })
     const { now } = peer.clock
     peer.clock.now = () => now() - 3_600_000
-    peer.has(first)
+    peer.provide(first)
     await peer.clock.advance(12_000)
     expect(peer.consensus.stats()).toMatchObject({ merged: 2, missing: 0 })
   })
@@ -72,11 +72,11 @@ describe('fetching announced heads', () => {
   it('keeps fetch capacity for other peers when one announces many nonexistent heads', async () => {
     const peer = await openLonePeer()
     const blocks = chain(3)
-    peer.has(...blocks)
+    peer.provide(...blocks)
     for (let message = 0; message < 20; message++) {
-      peer.hear(Array.from({ length: 100 }, (_, index) => bogus(message * 100 + index)), testPeer(66))
+      peer.receiveHeads(Array.from({ length: 100 }, (_, index) => bogus(message * 100 + index)), testPeer(66))
     }
-    peer.hear([last(blocks)], testPeer(2))
+    peer.receiveHeads([last(blocks)], testPeer(2))
     await vi.waitFor(() => {
       expect(peer.consensus.log.pinset.count()).toBe(3)
     })
@@ -87,8 +87,8 @@ describe('fetching announced heads', () => {
   it('keeps up with the newest head of a peer that announces faster than blocks arrive', async () => {
     const peer = await openLonePeer()
     const blocks = chain(2500)
-    peer.has(...blocks)
-    for (const { cid } of blocks) peer.hear([cid])
+    peer.provide(...blocks)
+    for (const { cid } of blocks) peer.receiveHeads([cid])
     await vi.waitFor(() => {
       expect(peer.consensus.log.pinset.count()).toBe(2500)
     }, { timeout: 20_000 })
@@ -98,12 +98,12 @@ describe('fetching announced heads', () => {
   it('merges the newest blocks first when many are missing, with bounded memory', async () => {
     const peer = await openLonePeer({ fetching: { maxWaitingBlocks: 50 } })
     const blocks = chain(1200)
-    peer.has(...blocks)
-    peer.hear([last(blocks)])
+    peer.provide(...blocks)
+    peer.receiveHeads([last(blocks)])
     await synced(peer, 1200)
     expect(peer.consensus.stats()).toMatchObject({ height: 1200, merged: 1200, dirty: false })
     expect(peer.consensus.stats().heads).toHaveLength(1)
-    expect(peer.told[0]).toBe('pinned n1200') // the head is merged first, so that local writes build on it
+    expect(peer.hookCalls[0]).toBe('pinned n1200') // the head is merged first, so that local writes build on it
   })
 
   it('fetches wide histories in parallel, up to the concurrency limit', async () => {
@@ -119,8 +119,8 @@ describe('fetching announced heads', () => {
         }, [first.cid])
     )
     const head = encodeBlock({ elements: [], tombstones: [], priority: 3 }, wide.map(({ cid }) => cid))
-    peer.has(first, head, ...wide)
-    peer.hear([head.cid])
+    peer.provide(first, head, ...wide)
+    peer.receiveHeads([head.cid])
     await synced(peer, 301)
     expect(peer.fetching.most).toBe(50)
     expect(peer.consensus.stats().heads.map(({ cid }) => cid.toString())).toEqual([head.cid.toString()])
@@ -130,8 +130,8 @@ describe('fetching announced heads', () => {
     const peer = await openLonePeer()
     await peer.consensus.log.put(testPin(500))
     const blocks = chain(5)
-    peer.has(...blocks.filter((_, index) => index !== 2))
-    peer.hear([last(blocks)])
+    peer.provide(...blocks.filter((_, index) => index !== 2))
+    peer.receiveHeads([last(blocks)])
     await vi.waitFor(() => {
       expect(peer.fetched).toContain(blocks[2]?.cid.toString())
     })
@@ -142,7 +142,7 @@ describe('fetching announced heads', () => {
     })
     expect(peer.consensus.stats()).toMatchObject({ dirty: true, missing: 1 })
     await peer.clock.advance(60_000)
-    peer.has(...blocks)
+    peer.provide(...blocks)
     await peer.clock.advance(600_000)
     await synced(peer, 6)
     expect(peer.consensus.stats()).toMatchObject({ dirty: false, missing: 0 })
@@ -153,8 +153,8 @@ describe('fetching announced heads', () => {
     const store = new MemoryStore()
     const peer = await openLonePeer({ store })
     const blocks = chain(40)
-    peer.has(...blocks.slice(20))
-    peer.hear([last(blocks)])
+    peer.provide(...blocks.slice(20))
+    peer.receiveHeads([last(blocks)])
     await vi.waitFor(() => {
       expect(peer.fetched).toContain(blocks[19]?.cid.toString())
     })
@@ -165,7 +165,7 @@ describe('fetching announced heads', () => {
     await peer.consensus.stop()
     const again = await openLonePeer({ store })
     expect(again.consensus.stats()).toMatchObject({ dirty: true, missing: 1, merged: 20 })
-    again.has(...blocks)
+    again.provide(...blocks)
     await again.clock.advance(600_000)
     await synced(again, 40)
     expect(again.fetched.length).toBeLessThanOrEqual(21)
@@ -176,8 +176,8 @@ describe('fetching announced heads', () => {
     const bytes = dagPb.encode({ Data: Uint8Array.of(0xff, 0xff), Links: [] })
     const cid = CID.createV1(dagPb.code, createDigest(0x12, sha256(bytes)))
     peer.network.set(cid.toString(), bytes)
-    expect(peer.hearBytes(Uint8Array.of(1, 2, 3))).toBe(false)
-    peer.hear([cid, testCid(1)])
+    expect(peer.receiveBytes(Uint8Array.of(1, 2, 3))).toBe(false)
+    peer.receiveHeads([cid, testCid(1)])
     await vi.waitFor(() => {
       expect(peer.fetched).toContain(cid.toString())
     })
@@ -190,9 +190,9 @@ describe('fetching announced heads', () => {
     const peer = await openLonePeer({ trustedPeers: [testPeer(2)] })
     const [one] = chain(1)
     const [two] = chain(1, 2)
-    peer.has(one, two)
-    expect(peer.hear([one.cid], testPeer(3))).toBe(false)
-    expect(peer.hear([two.cid], testPeer(2))).toBe(true)
+    peer.provide(one, two)
+    expect(peer.receiveHeads([one.cid], testPeer(3))).toBe(false)
+    expect(peer.receiveHeads([two.cid], testPeer(2))).toBe(true)
     await synced(peer, 1)
     expect(await namesOf(peer.consensus)).toEqual(['n2'])
     peer.consensus.trust.trust(testPeer(3))
@@ -202,8 +202,8 @@ describe('fetching announced heads', () => {
   it("builds a new peer's local writes on an announced head before the head's ancestors have arrived", async () => {
     const peer = await openLonePeer()
     const blocks = chain(5)
-    peer.has(...blocks.slice(4))
-    peer.hear([last(blocks)])
+    peer.provide(...blocks.slice(4))
+    peer.receiveHeads([last(blocks)])
     await vi.waitFor(() => {
       expect(peer.consensus.stats().height).toBe(5)
     })
@@ -216,8 +216,8 @@ describe('fetching announced heads', () => {
     const store = new MemoryStore()
     const peer = await openLonePeer({ store, repairInterval: 1000 })
     const blocks = chain(6)
-    peer.has(...blocks)
-    peer.hear([last(blocks)])
+    peer.provide(...blocks)
+    peer.receiveHeads([last(blocks)])
     await synced(peer, 6)
     const lost = blocks[1] as DeltaBlock
     await store.batch([{ type: 'del', key: `/c/b${lost.id}` }])
@@ -249,7 +249,7 @@ describe('broadcasting heads', () => {
     await peer.clock.advance(1001)
     expect(peer.sent).toEqual([[head], [head]])
     random = 0.5
-    peer.hear([CID.parse(head ?? '')])
+    peer.receiveHeads([CID.parse(head ?? '')])
     await peer.clock.advance(78_001) // no rebroadcast, because the head was announced during this interval
     expect(peer.sent).toHaveLength(2)
     await peer.clock.advance(60_001)
@@ -263,8 +263,8 @@ describe('broadcasting heads', () => {
     expect(peer.sent).toEqual([])
     const [one] = chain(1)
     const [two] = chain(1, 2)
-    peer.has(one, two)
-    peer.hear([one.cid, two.cid])
+    peer.provide(one, two)
+    peer.receiveHeads([one.cid, two.cid])
     await synced(peer, 2)
     await peer.consensus.stop()
     const again = await openLonePeer({ store, rebroadcastInterval: 1000 })
@@ -324,9 +324,9 @@ describe('broadcasting heads', () => {
   it('announces heads again for a peer that connects just before an announcement and may miss it', async () => {
     const peer = await openLonePeer({ rebroadcastInterval: 3_600_000 })
     await peer.consensus.log.put(testPin(1))
-    peer.meet()
+    peer.connectPeer()
     await peer.clock.advance(900)
-    peer.meet()
+    peer.connectPeer()
     await peer.clock.advance(900)
     expect(peer.sent).toHaveLength(2)
     await peer.clock.advance(5000)
@@ -345,24 +345,24 @@ describe('broadcasting heads', () => {
     await peer.clock.advance(0)
     await pinning
     time = 3_000
-    peer.meet()
+    peer.connectPeer()
     await peer.clock.advance(1500)
-    peer.meet()
+    peer.connectPeer()
     await peer.clock.advance(20_000)
     expect(peer.sent).toHaveLength(3)
   })
 
   it('announces all heads once for several new connections, and not after stop', async () => {
     const peer = await openLonePeer({ rebroadcastInterval: 3_600_000 })
-    peer.meet()
+    peer.connectPeer()
     await peer.clock.advance(2000)
     expect(peer.sent).toEqual([])
     await peer.consensus.log.put(testPin(1))
     const [head] = peer.sent[0] ?? []
-    for (let i = 0; i < 5; i++) peer.meet()
+    for (let i = 0; i < 5; i++) peer.connectPeer()
     await peer.clock.advance(2000)
     expect(peer.sent).toEqual([[head], [head]])
-    peer.meet()
+    peer.connectPeer()
     await peer.consensus.stop()
     await peer.clock.advance(2000)
     expect(peer.sent).toHaveLength(2)

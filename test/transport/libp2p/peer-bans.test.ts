@@ -76,7 +76,7 @@ it('a token bucket never grants more than its burst size plus its rate', () => {
   const steps = fc.array(fc.tuple(fc.nat(500), fc.integer({ min: 1, max: 20 })), { minLength: 1, maxLength: 100 })
   fc.assert(fc.property(steps, (list) => {
     let now = 0
-    const bucket = new TokenBucket({ perSecond: 10, atOnce: 20 }, () => now)
+    const bucket = new TokenBucket({ perSecond: 10, burst: 20 }, () => now)
     let given = 0
     for (const [wait, amount] of list) {
       now += wait

@@ -3,12 +3,12 @@ import { openIdbStore } from '../../../web/store/idb-store.ts'
 import { holdOpen, nextVersion } from './next.ts'
 
 /** `at` is the point at which the migration hangs: the version change, or the index of a batch of entries. */
-export interface CutOff {
+export interface Interruption {
   readonly name: string
   readonly at: 'change' | number
 }
 
-self.addEventListener('message', ({ data }: MessageEvent<CutOff>) => {
+self.addEventListener('message', ({ data }: MessageEvent<Interruption>) => {
   const { name, at } = data
   const { change, ...rest } = nextVersion(async (before, store) => {
     if (before !== at) return

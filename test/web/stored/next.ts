@@ -6,7 +6,7 @@ const objectStore = 'entries'
 /** Number of entries per migration batch. It is low so that even a small store needs many batches. */
 const size = 3
 
-export const inFront = 2
+export const prefixByte = 2
 /** The key written by the version change transaction. */
 export const formatKey = 'format'
 
@@ -32,7 +32,7 @@ export const nextVersion = (
       for (const [index, key] of keys.entries()) {
         const value = values[index]
         // Skips the database's metadata, which is in the same object store.
-        if (value instanceof Uint8Array) store.put(new Uint8Array([inFront, ...value]), key)
+        if (value instanceof Uint8Array) store.put(new Uint8Array([prefixByte, ...value]), key)
       }
       await onBatch(batches++, store)
       return keys.length < size ? undefined : keys.at(-1)

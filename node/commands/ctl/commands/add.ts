@@ -130,6 +130,8 @@ A path can be a file, a directory (with -r), an HTTP(S) URL, or \`-\` for stdin.
         given.waitTimeout
       )
     }
-    if (modified.length > 0) throw new Error(`the added content may be inconsistent: ${listed(modified)} while being read`)
+    if (modified.length > 0) {
+      throw new Error(`the added content may be inconsistent: ${listed(modified)} while being read`)
+    }
   }
 })

@@ -20,7 +20,9 @@ export const cat = command({
   run: async ({ client, args, flags, out, signal }) => {
     for (const target of parseTargets(args)) {
       const node = await nodeOf(await client.content(target, { signal, timeout: timeoutOf(flags) }))
-      if (node.kind !== 'file') throw new UsageError(`error : ${target} is a ${node.kind}, not a file. Use the get command`)
+      if (node.kind !== 'file') {
+        throw new UsageError(`error : ${target} is a ${node.kind}, not a file. Use the get command`)
+      }
       for await (const chunk of node.content) await out.bytes(chunk)
     }
   }

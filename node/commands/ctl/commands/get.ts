@@ -35,7 +35,9 @@ restored. If the file system treats two names as equal, one entry is skipped and
     const wanted = flags.output === '' ? '.' : flags.output
     const path = await isFolder(wanted) ? join(wanted, nameOf(target)) : wanted
     const skipped = await download(client, target, path, { signal, timeout: timeoutOf(flags) })
-    for (const entry of skipped) err(`skipped ${entry.source}: the name ${printable(entry.path)} conflicts with another entry\n`)
+    for (const entry of skipped) {
+      err(`skipped ${entry.source}: the name ${printable(entry.path)} conflicts with another entry\n`)
+    }
     if (skipped.length > 0) {
       throw new Error(
         `entries skipped because of a name conflict: ${skipped.length}. Download each with: get <CID> -o <path>`

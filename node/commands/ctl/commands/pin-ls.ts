@@ -3,7 +3,7 @@ import { command, text } from '../command.ts'
 import { formatPin } from '../format/pin.ts'
 import { parseCid } from '../ids.ts'
 import { printEach } from '../many.ts'
-import { printSelected, refuseSelection, selectionFlags } from '../selection.ts'
+import { printSelected, rejectSelection, selectionFlags } from '../selection.ts'
 
 export const pinLs = command({
   usage: '[CID]…',
@@ -34,7 +34,7 @@ export const pinLs = command({
       )
       return
     }
-    refuseSelection(flags)
+    rejectSelection(flags)
     await printEach(context, cids, async (cid) => await client.allocation(cid, { signal }), formatPin)
   }
 })

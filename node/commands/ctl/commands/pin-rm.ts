@@ -40,7 +40,9 @@ recognized, nothing is unpinned: choose the field with --field.`,
       )
       return
     }
-    if (flags.field.length > 1) throw new UsageError('error : pin rm accepts only one --field. Run it once for each field')
+    if (flags.field.length > 1) {
+      throw new UsageError('error : pin rm accepts only one --field. Run it once for each field')
+    }
     const list = await readList('remove', context)
     const { pins, unexplained } = list
     if (unexplained.length > 0) {

@@ -3,7 +3,7 @@ import { parseStatusFilter } from '../../../../src/pin/status.ts'
 import { command, text, toggle, UsageError } from '../command.ts'
 import { formatStatus } from '../format/pin.ts'
 import { parseCid } from '../ids.ts'
-import { printSelected, refuseSelection, selectionFlags } from '../selection.ts'
+import { printSelected, rejectSelection, selectionFlags } from '../selection.ts'
 
 export const status = command({
   usage: '[CID]…',
@@ -40,7 +40,7 @@ pinning, queued, remote, sharded, unexpectedly_unpinned, unpin_error, unpin_queu
       )
       return
     }
-    refuseSelection(flags)
+    rejectSelection(flags)
     if (cids.length === 1) await out.value(await client.status(only, { local: flags.local, signal }), formatStatus)
     else await out.values(client.statusAll({ local: flags.local, cids, signal }), formatStatus)
   }

@@ -3,7 +3,7 @@ import type { GcPart } from '../../../../src/api/json/repo-gc.ts'
 import type { Json, JsonObject } from '../../../../src/encoding/go/json.ts'
 import { asBigInt, asBoolean, asInteger, asNumber, asObject, asText } from '../../../../src/encoding/go/json.ts'
 import { printable } from '../../../../src/encoding/printable.ts'
-import { troubles } from '../../../../src/monitor/metric.ts'
+import { problemAlertNames } from '../../../../src/monitor/metric.ts'
 import { humanBytes, humanTime } from './humanize.ts'
 
 const expiryOf = (metric: JsonObject): number => Number(asBigInt(metric['expire'], 'expire') / 1_000_000n)
@@ -20,7 +20,7 @@ export const formatMetric = (now: number) => (value: Json): string => {
 export const formatAlert = (now: number) => (value: Json): string => {
   const alert = asObject(value, 'alert')
   const name = asText(alert['name'], 'name')
-  const what = troubles.has(name)
+  const what = problemAlertNames.has(name)
     ? asText(alert['value'], 'value')
     : `${name}. Expired at: ${humanTime(expiryOf(alert), now)}`
   return `${asText(alert['peer'], 'peer')}: ${what}. Triggered at: ${

@@ -157,7 +157,9 @@ async function fetchPage (
           `error : ${url.origin}${url.pathname} did not return a list of pins (${status}${explanation}). Use the Pinning Service API endpoint from the service's documentation`
         )
       }
-      if (status !== 429 && status < 500) throw new UsageError(`error : ${url.host} returned HTTP ${status}${explanation}`)
+      if (status !== 429 && status < 500) {
+        throw new UsageError(`error : ${url.host} returned HTTP ${status}${explanation}`)
+      }
       reason = `${status === 429 ? 'rate limit exceeded' : `returned HTTP ${status}`}${explanation}`
       pause = retryDelay(response.headers, pause, clock.now())
     } catch (error) {
@@ -174,7 +176,9 @@ async function fetchPage (
 function endpointOf (service: string): URL {
   const url = URL.parse(`${service.replace(/\/+$/, '').replace(/\/pins$/, '')}/pins`)
   if (url === null) {
-    throw new UsageError(`error : invalid --service ${JSON.stringify(service)}: expected a URL such as https://host/psa`)
+    throw new UsageError(
+      `error : invalid --service ${JSON.stringify(service)}: expected a URL such as https://host/psa`
+    )
   }
   if (url.username !== '' || url.password !== '') {
     throw new UsageError('error : --service must not contain a user name or password. Use --token')

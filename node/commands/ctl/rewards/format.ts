@@ -38,7 +38,7 @@ export function peerText ({ epochs, audits }: PeerRewardsJson, hasAllAudits: boo
     + (audits.length === 0 ? '' : table(count, shown) || `\n${count}.\n`)
 }
 
-export function standingText ({ self, payer, now, owners, offered, problems }: OverviewJson, peer: string): string {
+export function peerStatusText ({ self, payer, now, owners, offered, problems }: OverviewJson, peer: string): string {
   const own = owners.find((owner) => owner.peer === peer)
   const who = peer === self ? 'This peer' : peer
   const unpaid = peer === payer
@@ -49,7 +49,9 @@ export function standingText ({ self, payer, now, owners, offered, problems }: O
     own === undefined
       ? `${who} ${unpaid}.\n`
       : `${who}: ${own.standing}. Payout address: ${own.operator || own.claimed}\n`,
-    own === undefined || own.claimed === '' ? '' : `To admit it, run on the payer: ipfs-cluster-ctl rewards admit ${peer}\n`,
+    own === undefined || own.claimed === ''
+      ? ''
+      : `To admit it, run on the payer: ipfs-cluster-ctl rewards admit ${peer}\n`,
     `Epoch ${now.epoch + 1} begins at ${timeText(now.ends)}.\n`,
     list('Problems', problems),
     list('Terms', termsText(now.terms, peer === self ? offered : 0, humanBytes)),

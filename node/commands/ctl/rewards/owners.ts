@@ -3,7 +3,7 @@ import { rewardsCalls } from '../../../../src/api/client/rewards-calls.ts'
 import { auditText } from '../../../../src/rewards/views.ts'
 import { command, text, UsageError } from '../command.ts'
 import { parsePeer } from '../ids.ts'
-import { communityText, peerText, standingText } from './format.ts'
+import { communityText, peerStatusText, peerText } from './format.ts'
 
 const peerOf = (given = ''): string => parsePeer(given, 'parsing peer ID')
 
@@ -24,7 +24,7 @@ export const status = command({
     await out.value(
       { ...overview, peer },
       () =>
-        standingText(overview, id) + (peer === null ? '' : peerText(peer, flags.epoch !== ''))
+        peerStatusText(overview, id) + (peer === null ? '' : peerText(peer, flags.epoch !== ''))
         + (hasCommunity ? communityText(overview) : '')
     )
   }
@@ -43,7 +43,8 @@ export const admit = command({
     const admitted = await rewardsCalls(client, { signal }).admit(peerOf(args[0]), flags.payTo)
     await out.value(
       admitted,
-      ({ peer, operator, fromEpoch }) => `${peer} is admitted with payout address ${operator}, starting with epoch ${fromEpoch}.\n`
+      ({ peer, operator, fromEpoch }) =>
+        `${peer} is admitted with payout address ${operator}, starting with epoch ${fromEpoch}.\n`
     )
   }
 })

@@ -253,7 +253,10 @@ function linkSummary (
 export async function invite (context: ServiceContext, flags: InviteFlags): Promise<void> {
   const { role } = flags
   if (role !== 'member' && role !== 'reader') {
-    throw new CommandError('creating the invitation', `invalid --role ${JSON.stringify(role)}: expected member or reader`)
+    throw new CommandError(
+      'creating the invitation',
+      `invalid --role ${JSON.stringify(role)}: expected member or reader`
+    )
   }
   if (flags.url !== undefined && !/^https?:\/\/[^\s]+$/.test(flags.url)) {
     throw new CommandError('creating the invitation', `--url ${JSON.stringify(flags.url)} is not an HTTP(S) URL`)

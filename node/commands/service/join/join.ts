@@ -23,7 +23,7 @@ import { confirm, Input } from '../../prompt.ts'
 import type { ServiceContext } from '../context.ts'
 import { CommandError, doing } from '../context.ts'
 import { takeFreePorts } from '../free-ports.ts'
-import { askSecret } from '../init.ts'
+import { promptSecret } from '../init.ts'
 import { countPins, saveFormerPins, withStore } from './former-pins.ts'
 import type { Invited } from './invitation-text.ts'
 import { readInvitation } from './invitation-text.ts'
@@ -214,7 +214,7 @@ async function replace (
 async function save ({ folder, err, logger }: ServiceContext, document: JsonObject, config: Config): Promise<void> {
   const { cluster: { peerAddresses }, rewards, consensus: { crdt, raft } } = decoded(document)
   await doing('saving configuration', async () => {
-    if (raft !== undefined) await new RaftFolder(folder, raft, logger.forComponent('raft')).setStanding('invited')
+    if (raft !== undefined) await new RaftFolder(folder, raft, logger.forComponent('raft')).setMembership('invited')
     await writeAtomic(folder.config, configText(document), 0o600)
     await writeAtomic(
       peerstoreOf(folder, config),
@@ -275,7 +275,7 @@ export async function join (
   if (!isNew) await whileStopped(context, async () => await ownDocument(context))
   const link = await promptInvitation(context, text)
   const invited = { ...link, ...await doing(joining, () => readOffer(flags, link.payer)) }
-  const secret = invited.secret ?? await askSecret(context)
+  const secret = invited.secret ?? await promptSecret(context)
   if (isNew) await joinAsNewPeer(context, invited, secret, flags)
   else {
     await whileStopped(context, async () => {

@@ -60,7 +60,9 @@ export function changesText (
   pins: number | undefined,
   choice: FormerChoice | undefined
 ): string {
-  const outcome = choice === undefined ? 'their content stays pinned here until you use --keep-pins or --drop-pins' : outcomes[choice]
+  const outcome = choice === undefined
+    ? 'their content stays pinned here until you use --keep-pins or --drop-pins'
+    : outcomes[choice]
   return [
     `Joining ${next.clusterName} replaces:`,
     ...isSame(cluster.secret, next.secret) ? [] : ['  cluster.secret'],

@@ -1,7 +1,7 @@
 /** Streams objects from JSON text, either concatenated (as `state export` writes them) or in arrays. */
 import { DecodeError } from '../../../../src/errors.ts'
-import type { Place } from '../../../../src/input/json-place.ts'
-import { faultIn } from '../../../../src/input/json-place.ts'
+import type { TextPosition } from '../../../../src/input/json-error-position.ts'
+import { locateJsonError } from '../../../../src/input/json-error-position.ts'
 
 const maxLength = 1 << 20
 
@@ -11,15 +11,15 @@ const cidListHint = '. To pin a list of CIDs, start the peer and run: ipfs-clust
 /** The text of an object and its start position. */
 export interface JsonPiece {
   readonly text: string
-  readonly place: Place
+  readonly place: TextPosition
 }
 
 /**
  * Creates the error for an unterminated object. If the object's text contains a syntax error, reports that error
  * instead, because the usual cause is a missing quote.
  */
-function unterminated (text: string, place: Place, reason: string): DecodeError {
-  const fault = faultIn(text, place)
+function unterminated (text: string, place: TextPosition, reason: string): DecodeError {
+  const fault = locateJsonError(text, place)
   return new DecodeError(
     fault.isEnd
       ? `${reason} that begins at line ${place.line} column ${place.column}`
@@ -33,7 +33,7 @@ function unterminated (text: string, place: Place, reason: string): DecodeError 
  */
 export async function* jsonObjects (chunks: AsyncIterable<string>): AsyncGenerator<JsonPiece> {
   let [line, column] = [1, 0]
-  let place: Place = { line, column }
+  let place: TextPosition = { line, column }
   let pending = ''
   let [depth, lists] = [0, 0]
   let inText = false

@@ -24,7 +24,7 @@ export function raftState (
     count,
     clear: async () => {
       await storage.backUp()
-      await storage.setStanding('new')
+      await storage.setMembership('new')
     },
     replace: async (fill) => {
       const former = await count()

@@ -31,7 +31,11 @@ const content = {
   summary: 'Download content from the cluster',
   path: { path: { description: 'a CID, optionally followed by a path', schema: text(undefined, { minLength: 1 }) } },
   parameters: [
-    inQuery('filename', 'the file name, which also determines the content type; scripts are served as plain text', text()),
+    inQuery(
+      'filename',
+      'the file name, which also determines the content type; scripts are served as plain text',
+      text()
+    ),
     inQuery('download', '`true`: serve the file as an attachment; requires `filename`', text()),
     inQuery(
       'format',
@@ -60,7 +64,11 @@ const content = {
         [carType]: {}
       }
     },
-    206: { description: 'the requested range', headers: { ...ofFiles, 'Content-Range': 'the returned byte range' }, content: { '*/*': {} } },
+    206: {
+      description: 'the requested range',
+      headers: { ...ofFiles, 'Content-Range': 'the returned byte range' },
+      content: { '*/*': {} }
+    },
     304: { description: 'the cached copy is current', headers },
     416: {
       description: 'the range is outside the file',

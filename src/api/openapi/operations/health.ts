@@ -1,17 +1,20 @@
 /** OpenAPI operations for health, metrics and events. */
 import { eventTypes } from '../../json/events.ts'
 import type { Operation } from '../operation.ts'
-import { answer, cidInPath, inQuery, listing, nothing, value } from '../operation.ts'
+import { cidInPath, emptyResponse, inQuery, jsonResponse, listing, value } from '../operation.ts'
 import { local } from '../parameters.ts'
 import { boolean, listOf, mapOf, text } from '../schema.ts'
 import { ref } from '../values.ts'
 
 export const healthOperations = {
-  health: { summary: 'Liveness check', isOpen: true, answers: nothing('the peer is running'), failures: {} },
+  health: { summary: 'Liveness check', isOpen: true, answers: emptyResponse('the peer is running'), failures: {} },
   ready: {
     summary: 'Readiness check',
     isOpen: true,
-    answers: { ...value('Readiness', 'the peer is ready'), 503: answer('the peer is not ready; lists the unmet conditions', ref('Readiness')) },
+    answers: {
+      ...value('Readiness', 'the peer is ready'),
+      503: jsonResponse('the peer is not ready; lists the unmet conditions', ref('Readiness'))
+    },
     failures: {}
   },
   graph: {
@@ -21,12 +24,12 @@ export const healthOperations = {
   },
   alerts: {
     summary: 'List alerts for expired metrics',
-    answers: { 200: answer('the alerts, newest first', listOf(ref('Alert'))) },
+    answers: { 200: jsonResponse('the alerts, newest first', listOf(ref('Alert'))) },
     failures: {}
   },
   bandwidth: {
     summary: 'Get the bandwidth usage of this peer',
-    answers: { 200: answer('bandwidth usage by protocol', mapOf(ref('Bandwidth'))) },
+    answers: { 200: jsonResponse('bandwidth usage by protocol', mapOf(ref('Bandwidth'))) },
     failures: {}
   },
   retained: {
@@ -37,24 +40,26 @@ export const healthOperations = {
   release: {
     summary: 'Unpin a retained copy on this peer, even if no other peer has the content',
     path: { cid: cidInPath },
-    answers: nothing('the copy was unpinned'),
+    answers: emptyResponse('the copy was unpinned'),
     failures: { 400: 'invalid CID', 404: 'this peer does not retain the CID', 500: 'IPFS does not respond' }
   },
   sync: { summary: 'Get the pinset sync progress', answers: value('SyncState', 'the sync counters'), failures: {} },
   storage: {
     summary: 'Get the storage backend, usage and capacity',
-    answers: value('the storage state', 'the storage'),
+    answers: value('StorageState', 'the storage state'),
     failures: { 500: 'IPFS does not respond' }
   },
   metricNames: {
     summary: 'List metric names',
-    answers: { 200: answer('the metric names, unordered', listOf(text())) },
+    answers: { 200: jsonResponse('the metric names, unordered', listOf(text())) },
     failures: {}
   },
   metrics: {
     summary: 'Get a metric for all peers',
     path: { name: { description: 'the metric name', schema: text(undefined, { minLength: 1 }) } },
-    answers: { 200: answer('the latest valid metric of each peer; empty for an unknown name', listOf(ref('Metric'))) },
+    answers: {
+      200: jsonResponse('the latest valid metric of each peer; empty for an unknown name', listOf(ref('Metric')))
+    },
     failures: { 400: 'invalid metric name' }
   },
   events: {
@@ -84,7 +89,11 @@ export const healthOperations = {
     summary: 'Run garbage collection to remove unpinned blocks',
     parameters: [
       local,
-      inQuery('force', 'do not wait up to 60 s for running add operations on kubo; their content may be lost', boolean())
+      inQuery(
+        'force',
+        'do not wait up to 60 s for running add operations on kubo; their content may be lost',
+        boolean()
+      )
     ],
     answers: value('RepoGc', 'the removed blocks of each peer; a peer that refused or failed has an `error`'),
     failures: { 400: 'invalid parameter', 500: 'failed to query the peers' }
@@ -100,7 +109,7 @@ export const healthOperations = {
   },
   openApi: {
     summary: 'Get this OpenAPI document',
-    answers: { 200: answer('an OpenAPI 3.1 document', { type: 'object' }) },
+    answers: { 200: jsonResponse('an OpenAPI 3.1 document', { type: 'object' }) },
     failures: { 404: 'this peer does not serve an OpenAPI document' }
   }
 } satisfies Record<string, Operation>

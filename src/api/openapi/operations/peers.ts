@@ -1,6 +1,6 @@
 /** OpenAPI operations for peer identity and the peerset. */
 import type { Operation } from '../operation.ts'
-import { answer, inQuery, jsonOf, listing, nothing, value } from '../operation.ts'
+import { emptyResponse, inQuery, jsonOf, jsonResponse, listing, value } from '../operation.ts'
 import { goBoolean } from '../parameters.ts'
 import { choice, listOf, object } from '../schema.ts'
 import { ref } from '../values.ts'
@@ -19,7 +19,7 @@ export const peerOperations = {
   },
   members: {
     summary: 'List all members, including servers that stopped sending metrics',
-    answers: { 200: answer('the members, starting with this peer', listOf(ref('Member'))) },
+    answers: { 200: jsonResponse('the members, starting with this peer', listOf(ref('Member'))) },
     failures: { 404: 'this peer does not support listing members' }
   },
   peerAdd: {
@@ -34,7 +34,7 @@ export const peerOperations = {
     parameters: [
       inQuery('force', 'with Raft: remove the peer even if the remaining reachable voters lack a majority', goBoolean)
     ],
-    answers: nothing('the peer was removed'),
+    answers: emptyResponse('the peer was removed'),
     failures: {
       400: 'invalid peer ID',
       500: 'the consensus (CRDT) does not support removing peers, or Raft would lose its majority'

@@ -58,7 +58,7 @@ export const pinOperations = {
     summary: 'Retry a failed pin',
     path,
     parameters: [local],
-    answers: value('the pin status', 'its status'),
+    answers: value('GlobalPinInfo', 'the pin status'),
     failures: { 400: notACid, 404: '`local` is set and the CID is not in the pinset', 500: statusFailed }
   },
   status: {

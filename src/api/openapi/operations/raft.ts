@@ -1,6 +1,6 @@
 /** OpenAPI operations for Raft. */
 import type { Operation } from '../operation.ts'
-import { answer, nothing } from '../operation.ts'
+import { emptyResponse, jsonResponse } from '../operation.ts'
 import { choice, integer, listOf, object, orNull, text } from '../schema.ts'
 import { ref } from '../values.ts'
 
@@ -10,7 +10,7 @@ export const raftOperations = {
   raft: {
     summary: 'Get the Raft leader, term and log position of each voter',
     answers: {
-      200: answer(
+      200: jsonResponse(
         'the Raft state as seen by this peer; the fields of an unreachable voter are null',
         object({
           role: choice(['leader', 'follower', 'candidate', 'joining']),
@@ -34,8 +34,9 @@ export const raftOperations = {
   },
   raftBarrier: {
     summary: 'Wait until this peer has applied every change acknowledged by any member',
-    description: 'The leader confirms this with a round of heartbeats. Subsequent reads from this peer are linearizable.',
-    answers: nothing('this peer is up to date'),
+    description:
+      'The leader confirms this with a round of heartbeats. Subsequent reads from this peer are linearizable.',
+    answers: emptyResponse('this peer is up to date'),
     failures: { 404: noRaft, 409: 'the leader is a Go peer', 500: 'there is no leader' }
   }
 } satisfies Readonly<Record<string, Operation>>

@@ -1,6 +1,6 @@
 /** OpenAPI operations for rewards. */
 import { fileFormats, verdicts } from '../../../rewards/views.ts'
-import { answer, inQuery, type Operation } from '../operation.ts'
+import { inQuery, jsonResponse, type Operation } from '../operation.ts'
 import { choice, integer, listOf, object, orNull, type Schema, text } from '../schema.ts'
 import { ref } from '../values.ts'
 
@@ -43,14 +43,18 @@ const overview = object({
 })
 
 const off = { 404: 'rewards are not enabled on this peer' }
-const failures = { ...off, 400: 'invalid parameter', 409: 'the operation is not possible; the message gives the reason' }
+const failures = {
+  ...off,
+  400: 'invalid parameter',
+  409: 'the operation is not possible; the message gives the reason'
+}
 const ofPeer = { failures, path: { peer: { description: 'the peer ID of a member', schema: peer } } }
 const ofEpoch = { failures, path: { epoch: { description: 'the epoch number, or `last`', schema: text() } } }
 
 export const rewardsOperations = {
   rewards: {
     summary: 'Get the reward terms, the peer owners and the last 30 epochs',
-    answers: { 200: answer('the overview; `now` is null until the reward policy has been received', overview) },
+    answers: { 200: jsonResponse('the overview; `now` is null until the reward policy has been received', overview) },
     failures: off
   },
   rewardsPeer: {
@@ -58,30 +62,33 @@ export const rewardsOperations = {
     summary: 'Get the earnings and audits of a peer',
     parameters: [inQuery('epoch', 'return the audits of this epoch instead of the last two epochs', text())],
     answers: {
-      200: answer('the epochs and audits, newest first', object({ epochs: listOf(object({ ...head, ...line })), audits: listOf(audit) }))
+      200: jsonResponse(
+        'the epochs and audits, newest first',
+        object({ epochs: listOf(object({ ...head, ...line })), audits: listOf(audit) })
+      )
     }
   },
   rewardsAdmit: {
     ...ofPeer,
     summary: 'Admit a peer to rewards from the next epoch (payer only)',
     parameters: [inQuery('pay-to', 'the payout address, for a peer that has not sent a claim', operator)],
-    answers: { 200: answer('the peer was admitted', object({ peer, operator, ...integers('seq', 'fromEpoch') })) }
+    answers: { 200: jsonResponse('the peer was admitted', object({ peer, operator, ...integers('seq', 'fromEpoch') })) }
   },
   rewardsVouch: {
     ...ofPeer,
     summary: 'Confirm that a peer has the same owner as this peer',
-    answers: { 200: answer('the payer can now admit the peer', object({ peer, operator })) }
+    answers: { 200: jsonResponse('the payer can now admit the peer', object({ peer, operator })) }
   },
   rewardsAudit: {
     ...ofPeer,
     summary: 'Audit a peer now, without affecting its rewards',
-    answers: { 200: answer('the audit result', audit) }
+    answers: { 200: jsonResponse('the audit result', audit) }
   },
   rewardsEpoch: {
     ...ofEpoch,
     summary: 'Get the report of a closed epoch, recomputed by this peer',
     answers: {
-      200: answer(
+      200: jsonResponse(
         'the report, with one line per peer',
         object({
           ...head,
@@ -97,7 +104,7 @@ export const rewardsOperations = {
     ...ofEpoch,
     summary: 'Get the signed records that an epoch is computed from',
     answers: {
-      200: answer(
+      200: jsonResponse(
         'all records of the epoch',
         object({ clusterName: text(), payer: peer, epoch: integer(), records: listOf(text('base64')) })
       )
@@ -106,7 +113,9 @@ export const rewardsOperations = {
   rewardsFile: {
     ...ofEpoch,
     summary: 'Get the payout file or the report of an epoch',
-    parameters: [inQuery('format', 'the file format; `payout` selects the format set in the reward policy', choice(fileFormats))],
-    answers: { 200: answer('the file name and content', object({ name: text(), text: text() })) }
+    parameters: [
+      inQuery('format', 'the file format; `payout` selects the format set in the reward policy', choice(fileFormats))
+    ],
+    answers: { 200: jsonResponse('the file name and content', object({ name: text(), text: text() })) }
   }
 } satisfies Readonly<Record<string, Operation>>

@@ -95,8 +95,8 @@ export class Leader {
     this.#transfer ??= { until: now() + settings.electionTimeout, isRequested: false }
   }
 
-  answered (call: Call, response: Response | undefined): void {
-    this.#followers.get(call.to)?.answered(call, response)
+  onResponse (call: Call, response: Response | undefined): void {
+    this.#followers.get(call.to)?.onResponse(call, response)
     this.commit()
   }
 

@@ -167,14 +167,14 @@ export class Raft<Token> {
   }
 
   /** Handles the outcome of a call. `response` is undefined if the call failed. */
-  answered (call: Call, response: Response | undefined): void {
+  onResponse (call: Call, response: Response | undefined): void {
     const { to, request } = call
     if (request.kind === 'timeout-now') return
     // A pre-vote response may echo the proposed term, which has not actually started.
     const isEcho = request.kind === 'pre-vote' && response?.term === request.term
     if (response !== undefined && response.term > this.term && !isEcho) this.#follow(response.term, undefined)
     else if (request.kind === 'append' || request.kind === 'snapshot') {
-      if (request.term === this.term) this.#leading?.answered(call, response)
+      if (request.term === this.term) this.#leading?.onResponse(call, response)
     } else if (response?.success === true) this.#count(request, to)
   }
 

@@ -80,7 +80,7 @@ export class Replication {
   }
 
   /** Handles the outcome of a call. `response` is undefined if the call failed. */
-  answered (call: Call, response: Response | undefined): void {
+  onResponse (call: Call, response: Response | undefined): void {
     if (response !== undefined) {
       this.heardAt = this.#context.now()
       this.confirmed = Math.max(this.confirmed, call.read ?? 0)
@@ -129,7 +129,9 @@ export class Replication {
   #rejected ({ next, match }: Flight, { lastIndex }: Response): void {
     const { log, warn } = this.#context
     if (lastIndex < match) {
-      warn(`${this.#to} has lost Raft log entries (last index ${lastIndex}, previously ${match}): its data directory is an outdated copy`)
+      warn(
+        `${this.#to} has lost Raft log entries (last index ${lastIndex}, previously ${match}): its data directory is an outdated copy`
+      )
       this.match = 0
     }
     const step = 2 ** this.#rejections++

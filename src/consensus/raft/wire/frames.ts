@@ -178,7 +178,9 @@ export function decodeRequest (kind: Request['kind'], body: Uint8Array): Frame {
     return { kind, term: Term, last: { index: LastLogIndex, term: LastLogTerm }, isTransfer }
   }
   const fields = decode(install, body)
-  if (fields.SnapshotVersion !== 1) throw new DecodeError(`raft: unsupported snapshot version ${fields.SnapshotVersion}`)
+  if (fields.SnapshotVersion !== 1) {
+    throw new DecodeError(`raft: unsupported snapshot version ${fields.SnapshotVersion}`)
+  }
   const configuration = { index: fields.ConfigurationIndex, voters: decode(votersSchema, fields.Configuration) }
   const snapshot = { index: fields.LastLogIndex, term: fields.LastLogTerm, configuration }
   return { kind, term: fields.Term, snapshot, size: fields.Size }

@@ -26,18 +26,18 @@ export interface GossipGuardComponents {
 }
 
 /** Rate limits per neighbor, including the messages that it forwards. A neighbor that exceeds them is throttled. */
-const messagesOfNeighbour = { perSecond: 3000, atOnce: 10_000 }
-const bytesOfNeighbour = { perSecond: 8_388_608, atOnce: 33_554_432 }
+const messagesOfNeighbour = { perSecond: 3000, burst: 10_000 }
+const bytesOfNeighbour = { perSecond: 8_388_608, burst: 33_554_432 }
 /** Rate limit per author, across all neighbors. Excess messages are neither delivered nor forwarded. */
-const messagesOfAuthor = { perSecond: 1000, atOnce: 20_000 }
+const messagesOfAuthor = { perSecond: 1000, burst: 20_000 }
 /** Maximum number of peers whose token buckets are kept. */
 const maxRemembered = 4096
 /** Number of messages to validate before yielding to the event loop. */
 const slice = 64
 /** Rate limit for the peers that a neighbor may suggest in PRUNE messages (peer exchange). */
-const introductions = { perSecond: 1, atOnce: 16 }
+const introductions = { perSecond: 1, burst: 16 }
 /** Rate limit for the subscription events from one neighbor that are passed to listeners. */
-const arrivals = { perSecond: 1 / 10, atOnce: 8 }
+const arrivals = { perSecond: 1 / 10, burst: 8 }
 /** Maximum bytes of messages per frame. Peers reject frames larger than 1 MiB. */
 const maxFrameBytes = 1_000_000
 /** Per-message overhead for the topic, author, key and signature, in bytes. */

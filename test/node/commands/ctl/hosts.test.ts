@@ -57,7 +57,9 @@ test('tries hosts in order and stops at the first that responds', async () => {
   const closedPort = `/ip4/127.0.0.1/tcp/${await freePort()}`
   const missing = `/unix/${join(folder, 'nothing')}`
   const named = host.replace('/ip4/127.0.0.1', '/dns/localhost')
-  const found = await ctl(['--host', `${closedPort},${missing}, ${named}`, '-f', 'version'], { CLUSTER_CREDENTIALS: basicAuth })
+  const found = await ctl(['--host', `${closedPort},${missing}, ${named}`, '-f', 'version'], {
+    CLUSTER_CREDENTIALS: basicAuth
+  })
   expect([found.code, found.stdout.toString()]).toEqual([0, version])
   const refused = await ctl(['--host', `${host},${closedPort}`, 'version'])
   expect([refused.code, refused.stdout.toString()]).toEqual([
@@ -75,13 +77,18 @@ test('verifies the TLS certificate unless disabled, and enables TLS if credentia
   const host = await serve('/ip4/127.0.0.1/tcp/0', certificate())
   const strict = await ctl(['--host', host, '--https', 'version'])
   expect([strict.code, strict.stdout.toString()]).toEqual([1, expect.stringContaining('certificate') as string])
-  for (const flags of [['--https', '--basic-auth', basicAuth], ['--basic-auth', basicAuth], ['-s', '--basic-auth', basicAuth]]) {
+  for (const flags of [
+    ['--https', '--basic-auth', basicAuth],
+    ['--basic-auth', basicAuth],
+    ['-s', '--basic-auth', basicAuth]
+  ]) {
     const { code, stdout } = await ctl(['--host', host, '--no-check-certificate', ...flags, 'version'])
     expect([code, stdout.toString()], flags.join(' ')).toEqual([0, version])
   }
-  expect((await ctl(['--host', host, '--no-check-certificate', 'version'], { CLUSTER_CREDENTIALS: basicAuth })).code).toBe(
-    0
-  )
+  expect((await ctl(['--host', host, '--no-check-certificate', 'version'], { CLUSTER_CREDENTIALS: basicAuth })).code)
+    .toBe(
+      0
+    )
   // Plain HTTP to a TLS port gets no response.
   expect((await ctl(['--host', host, '-f', '--basic-auth', basicAuth, 'version'])).code).toBe(1)
 })

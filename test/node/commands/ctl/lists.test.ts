@@ -394,24 +394,25 @@ describe('pin import', () => {
   })
 
   it('retries after rate limits and server errors, but not after a rejected token', async () => {
-    const responses: ReadonlyArray<readonly [status: number, headers: Readonly<Record<string, string>>, body: string]> = [
-      [429, { 'Retry-After': '3' }, ''],
-      [503, {}, 'busy'],
+    const responses: ReadonlyArray<readonly [status: number, headers: Readonly<Record<string, string>>, body: string]> =
       [
-        200,
-        {},
-        JSON.stringify({
-          count: 1,
-          results: [{
-            requestid: 'a',
-            created: '2026-01-01T00:00:00Z',
-            pin: { cid: one, meta: null },
-            delegates: ['/dns4/node/tcp/4001']
-          }]
-        })
-      ],
-      [401, {}, '']
-    ]
+        [429, { 'Retry-After': '3' }, ''],
+        [503, {}, 'busy'],
+        [
+          200,
+          {},
+          JSON.stringify({
+            count: 1,
+            results: [{
+              requestid: 'a',
+              created: '2026-01-01T00:00:00Z',
+              pin: { cid: one, meta: null },
+              delegates: ['/dns4/node/tcp/4001']
+            }]
+          })
+        ],
+        [401, {}, '']
+      ]
     let requestCount = 0
     const server = createServer((request, response) => {
       expect(request.headers.authorization).toBe('Bearer secret')

@@ -70,8 +70,14 @@ describe.each(['newest', 'oldest', 'none'] as const)('with results in sort order
     ['pins spread over several hours', { timeOf: spread }],
     ['inclusive time filters', { timeOf: spread, isInclusive: true, truncates: 'all' }],
     ['700 pins per second', { timeOf: bursts, truncates: 'all' }],
-    ['700 pins per second and inclusive time filters', { timeOf: (number) => toSecond(bursts(number)), isInclusive: true }],
-    ['all pins in one second, but millisecond time filters', { timeOf: (number) => number % 1000, truncates: 'results' }],
+    ['700 pins per second and inclusive time filters', {
+      timeOf: (number) => toSecond(bursts(number)),
+      isInclusive: true
+    }],
+    ['all pins in one second, but millisecond time filters', {
+      timeOf: (number) => number % 1000,
+      truncates: 'results'
+    }],
     ['identical timestamps and no maximum page size', { timeOf: () => 0, overLimit: 'accept' }],
     ['pages of 100', { timeOf: spread, overLimit: 'cap', cap: 100 }],
     ['a count that is always one too high', { timeOf: spread, countOf: (matching) => matching + 1 }],
@@ -86,7 +92,11 @@ describe.each(['newest', 'oldest', 'none'] as const)('with results in sort order
 
 it.each<[string, Service, number]>([
   ['more than one page of pins with identical timestamps', { timeOf: () => 0 }, 1000],
-  ['more than one page of pins in one second, and inclusive time filters', { timeOf: () => 0, isInclusive: true, truncates: 'all' }, 1000],
+  ['more than one page of pins in one second, and inclusive time filters', {
+    timeOf: () => 0,
+    isInclusive: true,
+    truncates: 'all'
+  }, 1000],
   ['no support for time filters', { timeOf: spread, ignoresBounds: true }, 1000],
   ['one pin that is counted but never listed', { timeOf: spread, countOf: (all) => all === 2500 ? 2501 : all }, 2500]
 ])('reports missing pins for a service with %s', async (_, service, expected) => {

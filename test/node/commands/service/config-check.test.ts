@@ -8,8 +8,8 @@ import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { runService } from '../../../../node/commands/service/program.ts'
 import { lockFolder } from '../../../../node/folder/lock.ts'
 import { certificate } from '../../http/certificate.ts'
-import type { RunInside } from '../run-inside.ts'
-import { runInside } from '../run-inside.ts'
+import type { RunResult } from '../run-in-process.ts'
+import { runInProcess } from '../run-in-process.ts'
 
 const anyPort = '/ip4/127.0.0.1/tcp/0'
 const quiet = {
@@ -21,11 +21,11 @@ const quiet = {
 }
 
 let folder = ''
-const service = async (args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<RunInside> =>
-  await runInside(runService, args, { env: { IPFS_CLUSTER_PATH: folder, ...env } })
-const check = async (env: Readonly<Record<string, string>> = {}, ...flags: readonly string[]): Promise<RunInside> =>
+const service = async (args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<RunResult> =>
+  await runInProcess(runService, args, { env: { IPFS_CLUSTER_PATH: folder, ...env } })
+const check = async (env: Readonly<Record<string, string>> = {}, ...flags: readonly string[]): Promise<RunResult> =>
   await service(['config', 'check', ...flags], env)
-const linesOf = ({ stdout }: RunInside): readonly string[] => stdout.split('\n').filter((line) => line !== '')
+const linesOf = ({ stdout }: RunResult): readonly string[] => stdout.split('\n').filter((line) => line !== '')
 
 beforeEach(async () => {
   folder = await mkdtemp(join(tmpdir(), 'pinswarm-check-'))

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { runService } from '../../../../node/commands/service/program.ts'
 import { lockFolder } from '../../../../node/folder/lock.ts'
 import { createNodePeer } from '../../../../node/peer.ts'
-import { runInside } from '../run-inside.ts'
+import { runInProcess } from '../run-in-process.ts'
 
 let folder = ''
 beforeEach(async () => {
@@ -18,7 +18,7 @@ afterEach(async () => {
 
 const env = { CLUSTER_LISTENMULTIADDRESS: '/ip4/127.0.0.1/tcp/0', CLUSTER_MDNSINTERVAL: '0s' }
 const service = async (args: readonly string[], more: Record<string, string> = {}) =>
-  await runInside(runService, args, { env: { IPFS_CLUSTER_PATH: folder, ...env, ...more } })
+  await runInProcess(runService, args, { env: { IPFS_CLUSTER_PATH: folder, ...env, ...more } })
 const idIn = async (...path: readonly string[]): Promise<string> =>
   (JSON.parse(await readFile(join(folder, ...path), 'utf8')) as { readonly id: string }).id
 

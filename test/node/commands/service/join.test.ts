@@ -9,8 +9,8 @@ import { runService } from '../../../../node/commands/service/program.ts'
 import { runStart } from '../../../../node/commands/service/start.ts'
 import { lockFolder } from '../../../../node/folder/lock.ts'
 import { end, freePort, programPath } from '../../../processes.ts'
-import type { RunInside } from '../run-inside.ts'
-import { runInside } from '../run-inside.ts'
+import type { RunResult } from '../run-in-process.ts'
+import { runInProcess } from '../run-in-process.ts'
 
 /** The CID of the first pin in the Go implementation's state export. */
 const cid = 'bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq'
@@ -29,8 +29,8 @@ interface RunOptions {
   readonly env?: Readonly<Record<string, string>>
   readonly stdin?: string
 }
-const service = async (name: string, args: readonly string[], { env, stdin }: RunOptions = {}): Promise<RunInside> =>
-  await runInside(runService, args, { env: { IPFS_CLUSTER_PATH: join(home, name), ...env }, stdin })
+const service = async (name: string, args: readonly string[], { env, stdin }: RunOptions = {}): Promise<RunResult> =>
+  await runInProcess(runService, args, { env: { IPFS_CLUSTER_PATH: join(home, name), ...env }, stdin })
 const configOf = async (name: string) =>
   JSON.parse(await readFile(join(home, name, 'service.json'), 'utf8')) as {
     cluster: { secret: string, peer_addresses: readonly string[], follower_mode?: boolean },
@@ -146,7 +146,7 @@ describe('join', () => {
     )
     expect((await service('b', ['join', '--yes', member], { stdin: secret, env: { CLUSTER_SECRET: secret } })).stderr)
       .not.toContain('stronger')
-    const started = await runInside(runStart, ['join', member], {
+    const started = await runInProcess(runStart, ['join', member], {
       stdin: secret,
       env: { IPFS_CLUSTER_PATH: join(home, 'c'), ...env }
     })

@@ -91,7 +91,10 @@ test('reloads trusted peers: syncs the pins of a newly trusted peer, and ignores
   await editConfig(alpha, 'cluster', { replication_factor_min: 1, replication_factor_max: 2 })
   await trustOnly(alpha)
   await waitForLog(alpha, `consensus.crdt.trusted_peers: not trusted any more: ${beta.id}`)
-  await waitForLog(alpha, /counts from the next start on: cluster\.replication_factor_min, cluster\.replication_factor_max/)
+  await waitForLog(
+    alpha,
+    /counts from the next start on: cluster\.replication_factor_min, cluster\.replication_factor_max/
+  )
   const third = await pin()
   await waitForPing()
   expect([await has(first), await has(second), await has(third)]).toEqual([true, true, false])

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { runService } from '../../../../node/commands/service/program.ts'
 import { folderAt, loadFolder } from '../../../../node/folder/folder.ts'
 import { silentLogger } from '../../../../src/component.ts'
-import { runInside } from '../run-inside.ts'
+import { runInProcess } from '../run-in-process.ts'
 
 let folder = ''
 beforeEach(async () => {
@@ -19,7 +19,7 @@ afterEach(async () => {
 const service = async (
   args: readonly string[],
   { env, stdin }: { readonly env?: Record<string, string>, readonly stdin?: string } = {}
-) => await runInside(runService, args, { env: { IPFS_CLUSTER_PATH: folder, ...env }, stdin })
+) => await runInProcess(runService, args, { env: { IPFS_CLUSTER_PATH: folder, ...env }, stdin })
 
 const path = (): string => join(folder, 'service.json')
 const cluster = async () => (await loadFolder(folderAt(folder), {}, silentLogger.forComponent('config'))).config.cluster

@@ -14,8 +14,8 @@ import { decodeJoinLink } from '../../../../src/join/join-link.ts'
 import { version } from '../../../../src/version.ts'
 import goConfig from '../../../vectors/ctl/service-crdt.json' with { type: 'json' }
 import transcripts from '../../../vectors/ctl/transcripts.json' with { type: 'json' }
-import type { RunInside } from '../run-inside.ts'
-import { runInside } from '../run-inside.ts'
+import type { RunResult } from '../run-in-process.ts'
+import { runInProcess } from '../run-in-process.ts'
 
 let home = ''
 let folder = ''
@@ -30,7 +30,7 @@ afterEach(async () => {
 const service = async (
   args: readonly string[],
   { env, stdin }: { readonly env?: Record<string, string>, readonly stdin?: string } = {}
-): Promise<RunInside> => await runInside(runService, args, { env: { IPFS_CLUSTER_PATH: folder, ...env }, stdin })
+): Promise<RunResult> => await runInProcess(runService, args, { env: { IPFS_CLUSTER_PATH: folder, ...env }, stdin })
 
 /** Returns the Go implementation's recorded result for these arguments, with `~` replaced by the test's home folder. */
 const recorded = (...args: string[]) => {

@@ -11,7 +11,7 @@ import { loginWith } from '../../../../src/api/auth/auth.ts'
 import { tokenGate } from '../../../../src/api/auth/token-gate.ts'
 import { ClusterClient, localTransport } from '../../../../src/api/client.ts'
 import { MemoryCluster } from '../../../api/memory-cluster.ts'
-import { runInside } from '../run-inside.ts'
+import { runInProcess } from '../run-in-process.ts'
 
 let folder = ''
 beforeEach(async () => {
@@ -22,7 +22,7 @@ afterEach(async () => {
 })
 
 const service = async (...args: readonly string[]) =>
-  await runInside(runService, args, { env: { IPFS_CLUSTER_PATH: folder } })
+  await runInProcess(runService, args, { env: { IPFS_CLUSTER_PATH: folder } })
 
 async function enableAuth (): Promise<void> {
   await service('init')

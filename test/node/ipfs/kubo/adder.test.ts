@@ -121,7 +121,12 @@ describe.runIf(has('kubo'))(`produces the same CIDs as a real kubo${needs('kubo'
     ]],
     ['rabin', { chunker: 'rabin' }, ['--cid-version=0', '--raw-leaves=false', '--chunker=rabin']],
     ['buzhash', { chunker: 'buzhash' }, ['--cid-version=0', '--raw-leaves=false', '--chunker=buzhash']],
-    ['wrapped in a directory', { wrapWithDirectory: true }, ['--cid-version=0', '--raw-leaves=false', '--chunker=size-262144', '-w']]
+    ['wrapped in a directory', { wrapWithDirectory: true }, [
+      '--cid-version=0',
+      '--raw-leaves=false',
+      '--chunker=size-262144',
+      '-w'
+    ]]
   ]
   it.each(variants)('%s', async (_name, options, flags) => {
     const base = await tree({

@@ -204,7 +204,10 @@ describe.runIf(has('kubo'))(`garbage collection with kubo${needs('kubo')}`, () =
       ({ other }) => other.repoGc({ force: true }),
       'a forced garbage collection ran'
     ],
-    'repo/gc?force=true through the proxy': [({ peer }) => proxyGc(peer, '?force=true'), 'a forced garbage collection ran'],
+    'repo/gc?force=true through the proxy': [
+      ({ peer }) => proxyGc(peer, '?force=true'),
+      'a forced garbage collection ran'
+    ],
     "kubo's own collection": [() => kubo.call('repo/gc'), "kubo's own garbage collection"]
   }
   it.each(Object.entries(collections))(

@@ -2,7 +2,7 @@
 import type { ApiEvent } from '../../../../src/api/events.ts'
 import type { Member } from '../../../../src/cluster/types.ts'
 import type { Alert } from '../../../../src/monitor/metric.ts'
-import { troubles } from '../../../../src/monitor/metric.ts'
+import { problemAlertNames } from '../../../../src/monitor/metric.ts'
 import { formatCount, shorten } from '../../format.ts'
 import { explainError } from '../../problem.ts'
 import type { Tone } from '../../ui/status.tsx'
@@ -35,7 +35,9 @@ type Expired = Pick<Alert, 'name' | 'value'>
 
 /** Returns the display text of an alert about a peer. */
 export const alertText = ({ name, value }: Expired, peer: string): string =>
-  troubles.has(name) ? `${peer}: ${value}` : `${peer} ${expiryTexts[name] ?? `stopped reporting its ${name} metric`}`
+  problemAlertNames.has(name)
+    ? `${peer}: ${value}`
+    : `${peer} ${expiryTexts[name] ?? `stopped reporting its ${name} metric`}`
 
 /** Reads the peer's name, and whether the peer is a tab, from an expired ping metric. */
 function pingOf ({ name, value }: Expired): { readonly name: string, readonly isTab: boolean } {
@@ -65,7 +67,7 @@ export function shownAlerts (
   return alerts.filter(({ peer, name }) => {
     const ping = pings.get(peer.toString())
     return !isTab(peer.toString()) && ping?.isTab !== true
-      && (ping === undefined || name === 'ping' || troubles.has(name))
+      && (ping === undefined || name === 'ping' || problemAlertNames.has(name))
   }).map((alert) => {
     const id = alert.peer.toString()
     const name = nameOf(id) === '' ? pings.get(id)?.name ?? '' : nameOf(id)

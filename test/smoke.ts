@@ -15,7 +15,7 @@ const content = 'kept by the cluster\n'
  * Runs the smoke test. `start` is the command that the user types in `cwd`. The peer listens only on loopback, on free
  * ports.
  */
-export async function mainJob (start: string, cwd: string, environment: NodeJS.ProcessEnv = {}): Promise<void> {
+export async function smokeTest (start: string, cwd: string, environment: NodeJS.ProcessEnv = {}): Promise<void> {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-main-job-'))
   const env = {
     ...process.env,
@@ -66,7 +66,9 @@ export async function mainJob (start: string, cwd: string, environment: NodeJS.P
     if (run(`${ctl} cat ${cid}`) !== content) throw new Error(`the content of ${cid} differs from the added file`)
     signal('SIGINT')
     await closed
-    if (existsSync(join(folder, 'peer/cluster.lock'))) throw new Error(`${start} did not shut down gracefully: ${output}`)
+    if (existsSync(join(folder, 'peer/cluster.lock'))) {
+      throw new Error(`${start} did not shut down gracefully: ${output}`)
+    }
   } finally {
     signal('SIGKILL')
     await closed.catch(() => {})

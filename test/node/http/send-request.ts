@@ -12,7 +12,7 @@ const lower = (pairs: ReadonlyArray<readonly [string, string]>): TestResponse['h
   pairs.map(([name, value]) => [name.toLowerCase(), value])
 
 /** Sends a request and returns the response. For an endless response, returns only the first chunk. */
-export async function ask (
+export async function sendRequest (
   target: RequestOptions,
   isSecure: boolean,
   { method, path, headers, body, isEndless = false }: TestRequest,

@@ -1,6 +1,6 @@
 /**
  * Runs the mock kubo as a program, so that the compared servers use the same fast IPFS backend.
- * `node test/bench/kubo-stand-in.ts PORT` prints its port once it is listening (0 picks any port).
+ * `node test/bench/mock-kubo-main.ts PORT` prints its port once it is listening (0 picks any port).
  */
 import type { AddressInfo } from 'node:net'
 import { mockKubo } from '../kubo/mock.ts'

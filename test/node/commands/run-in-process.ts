@@ -2,17 +2,17 @@
 import { Readable } from 'node:stream'
 import type { ProcessContext } from '../../../node/commands/service/program.ts'
 
-export interface RunInside {
+export interface RunResult {
   readonly code: number
   readonly stdout: string
   readonly stderr: string
 }
 
-export async function runInside (
+export async function runInProcess (
   program: (args: readonly string[], streams: ProcessContext) => Promise<number>,
   args: readonly string[],
   { env = {}, stdin }: { readonly env?: Readonly<Record<string, string>>, readonly stdin?: string | undefined } = {}
-): Promise<RunInside> {
+): Promise<RunResult> {
   let [stdout, stderr] = ['', '']
   const code = await program(args, {
     stdin: Readable.from(stdin === undefined ? [] : [stdin]),

@@ -1,5 +1,5 @@
 /** The state of a simulated process: running, paused (frozen without losing anything) or dead. */
-export class Life {
+export class ProcessState {
   #dead = false
   #paused: PromiseWithResolvers<void> | undefined
 

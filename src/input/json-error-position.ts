@@ -29,7 +29,7 @@ function errorOffset (bytes: Uint8Array, from: number, step: number): number {
   return bytes.length
 }
 
-export interface Place {
+export interface TextPosition {
   readonly line: number
   readonly column: number
 }
@@ -38,9 +38,9 @@ export interface Place {
  * Returns the position of the syntax error in invalid JSON, such as `line 3 column 17`. `isEnd` is true if the only
  * error is that the text ends too soon. `start` is the position at which the text starts in its file.
  */
-export function faultIn (
+export function locateJsonError (
   text: string,
-  start: Place = { line: 1, column: 1 }
+  start: TextPosition = { line: 1, column: 1 }
 ): { readonly place: string, readonly isEnd: boolean } {
   const bytes = new TextEncoder().encode(text)
   const at = errorOffset(bytes, errorOffset(bytes, 0, pieceBytes), 1)

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { end } from '../processes.ts'
 import { call } from './load.ts'
 
-export interface StandIn {
+export interface MockKuboProcess {
   readonly port: number
   readonly pid: () => number
   /** Returns the number of pins in the mock kubo. */
@@ -13,8 +13,8 @@ export interface StandIn {
   readonly stop: () => Promise<void>
 }
 
-export async function startStandIn (): Promise<StandIn> {
-  const child = spawn(process.execPath, [join(import.meta.dirname, 'kubo-stand-in.ts'), '0'], {
+export async function startMockKuboProcess (): Promise<MockKuboProcess> {
+  const child = spawn(process.execPath, [join(import.meta.dirname, 'mock-kubo-main.ts'), '0'], {
     stdio: ['ignore', 'pipe', 'inherit']
   })
   const [line] = await once(child.stdout, 'data') as [Buffer]
