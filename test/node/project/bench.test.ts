@@ -1,15 +1,15 @@
 /**
- * Tests the benchmark tool: how it compares results with goals, how it renders its report, and a small end-to-end run.
+ * Tests the benchmark tool: its results table, its report, and a small end-to-end run.
  */
 import { describe, expect, test } from 'vitest'
 import type { FigureName } from '../../bench/figures.ts'
-import { figures } from '../../bench/figures.ts'
 import type { RawOptions } from '../../bench/options.ts'
 import { serverBenchOptions } from '../../bench/options.ts'
 import { sharesOf } from '../../bench/profile.ts'
 import { reportHtml } from '../../bench/report.ts'
 import type { Results } from '../../bench/servers.ts'
 import { benchServers } from '../../bench/servers.ts'
+import type { TableRow } from '../../bench/table.ts'
 import { tableOf, tableText } from '../../bench/table.ts'
 
 const raw = (more: Partial<RawOptions> = {}): RawOptions => ({
@@ -25,61 +25,67 @@ const raw = (more: Partial<RawOptions> = {}): RawOptions => ({
   built: false,
   ...more
 })
-type Column = Partial<Record<FigureName, ReadonlyArray<number | string>>>
+type Rounds = ReadonlyArray<number | string>
+type Column = Partial<Record<FigureName, Rounds>>
 const resultsOf = (columns: Readonly<Record<string, Column>>): Results =>
   new Map(
     Object.entries(columns).map((
       [name, column]
-    ) => [name, new Map(Object.entries(column) as Array<[FigureName, ReadonlyArray<number | string>]>)])
+    ) => [name, new Map(Object.entries(column) as Array<[FigureName, Rounds]>)])
   )
 
 describe('table', () => {
-  const options = serverBenchOptions(raw({ pins: '20000' }))
-  const verdictOf = (
-    figure: FigureName,
-    ours: ReadonlyArray<number | string>,
-    other: ReadonlyArray<number | string>
-  ): string => {
-    const { rows } = tableOf(resultsOf({ ours: { [figure]: ours }, Go: { [figure]: other } }), options)
-    return rows.find(({ title }) => title === figures[figure].title)?.verdict ?? 'no row'
-  }
+  const rowOf = (ours: Rounds, other: Rounds = []): TableRow | undefined =>
+    tableOf(resultsOf({ ours: { restart: ours }, Go: { restart: other } })).rows[0]
 
-  test.each<[FigureName, number, number, string]>([
-    ['pinned', 3000, 1000, 'met, and further'],
-    ['pinned', 1500, 1000, 'met'],
-    ['pinned', 1499, 1000, 'missed'],
-    ['local', 250, 1000, 'met, and further'],
-    ['local', 500, 1000, 'met'],
-    ['local', 501, 1000, 'missed'],
-    ['allocationsFirst', 50, 1, 'met'],
-    ['allocationsFirst', 51, 1000, 'missed'],
-    ['addHelia', 60, 0, 'met'],
-    ['addHelia', 59, 0, 'missed'],
-    ['newcomer', 4, 90, 'met'],
-    ['newcomer', 4, 91, 'missed'],
-    ['accepted', 1, 2, '']
-  ])('%s: a result of %d against a baseline of %d gets the verdict %j', (figure, ours, other, verdict) => {
-    expect(verdictOf(figure, [ours], [other])).toBe(verdict)
+  test.each<[number, string]>([
+    [1.234, '1.23'],
+    [10, '10.0'],
+    [100, '100'],
+    [1234.6, '1,235'],
+    [Number.NaN, '-']
+  ])('formats %d as %j', (value, cell) => {
+    expect(rowOf([value])?.cells).toEqual([cell, '-'])
   })
 
-  test('shows the median, shows a partial result if most rounds timed out, and omits rows without data', () => {
-    const lines = tableText(
-      tableOf(resultsOf({ ours: { restart: [3, 1, 2], newcomer: [9, '71 in 60', '72 in 60'] }, other: {} }), options)
-    ).join('\n')
-    expect(lines).toMatch(/ready after restart, s +2\.00 +- +≤ 3 s +met/)
-    expect(lines).toMatch(/all pins, s +71 in 60 +-/)
-    expect(lines).not.toContain(figures.add.title)
+  test.each<[string, Rounds, string]>([
+    ['the median of all rounds', [30, 2, 4], '4.00'],
+    ['the median of the finished rounds if most finished', [9, '71 in 60', 1, 2], '2.00'],
+    ['the progress if half of the rounds timed out', [9, '71 in 60'], '71 in 60']
+  ])('shows %s', (_, rounds, cell) => {
+    expect(rowOf(rounds)?.cells).toEqual([cell, '-'])
+  })
+
+  test.each<[Rounds, Rounds, string]>([
+    [[3000], [1000], '3.00'],
+    [[9, 1, 2], [8, 100, 7], '0.25'],
+    [[], [1000], ''],
+    [[4], ['71 in 60'], ''],
+    [[4], [Number.NaN], '']
+  ])('the ratio of %j to %j is %j', (ours, other, ratio) => {
+    expect(rowOf(ours, other)?.ratio).toBe(ratio)
+  })
+
+  test('aligns the columns of the text, marks missing figures, and omits rows without data', () => {
+    const results = resultsOf({
+      ours: { newcomer: [9, '71 in 60', '72 in 60'], restart: [3, 1, 2] },
+      Go: { restart: [16] }
+    })
+    expect(tableText(tableOf(results))).toEqual([
+      '                                              ours    Go  ours/Go',
+      'ready after restart, s                        2.00  16.0     0.13',
+      'sync to a new pinswarm peer: all pins, s  71 in 60     -'
+    ])
   })
 })
 
 test('the report contains the table and a memory graph with gaps for missing samples', () => {
-  const options = serverBenchOptions(raw())
   const track = {
     title: 'a <b>',
     lines: new Map([['ours', [{ at: 0, megabytes: 100 }, { at: 1, megabytes: Number.NaN }, { at: 2, megabytes: 50 }]]]),
     phases: [{ name: 'restart', from: 0, to: 2 }]
   }
-  const html = reportHtml('machine & load', tableOf(resultsOf({ ours: { restart: [2] } }), options), [track])
+  const html = reportHtml('machine & load', tableOf(resultsOf({ ours: { restart: [2] } })), [track])
   expect(html).toContain('machine &#38; load')
   expect(html).toContain('<h2>a &#60;b&#62;</h2>')
   expect(html.match(/<path d="(M[\d. ]+M[\d. ]+)"/)).not.toBeNull()
@@ -110,7 +116,7 @@ test('sums a CPU profile by area and attributes built-ins to their caller', () =
     timeDeltas: [1000, 2000, 1000, 9000]
   })
   expect(shares.map(({ area, part }) => [area, part])).toEqual([
-    ['LevelDB, its JavaScript side', 0.75],
+    ['LevelDB (JavaScript side)', 0.75],
     ['garbage collection', 0.25]
   ])
 })
