@@ -81,7 +81,7 @@ const failing: ReadonlyArray<readonly [query: string, error: string]> = [
   // This case differs from the Go implementation, which accepts md5.
   [
     'hash=md5&cid-version=1',
-    'hash: IPFS takes no blocks of md5; take sha2-256, sha2-512, sha3-256, blake2b-256 or blake3'
+    'hash: IPFS does not accept md5 blocks. Use sha2-256, sha2-512, sha3-256, blake2b-256 or blake3'
   ],
   ['shard=true&shard-size=3', "block doesn't fit in empty shard: shard size too small?"],
   ['replication-min=2&replication-max=1', 'cluster.replication_factor_min is larger than max'],
@@ -99,7 +99,7 @@ const rejected: ReadonlyArray<readonly [query: string, message: string]> = [
   ['cid-version=x', 'parameter cid-version invalid'],
   // The next two cases differ from the Go implementation, which reports them in the trailer.
   ['cid-version=7', 'bad CID Version: unknown CID version: 7'],
-  ['nocopy=true', 'nocopy is not supported: blocks that refer to files of one machine cannot be sent to others'],
+  ['nocopy=true', 'nocopy is not supported: blocks that reference local files cannot be sent to other peers'],
   ...[
     'raw-leaves',
     'wrap-with-directory',
@@ -114,7 +114,7 @@ const rejected: ReadonlyArray<readonly [query: string, message: string]> = [
     'replication-min',
     'replication-max'
   ].map((name) => [`${name}=x`, `parameter ${name} invalid`] as const),
-  ['shard=true&no-pin=true', 'no-pin cannot be combined with shard: shards are pins'],
+  ['shard=true&no-pin=true', 'no-pin cannot be combined with shard, because shards must be pinned'],
   ['shard=true&shard-size=-1', 'parameter shard_size is invalid'],
   ['expire-in=1ms', 'expire-in duration too short'],
   ['pin-update=x', 'error decoding update option parameter: invalid cid: cid too short']

@@ -7,7 +7,6 @@ import { testMetric, testPeer, testPeers } from './values.ts'
  * the `freespace` metric.
  */
 export function allocatorContract (name: string, open: () => Allocator): void {
-  const peers = testPeers(6)
   const freespace = (numbers: readonly number[]) =>
     new Map([[
       'freespace',
@@ -117,7 +116,15 @@ export function allocatorContract (name: string, open: () => Allocator): void {
     it('ignores peers that lack a required metric', () => {
       const allocator = open()
       expect(() => allocator.allocate(request({ metrics: new Map() }))).toThrow(/Available candidates: 0/)
-      expect(peers).toHaveLength(6)
+      // Peers 3 to 6 report only an unrelated metric. Neither holding the pin nor having priority qualifies them.
+      const metrics = new Map([
+        ...freespace([1, 2]),
+        ['ping', testPeers(6).map((peer) => testMetric('ping', peer))]
+      ])
+      const chosen = allocator.allocate(
+        request({ metrics, current: [testPeer(3)], priority: [testPeer(4)], replicationFactorMax: 6 })
+      )
+      expect(ids(chosen).toSorted()).toEqual(ids(testPeers(2)).toSorted())
     })
   })
 }

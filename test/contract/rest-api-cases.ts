@@ -126,7 +126,7 @@ const badSelections: ReadonlyArray<readonly [query: string, message: string | Re
   ['limit=0', 'parameter limit invalid'],
   ['limit=x', 'parameter limit invalid'],
   ['after=x', 'parameter after invalid: invalid cid: cid too short'],
-  ['meta-=x', 'parameter meta- names no key'],
+  ['meta-=x', 'parameter meta- is missing a key'],
   ['owner=ana&meta-owner=bob', /^parameters owner and meta-owner /]
 ]
 
@@ -143,7 +143,7 @@ const pinsetCases: readonly Case[] = [
       ...badSelections.map(([query, message]) => get(at(query), 400, { message }))
     ]
   }),
-  get(`/pins?cids=${cid}&name=here`, 400, { message: /^parameter cids goes with none of name/ }),
+  get(`/pins?cids=${cid}&name=here`, 400, { message: /^parameter cids cannot be combined with name/ }),
   ...['', '?filter=', '?filter=all', '?filter=pin', '?filter=nope,pin'].map((query) =>
     get(`/allocations${query}`, 200, {
       lines: [{ cid, type: 'pin', name: 'here', allocations: [], user_allocations: null }],
@@ -356,11 +356,14 @@ const otherCases: readonly Case[] = [
   }),
   get(`/events?cids=${cid},x`, 400, { message: 'cids: "x": invalid cid: cid too short' }),
   get('/events?peers=,', 400, { message: /^peers: "": / }),
-  get('/events?types=pin:added,nope', 400, { message: /^types: "nope" is no event/ }),
+  get('/events?types=pin:added,nope', 400, { message: /^types: "nope" is not an event type/ }),
   get('/openapi.json', 200, { value: { openapi: '3.1.1' }, has: { 'content-type': 'application/json' } }),
-  get('/openapi.json', 404, { options: { describe: undefined }, message: 'this peer does not describe its API' }),
+  get('/openapi.json', 404, {
+    options: { describe: undefined },
+    message: 'this peer does not serve an OpenAPI document'
+  }),
   post('/token', 401, { text: '{"code":401,"message":"unauthorized"}\n' }),
-  get('/invite', 404, { message: 'this peer makes no join links' }),
+  get('/invite', 404, { message: 'this peer does not create join links' }),
   get('/invite?role=king', 400, { options: { invitation: invitation('ab'.repeat(32)) }, message: /^role: / }),
   get('/invite?secret=maybe', 400, { options: { invitation: invitation('ab'.repeat(32)) }, message: /^secret: / }),
   get('/invite', 409, { options: { invitation: invitation('') }, message: /^cluster\.secret is empty/ }),
