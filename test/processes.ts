@@ -194,7 +194,7 @@ export async function createPeerProcess (settings: PeerSettings): Promise<PeerPr
     stop: async (signal) => {
       if (daemon !== undefined) await end(daemon, signal)
       // All peers in these tests are honest, including Go peers, so none may be reported as misbehaving.
-      const accused = log.split('\n').find((line) => line.includes(' misbehaves ('))
+      const accused = log.split('\n').find((line) => /\bbanned \w+ \(/.test(line))
       if (accused !== undefined) throw new Error(`an honest peer was reported as misbehaving: ${accused}`)
     },
     ctl: async (...args) => await run('ipfs-cluster-ctl', ['--host', host, ...args]),
