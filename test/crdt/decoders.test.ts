@@ -33,7 +33,7 @@ describe('block decoding', () => {
   })
 
   it('rejects a block that does not match its CID or is too large', () => {
-    expect(() => decodeBlock(block.cid, flip(block.bytes, [[3, 1]]))).toThrow('other bytes')
+    expect(() => decodeBlock(block.cid, flip(block.bytes, [[3, 1]]))).toThrow('does not match its hash')
     expect(() => decodeBlock(testCid(1), block.bytes)).toThrow('not dag-pb')
     expect(() => decodeBlock(CID.createV1(dagPb.code, createDigest(0x13, new Uint8Array(64))), block.bytes)).toThrow(
       'not dag-pb'

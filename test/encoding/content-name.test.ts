@@ -65,14 +65,14 @@ describe('CID parsing', () => {
       ['hello', 'invalid cid:'],
       ['!nothing', 'invalid cid: selected encoding not supported'],
       [text.slice(0, -2), 'invalid cid:'],
-      [old.toLowerCase(), 'letters were changed'],
-      [`${text}/photo.jpg`, 'is a path below a CID'],
-      ['/ipns/docs.ipfs.tech', 'is a name, not a CID'],
-      ['https://example.org/photos', 'names no content'],
+      [old.toLowerCase(), 'its case was changed'],
+      [`${text}/photo.jpg`, 'is a path, not a CID'],
+      ['/ipns/docs.ipfs.tech', 'is an IPNS name, not a CID'],
+      ['https://example.org/photos', 'is not a gateway URL'],
       [`/ipfs/`, 'path does not have enough components'],
       ['/etc/passwd', 'unknown namespace'],
-      ['https://ipfs.io/ipfs/%zz', 'percent sign'],
-      [`z${'2'.repeat(2000)}`, 'invalid cid: 2001 characters']
+      ['https://ipfs.io/ipfs/%zz', 'invalid percent-encoding'],
+      [`z${'2'.repeat(2000)}`, 'invalid cid: too long (2001 characters)']
     ]
     for (const [given, reason] of reasons) expect(() => decodeCid(given), given).toThrow(reason)
   })

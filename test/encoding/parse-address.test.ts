@@ -27,13 +27,15 @@ it.each([
 )
 
 it.each([peer.slice(0, -1), peer.replace('K', '-'), 'QmXX', '0'])('rejects the peer ID %s, as Go does', (id) => {
-  expect(() => addressOfText(`/ip4/1.2.3.4/tcp/1/p2p/${id}`)).toThrow(`${JSON.stringify(id)} is no peer ID`)
+  expect(() => addressOfText(`/ip4/1.2.3.4/tcp/1/p2p/${id}`)).toThrow(
+    `${JSON.stringify(id)} is an invalid or truncated peer ID`
+  )
 })
 
 it('rejects overlong strings before the slow base58 decoding', () => {
   const long = `1${'z'.repeat(120_000)}`
-  expect(() => peerIdOfText(long)).toThrow('120001 characters are no peer ID')
-  expect(() => addressOfText(`/ip4/1.2.3.4/tcp/1/p2p/${long}`)).toThrow('an address of 120024 characters')
+  expect(() => peerIdOfText(long)).toThrow('peer ID too long (120001 characters)')
+  expect(() => addressOfText(`/ip4/1.2.3.4/tcp/1/p2p/${long}`)).toThrow('address too long (120024 characters)')
   // Also checks the ping decoder, because a remote peer can send such a value in a metric.
   expect(decodePingValue(JSON.stringify({ ipfs_id: long, ipfs_addresses: [`/p2p/${long}`] }))).toMatchObject({
     ipfsId: undefined,
@@ -51,7 +53,7 @@ it('rejects an overlong peer ID in a binary multiaddr', () => {
   expect(multiaddrFromBytes(addressWithPeerId(testPeer(1).toMultihash().bytes)).toString()).toBe(
     `/ip4/1.2.3.4/tcp/1/ws/p2p/${peer}`
   )
-  expect(() => multiaddrFromBytes(addressWithPeerId(new Uint8Array(4000).fill(200)))).toThrow('its peer ID is too long')
+  expect(() => multiaddrFromBytes(addressWithPeerId(new Uint8Array(4000).fill(200)))).toThrow('the peer ID is too long')
 })
 
 it.each(['/p2p/0', '/onion/a', '/ip4/1.2.3.4/udp/1/certhash/x'])('rejects %s, which has no binary form', (text) => {
@@ -61,7 +63,7 @@ it.each(['/p2p/0', '/onion/a', '/ip4/1.2.3.4/udp/1/certhash/x'])('rejects %s, wh
 })
 
 it('rejects an overlong certhash before decoding its base58', () => {
-  expect(() => addressOfText(`/certhash/z${'2'.repeat(4000)}`)).toThrow('its certhash is too long')
+  expect(() => addressOfText(`/certhash/z${'2'.repeat(4000)}`)).toThrow('the certhash component is too long')
 })
 
 /**
@@ -90,7 +92,7 @@ describe.each([
   it('is rejected as a peer ID', () => {
     const text = base58btc.baseEncode(multihash.bytes)
     expect(() => peerIdOfText(text)).toThrow()
-    expect(() => peerIdFromBytes(multihash.bytes)).toThrow('it names no public key')
+    expect(() => peerIdFromBytes(multihash.bytes)).toThrow('it does not identify a public key')
     expect(decodePingValue(JSON.stringify({ ipfs_id: text })).ipfsId).toBeUndefined()
   })
 

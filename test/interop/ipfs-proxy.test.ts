@@ -125,7 +125,7 @@ describe.runIf(has('kubo')).each(['helia', 'kubo', 'kubo behind TLS'] as const)(
       for (
         const [args, reason] of [
           [['--type=direct', first, second], `path '${first}' is not pinned`],
-          [['--type=indirect'], 'the cluster knows no indirect pins']
+          [['--type=indirect'], 'the cluster does not track indirect pins']
         ] as const
       ) {
         expect(await ipfs(['pin', 'ls', ...args])).toMatchObject({
@@ -202,7 +202,7 @@ describe.runIf(has('kubo')).each(['helia', 'kubo', 'kubo behind TLS'] as const)(
     test('`files ls` is forwarded to kubo, but reported as unsupported on the embedded store', async () => {
       const { code, stderr } = await ipfs(['files', 'ls', '/'])
       expect([code, stderr.trim()]).toEqual(
-        store !== 'helia' ? [0, ''] : [1, 'Error: command "files/ls" is not supported: this peer has no kubo behind it']
+        store !== 'helia' ? [0, ''] : [1, 'Error: command "files/ls" is not supported by the embedded IPFS store']
       )
     })
 

@@ -146,7 +146,9 @@ export class Cluster {
   /** Stops every daemon with SIGTERM, and checks that none has logged an exception or banned a peer. */
   async stop (): Promise<void> {
     for (const daemon of this.#running) await daemon.stop()
-    for (const { name, log } of this.daemons) expect(log, `log of ${name}`).not.toMatch(/^\s+at |misbehaves|Warning:/m)
+    for (const { name, log } of this.daemons) {
+      expect(log, `log of ${name}`).not.toMatch(/^\s+at |\bbanned \w+ \(|Warning:/m)
+    }
   }
 
   async remove (): Promise<void> {

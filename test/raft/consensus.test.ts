@@ -92,10 +92,8 @@ describe('Raft changes', () => {
       })
     }
     await lost.stop()
-    await cluster.until(() =>
-      leader.lines.includes('re-allocated 8 pins; 0 could not be') && leader.peer.pinCount() === 8
-    )
-    expect(follower.lines.filter((line) => /re-allocat|the pin expired/.test(line))).toEqual([])
+    await cluster.until(() => leader.lines.includes('re-allocated 8 pins, 0 failed') && leader.peer.pinCount() === 8)
+    expect(follower.lines.filter((line) => /re-allocat|expired pin/.test(line))).toEqual([])
   })
 })
 
@@ -114,7 +112,7 @@ describe('Raft snapshots', () => {
     offline.hookCalls.length = 0
     cluster.network.heal()
     expect(await confirmedNames(offline)).toEqual(['2', '3', '4'])
-    expect(offline.lines.join()).toContain('took the snapshot')
+    expect(offline.lines.join()).toContain('restored the snapshot')
     expect(offline.hookCalls).toEqual([`pinned ${testCid(3)} 3`, `pinned ${testCid(4)} 4`, `unpinned ${testCid(1)}`])
   })
 
@@ -125,7 +123,7 @@ describe('Raft snapshots', () => {
     await put(leader, ...range(20))
     await cluster.until(() => leader.storage.files.has(22))
     expect(await confirmedNames(await offline.start())).toHaveLength(20)
-    expect(offline.lines.join()).not.toContain('took the snapshot')
+    expect(offline.lines.join()).not.toContain('restored the snapshot')
   })
 
   it('the log is compacted, and a lost snapshot or pinset is rebuilt', async () => {
@@ -169,7 +167,7 @@ describe('Raft membership', () => {
       await put(other, 1)
       expect([removed.storage.backups, await votersOf(other)]).toEqual([1, 2])
       await cluster.until(() => other.peer.members?.().length === 2)
-      expect((await (await removed.start()).consensus.ended).message).toContain('has no log now')
+      expect((await (await removed.start()).consensus.ended).message).toContain('its log is missing')
     }
   )
 
@@ -179,7 +177,7 @@ describe('Raft membership', () => {
     await leader.peer.peerRemove(offline.peerId)
     await leader.stop()
     await leader.start()
-    expect((await (await offline.start()).consensus.ended).message).toContain('removed while it was away')
+    expect((await (await offline.start()).consensus.ended).message).toContain('removed while offline')
     await offline.stop()
     expect(offline.storage.backups).toBe(0)
   })
@@ -212,7 +210,7 @@ describe('Raft membership', () => {
     const cluster = new MemoryCluster()
     await cluster.found(3)
     const late = await cluster.add({ initPeerset: testPeers(4) })
-    expect((await late.consensus.ended).message).toContain('init_peerset must name the same peers everywhere')
+    expect((await late.consensus.ended).message).toContain('init_peerset must be the same on all peers')
   })
 
   it("a member stops if its initial voter list differs from the leader's", async () => {
@@ -225,7 +223,9 @@ describe('Raft membership', () => {
     await new LogStore(odd.storage.log).write(foundingState(testPeers(4).map(String)))
     await odd.start()
     cluster.network.heal()
-    expect((await odd.consensus.ended).message).toContain('entry 1 of the Raft log here is not that of the leader')
+    expect((await odd.consensus.ended).message).toContain(
+      'entry 1 of the local Raft log conflicts with the log of the leader'
+    )
   })
 })
 
@@ -246,7 +246,7 @@ describe('Raft storage faults', () => {
     expect((await behind.consensus.raftStatus()).leader).toBeUndefined()
     cluster.network.heal()
     await emptied.peer.ready()
-    expect(emptied.lines.join()).toContain('it is removed, and joins anew')
+    expect(emptied.lines.join()).toContain('removing it from the cluster and rejoining')
     for (const member of cluster.members) expect(await confirmedNames(member)).toEqual(['1'])
   })
 
@@ -259,7 +259,7 @@ describe('Raft storage faults', () => {
     await put(await emptied.start(), 1)
     cluster.network.heal()
     await put(leader, 2, 3)
-    await cluster.until(() => emptied.lines.join().includes('wants to lead this peer'))
+    await cluster.until(() => emptied.lines.join().includes('claims to be the leader'))
     expect([await confirmedNames(emptied), await confirmedNames(leader)]).toEqual([['1'], ['2', '3']])
   })
 
@@ -272,14 +272,14 @@ describe('Raft storage faults', () => {
     await restored.stop()
     restored.storage = copy
     expect(await confirmedNames(await restored.start())).toEqual(['1', '2'])
-    expect(leader.lines.join()).toContain('its folder is an old copy')
+    expect(leader.lines.join()).toContain('its data directory is an outdated copy')
   })
 
   it('a leader with a full disk steps down, and catches up once space is free', async () => {
     const cluster = new MemoryCluster()
     const [leader, follower] = await cluster.found(3)
     leader.storage.isFull = true
-    await expect(put(leader, 1)).rejects.toThrow('no room left on the disk: the outcome is unknown')
+    await expect(put(leader, 1)).rejects.toThrow('no space left on the disk: the outcome is unknown')
     await put(follower, 1, 2)
     leader.storage.isFull = false
     await cluster.until(() => leader.peer.pinCount() === 2)

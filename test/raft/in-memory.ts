@@ -58,7 +58,7 @@ export class MemoryStorage implements RaftStorage {
     const onDisk = (store: Store): Store =>
       replacing(store, {
         batch: async (operations, options) => {
-          if (this.isFull) throw new StoreError('full', 'no room left on the disk')
+          if (this.isFull) throw new StoreError('full', 'no space left on the disk')
           if (options?.sync === true) this.syncs++
           await store.batch(operations)
         }

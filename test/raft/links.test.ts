@@ -20,7 +20,7 @@ function needingAddresses (inner: Transport): WrappedTransport {
   const known = new Set<string>()
   inner.onConnect((peer) => known.add(peer.toString()))
   const require = (peer: PeerId): void => {
-    if (!known.has(peer.toString())) throw new DialError('no address is known')
+    if (!known.has(peer.toString())) throw new DialError('no known addresses')
   }
   return {
     addressBook: { remember: async (addresses) => addresses.forEach((address) => known.add(`${peerOf(address)}`)) },
@@ -103,7 +103,7 @@ describe('on a slow uplink', () => {
     leader.lines.length = 0
     await putLarge(leader, 64)
     expect(await confirmedNames(follower)).toHaveLength(64)
-    expect(leader.lines.filter((line) => line.includes('does not take part'))).toEqual([])
+    expect(leader.lines.filter((line) => line.includes('Raft request to'))).toEqual([])
   })
 
   it('snapshot data counts as a heartbeat while the transfer delays the heartbeat messages', async () => {
@@ -145,7 +145,7 @@ describe('on a slow uplink', () => {
     const founder = await founderWithSnapshot(cluster)
     const newcomer = await cluster.add({ joinThrough: founder.addresses })
     expect(await Promise.race([newcomer.peer.ready(), newcomer.consensus.ended])).toBeUndefined()
-    expect(founder.lines.join()).toContain('does not take part: context deadline exceeded')
+    expect(founder.lines.join()).toMatch(/Raft request to \w+ failed: context deadline exceeded/)
   })
 
   it('a leader that steps down stops sending its snapshot', async () => {

@@ -206,7 +206,7 @@ describe('without a leader', () => {
     const status = raftToJson(await deposed.consensus.raftStatus(), new Map())
     const ends = [deposed, survivor].map(({ peerId }) => status.voters.find(({ id }) => id === `${peerId}`))
     expect(ends).toMatchObject([{ last_term: 2, last_index: 8 }, { last_term: 3, last_index: 6, lag: 0 }])
-    expect(raftSummary(status)).toContain(`the newest log is at ${survivor.peerId}`)
+    expect(raftSummary(status)).toContain(`${survivor.peerId} has the most recent log`)
     await survivor.stop()
     expect(await readRaftInfo(survivor.storage, silentLogger.forComponent('')))
       .toMatchObject({ last: { term: 3, index: 6 }, pinCount: 3 })

@@ -57,8 +57,8 @@ async function openPeer (network: MemoryNetwork, number: number) {
     rules: {
       refusal: async (_key, value) => {
         await Promise.resolve()
-        if (value === undefined) return 'nothing is deleted'
-        return Number.isSafeInteger(Number(text(value))) ? undefined : 'this is no amount'
+        if (value === undefined) return 'keys cannot be deleted'
+        return Number.isSafeInteger(Number(text(value))) ? undefined : 'not an amount'
       }
     },
     onChange: (key) => {
@@ -110,11 +110,11 @@ it("a replica's rules refuse individual changes based only on key and value", as
   await honest.ledger.write({ key: '/kept', value: encode(1) })
   await expect(honest.ledger.write({ key: '/x', value: new TextEncoder().encode('much') })).rejects.toMatchObject({
     name: 'ChangeRefusedError',
-    message: 'this is no amount'
+    message: 'not an amount'
   })
-  await expect(honest.ledger.write({ key: '/kept' })).rejects.toThrow('nothing is deleted')
-  await expect(honest.ledger.write({ key: '/a//b', value: encode(1) })).rejects.toThrow('its clean form is /a/b')
-  await expect(honest.ledger.write({ key: '../x', value: encode(1) })).rejects.toThrow('its clean form is none')
+  await expect(honest.ledger.write({ key: '/kept' })).rejects.toThrow('keys cannot be deleted')
+  await expect(honest.ledger.write({ key: '/a//b', value: encode(1) })).rejects.toThrow('its normalized form is /a/b')
+  await expect(honest.ledger.write({ key: '../x', value: encode(1) })).rejects.toThrow('its normalized form is none')
 
   const [head] = honest.ledger.stats().heads
   if (head === undefined) throw new Error('nothing was written')

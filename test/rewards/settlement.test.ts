@@ -56,7 +56,7 @@ describe('epoch settlement', () => {
     const second = await sign('day', { ...day, rows: {} }, keys[1])
     expect(judgeEpoch(community, 1, [second, ...records])).toMatchObject({
       report,
-      remarks: [`${second.signer} signed different Days for this epoch.`]
+      remarks: [`${second.signer} signed conflicting audit summaries for this epoch.`]
     })
     const both = await sign('close', { ...close.body, days: [...close.body.days, second.cid] })
     expect(judgeEpoch(community, 1, [policy, ...claims, ...days, second, both])?.remarks).toEqual([
@@ -67,7 +67,9 @@ describe('epoch settlement', () => {
   it('pays no one from an empty pool, and gives the reason', async () => {
     const { report: empty } = await signedEpoch(1, { poolMicro: 0 })
     expect(linesOf(empty)).toMatchObject([{ amountMicro: '0', why: 'the pool covers 0 % of the rate' }])
-    expect(await verifyPayout(JSON.parse(adapters.merkle.plan(empty, bundle).text))).toBe('Nobody is paid for epoch 1.')
+    expect(await verifyPayout(JSON.parse(adapters.merkle.plan(empty, bundle).text))).toBe(
+      'There are no payments for epoch 1.'
+    )
   })
 })
 
@@ -76,18 +78,18 @@ it('the ledger rejects each kind of invalid record with a specific reason', asyn
     await refusalOf(community, keyOf(record), bytes)
   const { type, body, signer, sig } = policy
   expect(await of(policy)).toBeUndefined()
-  expect(await refusalOf(community, keyOf(policy))).toMatch('nothing is deleted')
-  expect(await of(policy, close.bytes)).toMatch('the key is that of another record')
+  expect(await refusalOf(community, keyOf(policy))).toMatch('cannot be deleted')
+  expect(await of(policy, close.bytes)).toMatch('the key does not match the record')
   expect(await of(policy, policy.bytes.subarray(0, 50))).toMatch('CBOR')
-  expect(await of(policy, new Uint8Array(2 ** 20 + 1))).toMatch('1048576 are allowed')
+  expect(await of(policy, new Uint8Array(2 ** 20 + 1))).toMatch('the limit is 1048576')
   expect(await of(policy, dagCbor.encode({ type, body: { ...body, slots: 0 }, signer, sig }))).toMatch('slots: must be')
   expect(await of(policy, dagCbor.encode({ type, body: { ...body, poolMicro: 1 }, signer, sig }))).toMatch(
-    'signature is wrong'
+    'invalid signature'
   )
-  expect(await of(await signRecord(keys[0], 'another cluster', type, body))).toMatch('signature is wrong')
+  expect(await of(await signRecord(keys[0], 'another cluster', type, body))).toMatch('invalid signature')
   expect(await of(await sign(type, body, keys[1]))).toMatch('only the payer')
   expect(await of(await sign('claim', { peer: signer, operator: 'a:b', seq: 1 }, keys[1]))).toMatch(
-    "somebody else's peer"
+    'must be signed by the peer that it names'
   )
 })
 
@@ -105,7 +107,7 @@ describe('payout files', () => {
       const { text } = adapters[name].plan(report, bundle)
       expect(await verifyPayout(JSON.parse(text))).toMatch('of epoch 1')
       await expect(verifyPayout(JSON.parse(text.replace('"80000"', '"80001"')))).rejects.toThrow(
-        /does not lead|are not those/
+        /does not match the Merkle root|do not match the signed records/
       )
     }
   )
@@ -135,20 +137,20 @@ describe('parsing user input', () => {
     ['0x5aAeb6053F3E94C9b9A09f33669435E7Ef1BeAe0', 'checksum'],
     ['iban:DE89370400440532013001', 'checksum'],
     ['eth:0x5aaeb6', '40 hexadecimal'],
-    ['a:=SUM(A1),2', 'no payout address']
+    ['a:=SUM(A1),2', 'not a valid payout address']
   ])('rejects the address %j', (text, reason) => {
     expect(() => readAddress(text)).toThrow(reason)
   })
 
   it('parses amounts exactly, and rejects commas', () => {
     expect(['0.07', '10', '0.000001'].map(readAmount)).toEqual([70_000, 10_000_000, 1])
-    expect(() => readAmount('1,000')).toThrow('no amount')
+    expect(() => readAmount('1,000')).toThrow('not a valid amount')
   })
 
   it.each([
-    [{ pool: 1 }, 'pool: is no known key'],
+    [{ pool: 1 }, 'pool: is not a known key'],
     [{ poolMicro: 0.5 }, 'poolMicro: must be a whole'],
-    [{ closes: 2 }, 'only 1 can sign']
+    [{ closes: 2 }, 'must not exceed the number of signers, 1']
   ])('rejects terms with %j', (more, reason) => {
     expect(() => readTerms({ unit: 'EUR', rateMicroPerTiB: 1, poolMicro: 1, start: 0, ...more }, community.payer))
       .toThrow(reason)

@@ -327,7 +327,7 @@ it('limits the argument size to 4096 bytes for methods with small arguments', as
   const stream = await call('Cluster.PeerAdd', concat([Uint8Array.of(0xda, 0x20, 0), new Uint8Array(100)]))
   let response = ''
   for await (const part of stream.source) response += new TextDecoder().decode(part)
-  expect(response).toContain('value of more than 4096 bytes')
+  expect(response).toContain('value exceeds 4096 bytes')
 })
 
 it('does not penalize a caller for calls that are refused', async () => {

@@ -30,7 +30,9 @@ function without (paths: readonly string[], missing: string): Record<string, unk
 
 const log = silentLogger.forComponent('test')
 const named = (library: keyof typeof testedVersions, member: string): RegExp =>
-  new RegExp(`^${library} has no ${member.replace('.', '\\.')}, .*${testedVersions[library].replaceAll('.', '\\.')}`)
+  new RegExp(
+    `^${library} is missing ${member.replace('.', '\\.')}, .*${testedVersions[library].replaceAll('.', '\\.')}`
+  )
 
 it.each(guardedMembers)('GossipGuard throws if gossipsub lacks %s', (member) => {
   const gossip = without(guardedMembers, member) as unknown as GossipSub

@@ -44,7 +44,7 @@ describe('value reader', () => {
     )
     const two = new ValueReader(inPieces(fromHex('c0db00000002616162'), [100]))
     expect(await two.next(limit)).toEqual(fromHex('c0'))
-    expect(() => two.ready(6)).toThrow('more than 6 bytes')
+    expect(() => two.ready(6)).toThrow('exceeds 6 bytes')
   })
 
   it('recognizes every msgpack type', async () => {
@@ -111,7 +111,7 @@ describe('value reader', () => {
     for (const hex of ['ddffffffff', 'dfffffffff', 'c6ffffffff', 'c9ffffffff', '92db00001000']) {
       await expect(new ValueReader(inPieces(fromHex(hex + 'c0c0'), [1])).next(1000), hex).rejects.toMatchObject({
         name: 'DecodeError',
-        message: expect.stringContaining('more than 1000') as string
+        message: expect.stringContaining('exceeds 1000') as string
       })
     }
   })

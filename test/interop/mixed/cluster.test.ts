@@ -179,7 +179,7 @@ describe.runIf(present).each(
       for (const cid of cids) await agree(cid, everywhere('unpinned'))
       for (const cid of cids) {
         const unpinned = cluster.members.filter(({ log }) =>
-          log().match(`Unpinning ${cid}: pin expired|unpinned: the pin expired ${cid}`) !== null
+          log().match(`Unpinning ${cid}: pin expired|unpinned expired pin ${cid}`) !== null
         )
         expect(unpinned.map(({ name }) => name), cid).toEqual([closestOf(cid, cluster.members).name])
       }

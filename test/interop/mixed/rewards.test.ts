@@ -42,6 +42,6 @@ it.runIf(has('go', 'kubo'))(`a peer that deletes blocks earns less, and the othe
       state: 'agreed',
       reportSha256
     })
-    expect(await each.ctl('rewards', 'verify', String(epoch))).toContain('follow from the records')
+    expect(await each.ctl('rewards', 'verify', String(epoch))).toContain('match the signed records')
   }
 })

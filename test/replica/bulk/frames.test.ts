@@ -42,13 +42,13 @@ it('accepts the largest valid frames, and rejects oversized or malformed ones', 
   expect(bodyOf(encodeSyncRequest(most))).toHaveLength(maxSyncRequest)
   expect(() =>
     decodeSyncRequest(bodyOf(encodeSyncRequest([...most, { upTo: maxRanges, blocks: 1, hash: new Uint8Array(32) }])))
-  ).toThrow('wrong length')
+  ).toThrow('invalid version or length')
   expect(() => decodeSyncRequest(bodyOf(encodeSyncRequest(most.toReversed())))).toThrow('out of order')
   const largest = bodyOf(encodeSyncResponse({ kind: 'blocks', blocks: [new Uint8Array(maxBlockBytes)] }))
   expect(largest.length).toBeLessThanOrEqual(maxSyncResponse)
   expect(decodeSyncResponse(largest)).toMatchObject({ kind: 'blocks' })
   expect(() =>
     decodeSyncResponse(bodyOf(encodeSyncResponse({ kind: 'blocks', blocks: [new Uint8Array(maxBlockBytes + 1)] })))
-  ).toThrow('wrong length')
+  ).toThrow('invalid block length')
   expect(() => decodeSyncResponse(bodyOf(encodeSyncResponse({ kind: 'blocks', blocks: [] })))).toThrow('no blocks')
 })

@@ -42,10 +42,10 @@ it('logs the progress of a long sync every few seconds, and its completion once'
   }
   await clock.advance(60_000)
   expect(lines).toEqual([
-    'info synced 2010 of 5010 blocks, 200 a second heads 1 queue 50 wanted 0',
-    'info synced 3010 of 5010 blocks, 200 a second heads 1 queue 50 wanted 0',
-    'info synced 4010 of 5010 blocks, 200 a second heads 1 queue 50 wanted 0',
-    'info in sync: 5010 blocks, after 20 s'
+    'info synced 2010 of 5010 blocks, 200 blocks/s heads 1 queue 50 wanted 0',
+    'info synced 3010 of 5010 blocks, 200 blocks/s heads 1 queue 50 wanted 0',
+    'info synced 4010 of 5010 blocks, 200 blocks/s heads 1 queue 50 wanted 0',
+    'info in sync: 5010 blocks in 20 s'
   ])
 })
 
@@ -59,8 +59,8 @@ it('logs nothing while few blocks are in transit, and logs a stall once a minute
   expect(lines).toEqual([])
   await clock.advance(120_000)
   expect(lines).toEqual([
-    'warn synced 110 of 113 blocks, 0 a second: nothing comes heads 1 queue 0 wanted 0',
-    'warn synced 110 of 113 blocks, 0 a second: nothing comes heads 1 queue 0 wanted 0'
+    'warn synced 110 of 113 blocks, 0 blocks/s: sync is stalled heads 1 queue 0 wanted 0',
+    'warn synced 110 of 113 blocks, 0 blocks/s: sync is stalled heads 1 queue 0 wanted 0'
   ])
   state.synced = state.known
   await clock.advance(5_000)

@@ -124,7 +124,7 @@ export const cheats: readonly Cheat[] = [
   {
     name: "the payer omits an auditor's summary",
     predicted: { seen: 1, pay: 1 },
-    remark: 'does not sign: It leaves out the Day',
+    remark: 'refused to sign: It leaves out the Day',
     play: (community) => {
       const { ledger } = community.payer.context
       const list = ledger.list.bind(ledger)
@@ -136,7 +136,7 @@ export const cheats: readonly Cheat[] = [
   {
     name: "an auditor's clock is half a day behind",
     predicted: { seen: 1, pay: 1 },
-    remark: 'wrote no Day',
+    remark: 'wrote no audit summary',
     play: async (community) => await community.join('third', { payTo: '', skew: -128_000 })
   }
 ]
@@ -172,7 +172,7 @@ export async function measure (
       measured.seen += Number(
         remark === undefined
           ? lines.some(({ missed, late, absent }) => missed + late + absent > 0)
-            || remarks.join().includes(`misses of ${cheater.id}`)
+            || remarks.join().includes(`missed challenges for ${cheater.id}`)
           : remarks.join().includes(remark)
       )
       for (const { amountMicro } of lines) measured.pay += Number(amountMicro) / content.size / days

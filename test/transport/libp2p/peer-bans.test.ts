@@ -69,7 +69,7 @@ it('limits the number of tracked peers and of log lines', () => {
   expect(lines).toHaveLength(10)
   pass(minute)
   bans.report(testPeer(0), 'noise', 100)
-  expect(lines.at(-1)?.at(-1)).toContain('9990 others')
+  expect(lines.at(-1)?.at(-1)).toContain('9990 other bans')
 })
 
 it('a token bucket never grants more than its burst size plus its rate', () => {
@@ -92,11 +92,11 @@ it('HeldBytes counts buffered bytes per peer and in total, and releases them', (
   held.hold(testPeer(2), 5)
   expect(() => {
     held.hold(testPeer(2), 1)
-  }).toThrow('too much')
+  }).toThrow('receive buffer limit exceeded')
   held.hold(testPeer(2), -6)
   expect(() => {
     held.hold(testPeer(1), 1)
-  }).toThrow('too much')
+  }).toThrow('receive buffer limit exceeded')
   held.hold(testPeer(1), -11)
   expect(held.all).toBe(0)
 })

@@ -28,7 +28,7 @@ it('evicts the oldest entries of each key prefix, except for keys that are marke
 it('refuses an oversized entry and keeps the previous value', async () => {
   const { values, datastore } = open({ entries: 3, bytes: 1000, entryBytes: 100 })
   await datastore.put(new Key('/peers/a'), Uint8Array.of(1))
-  await expect(datastore.put(new Key('/peers/a'), new Uint8Array(101))).rejects.toThrow('too many')
+  await expect(datastore.put(new Key('/peers/a'), new Uint8Array(101))).rejects.toThrow('too large')
   expect(values.get('/peers/a')).toEqual(Uint8Array.of(1))
 })
 
