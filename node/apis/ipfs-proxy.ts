@@ -42,18 +42,11 @@ export function upstreamOf (address: Multiaddr, secure: boolean): Upstream {
 const withAuth = (forward: Forwarder['forward'], authorization: string | undefined): Forwarder['forward'] =>
   authorization === undefined ? forward : async (request) => {
     const { method, url, headers, headerList = [], body, remoteAddress, signal } = request
+    const withHeader = [...headerList, ['Authorization', authorization] as const]
     return await forward(
       headers.get('authorization') !== null
         ? request
-        : {
-          method,
-          url,
-          headers,
-          headerList: [...headerList, ['Authorization', authorization]],
-          body,
-          remoteAddress,
-          signal
-        }
+        : { method, url, headers, headerList: withHeader, body, remoteAddress, signal }
     )
   }
 

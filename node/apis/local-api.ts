@@ -38,7 +38,10 @@ export const withApiFile = (server: HttpServer, folder: Folder, isTls: boolean, 
     }
   },
   stop: async () => {
-    await Promise.all([server.stop(), rm(pathIn(folder), { force: true }).catch(() => {})])
+    const removing = rm(pathIn(folder), { force: true }).catch((error: unknown) => {
+      log.debug(`failed to remove ${pathIn(folder)}:`, errorText(error))
+    })
+    await Promise.all([server.stop(), removing])
   }
 })
 

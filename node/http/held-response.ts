@@ -3,7 +3,8 @@
  * response starts, which would deadlock both sides.
  */
 import { setImmediate as turn, setTimeout as sleep } from 'node:timers/promises'
-import type { ApiResponse, Body } from '../../src/api/http/response.ts'
+import type { ApiResponse } from '../../src/api/http/response.ts'
+import { isStream } from '../../src/api/http/response.ts'
 import { UploadResponse, withBody } from '../../src/api/http/upload-response.ts'
 import { Spool } from './spool.ts'
 import type { Upload } from './upload.ts'
@@ -87,25 +88,22 @@ class ReadAhead {
   }
 }
 
-const isStream = (body: Body | undefined): body is AsyncIterable<Uint8Array> =>
-  typeof body === 'object' && !(body instanceof Uint8Array)
-
 /**
  * Resolves with the response once it is safe to start sending it. Output produced in the meantime is buffered in
  * memory, and in a temporary file beyond a few MB.
  */
 export async function whenUploaded (response: ApiResponse, upload: Upload | null): Promise<ApiResponse> {
   const { body } = response
-  const { isEarly, errorResponse: instead } = response instanceof UploadResponse
+  const { isEarly, errorResponse } = response instanceof UploadResponse
     ? response
     : { isEarly: false, errorResponse: undefined }
   if (upload === null || !isStream(body)) return response
   // An upload that arrived together with its headers is complete after one turn of the event loop.
   if (upload.isReceiving) await turn()
-  const isAwaited = instead !== undefined && upload.isForwarded
+  const isAwaited = errorResponse !== undefined && upload.isForwarded
   // Responses forwarded from kubo start immediately, unless the upload comes through a proxy.
-  const isUnderWay = upload.isReceiving && (instead !== undefined || (upload.isStarted && upload.isForwarded))
-  if (!isUnderWay && !isAwaited) return response
+  const isUploading = upload.isReceiving && (errorResponse !== undefined || (upload.isStarted && upload.isForwarded))
+  if (!isUploading && !isAwaited) return response
   const ahead = new ReadAhead(body)
   if (isEarly && !upload.isForwarded) {
     void upload.ended().then(() => {
@@ -120,7 +118,7 @@ export async function whenUploaded (response: ApiResponse, upload: Upload | null
   await Promise.race([upload.ended(), taken])
   if (isAwaited) await Promise.race([taken, sleep(failureWait, undefined, { ref: false })])
   ahead.release()
-  const other = instead?.(failure)
+  const other = errorResponse?.(failure)
   if (other === undefined) return withBody(response, ahead.read())
   await ahead.close()
   return other

@@ -25,6 +25,15 @@ export class ApiError extends Error {
 /** Creates a 400 error for a malformed request. */
 export const badRequest = (message: string, cause?: unknown): ApiError => new ApiError(400, message, { cause })
 
+/** Runs `parse`, and turns any error into a 400 error. `message` receives the text of the original error. */
+export function orBadRequest<T> (parse: () => T, message: (reason: string) => string): T {
+  try {
+    return parse()
+  } catch (error) {
+    throw badRequest(message(errorText(error)), error)
+  }
+}
+
 /**
  * Returns the HTTP status for an error. A "pin not found" error maps to 404. It is recognized by its message, because
  * the error may come from another peer.

@@ -16,10 +16,5 @@ export async function* merged<I, O> (
     else yield outcome.value
   }
   if (failures.length === 1) throw failures[0]
-  if (failures.length > 1) {
-    throw new AggregateError(
-      failures,
-      failures.map(errorText).join('; ')
-    )
-  }
+  if (failures.length > 1) throw new AggregateError(failures, failures.map(errorText).join('; '))
 }

@@ -2,7 +2,6 @@
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
-import { errorText } from '../component.ts'
 import { decodeCid } from '../encoding/content-name.ts'
 import { parseBool } from '../encoding/go/bool.ts'
 import { parseDuration } from '../encoding/go/duration.ts'
@@ -15,21 +14,13 @@ import type { PinSelection } from '../pin/selection.ts'
 import type { StatusFilter } from '../pin/status.ts'
 import { parseStatusFilter } from '../pin/status.ts'
 import { ownerKey } from './auth/tokens.ts'
-import { badRequest } from './errors.ts'
-
-const attempt = <T>(parse: () => T, message: (error: unknown) => string): T => {
-  try {
-    return parse()
-  } catch (error) {
-    throw badRequest(message(error), error)
-  }
-}
+import { badRequest, orBadRequest } from './errors.ts'
 
 /** Parses a CID from a path parameter. */
 export const cidParameter = (text: string): CID =>
-  attempt(() => decodeCid(text), (error) => `error decoding Cid: ${errorText(error)}`)
+  orBadRequest(() => decodeCid(text), (reason) => `error decoding Cid: ${reason}`)
 export const peerParameter = (text: string): PeerId =>
-  attempt(() => peerIdOfText(text), (error) => `error decoding Peer ID: ${errorText(error)}`)
+  orBadRequest(() => peerIdOfText(text), (reason) => `error decoding Peer ID: ${reason}`)
 
 const list = (query: URLSearchParams, name: string): readonly string[] =>
   (query.get(name) ?? '').split(',').map((item) => item.trim()).filter((item) => item !== '')
@@ -74,7 +65,7 @@ export const isLocal = (query: URLSearchParams): boolean => query.get('local') =
 function expiry (query: URLSearchParams, now: number): number | undefined {
   const at = query.get('expire-at') ?? ''
   if (at !== '') {
-    const time = attempt(
+    const time = orBadRequest(
       () => parseGoTime(at),
       () => `expire-at cannot be parsed: ${JSON.stringify(at.slice(0, 64))} is not an RFC 3339 time`
     )
@@ -82,7 +73,7 @@ function expiry (query: URLSearchParams, now: number): number | undefined {
   }
   const within = query.get('expire-in') ?? ''
   if (within === '') return undefined
-  const ms = attempt(() => parseDuration(within), (error) => `expire-in cannot be parsed: ${errorText(error)}`)
+  const ms = orBadRequest(() => parseDuration(within), (reason) => `expire-in cannot be parsed: ${reason}`)
   if (ms < 1000) throw badRequest('expire-in duration too short')
   return now + ms
 }
@@ -103,10 +94,10 @@ function origins (query: URLSearchParams): readonly Multiaddr[] {
   const texts = list(query, 'origins')
   if (texts.length === 0) return nilList
   return texts.map((text) => {
-    const address = attempt(() => {
+    const address = orBadRequest(() => {
       if (!text.startsWith('/')) throw new Error(`failed to parse multiaddr ${JSON.stringify(text)}: must begin with /`)
       return addressOfText(text)
-    }, (error) => `error decoding multiaddress: ${errorText(error)}`)
+    }, (reason) => `error decoding multiaddress: ${reason}`)
     if (!address.getComponents().some(({ name }) => name === 'p2p')) {
       throw badRequest(`multiaddress does not contain peer ID: ${text}`)
     }
@@ -138,7 +129,7 @@ export function pinOptions (query: URLSearchParams, now: number): PinOptions {
     metadata: metadata(query),
     pinUpdate: update === ''
       ? undefined
-      : attempt(() => decodeCid(update), (error) => `error decoding update option parameter: ${errorText(error)}`),
+      : orBadRequest(() => decodeCid(update), (reason) => `error decoding update option parameter: ${reason}`),
     origins: origins(query)
   }
 }
@@ -185,7 +176,7 @@ export function pinSelection (query: URLSearchParams): PinSelection | undefined 
     metadata: Object.keys(wanted).length === 0 ? undefined : wanted,
     after: after === undefined
       ? undefined
-      : attempt(() => decodeCid(after), (error) => `parameter after invalid: ${errorText(error)}`),
+      : orBadRequest(() => decodeCid(after), (reason) => `parameter after invalid: ${reason}`),
     limit: limit === undefined ? undefined : integer(query, 'limit', 1, Number.MAX_SAFE_INTEGER)
   }
   return Object.values(selection).some((value) => value !== undefined) ? selection : undefined

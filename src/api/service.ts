@@ -113,17 +113,11 @@ export function createService<C> (
   ): Promise<ApiResponse> => {
     if (path.length > 1 && path.endsWith('/')) {
       const location = path.replaceAll(/\/{2,}/g, '/').replace(/\/$/, '') + search
-      const body = request.method === 'GET'
-        ? {
-          body: `<a href="${
-            location.replaceAll('&', '&amp;').replaceAll('"', '&#34;').replaceAll('<', '&lt;')
-          }">Temporary Redirect</a>.\n\n`
-        }
-        : {}
+      const href = location.replaceAll('&', '&amp;').replaceAll('"', '&#34;').replaceAll('<', '&lt;')
       return new ApiResponse({
         status: 307,
         headers: [['Content-Type', 'text/html; charset=utf-8'], ['Location', location === '' ? '/' : location]],
-        ...body
+        body: request.method === 'GET' ? `<a href="${href}">Temporary Redirect</a>.\n\n` : undefined
       })
     }
     if (path.includes('//')) {

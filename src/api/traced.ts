@@ -6,6 +6,7 @@ import { onAbort } from '../async/signals.ts'
 import type { Span, Tracer } from '../observations/tracer.ts'
 import { insideSpan } from '../observations/tracer.ts'
 import type { ApiResponse } from './http/response.ts'
+import { isStream } from './http/response.ts'
 import { withBody } from './http/upload-response.ts'
 import type { Api } from './service.ts'
 import { splitUrl } from './service.ts'
@@ -49,7 +50,7 @@ export function tracedApi (api: Api, tracer: Tracer | undefined, prefix = ''): A
 /** Keeps the span of a streaming response open until the body is fully read or the client disconnects. */
 function untilRead (response: ApiResponse, span: Span, method: string, signal: AbortSignal): ApiResponse {
   const { body } = response
-  if (body === undefined || typeof body === 'string' || body instanceof Uint8Array || method === 'HEAD') {
+  if (!isStream(body) || method === 'HEAD') {
     span.end()
     return response
   }

@@ -20,12 +20,14 @@ interface Owned {
  * reserved needs no additional slot.
  */
 function fitsQuota (
-  { pinned, reservations: coming }: Owned,
+  { pinned, reservations }: Owned,
   max: number,
   cids: ReadonlyArray<string | undefined>
 ): boolean {
-  const named = new Set([...coming.values()].flatMap((each) => each === undefined || pinned.has(each) ? [] : [each]))
-  const unnamed = [...coming.values()].filter((each) => each === undefined).length
+  const named = new Set(
+    [...reservations.values()].flatMap((each) => each === undefined || pinned.has(each) ? [] : [each])
+  )
+  const unnamed = [...reservations.values()].filter((each) => each === undefined).length
   const more = cids.filter((each) => each === undefined || !(pinned.has(each) || named.has(each))).length
   return more === 0 || pinned.size + named.size + unnamed + more <= max
 }
@@ -77,23 +79,23 @@ export class Quota {
     }
     await entry.counted
     const { owned } = entry
-    const { pinned, reservations: coming } = owned
+    const { pinned, reservations } = owned
     const slots: symbol[] = []
     const take = (cids: ReadonlyArray<CID | undefined>): void => {
-      for (const slot of slots) if (coming.get(slot) === undefined) coming.delete(slot)
+      for (const slot of slots) if (reservations.get(slot) === undefined) reservations.delete(slot)
       const texts = cids.map((each) => each?.toString())
       // Call `fitsQuota` only near the limit, because it scans all reservations and there may be many.
-      if (pinned.size + coming.size + texts.length > max && !fitsQuota(owned, max, texts)) {
+      if (pinned.size + reservations.size + texts.length > max && !fitsQuota(owned, max, texts)) {
         throw new ApiError(403, `forbidden: quota exceeded: ${owner} is limited to ${max} pins`)
       }
       for (const text of texts) {
         const slot = Symbol('slot')
         slots.push(slot)
-        coming.set(slot, text)
+        reservations.set(slot, text)
       }
     }
     const free = (): void => {
-      for (const slot of slots) coming.delete(slot)
+      for (const slot of slots) reservations.delete(slot)
     }
     take([cid])
     return {
@@ -103,7 +105,7 @@ export class Quota {
           free()
           return
         }
-        for (const slot of slots) coming.set(slot, coming.get(slot) ?? made.toString())
+        for (const slot of slots) reservations.set(slot, reservations.get(slot) ?? made.toString())
         void this.#cluster.settled().then(free)
       }
     }

@@ -39,9 +39,7 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
   }
   const assertPathsAllowed = (): void => {
     if (namePrefix !== undefined) {
-      throw forbidden(
-        'a token with a name prefix can only be used with CIDs, not with paths'
-      )
+      throw forbidden('a token with a name prefix can only be used with CIDs, not with paths')
     }
   }
   const owned = <T extends Partial<PinOptions>>(options: T): T => ({

@@ -4,7 +4,7 @@ import { asInteger, asList, asObject, asText, parseJson } from '../../encoding/g
 import type { Candidates } from '../../errors.ts'
 import { DecodeError } from '../../errors.ts'
 import { ApiError } from '../errors.ts'
-import { hasStatusLine } from '../http/stream.ts'
+import { hasStatusLine, streamErrorsIn } from '../http/stream.ts'
 import type { ClientResponse } from './transport.ts'
 
 const maxLine = 64 * 2 ** 20
@@ -78,13 +78,6 @@ async function* textLines (body: AsyncIterable<Uint8Array>): AsyncGenerator<stri
   if (rest !== '') yield rest
 }
 
-function throwTrailers (trailers: ReadonlyArray<readonly [string, string]>): void {
-  const failures = trailers.filter(([name, value]) => name.toLowerCase() === 'x-stream-error' && value !== '').map((
-    [, value]
-  ) => value)
-  if (failures.length > 0) throw new ApiError(500, failures.join('; '))
-}
-
 /**
  * Yields the JSON lines of a streaming response. Throws at the end if the server reported a failure or the stream was
  * truncated.
@@ -102,5 +95,6 @@ export async function* linesOf (response: ClientResponse): AsyncGenerator<Json> 
     yield value
   }
   if (closing) throw new ApiError(0, 'the response was truncated')
-  if (response.trailers !== undefined) throwTrailers(await response.trailers)
+  const failures = streamErrorsIn(await response.trailers ?? [])
+  if (failures.length > 0) throw new ApiError(500, failures.join('; '))
 }

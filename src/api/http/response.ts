@@ -9,6 +9,9 @@ import { statusOf } from '../errors.ts'
 export type HeaderList = ReadonlyArray<readonly [name: string, value: string]>
 export type Body = string | Uint8Array | AsyncIterable<Uint8Array>
 
+export const isStream = (body: Body | undefined): body is AsyncIterable<Uint8Array> =>
+  typeof body === 'object' && !(body instanceof Uint8Array)
+
 /** The subset of a web Request that routes use. A Request satisfies this interface. */
 export interface ApiRequest {
   readonly method: string
@@ -69,17 +72,12 @@ export class ApiResponse {
 
   /** The equivalent web Response. It is cached, because the body can be read only once. */
   get response (): Response {
-    this.#response ??= new Response(webBody(this.body), {
+    this.#response ??= new Response(isStream(this.body) ? toStream(this.body) : this.body as BodyInit | undefined, {
       status: this.status,
       headers: this.headers.map(([name, value]) => [name, value] as [string, string])
     })
     return this.#response
   }
-}
-
-function webBody (body: Body | undefined): BodyInit | null {
-  if (body === undefined) return null
-  return typeof body === 'string' || body instanceof Uint8Array ? body as BodyInit : toStream(body)
 }
 
 /** Converts an iterable to a pull-based stream. Cancelling the stream closes the iterator. */

@@ -127,3 +127,7 @@ export async function* textChunksOf (chunks: AsyncIterable<readonly string[]>): 
 export async function* chunksOf (chunks: AsyncIterable<readonly Uint8Array[]>): AsyncGenerator<Uint8Array> {
   for await (const lines of chunks) if (lines.length > 0) yield joinLines(lines)
 }
+
+/** Returns the errors that the `X-Stream-Error` trailers report. */
+export const streamErrorsIn = (trailers: HeaderList): readonly string[] =>
+  trailers.flatMap(([name, value]) => name.toLowerCase() === 'x-stream-error' && value !== '' ? [value] : [])

@@ -20,10 +20,10 @@ export class UploadResponse extends ApiResponse {
   readonly isEarly: boolean
   readonly errorResponse: UploadResponseInit['errorResponse']
 
-  constructor ({ response: answer, isEarly, errorResponse: instead }: UploadResponseInit) {
-    super(answer)
+  constructor ({ response, isEarly, errorResponse }: UploadResponseInit) {
+    super(response)
     this.isEarly = isEarly
-    this.errorResponse = instead
+    this.errorResponse = errorResponse
   }
 
   override with (headers: HeaderList): UploadResponse {
@@ -36,10 +36,10 @@ export class UploadResponse extends ApiResponse {
 }
 
 /** Returns a copy of the response with a different body. */
-export function withBody (answer: ApiResponse, body: Body): ApiResponse {
-  const { status, headers, trailers } = answer
+export function withBody (response: ApiResponse, body: Body): ApiResponse {
+  const { status, headers, trailers } = response
   const changed = new ApiResponse({ status, headers, body, trailers })
-  return answer instanceof UploadResponse
-    ? new UploadResponse({ response: changed, isEarly: answer.isEarly, errorResponse: answer.errorResponse })
+  return response instanceof UploadResponse
+    ? new UploadResponse({ response: changed, isEarly: response.isEarly, errorResponse: response.errorResponse })
     : changed
 }

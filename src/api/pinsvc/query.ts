@@ -1,12 +1,11 @@
 /** Parses the query of a Pinning Service API list request. */
 import type { CID } from 'multiformats/cid'
-import { errorText } from '../../component.ts'
 import { decodeCid } from '../../encoding/content-name.ts'
 import { parseJson } from '../../encoding/go/json.ts'
 import { folded, unaccented } from '../../pin/names.ts'
 import type { PinConditions } from '../../pin/selection.ts'
 import { meets } from '../../pin/selection.ts'
-import { badRequest } from '../errors.ts'
+import { badRequest, orBadRequest } from '../errors.ts'
 import { metadataOf } from '../json/status.ts'
 import { parseCreated } from './created.ts'
 import type { PinView, Status } from './status.ts'
@@ -23,13 +22,7 @@ const maxCids = 1000
 export const isLongName = (name: string): boolean =>
   name.length > maxNameLength && Array.from(name).length > maxNameLength
 
-const attempt = <T>(what: string, parse: () => T): T => {
-  try {
-    return parse()
-  } catch (error) {
-    throw badRequest(`${what}: ${errorText(error)}`, error)
-  }
-}
+const attempt = <T>(what: string, parse: () => T): T => orBadRequest(parse, (reason) => `${what}: ${reason}`)
 const truncated = (text: string): string => text.slice(0, 64)
 
 /** Matches parameter names that are filters, or were probably meant as filters. */

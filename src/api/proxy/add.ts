@@ -8,14 +8,11 @@ import type { Logger } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import type { JsonObject } from '../../encoding/go/json.ts'
 import { encodeJson } from '../../encoding/go/json.ts'
-import type { HeaderList } from '../http/response.ts'
 import { ApiResponse } from '../http/response.ts'
-import { addUpload } from '../routes/add.ts'
+import { addUpload, uploadHeaders } from '../routes/add.ts'
 import type { ProxyHandler } from './context.ts'
 import { kuboAddOptions, withoutEmptyFolders } from './options.ts'
 import { KuboApiError, kuboLines } from './responses.ts'
-
-const uploadHeaders: HeaderList = [['Cache-Control', 'no-cache'], ['Connection', 'close']]
 
 const addedToKubo = ({ name, cid, bytes, size }: Added): JsonObject => ({
   Name: name,

@@ -12,7 +12,7 @@ import type { Part } from '../multipart/parser.ts'
 import { boundaryOf, parseMultipart } from '../multipart/parser.ts'
 import type { EmbeddedCommand, EmbeddedContext } from './embedded-command.ts'
 import { pathOf, rawStream } from './embedded-content.ts'
-import { KuboApiError, kuboJson, kuboLines } from './responses.ts'
+import { KuboApiError, kuboJson, kuboLines, notSupported } from './responses.ts'
 
 async function blockOf (context: EmbeddedContext): Promise<{ readonly cid: CID, readonly bytes: Uint8Array }> {
   const { connector, query, signal } = context
@@ -64,18 +64,8 @@ function cidMaker ({ query }: EmbeddedContext): (bytes: Uint8Array) => Promise<C
   const mhtype = query.get('mhtype') ?? ''
   const hash = hashNamed(mhtype === '' ? 'sha2-256' : mhtype)
   const mhlen = Number(query.get('mhlen') ?? -1)
-  if (code === undefined) {
-    throw new KuboApiError(
-      501,
-      `codec ${JSON.stringify(codec.slice(0, 64))} is not supported by the embedded IPFS store`
-    )
-  }
-  if (hash === undefined) {
-    throw new KuboApiError(
-      501,
-      `hash function ${JSON.stringify(mhtype.slice(0, 64))} is not supported by the embedded IPFS store`
-    )
-  }
+  if (code === undefined) throw notSupported(`codec ${JSON.stringify(codec.slice(0, 64))}`)
+  if (hash === undefined) throw notSupported(`hash function ${JSON.stringify(mhtype.slice(0, 64))}`)
   const length = mhlen === -1 ? hash.length : mhlen
   if (isV0 && (hash.name !== 'sha2-256' || length !== hash.length)) {
     throw new KuboApiError(500, 'only sha2-256-32 is allowed with CIDv0')

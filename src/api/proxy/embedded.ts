@@ -8,19 +8,19 @@ import { parseDuration } from '../../encoding/go/duration.ts'
 import { responseTimeout } from '../../rpc/rpc.ts'
 import { version } from '../../version.ts'
 import type { ApiRequest } from '../http/response.ts'
-import { ApiResponse } from '../http/response.ts'
+import { ApiResponse, jsonType } from '../http/response.ts'
 import { splitUrl } from '../service.ts'
 import type { Forward } from './context.ts'
 import { blockCommands } from './embedded-blocks.ts'
 import type { EmbeddedCommand, EmbeddedContext } from './embedded-command.ts'
 import { contentCommands } from './embedded-content.ts'
 import { forbidden, isForbidden } from './pages.ts'
-import { KuboApiError, kuboError, kuboFailure, kuboJson } from './responses.ts'
+import { KuboApiError, kuboFailure, kuboJson, notSupported } from './responses.ts'
 
 const base = '/api/v0/'
 
 const id: EmbeddedCommand = async ({ connector, arg, signal }) => {
-  if (arg !== '') throw new KuboApiError(501, 'id of other peers is not supported by the embedded IPFS store')
+  if (arg !== '') throw notSupported('id of other peers')
   const { id, addresses } = await withTimeout(
     systemClock,
     responseTimeout,
@@ -69,16 +69,11 @@ export const embeddedIpfs =
     const { path, search } = splitUrl(request.url)
     const name = path.startsWith(base) ? path.slice(base.length).replace(/\/+$/, '') : undefined
     if (request.method === 'OPTIONS') return new ApiResponse({ status: 204, headers: [['Vary', 'Origin']] })
-    const errorResponse = (status: number, message: string): ApiResponse =>
-      kuboError(message, status).with([['Content-Type', 'application/json']])
+
     const command = name === undefined ? undefined : commands.get(name)
     if (command === undefined) {
-      return errorResponse(
-        501,
-        `${
-          name === undefined ? path.slice(0, 128) : `command ${JSON.stringify(name.slice(0, 128))}`
-        } is not supported by the embedded IPFS store`
-      )
+      const feature = name === undefined ? path.slice(0, 128) : `command ${JSON.stringify(name.slice(0, 128))}`
+      return kuboFailure(notSupported(feature)).with(jsonType)
     }
     if (request.method !== 'POST') {
       return new ApiResponse({
@@ -103,13 +98,11 @@ export const embeddedIpfs =
         signal: signalOf(request, query)
       })
       return response.with([
-        ...response.headers.some(([header]) => header === 'Content-Type')
-          ? []
-          : [['Content-Type', 'application/json'] as const],
+        ...response.headers.some(([header]) => header === 'Content-Type') ? [] : jsonType,
         ['Server', `pinswarm/${version}`],
         ['Vary', 'Origin']
       ])
     } catch (error) {
-      return kuboFailure(error).with([['Content-Type', 'application/json']])
+      return kuboFailure(error).with(jsonType)
     }
   }

@@ -20,13 +20,7 @@ export const forbidden = (): ApiResponse =>
     body: '403 - Forbidden\n'
   })
 
-function originOf (referer: string): string {
-  try {
-    return new URL(referer).origin
-  } catch {
-    return 'null'
-  }
-}
+const originOf = (referer: string): string => URL.canParse(referer) ? new URL(referer).origin : 'null'
 
 /**
  * Checks whether the request comes from a web page that is not allowed. `allows` checks whether kubo accepts an origin.

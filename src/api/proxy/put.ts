@@ -7,6 +7,7 @@ import { asBigInt, asObject, asText, encodeJson, parseJson } from '../../encodin
 import { lineChunks } from '../../ipfs/kubo/http.ts'
 import type { Body } from '../http/response.ts'
 import { ApiResponse } from '../http/response.ts'
+import { streamErrorsIn } from '../http/stream.ts'
 import type { ProxyContext, ProxyHandler } from './context.ts'
 import { kuboLines } from './responses.ts'
 
@@ -37,11 +38,11 @@ const putting =
   (decode: (value: Json) => Stored, urlOf: (context: ProxyContext) => string): ProxyHandler => async (context) => {
     const { cluster, request, forward, log } = context
     const { method, headers, headerList, body, remoteAddress, signal } = request
-    const answer = await forward({ method, url: urlOf(context), headers, headerList, body, remoteAddress, signal })
-    if (answer.status !== 200) return new ApiResponse({ status: answer.status, body: answer.body })
+    const response = await forward({ method, url: urlOf(context), headers, headerList, body, remoteAddress, signal })
+    if (response.status !== 200) return new ApiResponse({ status: response.status, body: response.body })
     const failures: string[] = []
     const lines = async function* (): AsyncGenerator<string> {
-      for await (const chunk of lineChunks(bytesOf(answer.body))) {
+      for await (const chunk of lineChunks(bytesOf(response.body))) {
         for (const line of chunk) {
           const stored = decode(parseJson(line))
           // If pinning fails, record the error and continue with the remaining blocks.
@@ -52,11 +53,7 @@ const putting =
           yield `${encodeJson(stored.line)}\n`
         }
       }
-      failures.push(
-        ...(await answer.trailers ?? []).flatMap(([name, value]) =>
-          name.toLowerCase() === 'x-stream-error' && value !== '' ? [value] : []
-        )
-      )
+      failures.push(...streamErrorsIn(await response.trailers ?? []))
     }
     return kuboLines(lines(), { failures: () => failures })
   }

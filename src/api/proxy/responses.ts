@@ -60,3 +60,7 @@ export function kuboLines (
       error === undefined && fatal[0] === undefined ? undefined : kuboError(fatal[0] ?? errorText(error))
   })
 }
+
+/** Creates the 501 error for a kubo feature that the embedded IPFS store lacks. */
+export const notSupported = (feature: string): KuboApiError =>
+  new KuboApiError(501, `${feature} is not supported by the embedded IPFS store`)

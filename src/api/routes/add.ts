@@ -18,7 +18,7 @@ import { boundaryOf, partGroups } from '../multipart/parser.ts'
 import { choice, flag, pinOptions } from '../query.ts'
 import type { Handler, RestRoute } from './route.ts'
 
-const uploadHeaders: HeaderList = [['Cache-Control', 'no-cache'], ['Connection', 'close']]
+export const uploadHeaders: HeaderList = [['Cache-Control', 'no-cache'], ['Connection', 'close']]
 
 function cidVersion (query: URLSearchParams): 0 | 1 {
   const text = query.get('cid-version') ?? ''

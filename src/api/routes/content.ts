@@ -23,7 +23,7 @@ import { ApiError, badRequest } from '../errors.ts'
 import { carType, contentTypeOf, directoryType, rawType, symlinkType } from '../http/media-types.ts'
 import { parseRange } from '../http/range.ts'
 import type { ApiRequest, HeaderList } from '../http/response.ts'
-import { ApiResponse } from '../http/response.ts'
+import { ApiResponse, isStream } from '../http/response.ts'
 import { continued, hasStatusLine, linesOf, streamed } from '../http/stream.ts'
 import type { Format } from './content-formats.ts'
 import { carOf, formatOf } from './content-formats.ts'
@@ -185,9 +185,6 @@ async function unixFsResponse (path: string, context: RouteContext, signal: Abor
     body: bytesOfName(node.target)
   })
 }
-
-const isStream = (body: ApiResponse['body']): body is AsyncIterable<Uint8Array> =>
-  typeof body === 'object' && Symbol.asyncIterator in body
 
 /**
  * Reads the first chunk of the body before the status is sent. This way, a file whose root block is available but whose

@@ -4,11 +4,11 @@ import type { CID } from 'multiformats/cid'
 import { anySignal, onAbort } from '../../async/signals.ts'
 import type { Cluster, ClusterEvents } from '../../cluster/cluster.ts'
 import type { Clock } from '../../component.ts'
-import { errorText, every } from '../../component.ts'
+import { every } from '../../component.ts'
 import { decodeCid } from '../../encoding/content-name.ts'
 import { encodeJson } from '../../encoding/go/json.ts'
 import { peerIdOfText } from '../../encoding/parse-address.ts'
-import { badRequest } from '../errors.ts'
+import { badRequest, orBadRequest } from '../errors.ts'
 import type { ApiEvent } from '../events.ts'
 import { ApiResponse } from '../http/response.ts'
 import { encodeComment, encodeSentEvent } from '../http/sse.ts'
@@ -40,7 +40,7 @@ const eventOf: Listeners = {
 class Outbox {
   readonly #waiting: ApiEvent[] = []
   #dropped = 0
-  #heartbeats = 0
+  #isHeartbeatDue = false
   #wake: () => void = () => {}
 
   push (event: ApiEvent): void {
@@ -53,7 +53,7 @@ class Outbox {
   }
 
   beat (): void {
-    this.#heartbeats = 1
+    this.#isHeartbeatDue = true
     this.#wake()
   }
 
@@ -73,8 +73,8 @@ class Outbox {
       const events = this.#waiting.splice(0)
       for (const event of events) yield encode(event)
       if (events.length > 0) continue
-      if (this.#heartbeats > 0) {
-        this.#heartbeats = 0
+      if (this.#isHeartbeatDue) {
+        this.#isHeartbeatDue = false
         yield encodeComment('keep-alive')
         continue
       }
@@ -192,15 +192,12 @@ function listed (
   parse: (text: string) => CID | PeerId
 ): ReadonlySet<string> | undefined {
   const text = query.get(name) ?? ''
-  return text === '' ? undefined : new Set(
-    text.split(',').map((item) => {
-      try {
-        return parse(item.trim()).toString()
-      } catch (cause) {
-        throw badRequest(`${name}: ${JSON.stringify(item.slice(0, 64))}: ${errorText(cause)}`, cause)
-      }
-    })
-  )
+  const idOf = (item: string): string =>
+    orBadRequest(
+      () => parse(item.trim()).toString(),
+      (reason) => `${name}: ${JSON.stringify(item.slice(0, 64))}: ${reason}`
+    )
+  return text === '' ? undefined : new Set(text.split(',').map(idOf))
 }
 
 export const eventRoutes: readonly RestRoute[] = [

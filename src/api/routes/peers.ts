@@ -1,7 +1,6 @@
 /** Routes for peer identity and the peerset. */
-import type { Json } from '../../encoding/go/json.ts'
 import { asObject, parseJson } from '../../encoding/go/json.ts'
-import { ApiError, badRequest } from '../errors.ts'
+import { ApiError, badRequest, orBadRequest } from '../errors.ts'
 import type { ApiRequest } from '../http/response.ts'
 import { json, noContent } from '../http/response.ts'
 import { linesOf, listing } from '../http/stream.ts'
@@ -25,19 +24,11 @@ async function bodyText ({ body }: ApiRequest): Promise<string> {
 
 const add: Handler = async ({ cluster, request }) => {
   const text = await bodyText(request)
-  let value: Json
-  try {
-    value = parseJson(text)
-  } catch (error) {
-    throw badRequest('error decoding request body', error)
-  }
-  const peer = (() => {
-    try {
-      return peerIdOf(asObject(value, 'body')['peer_id'], 'peer_id')
-    } catch (error) {
-      throw badRequest('error decoding peer_id', error)
-    }
-  })()
+  const value = orBadRequest(() => parseJson(text), () => 'error decoding request body')
+  const peer = orBadRequest(
+    () => peerIdOf(asObject(value, 'body')['peer_id'], 'peer_id'),
+    () => 'error decoding peer_id'
+  )
   return json(peerInfoToJson(await cluster.peerAdd(peer, request)))
 }
 

@@ -1,24 +1,18 @@
 /** Routes for the rewards feature. They are not bundled for browser tabs. */
-import { errorText } from '../../component.ts'
 import type { Json } from '../../encoding/go/json.ts'
 import { readPeerId } from '../../input/peer-id.ts'
 import { RewardsError } from '../../rewards/errors.ts'
 import type { Rewards } from '../../rewards/rewards.ts'
 import { fileFormats } from '../../rewards/views.ts'
-import { ApiError, badRequest } from '../errors.ts'
+import { ApiError, badRequest, orBadRequest } from '../errors.ts'
 import { json } from '../http/response.ts'
 import type { Handler, RestRoute, RouteContext } from './route.ts'
 
 const notEnabled =
   'rewards are not enabled on this peer. Set them up for the cluster with `ipfs-cluster-service rewards init`, or enroll a peer with `join --pay-to`'
 
-function peerOf ({ param }: RouteContext): string {
-  try {
-    return readPeerId(param('peer'))
-  } catch (error) {
-    throw badRequest(`error decoding Peer ID: ${errorText(error)}`)
-  }
-}
+const peerOf = ({ param }: RouteContext): string =>
+  orBadRequest(() => readPeerId(param('peer')), (reason) => `error decoding Peer ID: ${reason}`)
 
 async function epochOf ({ reader }: Rewards, text: string): Promise<number> {
   if (text === 'last') return await reader.lastEpoch()

@@ -40,3 +40,9 @@ export const optionalDuration = (value: number, options?: FieldOptions<number>):
 export const second = 1000
 export const minute = 60 * second
 export const hour = 60 * minute
+
+/** The `max_header_bytes` key of the HTTP APIs. */
+export const headerSizeLimit = integer(4096, {
+  zeroIsDefault: true,
+  check: (value) => value >= 4096 ? undefined : 'must be at least 4096'
+})

@@ -3,6 +3,7 @@ import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
 import { errorText } from '../../component.ts'
+import { parseBool } from '../../encoding/go/bool.ts'
 import { formatDuration, parseDuration } from '../../encoding/go/duration.ts'
 import { isObject } from '../../encoding/object-fields.ts'
 import { checkIdCharacters, peerIdOfText } from '../../encoding/parse-address.ts'
@@ -24,6 +25,13 @@ const asList = (value: Json): readonly Json[] => {
 }
 const commaList = (text: string): Json => text.split(',').map((part) => part.trim()).filter((part) => part !== '')
 
+/** The members that all list types share. */
+const listBehavior = {
+  fromEnvironment: commaList,
+  isZero: (value: readonly unknown[]) => value.length === 0,
+  emptyVariable: 'taken'
+} as const
+
 export const textKind: Kind<string> = {
   expected: 'a string',
   decode: asText,
@@ -42,9 +50,9 @@ export const flagKind: Kind<boolean> = {
   encode: (value) => value,
   // Accepts the same values as Go's strconv.ParseBool.
   fromEnvironment: (text) => {
-    if (/^(1|t|T|TRUE|true|True)$/.test(text)) return true
-    if (/^(0|f|F|FALSE|false|False)$/.test(text)) return false
-    throw new Error('expected true or false')
+    const value = parseBool(text)
+    if (value === undefined) throw new Error('expected true or false')
+    return value
   },
   isZero: (value) => !value
 }
@@ -115,10 +123,7 @@ const multiaddrOf = (text: string): Multiaddr => {
     for (const { name, value = '' } of address.getComponents()) if (name === 'p2p') checkIdCharacters(value)
     return address
   } catch (error) {
-    throw new Error(
-      `${JSON.stringify(text)} is not a multiaddress: ${errorText(error)}`,
-      { cause: error }
-    )
+    throw new Error(`${JSON.stringify(text)} is not a multiaddress: ${errorText(error)}`, { cause: error })
   }
 }
 export const multiaddrKind: Kind<Multiaddr> = {
@@ -136,9 +141,7 @@ export const stringsOfMultiaddrs: Kind<readonly Multiaddr[]> = {
   decode: (value) =>
     (typeof value === 'string' ? value === '' ? [] : [value] : asList(value)).map((item) => multiaddrOf(asText(item))),
   encode: (value) => value.length === 1 && value[0] !== undefined ? multiaddrText(value[0]) : value.map(multiaddrText),
-  fromEnvironment: commaList,
-  isZero: (value) => value.length === 0,
-  emptyVariable: 'taken'
+  ...listBehavior
 }
 export const multiaddrList: Kind<readonly Multiaddr[]> = {
   ...stringsOfMultiaddrs,
@@ -151,9 +154,7 @@ export const textList: Kind<readonly string[]> = {
   expected: 'a list of strings',
   decode: (value) => asList(value).map(asText),
   encode: (value) => value,
-  fromEnvironment: commaList,
-  isZero: (value) => value.length === 0,
-  emptyVariable: 'taken'
+  ...listBehavior
 }
 
 export const peerList: Kind<readonly PeerId[]> = {
@@ -166,9 +167,7 @@ export const peerList: Kind<readonly PeerId[]> = {
     }
   }),
   encode: (value) => value.map((peer) => peer.toString()),
-  fromEnvironment: commaList,
-  isZero: (value) => value.length === 0,
-  emptyVariable: 'taken'
+  ...listBehavior
 }
 
 export type TrustedPeers = '*' | readonly PeerId[]

@@ -1,6 +1,6 @@
 /** `api.restapi` and `api.pinsvcapi`, which have the same keys. */
 import { multiaddr } from '@multiformats/multiaddr'
-import { field, flag, integer, minute, optionalDuration, second, text } from '../schema/fields.ts'
+import { field, flag, headerSizeLimit, minute, optionalDuration, second, text } from '../schema/fields.ts'
 import type { SchemaValues } from '../schema/schema.ts'
 import { schema } from '../schema/schema.ts'
 import { credentialsKind, headersMap, stringsOfMultiaddrs, textList } from '../schema/value-types.ts'
@@ -30,10 +30,7 @@ const httpApiSchema = (port: number) =>
     /** How long an idle keep-alive connection stays open. `0s` disables the timeout. */
     idleTimeout: optionalDuration(2 * minute),
     /** The size limit for request headers in bytes, at least 4096. As in Go, another 4096 bytes are tolerated. */
-    maxHeaderBytes: integer(4096, {
-      zeroIsDefault: true,
-      check: (value) => value >= 4096 ? undefined : 'must be at least 4096'
-    }),
+    maxHeaderBytes: headerSizeLimit,
     /**
      * The addresses of a separate libp2p host that also [serves the API](../apis.md#the-api-over-libp2p). Requires `id`
      * and `private_key`.

@@ -1,7 +1,7 @@
 /** The `api.ipfsproxy` section. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { authSecretError } from '../../ipfs/kubo/auth.ts'
-import { field, flag, integer, minute, optionalDuration, second, text } from '../schema/fields.ts'
+import { field, flag, headerSizeLimit, minute, optionalDuration, second, text } from '../schema/fields.ts'
 import type { SchemaValues } from '../schema/schema.ts'
 import { schema } from '../schema/schema.ts'
 import { multiaddrKind, stringsOfMultiaddrs, textList } from '../schema/value-types.ts'
@@ -41,10 +41,7 @@ export const ipfsProxySchema = schema({
   /** How long an idle keep-alive connection stays open. `0s` disables the timeout. */
   idleTimeout: optionalDuration(minute),
   /** The size limit for request headers in bytes, at least 4096. As in Go, another 4096 bytes are tolerated. */
-  maxHeaderBytes: integer(4096, {
-    zeroIsDefault: true,
-    check: (value) => value >= 4096 ? undefined : 'must be at least 4096'
-  }),
+  maxHeaderBytes: headerSizeLimit,
   /**
    * The headers to copy from kubo to the responses that the proxy generates itself, in addition to the CORS headers.
    */
