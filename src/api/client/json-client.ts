@@ -67,12 +67,6 @@ interface ListingCall extends Call {
   readonly selection?: SelectionRequest | undefined
 }
 
-/** Moves the `local` option into the query. */
-const scoped = ({ local = false, ...options }: ScopeOptions): Call => ({
-  ...options,
-  query: new URLSearchParams({ local: String(local) })
-})
-
 /** Converts a CID, optionally followed by a path, to an `/ipfs/` path. Absolute paths are returned unchanged. */
 export const contentPath = (target: Identifier): string => {
   const text = target.toString()
@@ -232,8 +226,11 @@ export class JsonClient {
     return this.#stream('GET', '/allocations', { signal, selection, query: new URLSearchParams({ filter }) })
   }
 
-  async status (cid: Identifier, options: ScopeOptions = {}): Promise<JsonObject> {
-    return await this.#value('GET', `/pins/${encodeURIComponent(cid.toString())}`, scoped(options))
+  async status (cid: Identifier, { local = false, ...options }: ScopeOptions = {}): Promise<JsonObject> {
+    return await this.#value('GET', `/pins/${encodeURIComponent(cid.toString())}`, {
+      ...options,
+      query: new URLSearchParams({ local: String(local) })
+    })
   }
   /**
    * Lists pin statuses. `filter` is a comma-separated list of statuses; `cids` selects those CIDs regardless of status.
@@ -253,11 +250,14 @@ export class JsonClient {
     return cids.length <= cidsPerRequest ? listing(cids) : batched(cids, listing)
   }
 
-  async recover (cid: Identifier, options: ScopeOptions = {}): Promise<JsonObject> {
-    return await this.#value('POST', `/pins/${encodeURIComponent(cid.toString())}/recover`, scoped(options))
+  async recover (cid: Identifier, { local = false, ...options }: ScopeOptions = {}): Promise<JsonObject> {
+    return await this.#value('POST', `/pins/${encodeURIComponent(cid.toString())}/recover`, {
+      ...options,
+      query: new URLSearchParams({ local: String(local) })
+    })
   }
-  recoverAll (options: ScopeOptions = {}): AsyncGenerator<JsonObject> {
-    return this.#stream('POST', '/pins/recover', scoped(options))
+  recoverAll ({ local = false, ...options }: ScopeOptions = {}): AsyncGenerator<JsonObject> {
+    return this.#stream('POST', '/pins/recover', { ...options, query: new URLSearchParams({ local: String(local) }) })
   }
 
   async repoGc ({ local, force, ...options }: RepoGcOptions = {}): Promise<JsonObject> {
