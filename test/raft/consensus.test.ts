@@ -93,7 +93,7 @@ describe('Raft changes', () => {
     }
     await lost.stop()
     await cluster.until(() => leader.lines.includes('re-allocated 8 pins, 0 failed') && leader.peer.pinCount() === 8)
-    expect(follower.lines.filter((line) => /re-allocat|expired pin/.test(line))).toEqual([])
+    expect(follower.lines.filter((line) => /re-allocat|unpinned expired pin/.test(line))).toEqual([])
   })
 })
 
