@@ -126,7 +126,7 @@ test('pins a CID with options, and rejects the unpin of an unknown CID', async (
 
 test('start and stop are idempotent, and the cluster is unavailable before start', async () => {
   const peer = await open('alpha')
-  expect(() => peer.cluster).toThrow('call start first')
+  expect(() => peer.cluster).toThrow('Call start() first')
   expect(peer.addresses()).toEqual([])
   await peer.start()
   await peer.start()

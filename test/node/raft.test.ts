@@ -51,7 +51,9 @@ describe('Raft peer processes', { timeout: 300_000 }, () => {
     await service('join', '--yes', /eyJ\S+/.exec(await first.service('invite'))?.[0] ?? '')
     await startReady(second)
     cids.push(await pinAt(second))
-    expect((await second.ctl('health', 'raft')).stdout.toString()).toContain('of 2 voters answer, and a change needs 2')
+    expect((await second.ctl('health', 'raft')).stdout.toString()).toContain(
+      'of 2 voters are reachable, and a majority is 2'
+    )
     expect((await second.ctl('health', 'raft')).stdout.toString().match(/last entry: term \d+, index/g)).toHaveLength(2)
     await second.stop('SIGKILL')
     await first.stop('SIGKILL')
@@ -117,7 +119,7 @@ describe('Raft peer processes', { timeout: 300_000 }, () => {
     await disk.fill()
     await expect(async () => {
       while (cids.length < 1000) cids.push(await pinOnce(peer.base, freshCid()))
-    }).rejects.toThrow('no room left')
+    }).rejects.toThrow('no space left')
     await disk.free()
     cids.push(await pinAt(peer))
     await peer.stop('SIGKILL')
@@ -162,7 +164,7 @@ describe('the Raft folder', () => {
 
   it('still reports a corrupt log record after the store has been reopened', async () => {
     const { damage } = await afterCorruption((bytes) => bytes.fill(1, bytes.length - 20))
-    expect(damage).toBe('a write cannot be read any more')
+    expect(damage).toBe('a completed write was lost')
   })
 
   it('refuses to read a corrupt snapshot', async () => {
@@ -172,7 +174,7 @@ describe('the Raft folder', () => {
     await snapshots.write(position, pieces(new Uint8Array(100).fill(1)))
     expect(await snapshots.read(position, async ({ size }) => size)).toBe(100)
     await truncate(join(path, 'snapshots/2-9.snapshot'), 90)
-    await expect(snapshots.read(position, async () => {})).rejects.toThrow('fails its checksum')
+    await expect(snapshots.read(position, async () => {})).rejects.toThrow('checksum mismatch in snapshot')
   })
 
   it('keeps the configured number of backups', async () => {

@@ -44,7 +44,7 @@ test('calls systemd-notify only if NOTIFY_SOCKET is set', async () => {
       }
     }
   )
-  expect(warnings).toEqual([expect.stringContaining('systemd-notify did not tell how far the service is')])
+  expect(warnings).toEqual([expect.stringContaining('systemd-notify failed:')])
 })
 
 test('an unreachable IPFS does not block startup, and the systemd status reports when IPFS becomes ready', async () => {
@@ -64,7 +64,7 @@ test('an unreachable IPFS does not block startup, and the systemd status reports
   })
   await vi.waitFor(async () => {
     expect(await calls()).toMatch(
-      /^\/run\/x --ready --status=waits for the IPFS at \/ip4\/127\.0\.0\.1\/tcp\/5001, [^\n]+\n$/
+      /^\/run\/x --ready --status=waiting for the IPFS node at \/ip4\/127\.0\.0\.1\/tcp\/5001 to respond; [^\n]+\n$/
     )
   }, waitOptions)
   ready.resolve()
@@ -89,9 +89,9 @@ test('notifies systemd while waiting for a Raft leader, and updates the status w
       patience: 20
     }
   )
-  await expect.poll(calls, waitOptions).toMatch(/^\/run\/x --ready --status=waits for a Raft leader[^\n]+\n$/)
+  await expect.poll(calls, waitOptions).toMatch(/^\/run\/x --ready --status=waiting for a Raft leader[^\n]+\n$/)
   missing = ['ipfs']
-  await expect.poll(calls, waitOptions).toContain('--status=waits for the IPFS')
+  await expect.poll(calls, waitOptions).toContain('--status=waiting for the IPFS node')
   ready.resolve()
   await started
   expect((await calls()).split('\n').slice(2)).toEqual(['/run/x --ready --status=ready', ''])

@@ -28,7 +28,7 @@ const expectedErrors = [
   /^crdt consensus component cannot remove peers$/,
   /^could not dial \S+: /,
   /^\/ip(?:fs|ld)\/[^]* was not found$/,
-  /^path: \/ipns\/[^]*: only a kubo resolves IPNS names$/
+  /^path: \/ipns\/[^]*: resolving IPNS names requires kubo$/
 ]
 
 let peer: PeerProcess

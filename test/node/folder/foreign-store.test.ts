@@ -113,7 +113,7 @@ test("a Go peer's LevelDB is rejected at startup, and is moved to a backup only 
   const imported = await service(['state', 'import', '-f'], pin)
   expect([imported.code, imported.stderr]).toEqual([
     0,
-    expect.stringContaining(`the LevelDB of a Go peer is kept as ${join(folder, 'leveldb.go.0')}`) as string
+    expect.stringContaining(`moved the Go peer's LevelDB to ${join(folder, 'leveldb.go.0')}`) as string
   ])
   await rm(join(folder, 'leveldb'), { recursive: true })
   await writeGoLevel()
@@ -186,7 +186,7 @@ test('rejects a LevelDB folder named after another engine, and a store with a ne
   expect([newer.code, newer.stderr]).toEqual([
     1,
     expect.stringContaining(
-      'written by another version of this program: it has format 2, this version reads 1'
+      'written by another version of this program: its format is 2, but this version supports 1'
     ) as string
   ])
 })

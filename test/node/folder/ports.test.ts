@@ -109,7 +109,7 @@ test('daemon reports a port that is in use and suggests --randomports, which rep
   const refused = await runInProcess(runService, ['daemon'], { env: own })
   expect(refused.code).toBe(1)
   expect(refused.stderr).toContain(
-    `Another program has the port of /ip4/127.0.0.1/udp/${port}/webrtc-direct (cluster.listen_multiaddress)`
+    `Already in use by another program: /ip4/127.0.0.1/udp/${port}/webrtc-direct (cluster.listen_multiaddress)`
   )
   expect(refused.stderr).toContain('daemon --randomports')
   // Startup fails again, because `--randomports` cannot replace a port that is set by an environment variable. The
@@ -117,7 +117,7 @@ test('daemon reports a port that is in use and suggests --randomports, which rep
   const again = await runInProcess(runService, ['daemon', '--randomports'], {
     env: { ...own, CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: `/ip4/127.0.0.1/tcp/${await takeTcp()}` }
   })
-  expect(again.stderr).toContain('listens on free ports instead')
+  expect(again.stderr).toContain('Saved free ports in the configuration')
   expect(again.stderr).toContain('(api.restapi.http_listen_multiaddress)')
   const { cluster } = JSON.parse(await readFile(join(folder, 'service.json'), 'utf8')) as {
     cluster: { listen_multiaddress: readonly string[] }

@@ -145,7 +145,7 @@ test('retries a failed name lookup and caches a successful one', async () => {
   })
   onTestFinished(() => raw.close())
   const { signal } = new AbortController()
-  await expect(raw.open(signal)).rejects.toThrow('/dnsaddr/api.example names no peer: no such name')
+  await expect(raw.open(signal)).rejects.toThrow('/dnsaddr/api.example does not resolve to a peer ID: no such name')
   const streams = [await raw.open(signal), await raw.open(signal)]
   expect(lookups).toBe(2)
   for (const stream of streams) stream.on('error', () => {}).destroy(new Error('enough'))

@@ -35,7 +35,7 @@ describe('proxy selection', () => {
     expect(route('http://example.com', { HTTP_PROXY: '', http_proxy: 'small:1' })).toBe('small:1')
     expect(route('http://example.com', { HTTPS_PROXY: 'x:1' })).toBe('direct')
     expect(() => route('http://example.com', { HTTP_PROXY: 'http://[' })).toThrow(
-      'HTTP_PROXY is not the address of a proxy'
+      'HTTP_PROXY is not a valid proxy URL'
     )
     expect(() => route('http://example.com', { ...proxies, REQUEST_METHOD: 'GET' })).toThrow('CGI')
   })
@@ -187,11 +187,11 @@ describe('CLI programs behind a proxy', () => {
     expect((await proxiedClient('http').json.id())['cluster']).toBeDefined()
     expect(requests.splice(0)).toEqual([`GET http://member.invalid:9094/id Basic ${btoa('ana:pw')}`])
     await expect(proxiedClient('https').json.id()).rejects.toThrow(
-      /ECONNREFUSED.*; by the proxy 127\.0\.0\.1:\d+: .*502/
+      /ECONNREFUSED.*; via proxy 127\.0\.0\.1:\d+: .*502/
     )
     expect(requests.splice(0)).toEqual(['CONNECT member.invalid:9094'])
     await expect(proxiedClient('http', 'http://127.0.0.1:1').json.id()).rejects.toThrow(
-      'by the proxy 127.0.0.1:1: connect ECONNREFUSED'
+      'via proxy 127.0.0.1:1: connect ECONNREFUSED'
     )
   })
 })

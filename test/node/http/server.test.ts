@@ -231,7 +231,7 @@ test('the client fails over from an unresponsive host within its timeout', async
     new ClusterClient({ transport: nodeTransport({ endpoints, timeout: 2000 }) })
   expect(await client(silent, { protocol: 'http', host: '127.0.0.1', port }).version()).toBe('1.1.6')
   await expect(client({ protocol: 'http', host: '127.0.0.1', port: 1 }, silent).version()).rejects.toThrow(
-    'no answer within 2 seconds'
+    'no response within 2 seconds'
   )
 })
 
@@ -526,7 +526,7 @@ test('the client fails over to the next address only if connecting fails', async
     new ClusterClient({
       transport: nodeTransport({ endpoints: [http((silent.address() as AddressInfo).port)], timeout: 200 })
     }).version()
-  ).rejects.toMatchObject({ code: 0, message: expect.stringContaining('no answer within 0.2 seconds') as string })
+  ).rejects.toMatchObject({ code: 0, message: expect.stringContaining('no response within 0.2 seconds') as string })
   const halting = createServer((socket) => {
     socket.on('error', () => {}).write('HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{')
   }).listen(0, '127.0.0.1')
@@ -538,7 +538,10 @@ test('the client fails over to the next address only if connecting fails', async
     new ClusterClient({
       transport: nodeTransport({ endpoints: [http((halting.address() as AddressInfo).port)], timeout: 2000 })
     }).version()
-  ).rejects.toMatchObject({ code: 0, message: expect.stringContaining('no whole answer within 2 seconds') as string })
+  ).rejects.toMatchObject({
+    code: 0,
+    message: expect.stringContaining('the response did not complete within 2 seconds') as string
+  })
 })
 
 test('serves over TLS with a curve that the Go client supports', async () => {

@@ -31,7 +31,7 @@ test('applies log levels per facility', () => {
     ['crdt', 'debug'],
     ['restapi', 'error']
   ])
-  expect(() => parseLevels('loud')).toThrow('loglevel: "loud" is not a level')
+  expect(() => parseLevels('loud')).toThrow('loglevel: invalid log level "loud"')
   const { lines, logger } = collect({ levels: 'error,crdt:debug' })
   logger.forComponent('cluster').warn('no')
   logger.forComponent('cluster').error('yes')
@@ -96,7 +96,7 @@ test('honors the go-log environment variables for format, levels, labels and fil
   expect(await log('wrong', {}, { GOLOG_LOG_LEVEL: 'loud,crdt=debug', GOLOG_LOG_FMT: 'nope' })).toContain(
     '\tDEBUG\tcrdt\t'
   )
-  expect(() => loggerFromEnvironment({ loglevel: 'loud' }, {})).toThrow('"loud" is not a level')
+  expect(() => loggerFromEnvironment({ loglevel: 'loud' }, {})).toThrow('invalid log level "loud"')
 })
 
 test('reports an unwritable log file and keeps logging to stderr', async () => {

@@ -179,7 +179,7 @@ for (
       const { tracer, stop, lines } = setup(endpoint)
       for (let number = 0; number < 20_000; number++) tracer.start('span').end()
       await stop()
-      expect(lines.filter((line) => line.includes('does not take traces'))).toHaveLength(1)
+      expect(lines.filter((line) => line.includes('failed to export traces to'))).toHaveLength(1)
       expect(lines).toHaveLength(2)
       // A span that ends after `stop()` must not be exported.
       tracer.start('late').end()
@@ -285,7 +285,7 @@ test('a daemon traces each API request down to the IPFS calls, and flushes its s
   }
   const exported = JSON.stringify(spans)
   for (const hidden of ['hidden-name', '7a'.repeat(32)]) expect(exported).not.toContain(hidden)
-  expect(peer.log()).toContain(`traces are sent to ${endpoint}/v1/traces`)
+  expect(peer.log()).toContain(`sending traces to ${endpoint}/v1/traces`)
   expect(peer.log()).toContain('observations.tracing.jaeger_agent_endpoint has no effect')
 }, 60_000)
 
@@ -307,6 +307,6 @@ test('a daemon with an unreachable collector works, shuts down and logs the prob
   await peer.start()
   for (let number = 0; number < 100; number++) expect((await fetch(`${peer.base}/version`)).status).toBe(200)
   await peer.stop()
-  expect(peer.log().match(/does not take traces/g)).toHaveLength(1)
+  expect(peer.log().match(/failed to export traces to/g)).toHaveLength(1)
   expect(peer.log()).toContain('Cluster shutdown complete')
 }, 60_000)

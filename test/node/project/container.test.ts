@@ -45,7 +45,7 @@ test('the entrypoint creates a configuration once and passes its arguments to th
     1,
     expect.stringContaining('Initializing default configuration') as string
   ])
-  expect(first.stderr).toContain('is not go')
+  expect(first.stderr).toContain('invalid --for "nobody": expected go')
   const config = await readFile(join(folder, 'service.json'), 'utf8')
   expect(config).toContain('"helia"')
   expect(config).toContain('cd'.repeat(32))

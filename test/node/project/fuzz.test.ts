@@ -31,10 +31,12 @@ it('the fuzzer reports unexpected exceptions and failed round trips', async () =
       throw new DecodeError('no')
     })
   ).toBeUndefined()
-  expect(await fault(broken)).toContain('it throws TypeError: oh')
-  expect(await fault(async () => broken())).toContain('it throws TypeError: oh')
-  expect(await fault((bytes) => bytes, broken)).toContain('what it decodes is not encoded: TypeError: oh')
-  expect(await fault((bytes) => bytes, (value) => value.subarray(1))).toContain('another value once it was encoded: 02')
+  expect(await fault(broken)).toContain('threw TypeError: oh')
+  expect(await fault(async () => broken())).toContain('threw TypeError: oh')
+  expect(await fault((bytes) => bytes, broken)).toContain('failed to encode the decoded value: TypeError: oh')
+  expect(await fault((bytes) => bytes, (value) => value.subarray(1))).toContain(
+    'changed in an encode/decode round trip: 02'
+  )
 })
 
 it.each(decoders)('$name', async (decoder) => {

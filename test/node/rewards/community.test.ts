@@ -66,7 +66,7 @@ describe('the policy', { timeout: 60_000 }, () => {
     const { community, payer } = await open()
     community.terms = { ...community.terms, slots: 9 }
     await community.clock.advance(5000)
-    expect(await problemsOf(payer)).toMatch('rewards.json: start, slots and slotSeconds never change')
+    expect(await problemsOf(payer)).toMatch('rewards.json: start, slots and slotSeconds cannot be changed')
   })
 })
 
@@ -74,7 +74,7 @@ describe('claims', { timeout: 60_000 }, () => {
   it('pays a new peer from the epoch after its admission, once the peer that shares its payout address has vouched for it', async () => {
     const { community, owner, payer } = await open()
     const next = await community.join('next', { payTo: `eth:0x${'1'.repeat(40)}` })
-    await expect(payer.admit(next.id, undefined)).rejects.toThrow('has sent no claim')
+    await expect(payer.admit(next.id, undefined)).rejects.toThrow('has not submitted a claim')
     await community.runTo(2, 1)
     await expect(owner.rewards.admit(next.id, undefined)).rejects.toThrow('only the payer')
     await expect(payer.admit(next.id, undefined)).rejects.toThrow('rewards vouch')
@@ -99,10 +99,10 @@ describe('claims', { timeout: 60_000 }, () => {
     }
     await claim('0', 5)
     await expect(claim('0', 4)).rejects.toThrow('a newer claim')
-    await expect(claim('0', 6)).rejects.toThrow('once in an epoch')
-    await expect(claim('1', 1, '0')).rejects.toThrow('from its signer only')
+    await expect(claim('0', 6)).rejects.toThrow('only one claim per epoch')
+    await expect(claim('1', 1, '0')).rejects.toThrow('submitted by the peer that signed it')
     for (let name = 1; name < claimsPerDay; name++) await claim(String(name), 1)
-    await expect(claim('one more', 1)).rejects.toThrow('newcomers have claimed today')
+    await expect(claim('one more', 1)).rejects.toThrow('new claims per day has been reached')
   })
 })
 

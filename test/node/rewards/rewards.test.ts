@@ -30,7 +30,9 @@ it(
     const id = await foundPair(payer, owner, account)
     expect(await ctl(payer)).toContain(`${id} | owner | eth:${account} | waits to be admitted`)
     const size = await addFor(payer, [])
-    expect(await ctl(payer, 'admit', id)).toContain(`is paid at eth:${account} from epoch`)
+    expect(await ctl(payer, 'admit', id)).toContain(
+      `is admitted with payout address eth:${account}, starting with epoch`
+    )
 
     const { epoch } = await eventually(async () =>
       (await rewardsAt(owner).peer(id)).epochs.find(({ why }) => why === 'paid in full') ?? false
@@ -41,12 +43,12 @@ it(
     expect(await eventually(async () => await readFile(join(payer.folder, `rewards/${epoch}/payout.csv`), 'utf8')))
       .toBe(csv)
     expect(await ctl(owner, 'payout', String(epoch))).toBe(csv)
-    expect(await ctl(owner)).toMatch(/the 500 MB that you give are full, they earn up to 500.00 EUR.*paid in full/s)
-    expect(await ctl(owner, 'verify', String(epoch))).toContain('follow from the records')
+    expect(await ctl(owner)).toMatch(/the 500 MB that you offer are full, they earn up to 500.00 EUR.*paid in full/s)
+    expect(await ctl(owner, 'verify', String(epoch))).toContain('match the signed records')
     expect(await ctl(owner, 'report', '99999')).toContain('epoch 99999 is not closed')
     const merkle = join(owner.folder, 'payout.json')
     await writeFile(merkle, await ctl(owner, 'payout', '--format', 'merkle', String(epoch)))
-    expect(await ctl(owner, 'verify', merkle)).toContain('lead to the root 0x')
+    expect(await ctl(owner, 'verify', merkle)).toContain('match the Merkle root 0x')
 
     await deleteBlocks(owner, 100)
     await expect.poll(async () => await ctl(payer, 'audit', id), { timeout: 60_000 }).toMatch(
@@ -72,10 +74,10 @@ it(
     const { id } = JSON.parse(await readFile(join(folder, 'identity.json'), 'utf8')) as { id: string }
     expect(await refusal('rewards init --rate 1 --pool 1 --unit EUR')).toContain('Add --only-this-peer-pins')
     expect(await refusal('rewards init --rate 0,08 --pool 1 --unit EUR --only-this-peer-pins')).toContain(
-      'is no amount'
+      'is not a valid amount'
     )
     expect(await refusal('daemon', { CLUSTER_REWARDS_PAYER: id })).toContain('any peer could pin its own content')
-    expect(await refusal(`join /ip4/127.0.0.1/tcp/1/p2p/${id} --pay-to a:b`)).toContain('names no payer')
+    expect(await refusal(`join /ip4/127.0.0.1/tcp/1/p2p/${id} --pay-to a:b`)).toContain('has no payer')
     expect(await refusal(`join /ip4/127.0.0.1/tcp/1/p2p/${id} --max-storage 500`)).toContain('as 500GB')
     expect(await readFile(join(folder, 'service.json'), 'utf8')).toBe(before)
   }

@@ -133,7 +133,7 @@ describe('a full disk', () => {
           expect(error).toMatchObject({
             name: 'StoreError',
             reason: 'full',
-            message: expect.stringMatching(/^no room left on the disk of .*what was acknowledged is kept/) as unknown
+            message: expect.stringMatching(/^no space left on the disk of .*Acknowledged data is intact/) as unknown
           })
         }
       }

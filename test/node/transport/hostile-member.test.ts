@@ -125,7 +125,7 @@ async function open (options: Partial<Libp2pTransportOptions> = {}) {
     await vi.waitFor(() => {
       expect(isConnected()).toBe(false)
     }, settings)
-    const warnings = one.lines.filter((line) => line.includes('misbehaves'))
+    const warnings = one.lines.filter((line) => line.includes('banned '))
     expect(warnings).toHaveLength(1)
     expect(warnings[0]).toContain(evil.peerId.toString())
     // The banned peer cannot reconnect.

@@ -54,7 +54,7 @@ test('without the addon, a peer starts, accepts connections and logs a one-line 
   const { transport, warnings } = await withoutAddon('/ip4/127.0.0.1/tcp/0', direct)
   expect(transport.addresses().map(String)).toEqual([expect.stringContaining('/tcp/')])
   expect(warnings).toEqual([
-    `WebRTC is not available here, so this peer does not listen on ${direct} for browsers. Everything else works. The package node-datachannel cannot be loaded: /lib64/libc.so.6: version \`GLIBC_2.30' not found`
+    `WebRTC is unavailable, so this peer does not listen on ${direct} for browsers. Other transports are unaffected. Failed to load node-datachannel: /lib64/libc.so.6: version \`GLIBC_2.30' not found`
   ])
   const other = await withoutAddon('/ip4/127.0.0.1/tcp/0')
   const [address] = transport.addresses()

@@ -75,7 +75,9 @@ it.each([['TCP', {}], ['WebSocket', { listen: webSocketListen }]])(
       )
     ])
     await vi.waitFor(() => {
-      expect(there.lines.length).toBeLessThanOrEqual(1)
+      expect(there.lines).toEqual([
+        expect.stringMatching(/^connection from \/ip4\/127\.0\.0\.1\/tcp\/\d+\S* refused: /)
+      ])
     })
     for (const line of [...here.lines, ...there.lines]) {
       expect(line).toMatch(/different cluster secret\? .* ipfs-cluster-service join$/)
@@ -116,7 +118,7 @@ it('reports the address and configuration key if the port is in use', async () =
   const failure = await member.start().catch((error: unknown) => error)
   expect(failure).toMatchObject({ name: 'InvalidConfigError', key: 'cluster.listen_multiaddress' })
   expect(String(failure)).toContain(where)
-  expect(String(failure)).toContain('another program uses the port')
+  expect(String(failure)).toContain('the port is already in use')
 })
 
 it('skips QUIC listen addresses, and honors the announce and noAnnounce options', async () => {

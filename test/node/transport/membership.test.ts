@@ -38,7 +38,7 @@ it('persists the certificate so that the address is stable, and reports a corrup
   expect((await stat(path)).mode & 0o777).toBe(0o600)
   const text = await readFile(path, 'utf8')
   await writeFile(path, text.replace(/[A-Za-z]{6}/, 'BROKEN'))
-  await expect(directCertificate(path)).rejects.toThrow(/webrtc-direct\.pem is damaged: remove it/)
+  await expect(directCertificate(path)).rejects.toThrow(/webrtc-direct\.pem is damaged\. Delete it/)
 
   const member = await newMember()
   const listening = await newMember({ listen: webRtcDirectListen }, undefined, { certificate: made })

@@ -45,7 +45,7 @@ it('logs an error if the file exceeds the size limit', async () => {
   const address = `/ip4/1.2.3.4/tcp/1/p2p/${ids[0]}`
   await writeFile(path, `${address}\n#${'x'.repeat(2 ** 24)}\n${address}\n`)
   expect((await readPeerstore(path, log)).map(String)).toEqual([address])
-  expect(errors).toEqual([['%s has more than %d bytes: what is behind them is not read', path, 2 ** 24]])
+  expect(errors).toEqual([['%s exceeds the limit of %d bytes, ignoring the rest', path, 2 ** 24]])
 })
 
 it('writes sorted addresses, prefers DNS names, omits relayed ones, and reads them back', async () => {

@@ -12,6 +12,6 @@ it.each(listenerMembers)('throws if the webrtc-direct listener lacks %s', (membe
   const transport = lastingListener(() => ({ createListener: () => listener }) as unknown as Transport)({})
   const options: CreateListenerOptions = { upgrader: {} as Upgrader }
   expect(() => transport.createListener(options)).toThrow(
-    `@libp2p/webrtc has no ${member}, which this peer needs. Version ${testedVersions['@libp2p/webrtc']}`
+    `@libp2p/webrtc is missing ${member}, which pinswarm requires. Use version ${testedVersions['@libp2p/webrtc']}`
   )
 })

@@ -166,7 +166,9 @@ it('does not pin if a pin check gets an empty response', async () => {
     if (cidIn(request.url) === testCid(6).toString() && request.url?.includes('/pin/ls') === true) response.end()
     else listener(request, response)
   })
-  await expect(kubo.pinLocal(cids.slice(0, 20))).rejects.toThrow(`IPFS did not say whether ${testCid(6)} is pinned`)
+  await expect(kubo.pinLocal(cids.slice(0, 20))).rejects.toThrow(
+    `empty IPFS response to the pin status request for ${testCid(6)}`
+  )
   expect(added).toEqual([])
 })
 
@@ -175,9 +177,9 @@ it('aborts unanswered pin checks when the caller aborts', async () => {
   const added: string[] = []
   let requests = 0
   const kubo = await connectorWith(() => {
-    if (++requests === 4) controller.abort(new Error('the peer stops'))
+    if (++requests === 4) controller.abort(new Error('the peer is stopping'))
   })
-  await expect(kubo.pinLocal(cids, { signal: controller.signal })).rejects.toThrow('the peer stops')
+  await expect(kubo.pinLocal(cids, { signal: controller.signal })).rejects.toThrow('the peer is stopping')
   expect(added).toEqual([])
 })
 
