@@ -357,7 +357,9 @@ describe('directory trees', () => {
   })
 
   it.each(['a/../../b', '..', 'nul\0'])('rejects the path %j', async (path) => {
-    await expect(collect(new FakeCluster().add([file(path, 'x')]))).rejects.toThrow('not a path below the root')
+    await expect(collect(new FakeCluster().add([file(path, 'x')]))).rejects.toThrow(
+      'must not contain ".." or a NUL character'
+    )
   })
 
   it('rejects a path that is used as both a file and a folder', async () => {

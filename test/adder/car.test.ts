@@ -83,8 +83,12 @@ it('rejects invalid CAR uploads, such as a CAR with several roots or a corrupt b
     'only CAR files with a single root are supported'
   )
   await expect(add([await carOf([], [one])])).rejects.toThrow('only CAR files with a single root are supported')
-  await expect(add([await carOf([other.cid], [other])])).rejects.toThrow('neither dag-pb nor raw nor dag-cbor')
-  await expect(add([await carOf([one.cid], [{ cid: one.cid, bytes: two.bytes }])])).rejects.toThrow('do not match')
+  await expect(add([await carOf([other.cid], [other])])).rejects.toThrow(
+    'unsupported codec: use dag-pb, raw or dag-cbor'
+  )
+  await expect(add([await carOf([one.cid], [{ cid: one.cid, bytes: two.bytes }])])).rejects.toThrow(
+    'does not match CID'
+  )
 })
 
 it('treats trailing zeros as padding, and rejects data after them', async () => {
@@ -96,7 +100,7 @@ it('treats trailing zeros as padding, and rejects data after them', async () => 
     )
   }
   await expect(add(chunksOf(Uint8Array.of(...whole, 0, 0, ...whole.subarray(-9)), 5))).rejects.toThrow(
-    'CAR: a section of 0 bytes, and more behind it'
+    'CAR: unexpected data after an empty section'
   )
 })
 
@@ -121,5 +125,5 @@ it('rejects a section larger than the maximum block size', async () => {
   const header = await carOf([cid], [])
   const huge = Uint8Array.of(...header, 0xff, 0xff, 0xff, 0xff, 0x7f)
   await expect(collect((await readCar(each([huge]))).blocks)).rejects.toThrow('a section of')
-  await expect(readCar(each([Uint8Array.of(0xff, 0xff, 0xff, 0x7f)]))).rejects.toThrow('no header')
+  await expect(readCar(each([Uint8Array.of(0xff, 0xff, 0xff, 0x7f)]))).rejects.toThrow('missing or oversized header')
 })

@@ -155,7 +155,7 @@ test('rejects an upload with invalid parameters or an invalid body before adding
   expect(await message('/add?cid-version=7')).toEqual([400, 'bad CID Version: unknown CID version: 7'])
   expect(await message('/add?shard=true&no-pin=true')).toEqual([
     400,
-    'no-pin cannot be combined with shard: shards are pins'
+    'no-pin cannot be combined with shard, because shards must be pinned'
   ])
   expect((await message('/add?nocopy=true'))[0]).toBe(400)
   expect(await message('/add', '--B--\r\n')).toEqual([400, 'multipart: the body has no parts'])

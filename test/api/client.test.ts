@@ -175,7 +175,7 @@ test('throws errors with the status code and message from the API', async () => 
     new ApiError(429, 'slowly')
   )
   await expect(new ClusterClient({ transport: responding(503, '<html>') }).lacking()).rejects.toEqual(
-    new ApiError(503, 'not JSON: <html>')
+    new ApiError(503, 'invalid JSON: <html>')
   )
   await expect(new ClusterClient({ transport: responding(200, '{') }).id()).rejects.toBeInstanceOf(ApiError)
   const down = new ClusterClient({
@@ -209,7 +209,7 @@ test('throws if a list is truncated', async () => {
   expect(seen).toEqual([cid])
   const withLine = 'application/x-ndjson; status=line'
   const cut = new ClusterClient({ transport: responding(200, '{"id":"x"}\n', withLine) })
-  await expect(collect(cut.json.peers())).rejects.toThrow('cut before its end')
+  await expect(collect(cut.json.peers())).rejects.toThrow('the response was truncated')
   const complete = new ClusterClient({
     transport: responding(200, '{"id":"x"}\n{"stream_status":"complete"}\n', withLine)
   })
@@ -230,7 +230,9 @@ test('rejects truncated content and directory entries with unsafe names', async 
     ...await responding(200, 'abc')(request),
     header: (name) => name === 'content-length' ? '10' : 'text/plain'
   })
-  await expect(collect(new ClusterClient({ transport: short }).cat(cid))).rejects.toThrow('cut after 3 of 10 bytes')
+  await expect(collect(new ClusterClient({ transport: short }).cat(cid))).rejects.toThrow(
+    'truncated after 3 of 10 bytes'
+  )
   for (const name of ['..', '.', '', 'a/b', 'a\\u0000']) {
     const node = await new ClusterClient({
       transport: responding(
@@ -240,7 +242,7 @@ test('rejects truncated content and directory entries with unsafe names', async 
       )
     }).get(cid)
     await expect(node.kind === 'directory' ? collect(node.entries) : undefined, name).rejects.toThrow(
-      'has an entry named'
+      'invalid directory entry name'
     )
   }
 })

@@ -234,7 +234,7 @@ describe('events', () => {
     for (let count = 0; count < 3; count++) {
       const beat = next()
       await clock.advance(15_000)
-      expect(await beat).toBe(': still here\n\n')
+      expect(await beat).toBe(': keep-alive\n\n')
     }
     const last = next()
     api.close()
@@ -281,6 +281,6 @@ describe('server-sent events', () => {
     })()
     await expect((async () => {
       for await (const each of sentEvents(endless)) throw new Error(each.type)
-    })()).rejects.toThrow('too long')
+    })()).rejects.toThrow('exceeds the size limit')
   })
 })

@@ -19,7 +19,7 @@ import recorded from '../vectors/rest/rest-api.json' with { type: 'json' }
 import { MemoryCluster } from './memory-cluster.ts'
 
 const linesOf = (name: string): readonly string[] =>
-  recorded.find((reencodeList) => reencodeList.name === name)?.body.split('\n').filter((line) => line !== '') ?? []
+  recorded.find((each) => each.name === name)?.body.split('\n').filter((line) => line !== '') ?? []
 /** Truncates timestamps to milliseconds, the precision that pinswarm keeps. */
 const inMs = (line: string): string =>
   line.replaceAll(/(\.\d{3})\d*Z/g, (_, ms: string) => `${ms.replace(/0+$/, '').replace(/^\.$/, '')}Z`)

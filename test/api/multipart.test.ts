@@ -178,7 +178,7 @@ test('rejects malformed bodies', async () => {
   await expect(text('--B\r\nContent-Disposition: x\r\n\r\ncut')).rejects.toThrow('unexpected EOF')
   await expect(text('no boundary at all')).rejects.toThrow('unexpected EOF')
   await expect(text(`--B\r\n${'x'.repeat(20_000)}`)).rejects.toThrow('too large')
-  await expect(text(`${'x'.repeat(70_000)}`, 'B', [5000])).rejects.toThrow('no part begins')
+  await expect(text(`${'x'.repeat(70_000)}`, 'B', [5000])).rejects.toThrow('the first boundary was not found')
   await expect(text('--B\r\nnot a header\r\n\r\nx\r\n--B--')).rejects.toThrow('malformed part header')
   await expect(text('--Bxyz\r\n\r\nx\r\n--B--')).rejects.toThrow('malformed boundary')
   await expect(

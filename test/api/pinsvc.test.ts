@@ -228,22 +228,22 @@ test('returns the IPFS addresses of the allocated peers as delegates', async () 
 test('rejects malformed requests with 400 and changes nothing', async () => {
   const { cluster, call } = setup()
   const bodies: Readonly<Record<string, string>> = {
-    '': 'not JSON',
-    '{': 'not JSON',
+    '': 'invalid JSON',
+    '{': 'invalid JSON',
     '[]': 'pin: not an object',
     'null': 'pin: not an object',
     '{}': 'cid is missing',
     '{"cid":""}': 'cid is missing',
-    '{"cid":1}': 'cid: not a text',
+    '{"cid":1}': 'cid: not a string',
     '{"cid":"x"}': 'invalid cid: cid too short',
-    [`{"cid":"${cid}","name":1}`]: 'name: not a text',
+    [`{"cid":"${cid}","name":1}`]: 'name: not a string',
     [`{"cid":"${cid}","name":"${'x'.repeat(256)}"}`]: 'pin name is over 255 chars',
     [`{"cid":"${cid}","origins":["x"]}`]: 'origins: failed to parse multiaddr "x": must begin with /',
     [`{"cid":"${cid}","origins":["/ip4/x"]}`]: '',
     [`{"cid":"${cid}","origins":{}}`]: 'origins: not a list',
-    [`{"cid":"${cid}","meta":{"a":1}}`]: 'metadata.a: not a text',
+    [`{"cid":"${cid}","meta":{"a":1}}`]: 'metadata.a: not a string',
     [`{"cid":"${cid}","meta":[]}`]: 'metadata: not an object',
-    [`{"cid":"${cid}"} x`]: 'not JSON'
+    [`{"cid":"${cid}"} x`]: 'invalid JSON'
   }
   await call('POST', '/pins', { cid: other })
   for (const [body, text] of Object.entries(bodies)) {

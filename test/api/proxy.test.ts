@@ -141,7 +141,7 @@ describe('commands handled by the cluster', () => {
       Message: expect.stringContaining('Error parsing IPFS Path') as string
     })
     expect(JSON.parse((await call(`/api/v0/pin/rm?arg=${cid}`, upload('x'.repeat(17 * 2 ** 20)))).text)).toMatchObject({
-      Message: 'more than 16 MiB of arguments: give them in several calls'
+      Message: 'the arguments exceed the limit of 16 MiB. Split them into several calls'
     })
     expect(cluster.pinset.size).toBe(2)
     expect((await call(`/api/v0/pin/rm?arg=${cid}`, upload(other))).text).toBe(JSON.stringify({ Pins: [cid, other] }))
@@ -177,7 +177,7 @@ describe('commands handled by the cluster', () => {
     const failures = {
       [`arg=${cid}&arg=${other}&type=direct`]: `Error: path '${other}' is not pinned`,
       'type=lost': "invalid type 'lost', must be one of {direct, indirect, recursive, all}",
-      'type=indirect': 'the cluster knows no indirect pins: ask the kubo of a member for those'
+      'type=indirect': 'the cluster does not track indirect pins. Query kubo directly to list them'
     }
     for (const [query, Message] of Object.entries(failures)) {
       expect(await list(query)).toEqual({ Message, Code: 0, Type: 'error' })
@@ -317,7 +317,7 @@ describe('commands handled by the cluster', () => {
 describe('add', () => {
   test('rejects unsupported or invalid options and adds nothing', async () => {
     const { cluster, call } = open()
-    const instead = 'add it with the kubo of a member, then `pin add` the CID here'
+    const instead = 'add the content directly to kubo on a cluster peer, then `pin add` the CID here'
     for (const [query, message] of [
       ...[
         'inline=true&inline-limit=32',
@@ -330,11 +330,11 @@ describe('add', () => {
       ].map((each) => [each, `${each.split('=', 1)[0]} is not supported when adding to cluster: ${instead}`]),
       [
         'to-files=/a',
-        'to-files is not supported when adding to cluster: run `ipfs files cp /ipfs/CID PATH` at a kubo afterwards'
+        'to-files is not supported when adding to cluster: afterwards, run `ipfs files cp /ipfs/CID PATH` directly on kubo'
       ],
       [
         'nocopy=true',
-        'nocopy is not supported when adding to cluster: leave it out: other members cannot read the files of this machine'
+        'nocopy is not supported when adding to cluster: omit it, because other peers cannot read the files on this machine'
       ],
       ['max-file-links=1', 'max-file-links must be from 2 to 8192'],
       ['pin=false&pin-name=x', 'pin-name option requires pin to be set'],
@@ -370,7 +370,7 @@ describe('add', () => {
     const { cluster, call } = open()
     for (const query of ['pin=false', 'no-pin=true']) {
       expect(JSON.parse((await call(`/api/v0/add?shard=true&${query}`, upload('x'))).text)).toMatchObject({
-        Message: 'error parsing options:no-pin cannot be combined with shard: shards are pins'
+        Message: 'error parsing options:no-pin cannot be combined with shard, because shards must be pinned'
       })
     }
     expect([cluster.pinset.size, cluster.contents.size]).toEqual([0, 0])

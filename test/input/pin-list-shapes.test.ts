@@ -109,7 +109,7 @@ describe('formats that are read without problems', () => {
 
 describe('problem reports', () => {
   it.each<[string, string, readonly string[], readonly string[]]>([
-    ['CIDs in a second column', `parent,cid\n${c},${a}\n${d},\n`, [a], ['3: there is no CID', `2: ${c}`, `3: ${d}`]],
+    ['CIDs in a second column', `parent,cid\n${c},${a}\n${d},\n`, [a], ['3: no CID found', `2: ${c}`, `3: ${d}`]],
     ['a CID in a nested list', JSON.stringify({ cid: a, files: [{ cid: c }] }, undefined, 1), [a], [`5: ${c}`]],
     ['a CID in an unrelated JSON field', json({ cid: a, parent: c }, { parent: d }), [a], [`1: ${c}`, `2: ${d}`]],
     [
@@ -120,14 +120,14 @@ describe('problem reports', () => {
     ],
     ['a CID used as a page cursor', json({ cursor: c, results: [{ root: a }] }), [a], [`1: ${c}`]],
     ['rows between stray quotation marks', `cid,name\n${a},"x\n${b},7"\n`, [a], [`3: ${b}`]],
-    ['a first row without a CID', `name,cid\nx,pending\ny,${a}\n`, [`${a} y`], ['2: there is no CID']],
+    ['a first row without a CID', `name,cid\nx,pending\ny,${a}\n`, [`${a} y`], ['2: no CID found']],
     ['a CID used as a file name', `${a}\n${c}.car\n`, [a], [`2: ${c}`]],
     ['an IPNS name', `${a}\n/ipns/${key}\n`, [a], ['2: an IPNS name is not a CID']],
     [
       'truncated JSON',
       `[\n{"cid":"${a}"},\n{"cid":`,
       [],
-      ['1: not valid JSON: it ends too soon, at line 3 column 8', `2: ${a}`]
+      ['1: not valid JSON: unexpected end of input at line 3 column 8', `2: ${a}`]
     ],
     [
       'a truncated JSON line',
@@ -139,7 +139,7 @@ describe('problem reports', () => {
       'an error response between result pages',
       json({ rows: [{ cid: a }] }, { error: 'limit' }),
       [a],
-      ['2: an error response instead of a list: {"error":"limit"}']
+      ['2: expected a list, but got an error response: {"error":"limit"}']
     ],
     ['two CIDs without a separator', `${a}\n${c}${d}\n`, [a], [expect.stringContaining('2: invalid cid') as string]]
   ])('reports %s', (_, text, pins, problems) => {

@@ -112,8 +112,8 @@ describe('invalid entries', () => {
     expect(list.pins.map(({ number, name }) => [number, name])).toEqual([[2, 'a'], [7, 'e']])
     expect(list.refused.map(({ number, reason }) => [number, reason])).toEqual([
       [3, expect.stringContaining('invalid cid')],
-      [4, 'there is no CID'],
-      [6, expect.stringContaining('letters were changed')]
+      [4, 'no CID found'],
+      [6, expect.stringContaining('its case was changed')]
     ])
   })
 

@@ -27,15 +27,19 @@ describe('text file decoding', () => {
 
   it('rejects other encodings and reports the line', () => {
     expect(messageOf(() => decodeText(latin1('a\nb\r\nZürich\nKöln\n'), 'pins.json'))).toBe(
-      'pins.json: line 3 is not UTF-8: save it as UTF-8'
+      'pins.json: line 3 is not valid UTF-8: save it as UTF-8'
     )
-    expect(messageOf(() => decodeText(latin1('ü'), 'list.csv'))).toBe('list.csv: line 1 is not UTF-8: save it as UTF-8')
-    expect(messageOf(() => decodeText(latin1('Köl\nZ\xfc')))).toBe('the text: line 1 is not UTF-8: save it as UTF-8')
+    expect(messageOf(() => decodeText(latin1('ü'), 'list.csv'))).toBe(
+      'list.csv: line 1 is not valid UTF-8: save it as UTF-8'
+    )
+    expect(messageOf(() => decodeText(latin1('Köl\nZ\xfc')))).toBe(
+      'the text: line 1 is not valid UTF-8: save it as UTF-8'
+    )
     expect(messageOf(() => decodeText(utf16('{}', 'little').subarray(2), 'x.json'))).toBe(
-      'x.json: has zero bytes, as UTF-16 without a byte-order mark does: save it as UTF-8'
+      'x.json: contains NUL bytes and may be UTF-16 without a byte-order mark: save it as UTF-8'
     )
     expect(messageOf(() => decodeText(utf16('{}', 'big').subarray(0, 5), 'x.json'))).toBe(
-      'x.json: is damaged UTF-16: save it as UTF-8'
+      'x.json: is not valid UTF-16: save it as UTF-8'
     )
   })
 
@@ -58,7 +62,7 @@ describe('text file decoding', () => {
     const pieces = new TextPieces('pins.json')
     expect(messageOf(() => {
       for (const byte of latin1('a\nbc\nZürich')) pieces.next(Uint8Array.of(byte))
-    })).toBe('pins.json: line 3 is not UTF-8: save it as UTF-8')
+    })).toBe('pins.json: line 3 is not valid UTF-8: save it as UTF-8')
   })
 
   it('decodes the first byte without waiting for more if it cannot start a byte-order mark', () => {

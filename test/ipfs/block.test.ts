@@ -28,7 +28,7 @@ it.each([
   ['a truncated CID as its payload', () => jws(links[0].bytes.subarray(0, 20))]
 ])('rejects a git-raw or dag-jose block with %s', async (_, make) => {
   const { cid, bytes } = await make()
-  expect(() => linksOf(cid, bytes)).toThrow(`block ${cid} does not parse`)
+  expect(() => linksOf(cid, bytes)).toThrow(`failed to decode block ${cid}`)
 })
 
 it('finds no links in a JWS with a JSON payload', async () => {

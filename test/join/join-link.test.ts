@@ -124,7 +124,7 @@ describe('join links', () => {
     const url = `https://node.example/webui/#${encodeJoinFragment(link)}`
     for (let length = url.indexOf('join=') + 5; length < url.length; length += 7) {
       expect(() => decodeJoinLink(url.slice(0, length)), String(length)).toThrow(
-        'the join link is damaged: copy it again, whole'
+        'the join link is damaged. Copy the whole link again'
       )
     }
   })
@@ -133,7 +133,7 @@ describe('join links', () => {
     const trustedPeers = Array.from({ length: 12_000 }, () => testPeer(1))
     expect(decodeJoinLink(encodeJoinFragment({ ...link, trustedPeers }))?.trustedPeers).toHaveLength(12_000)
     expect(() => encodeJoinFragment({ ...link, trustedPeers: [...trustedPeers, testPeer(2)] })).toThrow(
-      'a join link holds at most 12000 trusted peers, and this cluster has 12001'
+      'a join link is limited to 12000 trusted peers, but this cluster has 12001'
     )
   })
 

@@ -142,7 +142,7 @@ it('rate-limits the log and keeps only 1000 alerts when the pings of thousands o
   await clock.advance(15_000)
   monitor.log(testMetric('ping', testPeer(1), { expire: nowNs() + second }))
   await clock.advance(15_000)
-  expect(infos.at(-1)?.at(-1)).toBe('(1980 lines of this kind were left out)')
+  expect(infos.at(-1)?.at(-1)).toBe('(1980 similar lines suppressed)')
 })
 
 it('limits the total number of metric names, but always allows eight names per peer', () => {

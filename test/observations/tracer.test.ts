@@ -108,7 +108,7 @@ it('creates a span per HTTP request, which ends after the last response byte', a
   expect(tracer.spans[0]?.options.headers?.get('traceparent')).toBe('x')
   status = 503
   await request('POST')
-  expect(tracer.spans[1]).toMatchObject({ ended: 1, error: 'answered 503' })
+  expect(tracer.spans[1]).toMatchObject({ ended: 1, error: 'HTTP 503' })
 
   async function* bytes (): AsyncGenerator<Uint8Array> {
     yield new Uint8Array([1])

@@ -521,7 +521,7 @@ describe('pins allocated to a light peer', () => {
     track(allocated(1))
     await has(1, 'pin_error')
     expect(await tracker.status(testCid(1))).toMatchObject({
-      error: 'the IPFS store is full: 900 of StorageMax 1000 bytes are used'
+      error: 'the IPFS store is full: 900 of 1000 bytes (StorageMax) used'
     })
     await vi.waitFor(() => {
       expect(connector.calls).toContain('repoGc')

@@ -156,8 +156,8 @@ describe('pin batching against kubo', () => {
     const listRequest = 'pin/ls?stream=true&arg=CID&type=recursive'
     for (
       const [respondToList, error] of [
-        [untilAborted, `IPFS request (${listRequest}) timed out: no answer within 0.2 s`],
-        [async () => '', 'IPFS did not say whether CID is pinned'],
+        [untilAborted, `IPFS request (${listRequest}) timed out: no response within 0.2 s`],
+        [async () => '', 'empty IPFS response to the pin status request for CID'],
         [
           async () => '{"Message":"datastore closed"}',
           `IPFS error (${listRequest}). Code: 500. Message: datastore closed`
@@ -173,9 +173,9 @@ describe('pin batching against kubo', () => {
   it('does not mark any pin as pinned after an empty, malformed or error response', async () => {
     for (
       const [body, error] of [
-        ['{}', 'IPFS ended the pin of CID without an answer'],
-        ['', 'IPFS ended the pin of CID without an answer'],
-        ['<html>', 'IPFS answered what is not JSON: <html>'],
+        ['{}', 'IPFS response ended before the pin of CID was confirmed'],
+        ['', 'IPFS response ended before the pin of CID was confirmed'],
+        ['<html>', 'IPFS response is not valid JSON: <html>'],
         [
           '{"Message":"pin: disk full"}',
           'IPFS error (pin/add?arg=CID&recursive=true&progress=true). Code: 500. Message: pin: disk full'

@@ -13,7 +13,7 @@ import { TestCluster } from '../../cluster/test-cluster.ts'
 import { each } from '../../contract/ipfs-connector.ts'
 import { collect, settle, testCid } from '../../contract/values.ts'
 
-const quotaError = 'forbidden: quota: ana may have 2 pins'
+const quotaError = 'forbidden: quota exceeded: ana is limited to 2 pins'
 const isExpected = (error: unknown): boolean =>
   error instanceof Error && (error.message === quotaError || error.message === 'pin is not part of the pinset')
 

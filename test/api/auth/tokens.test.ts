@@ -88,7 +88,7 @@ test('a token without scopes gets a 403 that names the missing scope, on every e
     else {
       expect(reply.status, `${method} ${path}`).toBe(403)
       expect(reply.text).toContain(
-        operation === 'token' ? 'makes no other tokens' : `this token lacks the scope ${needed.join(', ')}`
+        operation === 'token' ? 'cannot create other tokens' : `this token lacks the scope ${needed.join(', ')}`
       )
     }
   }
@@ -225,7 +225,7 @@ test("counts the owner's existing and in-progress pins against the quota", async
     token,
     JSON.stringify({ cid: both[0] === 200 ? cids[1] : cids[0] })
   )
-  expect(JSON.parse(refused.text)).toEqual({ error: { reason: 'forbidden: quota: ana may have 2 pins' } })
+  expect(JSON.parse(refused.text)).toEqual({ error: { reason: 'forbidden: quota exceeded: ana is limited to 2 pins' } })
   // Pinning a CID that is already pinned does not count against the quota again.
   expect((await send(rest, 'POST', `/pins/${cids[2]}?name=new`, token)).status).toBe(200)
   expect((await send(rest, 'DELETE', `/pins/${cids[2]}`, token)).status).toBe(200)

@@ -25,7 +25,7 @@ it('all peers raise an alert for a duplicated identity, including the affected p
   expect(await checkDuplicate()).toEqual([true, true])
   await cluster.clock.advance(minute)
   const expectedAlert =
-    `${copied.id.toString()}: another machine uses the same identity: one configuration folder is a copy of the other`
+    `${copied.id.toString()}: another machine uses the same identity, because a configuration folder was copied`
   for (const member of cluster.members) expect(identityAlerts(member)).toEqual([expectedAlert])
 })
 

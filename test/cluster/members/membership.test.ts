@@ -329,7 +329,7 @@ describe('a peer', () => {
     await waiting.peer.start()
     const ready = waiting.peer.ready()
     await waiting.peer.stop()
-    await expect(ready).rejects.toThrow('the peer stops')
+    await expect(ready).rejects.toThrow('the peer is stopping')
     for (const { peer } of cluster.members) {
       await peer.stop()
       await peer.stop()

@@ -215,7 +215,7 @@ describe('adding content to a cluster', () => {
           expect(error).toMatchObject({
             name: 'FewerCopiesError',
             message: expect.stringContaining(
-              `stored on ${copies} peers. Not on peer-2 (${id.toString()}): no room left`
+              `stored on ${copies} peers. Missing on peer-2 (${id.toString()}): no room left`
             ) as unknown
           })
         }
@@ -263,7 +263,7 @@ describe('adding content to a cluster', () => {
       if (peer.lacking().includes('consensus')) throw new Error('not yet')
     })
     await expect(collect(peer.add(files('a'), { pin: defaultPinOptions }))).rejects.toThrow(
-      `failed to put block on all destinations: ${id}: it is not ready, since its IPFS has not answered`
+      `failed to put block on all destinations: ${id}: not ready, because its IPFS node has not responded`
     )
   })
 })

@@ -72,14 +72,14 @@ it('explains for every known peer why it can or cannot hold the pin', async () =
       ) => [reason, [count, ...peers.map(({ id, peername }) => peername === '' ? id : peername)]]) ?? []
     )
   ).toEqual({
-    'holds it already': [1, 'local'],
-    'can hold it': [1, 'able'],
+    'already allocated': [1, 'local'],
+    eligible: [1, 'able'],
     'no metric tag:region': [1, 'nowhere'],
     'light peer (a browser tab)': [1, 'tab'],
-    'not heard of any more': [1, 'lost'],
-    'no free space, or its IPFS does not answer': [1, 'full'],
+    'not responding': [1, 'lost'],
+    'no free space, or IPFS is not responding': [1, 'full'],
     'not trusted': [1, 'stranger'],
-    'unknown here': [1, testPeer(99).toString()]
+    'unknown peer': [1, testPeer(99).toString()]
   })
   expect(warnings.filter((line) => line.startsWith('"x": not enough peers'))).toEqual([
     expect.stringMatching(/no metric tag:region: nowhere; .*not trusted: stranger/)
@@ -107,12 +107,12 @@ it('logs the candidates when an add or a re-allocation fails', async () => {
       )
     );
   })()).rejects.toThrow('not enough peers')
-  expect(warnings).toContainEqual(expect.stringMatching(/^"folder": not enough peers .* can hold it: peer-1, peer-2$/))
+  expect(warnings).toContainEqual(expect.stringMatching(/^"folder": not enough peers .* eligible: peer-1, peer-2$/))
   cluster.network.partition([cluster.at(1).id])
   await cluster.until(() => {
     expect(warnings).toContainEqual(
       expect.stringMatching(
-        /could not be re-allocated: not enough peers (?=.*gone, or being removed: peer-2)(?=.*holds it already: peer-1)/
+        /failed to re-allocate \w+: not enough peers (?=.*offline or being removed: peer-2)(?=.*already allocated: peer-1)/
       )
     )
   }, 300_000)

@@ -162,7 +162,7 @@ it('rejects a pin that would exceed StorageMax, and accepts it after garbage col
   const ipfs = helia({ storage: new MemoryBlockStorage(1000n), members: membersWith([first, second]) })
   await ipfs.pin(pinWith(first.cid))
   await expect(ipfs.pin(pinWith(second.cid))).rejects.toThrow(
-    'the IPFS store is full: 600 of StorageMax 1000 bytes are used'
+    'the IPFS store is full: 600 of 1000 bytes (StorageMax) used'
   )
   expect(await ipfs.blockGet(second.cid)).toEqual(second.bytes)
   await ipfs.unpin(first.cid)
@@ -183,12 +183,14 @@ it('reports a full store if a block fetched from the IPFS network does not fit',
   }
   await expect(
     helia({ storage, network, members: membersWith([]), options: { pinTimeout: 60_000 } }).pin(pinWith(block.cid))
-  ).rejects.toThrow('StorageMax 500 bytes')
+  ).rejects.toThrow('of 500 bytes (StorageMax)')
 })
 
 it('rejects a block that does not match its CID', async () => {
   const { cid } = await rawBlock('right')
-  await expect(putAll(helia(), [{ cid, bytes: new TextEncoder().encode('wrong') }])).rejects.toThrow('do not match')
+  await expect(putAll(helia(), [{ cid, bytes: new TextEncoder().encode('wrong') }])).rejects.toThrow(
+    'does not match CID'
+  )
 })
 
 it('does not garbage collect the blocks of a pin in progress', async () => {

@@ -97,7 +97,8 @@ it('corrects the status of pins whose root block is missing', async () => {
   await hold(other.blocks, allocated(other.root.cid))
   await hold(kept.blocks, allocated(kept.root.cid))
   for (const { root } of [one, other]) await storage.delete(root.cid)
-  expect([await status(one.root.cid), await status(other.root.cid)]).toEqual(['pinned', 'pinned']) // the loss is not detected yet, because the status comes from the pin records
+  // The loss is not detected yet, because the status comes from the pin records.
+  expect([await status(one.root.cid), await status(other.root.cid)]).toEqual(['pinned', 'pinned'])
   expect(await runThrough(search(), clock)).toBe(2)
   expect([await status(one.root.cid), await status(other.root.cid), await status(kept.root.cid)]).toEqual([
     'remote',

@@ -55,11 +55,13 @@ const deniedRequest = async (
 it('names the configuration key in an authorization error, and never the secret', async () => {
   const without = await deniedRequest()
   expect(without.text).toContain(
-    'Kubo RPC Access Denied. Set ipfs_connector.ipfshttp.node_authorization to a login of its API.Authorizations'
+    "Kubo RPC Access Denied. Set ipfs_connector.ipfshttp.node_authorization to credentials from kubo's API.Authorizations"
   )
   expect(without.sent).toEqual([undefined])
   const wrong = await deniedRequest('basic:ana:topsecret')
-  expect(wrong.text).toContain('The login in ipfs_connector.ipfshttp.node_authorization is not one of them')
+  expect(wrong.text).toContain(
+    'The credentials in ipfs_connector.ipfshttp.node_authorization are not in API.Authorizations'
+  )
   expect(wrong.sent).toEqual(['Basic YW5hOnRvcHNlY3JldA=='])
   expect(wrong.text).not.toMatch(/topsecret|YW5hOnRvcHNlY3JldA/)
   await expect(deniedRequest('digest:topsecret')).rejects.toThrow(
@@ -69,6 +71,6 @@ it('names the configuration key in an authorization error, and never the secret'
 
 it('rejects a Unix socket address unless a custom `post` function is provided', () => {
   expect(() => new KuboConnector(multiaddr('/unix/%2Frun%2Fkubo.sock'), { logger: silentLogger })).toThrow(
-    'ipfs_connector.ipfshttp.node_multiaddress: `fetch` reaches no Unix sockets'
+    'ipfs_connector.ipfshttp.node_multiaddress: `fetch` does not support Unix sockets'
   )
 })

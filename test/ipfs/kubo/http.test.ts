@@ -308,7 +308,7 @@ it('sends requests again within a second after kubo recovers, even if many throt
 
 it('times out if kubo does not respond', async () => {
   await expect(kubo({ id: hang }, { requestTimeout: 20 }).id()).rejects.toThrow(
-    'IPFS request (id) timed out: no answer within 0.02 s'
+    'IPFS request (id) timed out: no response within 0.02 s'
   )
 })
 

@@ -14,8 +14,8 @@ it('decodes the largest uint64, which JSON.parse rounds up', () => {
 })
 
 it.each([Infinity, -1])('does not accept the value %d as a size or block count', (number) => {
-  expect(() => decodeRepoStat({ RepoSize: number, StorageMax: 1 })).toThrow('IPFS answered without RepoSize')
-  expect(() => decodeExchange({ BlocksReceived: number })).toThrow('IPFS answered without BlocksReceived')
+  expect(() => decodeRepoStat({ RepoSize: number, StorageMax: 1 })).toThrow('IPFS response has no valid RepoSize field')
+  expect(() => decodeExchange({ BlocksReceived: number })).toThrow('IPFS response has no valid BlocksReceived field')
   expect(decodePinProgress({ Progress: number, Bytes: number })).toEqual({ done: false, blocks: 0, bytes: undefined })
   expect(decodeDagStat({ DagStats: [{ Size: number }], UniqueBlocks: number })).toEqual({ bytes: 0, isLast: false })
 })
