@@ -44,8 +44,8 @@ export interface Program<C = never> extends Command<C> {
   /** The output of `--version`, without a line break. */
   readonly version: string
   /**
-   * Extends Go's syntax: `-ab` means `-a -b`, `-cvalue` means `-c value`, and `--flag=false` is ignored if any command
-   * has that boolean flag.
+   * Extends Go's syntax: `-ab` means `-a -b`, `-cvalue` means `-c value`, and `--flag=false` is ignored if only another
+   * command has that boolean flag.
    */
   readonly hasExtendedSyntax?: boolean
   /** Accepts the global flags after the command, too. */

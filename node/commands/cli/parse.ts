@@ -64,11 +64,11 @@ export function parseFlags (words: readonly string[], flags: Flags, options: Par
     }
     const found = known.get(name)
     const inProgram = options.findFlag?.(name)
-    const isSwitch = inProgram !== undefined && (found?.[1] ?? inProgram).value === undefined
-    if (isSwitch && parseBool(assigned ?? '') === false) continue
     if (found === undefined) {
-      // Never split the name of another command's flag into short flags: `state export -force` must not be read as `-f
-      // orce`.
+      // Ignore `--flag=false` for a boolean flag of another command.
+      if (inProgram !== undefined && inProgram.value === undefined && parseBool(assigned ?? '') === false) continue
+      // Never split the name of another command's flag into short flags: in `state export`, `-force` must not be read
+      // as `-f orce`.
       const maySplit = options.findFlag !== undefined && inProgram === undefined
       const split = maySplit ? splitShortFlags(word.slice(1), known) : undefined
       if (split === undefined) throw new UsageError(`flag provided but not defined: -${name}`)

@@ -119,6 +119,15 @@ describe('ipfs-cluster-service', () => {
     expect(await readdir(folder)).toEqual([])
   })
 
+  test('the last value of a repeated boolean flag wins, as in the Go implementation', async () => {
+    const env = { IPFS_CLUSTER_PATH: join(folder, 'repeated') }
+    const init = async (...flags: readonly string[]) => await runInProcess(runService, ['init', ...flags], { env })
+    expect((await init()).code).toBe(0)
+    expect((await init('-f', '-f=false')).stdout).toMatch(/^The configuration file will be overwritten/)
+    expect((await init('--force', '--force=0')).stdout).toMatch(/^The configuration file will be overwritten/)
+    expect(await init('-f=false', '-f')).toMatchObject({ code: 0, stdout: '' })
+  })
+
   test('boolean flags accept a value, as in the Go implementation', async () => {
     const env = { IPFS_CLUSTER_PATH: join(folder, 'switches') }
     const init = async (...flags: readonly string[]) => await runInProcess(runService, ['init', ...flags], { env })
