@@ -67,6 +67,7 @@ const discoveryInterval = 5_000
 /** Creates and starts all components. They are stopped in reverse order, on shutdown or if a startup step fails. */
 export async function runPeer (options: RunOptions, abort?: AbortOptions): Promise<RunningPeer> {
   const { profile: { privateKey, link }, logger, iceServers, dnsResolver, turn } = options
+  const log = logger.forComponent('tab')
   const stack = new StopStack()
   try {
     // 1. The databases. After opening them, confirm that no other tab has become the leader in the meantime.
@@ -160,7 +161,7 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
     })
     const announce = async (options?: Parameters<Peer['announce']>[0]): Promise<void> => {
       await peer.announce(options).catch((error: unknown) => {
-        logger.forComponent('tab').debug('failed to announce this peer: %s', errorText(error))
+        log.debug('failed to announce this peer: %s', errorText(error))
       })
     }
     const life = watchLifecycle({
@@ -178,7 +179,7 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
         void announce({ isLeaving: true })
       }
     })
-    for (const part of [peer, keepAddresses(state, transport), life, search]) await stack.start(part, abort)
+    for (const part of [peer, keepAddresses(state, transport, log), life, search]) await stack.start(part, abort)
 
     // 6. The REST API, which all tabs call. Background replication pauses while it is in use.
     const served = createApi(peer, { invitation: () => link })
@@ -204,7 +205,9 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
       }
     }
   } catch (error) {
-    await stack.stop().catch(() => {}) // report the startup error instead
+    await stack.stop().catch((failure: unknown) => {
+      log.debug('failed to clean up after a failed start: %s', errorText(failure))
+    })
     throw error
   }
 }

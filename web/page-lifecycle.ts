@@ -49,18 +49,14 @@ export function watchLifecycle (listener: LifecycleListener): Startable {
         last = now
       }, tick)
       for (const type of ['online', 'pageshow'] as const) {
-        globalThis.addEventListener(type, () => {
-          listener.woken()
-        }, { signal })
+        globalThis.addEventListener(type, listener.woken, { signal })
       }
       // Ignores `pagehide` if `persisted` is set: the page is then frozen in the back/forward cache, not closed.
       globalThis.addEventListener('pagehide', ({ persisted }) => {
         if (!persisted) listener.closing?.()
       }, { signal })
       if (typeof document === 'undefined') return
-      document.addEventListener('resume', () => {
-        listener.woken()
-      }, { signal })
+      document.addEventListener('resume', listener.woken, { signal })
       document.addEventListener('visibilitychange', () => {
         reportVisibility()
         if (!isHidden()) listener.woken()

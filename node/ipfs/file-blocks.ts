@@ -232,7 +232,9 @@ export class FileBlocks implements BlockStorage {
       if (this.#unsynced !== undefined && this.#unsynced.size >= maxUnsynced) await this.#unsynced.run()
     } catch (error) {
       this.#size -= added
-      await rm(partial, { force: true }).catch(() => {}) // report the write error instead
+      await rm(partial, { force: true }).catch((failure: unknown) => {
+        this.#log.debug('failed to remove %s: %s', partial, errorText(failure))
+      })
       throw this.#mapError(error)
     }
   }
@@ -330,12 +332,7 @@ export class FileBlocks implements BlockStorage {
     // Do not save the size if the count of stored bytes is incomplete. The next start then counts again.
     if (!this.#counted) return
     const path = join(this.#folder, sizeFile)
-    const handle = await open(`${path}${temporary}`, 'w')
-    try {
-      await handle.writeFile(String(this.#size < 0n ? 0n : this.#size))
-    } finally {
-      await handle.close()
-    }
+    await writeFile(`${path}${temporary}`, String(this.#size < 0n ? 0n : this.#size))
     await rename(`${path}${temporary}`, path)
   }
 }

@@ -3,7 +3,7 @@
  */
 import { open } from 'node:fs/promises'
 import { forEachConcurrently } from '../../src/async/concurrently.ts'
-import { codeOf } from '../system/files.ts'
+import { codeOf, withHandle } from '../system/files.ts'
 import { syncFolder } from '../system/fsync-directory.ts'
 
 /** Number of files synced concurrently. Node's thread pool is small, so more would only block other work. */
@@ -58,12 +58,7 @@ export class FileSync {
 /** Syncs a file's data to disk. Ignores a file that has since been removed. */
 async function syncFile (file: string): Promise<void> {
   try {
-    const handle = await open(file, 'r+')
-    try {
-      await handle.datasync()
-    } finally {
-      await handle.close()
-    }
+    await withHandle(open(file, 'r+'), async (handle) => await handle.datasync())
   } catch (error) {
     if (codeOf(error) !== 'ENOENT') throw error
   }

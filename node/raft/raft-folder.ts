@@ -25,7 +25,7 @@ import { SnapshotFolder } from './snapshot-files.ts'
  */
 const lostName = 'LOST-WRITES'
 /** File with the membership state. Stored outside the data folder, so that it survives the loss of that folder. */
-const standingName = 'raft-standing'
+const membershipName = 'raft-standing'
 
 export class RaftFolder implements RaftStorage {
   readonly path: string
@@ -140,12 +140,12 @@ export class RaftFolder implements RaftStorage {
   }
 
   async membership (): Promise<MembershipState> {
-    const text = (await readIfExists(this.#folder.at(standingName)))?.trim() ?? 'new'
+    const text = (await readIfExists(this.#folder.at(membershipName)))?.trim() ?? 'new'
     return text === 'new' || text === 'invited' ? text : 'voter'
   }
 
-  async setMembership (standing: MembershipState): Promise<void> {
-    if (await this.membership() !== standing) await writeAtomic(this.#folder.at(standingName), `${standing}\n`, 0o644)
+  async setMembership (state: MembershipState): Promise<void> {
+    if (await this.membership() !== state) await writeAtomic(this.#folder.at(membershipName), `${state}\n`, 0o644)
   }
 
   async #replaceDamaged (path: string): Promise<Store> {

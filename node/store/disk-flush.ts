@@ -1,6 +1,7 @@
 /** Flushes LevelDB's writes to permanent storage on macOS, where fsync may leave the data in the drive's cache. */
 import { open } from 'node:fs/promises'
 import { join } from 'node:path'
+import { withHandle } from '../system/files.ts'
 
 /**
  * Flushes the drive's write cache on macOS (F_FULLFSYNC), as fsync does in Go and Node.js. No-op on other platforms,
@@ -9,10 +10,5 @@ import { join } from 'node:path'
 export async function flushDrive (folder: string): Promise<void> {
   if (process.platform !== 'darwin') return
   // Any file of the store will do, except LOCK: closing that would release LevelDB's lock.
-  const file = await open(join(folder, 'CURRENT'))
-  try {
-    await file.sync()
-  } finally {
-    await file.close()
-  }
+  await withHandle(open(join(folder, 'CURRENT')), async (file) => await file.sync())
 }

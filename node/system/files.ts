@@ -1,5 +1,6 @@
 /** Small file system helpers. */
 import { randomBytes } from 'node:crypto'
+import type { FileHandle } from 'node:fs/promises'
 import { open, readFile, rename, rm, stat } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { ownerOf } from './chown.ts'
@@ -42,18 +43,25 @@ export async function writeAtomic (path: string, text: string, mode: number, lik
   const owner = await ownerOf(path) ?? await ownerOf(like)
   const temporary = `${path}.${randomBytes(4).toString('hex')}.tmp`
   try {
-    const file = await open(temporary, 'wx', mode)
-    try {
+    await withHandle(open(temporary, 'wx', mode), async (file) => {
       // Not every file system supports chown.
       if (owner !== undefined) await file.chown(owner.uid, owner.gid).catch(() => {})
       await file.writeFile(text)
       await file.sync()
-    } finally {
-      await file.close()
-    }
+    })
     await rename(temporary, path)
   } catch (error) {
     await rm(temporary, { force: true })
     throw error
+  }
+}
+
+/** Runs `use` on a file that is being opened, and closes the file afterwards. */
+export async function withHandle<T> (opening: Promise<FileHandle>, use: (file: FileHandle) => Promise<T>): Promise<T> {
+  const file = await opening
+  try {
+    return await use(file)
+  } finally {
+    await file.close()
   }
 }

@@ -1,5 +1,5 @@
 import { open } from 'node:fs/promises'
-import { codeOf } from './files.ts'
+import { codeOf, withHandle } from './files.ts'
 
 /**
  * Fsyncs a directory, so that created and renamed entries survive a power loss. Does nothing on systems that do not
@@ -7,12 +7,7 @@ import { codeOf } from './files.ts'
  */
 export async function syncFolder (folder: string): Promise<void> {
   try {
-    const handle = await open(folder, 'r')
-    try {
-      await handle.sync()
-    } finally {
-      await handle.close()
-    }
+    await withHandle(open(folder, 'r'), async (handle) => await handle.sync())
   } catch (error) {
     if (!['EISDIR', 'EPERM', 'EACCES', 'EINVAL', 'ENOTSUP'].includes(codeOf(error) ?? '')) throw error
   }

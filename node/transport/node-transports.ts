@@ -26,8 +26,6 @@ export interface NodeTransportOptions extends FullServicesOptions {
   readonly certificate?: DirectCertificate | undefined
   /** @default nothing is logged */
   readonly logger?: ComponentLogger | undefined
-  /** Whether to request port mappings from the router with UPnP. @default true */
-  readonly portMapping?: boolean | undefined
 }
 
 /** Wraps a transport factory so that the transport listens but never dials. */
@@ -43,8 +41,7 @@ const listenOnly =
  * listens on loopback.
  */
 export function nodeTransports (
-  { listen, secret, tls, certificate, mdnsInterval = 10_000, portMapping = true, logger = silentLogger, ...full }:
-    NodeTransportOptions
+  { listen, secret, tls, certificate, mdnsInterval = 10_000, logger = silentLogger, ...full }: NodeTransportOptions
 ): Pick<Libp2pComponents, 'transports' | 'peerDiscovery' | 'services' | 'noiseCrypto'> {
   const isExposed = listen.some((address) => !isLoopback(address) && !isRelayed(address) && !isWebRtc(address))
   const [webRtc, direct] = lazyWebRtc({ listen, certificate, log: logger.forComponent('cluster') })
@@ -57,7 +54,7 @@ export function nodeTransports (
       : {},
     services: {
       ...fullServices({ ...full, dht: full.dht ?? secret !== '' }),
-      ...portMapping && isExposed
+      ...isExposed
         ? { portMapping: uPnPNAT({ portMappingDescription: 'pinswarm', autoConfirmAddress: true }) }
         : {}
     }

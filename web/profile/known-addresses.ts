@@ -1,8 +1,8 @@
 /** Persists peer addresses, so that a tab can find the cluster even if the peer in its join link is gone. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
-import type { Startable } from '../../src/component.ts'
-import { every, systemClock } from '../../src/component.ts'
+import type { Logger, Startable } from '../../src/component.ts'
+import { errorText, every, systemClock } from '../../src/component.ts'
 import type { Store } from '../../src/store/store.ts'
 import type { Libp2pTransport } from '../../src/transport/libp2p/libp2p.ts'
 
@@ -27,7 +27,8 @@ export async function knownAddresses (store: Store): Promise<readonly Multiaddr[
 /** Periodically saves the addresses of the connected peers if they have changed. */
 export function keepAddresses (
   store: Store,
-  transport: Pick<Libp2pTransport, 'connectedPeers' | 'addressesOf'>
+  transport: Pick<Libp2pTransport, 'connectedPeers' | 'addressesOf'>,
+  log: Logger
 ): Startable {
   const abort = new AbortController()
   let running = Promise.resolve()
@@ -39,10 +40,11 @@ export function keepAddresses (
     await store.batch([{ type: 'put', key, value: new TextEncoder().encode(text) }])
     written = text
   }
+  // A failed write is retried at the next interval.
+  const onError = (error: unknown): void => log.debug('failed to save the peer addresses: %s', errorText(error))
   return {
-    // Ignores write errors, because the write is retried at the next interval.
     start: async () => {
-      running = every(systemClock, interval, write, { signal: abort.signal, onError: () => {} })
+      running = every(systemClock, interval, write, { signal: abort.signal, onError })
     },
     stop: async () => {
       abort.abort(new Error('the peer is stopping'))

@@ -1,5 +1,9 @@
 /** Turns the events of IndexedDB transactions into promises. */
 
+function rejectOnAbort (transaction: IDBTransaction, reject: (error: Error) => void): void {
+  transaction.onabort = () => reject(transaction.error ?? new Error('the transaction was aborted'))
+}
+
 /**
  * Resolves when the transaction commits with the requested durability, or rejects with the abort reason. Do not use
  * this function to wait for reads. Chromium stores values over 64 KiB in files, and completes an explicitly committed
@@ -10,9 +14,7 @@ export async function committed (transaction: IDBTransaction): Promise<void> {
   transaction.oncomplete = () => {
     resolve()
   }
-  transaction.onabort = () => {
-    reject(transaction.error ?? new Error('the transaction was aborted'))
-  }
+  rejectOnAbort(transaction, reject)
   await promise
 }
 
@@ -31,9 +33,7 @@ export async function results<R extends IDBRequest> (
   last.onsuccess = () => {
     resolve()
   }
-  transaction.onabort = () => {
-    reject(transaction.error ?? new Error('the transaction was aborted'))
-  }
+  rejectOnAbort(transaction, reject)
   await promise
   return requests.map(({ result }) => result as R['result'])
 }
@@ -47,9 +47,7 @@ export async function settled<R extends IDBRequest> (
   requests: readonly R[]
 ): Promise<Array<R['result'] | typeof unreadable>> {
   const { promise: aborted, reject } = Promise.withResolvers<never>()
-  transaction.onabort = () => {
-    reject(transaction.error ?? new Error('the transaction was aborted'))
-  }
+  rejectOnAbort(transaction, reject)
   const each = requests.map(async (request: IDBRequest) => {
     const { promise, resolve } = Promise.withResolvers<unknown>()
     request.onsuccess = () => {

@@ -9,6 +9,7 @@ import { allCommands } from '../cli/command.ts'
 import { helpText } from '../cli/help.ts'
 import type { Invocation } from '../cli/run.ts'
 import { runProgram } from '../cli/run.ts'
+import type { Streams } from '../prompt.ts'
 import type { CtlContext, Flags, Values } from './command.ts'
 import { UsageError } from './command.ts'
 import { ctlProgram } from './commands.ts'
@@ -17,11 +18,8 @@ import type { Encoding } from './output.ts'
 import { Output, prettyJson } from './output.ts'
 
 /** The process facilities that the program uses: environment, output streams and signals. */
-export interface ProgramStreams {
+export interface ProgramStreams extends Omit<Streams, 'stdin'> {
   readonly environment: Readonly<Record<string, string | undefined>>
-  readonly out: (text: string) => void
-  readonly write: (bytes: Uint8Array) => Promise<void>
-  readonly err: (text: string) => void
   readonly onSignal: (listener: (signal: string) => void) => () => void
   readonly exitNow: (code: number) => void
 }

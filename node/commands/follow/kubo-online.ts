@@ -1,4 +1,5 @@
 /** Checks whether kubo is reachable. */
+import { setTimeout as sleep } from 'node:timers/promises'
 import { silentLogger } from '../../../src/component.ts'
 import type { IpfsHttpConfig } from '../../../src/config/sections/ipfs-http.ts'
 import { KuboConnector } from '../../../src/ipfs/kubo/kubo.ts'
@@ -32,9 +33,7 @@ export async function waitForKubo (config: KuboAt, limit: number): Promise<boole
   const end = AbortSignal.timeout(limit)
   while (!await isKuboOnline(config, end)) {
     if (end.aborted) return false
-    await new Promise((resolve) => {
-      setTimeout(resolve, 1000)
-    })
+    await sleep(1000)
   }
   return true
 }

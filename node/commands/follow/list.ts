@@ -101,13 +101,10 @@ export async function list (context: FollowContext): Promise<number> {
   try {
     await offline(context)
   } catch (error) {
-    if (error instanceof ForeignStoreError) {
-      throw new FollowError(
-        `error obtaining the pinset: ${error.path} was written by the Go implementation. List it with that program, or see --resync in "run --help"`,
-        { cause: error }
-      )
-    }
-    throw new FollowError(`error obtaining the pinset: ${errorText(error)}`, { cause: error })
+    const reason = error instanceof ForeignStoreError
+      ? `${error.path} was written by the Go implementation. List it with that program, or see --resync in "run --help"`
+      : errorText(error)
+    throw new FollowError(`error obtaining the pinset: ${reason}`, { cause: error })
   }
   return 0
 }

@@ -70,7 +70,10 @@ export async function run (context: FollowContext, flags: RunFlags): Promise<num
   try {
     // Ignore a failure here and retry below: a configuration served by kubo's gateway cannot be loaded until kubo is
     // running.
-    loaded = await load().catch(() => undefined)
+    loaded = await load().catch((error: unknown) => {
+      logger.forComponent('config').debug('failed to load the configuration, retrying once IPFS is online:', error)
+      return undefined
+    })
     const ipfs = loaded?.config.ipfsConnector
     if (ipfs?.kind === 'helia' || await usesHelia(context, flags)) {
       out('Using the embedded store: no IPFS daemon is needed.\n')

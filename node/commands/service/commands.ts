@@ -5,7 +5,7 @@ import { optional, required, text, toggle, versionFlag, withDefault } from '../c
 import { completionHelp, completionScript } from '../completion/script.ts'
 import type { ServiceContext } from './context.ts'
 import { command, doing } from './context.ts'
-import { commonFlags, outputFile, peerFlags } from './flags.ts'
+import { commonFlags, daemonFlags, initFlags, outputFile } from './flags.ts'
 import { inviteCommand, joinDefinition } from './join/commands.ts'
 import { stateCommand } from './state/commands.ts'
 
@@ -14,35 +14,14 @@ const name = 'ipfs-cluster-service'
 const init = command({
   summary: 'Create a configuration, and an identity if there is none',
   usage: '[source]',
-  flags: {
-    consensus: withDefault(
-      'crdt',
-      text('crdt|raft', 'crdt for peers that come and go; raft for a few servers and strictly ordered changes')
-    ),
-    datastore: withDefault(
-      'leveldb',
-      text('leveldb|pebble|badger3|badger', 'only leveldb is used; the others are saved for a Go peer')
-    ),
-    ipfs: withDefault('kubo', text('kubo|helia', 'IPFS node: kubo (over HTTP) or helia (embedded)')),
-    customSecret: toggle('prompt for the cluster secret', 's'),
-    peers: optional('multiaddresses', 'comma-separated peers to connect to and trust'),
-    force: toggle('overwrite an existing configuration without confirmation', 'f'),
-    randomports: toggle('listen on free ports instead of the default ports')
-  },
+  flags: initFlags,
   notes: '[source] is the URL of a remote configuration to use instead of a local file.',
   run: async (context) => await (await import('./init.ts')).init(context, context.args[0], context.flags)
 })
 
 const daemon = command({
   summary: 'Run the peer',
-  flags: {
-    ...peerFlags,
-    resync: toggle("ignore a Go peer's state in the folder, and fetch the pinset from the other peers"),
-    stats: toggle('serve Prometheus metrics, like `observations.metrics.enable_stats`'),
-    tracing: toggle('send traces to `observations.tracing.otlp_endpoint`, like `enable_tracing`'),
-    upgrade: toggle('no effect; accepted for compatibility', 'u'),
-    leave: toggle('with Raft: leave the cluster on shutdown', 'x')
-  },
+  flags: daemonFlags,
   run: async (context) => await (await import('./daemon.ts')).daemon(context, context.flags)
 })
 

@@ -1,33 +1,26 @@
 /** `ipfs-cluster-service daemon`: runs the peer of a folder. */
 import { parsePeers } from '../../folder/setup.ts'
+import type { Values } from '../cli/flags.ts'
 import { invocation } from '../invocation.ts'
 import type { ServiceContext } from './context.ts'
 import { doing } from './context.ts'
+import type { daemonFlags } from './flags.ts'
 import { takeFreePorts } from './free-ports.ts'
 import { runPeer } from './run-peer.ts'
 
-export interface DaemonFlags {
-  readonly bootstrap?: string | undefined
-  readonly noTrust?: boolean
-  readonly randomports?: boolean
-  readonly stats?: boolean
-  readonly tracing?: boolean
-  readonly resync?: boolean
-  readonly upgrade?: boolean
-  readonly leave?: boolean
-}
+type DaemonFlags = Values<typeof daemonFlags>
 
 export async function daemon (context: ServiceContext, flags: DaemonFlags): Promise<void> {
   const log = context.logger.forComponent('service')
-  if (flags.upgrade === true) {
+  if (flags.upgrade) {
     log.warn('--upgrade has no effect: stores are upgraded automatically when they are opened')
   }
   const bootstrap = await doing('parsing --bootstrap', () => parsePeers(flags.bootstrap ?? '', '--bootstrap'))
-  if (flags.randomports === true) await takeFreePorts(context)
+  if (flags.randomports) await takeFreePorts(context)
   await runPeer(context, {
     command: `${invocation.service} daemon`,
     bootstrap,
-    trust: flags.noTrust !== true,
+    trust: !flags.noTrust,
     leave: flags.leave,
     stats: flags.stats,
     tracing: flags.tracing,

@@ -1,5 +1,5 @@
 /** Flags that several commands share. */
-import { optional, toggle } from '../cli/flags.ts'
+import { optional, text, toggle, withDefault } from '../cli/flags.ts'
 
 /** Global flags of `pinswarm` and `ipfs-cluster-service`. */
 export const commonFlags = {
@@ -16,3 +16,30 @@ export const peerFlags = {
 } as const
 
 export const outputFile = optional('path', 'output file (default: stdout)', 'f')
+
+/** The flags of `init`. */
+export const initFlags = {
+  consensus: withDefault(
+    'crdt',
+    text('crdt|raft', 'crdt for peers that come and go; raft for a few servers and strictly ordered changes')
+  ),
+  datastore: withDefault(
+    'leveldb',
+    text('leveldb|pebble|badger3|badger', 'only leveldb is used; the others are saved for a Go peer')
+  ),
+  ipfs: withDefault('kubo', text('kubo|helia', 'IPFS node: kubo (over HTTP) or helia (embedded)')),
+  customSecret: toggle('prompt for the cluster secret', 's'),
+  peers: optional('multiaddresses', 'comma-separated peers to connect to and trust'),
+  force: toggle('overwrite an existing configuration without confirmation', 'f'),
+  randomports: toggle('listen on free ports instead of the default ports')
+} as const
+
+/** The flags of `daemon`. */
+export const daemonFlags = {
+  ...peerFlags,
+  resync: toggle("ignore a Go peer's state in the folder, and fetch the pinset from the other peers"),
+  stats: toggle('serve Prometheus metrics, like `observations.metrics.enable_stats`'),
+  tracing: toggle('send traces to `observations.tracing.otlp_endpoint`, like `enable_tracing`'),
+  upgrade: toggle('no effect; accepted for compatibility', 'u'),
+  leave: toggle('with Raft: leave the cluster on shutdown', 'x')
+} as const

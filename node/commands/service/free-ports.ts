@@ -7,16 +7,15 @@ import type { Config } from '../../../src/config/config.ts'
 import { decodeConfig } from '../../../src/config/decode.ts'
 import { sourceOf } from '../../../src/config/source.ts'
 import { defaultPeerName, readDocument, saveConfig } from '../../folder/folder.ts'
-import { lockFolder } from '../../folder/lock.ts'
 import { takenAddresses, withoutTakenPorts } from '../../folder/ports.ts'
 import type { ServiceContext } from './context.ts'
 import { CommandError, doing } from './context.ts'
+import { withLock } from './folder-access.ts'
 
 /** Rewrites `service.json` if it lists ports that another program is using. */
 export async function takeFreePorts ({ folder, err }: Pick<ServiceContext, 'folder' | 'err'>): Promise<void> {
   // Take the lock first. It fails if this folder's peer is running, so that peer's own ports are never replaced.
-  const lock = await doing('obtaining execution lock', async () => await lockFolder(folder.path))
-  try {
+  await withLock(folder, async () => {
     await doing('looking for free ports', async () => {
       const document = await readDocument(folder)
       if (sourceOf(document) !== undefined) return
@@ -31,9 +30,7 @@ export async function takeFreePorts ({ folder, err }: Pick<ServiceContext, 'fold
         }. Saved free ports in the configuration of this peer (${changed.cluster.peername}).\n`
       )
     })
-  } finally {
-    await lock.release()
-  }
+  })
 }
 
 /**

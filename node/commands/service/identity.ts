@@ -2,12 +2,11 @@
 import { rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Folder } from '../../folder/folder.ts'
-import { loadFolder } from '../../folder/folder.ts'
 import { createIdentity, saveIdentity } from '../../folder/identity.ts'
-import { lockFolder } from '../../folder/lock.ts'
 import { exists } from '../../folder/setup.ts'
 import type { ServiceContext } from './context.ts'
 import { CommandError, doing } from './context.ts'
+import { loadConfig, withLock } from './folder-access.ts'
 
 const creating = 'creating a new identity'
 
@@ -22,7 +21,7 @@ async function backUp (folder: Folder, path: string): Promise<string> {
 }
 
 export async function newIdentity (context: ServiceContext): Promise<void> {
-  const { folder, environment, logger, err, out } = context
+  const { folder, environment, err, out } = context
   const name = ['CLUSTER_ID', 'CLUSTER_PRIVATEKEY'].find((each) => (environment[each] ?? '') !== '')
   if (name !== undefined) {
     throw new CommandError(
@@ -30,12 +29,8 @@ export async function newIdentity (context: ServiceContext): Promise<void> {
       `${name} is set and overrides ${folder.identity}. Unset CLUSTER_ID and CLUSTER_PRIVATEKEY, or give them new values`
     )
   }
-  const lock = await doing('obtaining execution lock', async () => await lockFolder(folder.path))
-  try {
-    const { config, identity: former } = await doing(
-      'loading configurations',
-      async () => await loadFolder(folder, environment, logger.forComponent('config'))
-    )
+  await withLock(folder, async () => {
+    const { config, identity: former } = await loadConfig(context)
     const next = await createIdentity()
     const { ipfsConnector: ipfs } = config
     // The embedded store generates a new identity at the next start.
@@ -55,7 +50,5 @@ export async function newIdentity (context: ServiceContext): Promise<void> {
     if (ipfs.kind === 'ipfshttp') {
       err('If the kubo repository was also copied, give it a new identity: ipfs key rotate --oldkey former\n')
     }
-  } finally {
-    await lock.release()
-  }
+  })
 }

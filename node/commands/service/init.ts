@@ -1,21 +1,15 @@
 /** `ipfs-cluster-service init [source URL]`: creates a configuration, an identity and a peerstore. */
 import { createFolder } from '../../folder/folder.ts'
-import { lockFolder } from '../../folder/lock.ts'
 import type { SetupOptions } from '../../folder/setup.ts'
 import { exists, parsePeers, setUpFolder, setUpFromSource } from '../../folder/setup.ts'
+import type { Values } from '../cli/flags.ts'
 import { confirm, nextLine } from '../prompt.ts'
 import type { ServiceContext } from './context.ts'
 import { CommandError, doing } from './context.ts'
+import type { initFlags } from './flags.ts'
+import { withLock } from './folder-access.ts'
 
-export interface InitFlags {
-  readonly consensus: string
-  readonly datastore: string
-  readonly ipfs: string
-  readonly customSecret?: boolean
-  readonly peers?: string | undefined
-  readonly force?: boolean
-  readonly randomports?: boolean
-}
+type InitFlags = Values<typeof initFlags>
 
 const datastores = ['leveldb', 'pebble', 'badger3', 'badger']
 
@@ -39,11 +33,11 @@ export async function init (context: ServiceContext, source: string | undefined,
     () => flags.peers === undefined ? [] : parsePeers(flags.peers, '--peers')
   )
   if (
-    await exists(folder.config) && flags.force !== true
+    await exists(folder.config) && !flags.force
     && await confirm(context, 'The configuration file will be overwritten.') !== true
   ) return
   const log = context.logger.forComponent('config')
-  const secret = flags.customSecret === true && source === undefined ? await promptSecret(context) : undefined
+  const secret = flags.customSecret && source === undefined ? await promptSecret(context) : undefined
   const options: SetupOptions = {
     ipfs: flags.ipfs === 'helia' ? 'helia' : 'ipfshttp',
     consensus: flags.consensus === 'raft' ? 'raft' : 'crdt',
@@ -59,8 +53,7 @@ export async function init (context: ServiceContext, source: string | undefined,
   await doing('creating the configuration folder', async () => {
     await createFolder(folder)
   })
-  const lock = await doing('obtaining execution lock', async () => await lockFolder(folder.path))
-  try {
+  await withLock(folder, async () => {
     log.info('Saving configuration')
     const result = await doing(
       'saving configuration',
@@ -74,9 +67,7 @@ export async function init (context: ServiceContext, source: string | undefined,
         ? `new empty peerstore written to ${folder.at('peerstore')}.\n`
         : `peerstore written to ${folder.at('peerstore')} with ${result.peers} entries.\n`
     )
-  } finally {
-    await lock.release()
-  }
+  })
 }
 
 /** Reads the cluster secret (64 hexadecimal characters) from stdin. */

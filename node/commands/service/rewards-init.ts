@@ -8,11 +8,12 @@ import { withPayer, withTrusted } from '../../../src/config/joined.ts'
 import { sourceOf } from '../../../src/config/source.ts'
 import { readAmount } from '../../../src/rewards/amounts.ts'
 import { readTerms } from '../../../src/rewards/policy.ts'
-import { loadFolder, readDocument } from '../../folder/folder.ts'
+import { readDocument } from '../../folder/folder.ts'
 import { exists } from '../../folder/setup.ts'
 import { termsName } from '../../rewards/payer-files.ts'
 import { writeAtomic } from '../../system/files.ts'
 import { doing, type ServiceContext } from './context.ts'
+import { loadConfig } from './folder-access.ts'
 import { decoded } from './join/membership.ts'
 
 export interface RewardsInitFlags {
@@ -24,14 +25,9 @@ export interface RewardsInitFlags {
 
 const day = 86_400_000
 
-export async function rewardsInit (
-  { folder, environment, logger, err }: ServiceContext,
-  flags: RewardsInitFlags
-): Promise<void> {
-  const { config, identity } = await doing(
-    'loading configurations',
-    async () => await loadFolder(folder, environment, logger.forComponent('config'))
-  )
+export async function rewardsInit (context: ServiceContext, flags: RewardsInitFlags): Promise<void> {
+  const { folder, environment, err } = context
+  const { config, identity } = await loadConfig(context)
   const [payer, path] = [identity.peerId.toString(), folder.at(termsName)]
   await doing('setting up rewards', async () => {
     const document = await readDocument(folder)

@@ -158,7 +158,7 @@ async function startPeer (
 
 async function serve (
   peer: NodePeer,
-  { logger, environment }: ServiceContext,
+  { folder, logger, environment }: ServiceContext,
   options: RunOptions,
   signal: AbortSignal
 ): Promise<void> {
@@ -195,7 +195,7 @@ async function serve (
       lacking: () => peer.cluster.lacking(),
       isRaft: peer.config.consensus.raft !== undefined,
       ipfs: peer.config.ipfsConnector.kind === 'helia'
-        ? 'its folder'
+        ? folder.at(peer.config.ipfsConnector.helia.folder)
         : peer.config.ipfsConnector.ipfshttp.nodeMultiaddress.toString()
     })
   } catch (error) {

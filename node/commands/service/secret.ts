@@ -3,11 +3,10 @@ import { randomBytes } from 'node:crypto'
 import { configText } from '../../../src/config/encode.ts'
 import type { JsonObject } from '../../../src/config/json.ts'
 import { isRotating, secretOf, withNewSecret, withoutPreviousSecrets } from '../../../src/config/rotation.ts'
-import { sourceOf } from '../../../src/config/source.ts'
-import { readDocument } from '../../folder/folder.ts'
 import { writeAtomic } from '../../system/files.ts'
 import type { ServiceContext } from './context.ts'
 import { CommandError, doing } from './context.ts'
+import { localDocument } from './folder-access.ts'
 import { promptSecret } from './init.ts'
 
 export interface RotateFlags {
@@ -18,13 +17,7 @@ const changing = 'changing the cluster secret'
 
 /** Reads service.json. Throws if the secret comes from a remote source or an environment variable instead. */
 async function ownDocument ({ folder, environment }: ServiceContext): Promise<JsonObject> {
-  const document = await doing('loading configurations', async () => await readDocument(folder))
-  if (await doing('loading configurations', () => sourceOf(document)) !== undefined) {
-    throw new CommandError(
-      changing,
-      'service.json refers to a remote configuration ("source"). Change cluster.secret and cluster.previous_secrets there'
-    )
-  }
+  const document = await localDocument(folder, changing, 'Change cluster.secret and cluster.previous_secrets there')
   const name = ['CLUSTER_SECRET', 'CLUSTER_PREVIOUSSECRETS'].find((each) => (environment[each] ?? '') !== '')
   if (name !== undefined) {
     throw new CommandError(

@@ -8,10 +8,10 @@ import { isOwner, newToken } from '../../../src/api/auth/tokens.ts'
 import { parseDuration } from '../../../src/encoding/go/duration.ts'
 import { formatGoTime } from '../../../src/encoding/go/time.ts'
 import { printable } from '../../../src/encoding/printable.ts'
-import { loadFolder } from '../../folder/folder.ts'
 import { changeTokens, readTokens } from '../../folder/tokens.ts'
 import type { ServiceContext } from './context.ts'
 import { CommandError, doing } from './context.ts'
+import { loadConfig } from './folder-access.ts'
 
 export interface CreateFlags {
   readonly scope: string
@@ -38,11 +38,7 @@ export async function createToken (
   owner: string,
   { scope, expires, namePrefix, maxPins }: CreateFlags
 ): Promise<void> {
-  const { folder, environment, logger } = context
-  const { config: { api } } = await doing(
-    'loading configurations',
-    async () => await loadFolder(folder, environment, logger.forComponent('config'))
-  )
+  const { config: { api } } = await loadConfig(context)
   const sections = (['restapi', 'pinsvcapi'] as const).filter((section) => api[section] !== undefined)
   const open = sections.filter((section) => api[section]?.basicAuthCredentials === null)
   if (open.length === sections.length) {
@@ -65,14 +61,12 @@ export async function createToken (
     expiresAt
   )
   await doing(creating, async () => {
-    await changeTokens(folder, (tokens) => [...tokens, record])
+    await changeTokens(context.folder, (tokens) => [...tokens, record])
   })
   context.out(`${token}\n`)
   context.err(`The token is shown only once. To revoke it: ipfs-cluster-service token revoke ${record.id}\n`)
   for (const section of open) {
-    context.err(
-      `api.${section} has no basic_auth_credentials: anyone who can reach it has full access.\n`
-    )
+    context.err(`api.${section} has no basic_auth_credentials: anyone who can reach it has full access.\n`)
   }
 }
 

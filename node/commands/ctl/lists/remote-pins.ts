@@ -215,7 +215,7 @@ export async function remotePins (options: RemoteOptions): Promise<RemotePins> {
       invalid.push(`request ${JSON.stringify(requestid)}: ${errorText(error)}: ${JSON.stringify(pin).slice(0, 300)}`)
     }
   }
-  const warnings = [...errors].filter(([, fault]) => fault !== undefined)
-    .map(([address, fault]) => `skipped the address ${JSON.stringify(address.slice(0, 300))}: ${fault ?? ''}`)
+  const warnings = [...errors].filter(([, reason]) => reason !== undefined)
+    .map(([address, reason]) => `skipped the address ${JSON.stringify(address.slice(0, 300))}: ${reason ?? ''}`)
   return { pins: [...pins.values()], invalid, warnings, received: entries.length, count }
 }

@@ -8,10 +8,10 @@ import { reachRank } from '../../../../src/join/browser-addresses.ts'
 import { noTabsInRaft } from '../../../../src/join/join-link.ts'
 import { isLocal as isPrivate } from '../../../../src/transport/addresses.ts'
 import { invitationOf } from '../../../apis/invitation.ts'
-import { loadFolder } from '../../../folder/folder.ts'
 import { invocation, quoted } from '../../invocation.ts'
 import type { ServiceContext } from '../context.ts'
-import { CommandError, doing } from '../context.ts'
+import { CommandError } from '../context.ts'
+import { loadConfig } from '../folder-access.ts'
 import { invitationText } from './invitation-text.ts'
 import type { Interfaces, JoinLinks, LinkOptions } from './join-links.ts'
 import { configuredAddresses, expand, joinLinks, runningAddresses } from './join-links.ts'
@@ -47,6 +47,7 @@ const maxInvited = 4
  */
 const maxCopied = 16_384
 const file = 'invitation.txt'
+const inviteError = (reason: string): CommandError => new CommandError('creating the invitation', reason)
 const rewardsHint = 'To be paid for storage, add: --max-storage 500GB --pay-to <scheme:address>'
 
 /** Capacity of the largest QR code, in bytes. */
@@ -68,8 +69,7 @@ export function peerInvitation (
 ): PeerInvitation {
   const [address, ...others] = joinAddresses(config, self.toString(), interfaces)
   if (address === undefined) {
-    throw new CommandError(
-      'creating the invitation',
+    throw inviteError(
       'this peer has no fixed TCP address: set cluster.listen_multiaddress or cluster.announce_multiaddress'
     )
   }
@@ -253,23 +253,17 @@ function linkSummary (
 export async function invite (context: ServiceContext, flags: InviteFlags): Promise<void> {
   const { role } = flags
   if (role !== 'member' && role !== 'reader') {
-    throw new CommandError(
-      'creating the invitation',
-      `invalid --role ${JSON.stringify(role)}: expected member or reader`
-    )
+    throw inviteError(`invalid --role ${JSON.stringify(role)}: expected member or reader`)
   }
   if (flags.url !== undefined && !/^https?:\/\/[^\s]+$/.test(flags.url)) {
-    throw new CommandError('creating the invitation', `--url ${JSON.stringify(flags.url)} is not an HTTP(S) URL`)
+    throw inviteError(`--url ${JSON.stringify(flags.url)} is not an HTTP(S) URL`)
   }
-  const { config, identity } = await doing(
-    'loading configurations',
-    async () => await loadFolder(context.folder, context.environment, context.logger.forComponent('config'))
-  )
+  const { config, identity } = await loadConfig(context)
   if (config.cluster.secret === '') {
-    throw new CommandError('creating the invitation', 'cluster.secret is empty, so anyone can join this peer')
+    throw inviteError('cluster.secret is empty, so anyone can join this peer')
   }
   const isRaft = config.consensus.raft !== undefined
-  if (isRaft && role === 'reader') throw new CommandError('creating the invitation', noRaftFollowers)
+  if (isRaft && role === 'reader') throw inviteError(noRaftFollowers)
   const options: LinkOptions = { role, withSecret: !flags.noSecret, url: flags.url }
   const interfaces = networkInterfaces()
   const isBrief = context.outIsTerminal === true
@@ -279,7 +273,7 @@ export async function invite (context: ServiceContext, flags: InviteFlags): Prom
     options
   )
   if (isRaft) return context.out([...peers, ''].join('\n'))
-  const running = await runningAddresses(context.folder, config, identity.peerId)
+  const running = await runningAddresses(context, config, identity.peerId)
   const links = joinLinks(
     config,
     identity.peerId,

@@ -10,7 +10,7 @@ import { isLoopback } from '../../../../src/transport/addresses.ts'
 import type { NameResolver } from '../../../../src/transport/dial/dns-addresses.ts'
 import { invitationOf, resolvedInvitation } from '../../../apis/invitation.ts'
 import { localApi } from '../../../apis/local-api.ts'
-import type { Folder } from '../../../folder/folder.ts'
+import type { ServiceContext } from '../context.ts'
 import { urlOf } from '../urls.ts'
 
 export type Interfaces = ReturnType<typeof networkInterfaces>
@@ -44,7 +44,7 @@ const queryTimeout = 2000
  * certificate only a running peer knows. Returns undefined if this folder's peer is not running.
  */
 export async function runningAddresses (
-  folder: Folder,
+  { folder, logger }: ServiceContext,
   config: Config,
   self: PeerId
 ): Promise<readonly Multiaddr[] | undefined> {
@@ -65,7 +65,8 @@ export async function runningAddresses (
     return addresses.length > 0 && addresses.every((address) => address.toString().endsWith(`/p2p/${self.toString()}`))
       ? addresses
       : undefined
-  } catch {
+  } catch (error) {
+    logger.forComponent('service').debug('failed to get the addresses of the running peer:', error)
     return undefined
   }
 }

@@ -8,7 +8,6 @@ import { configText } from '../../../../src/config/encode.ts'
 import { applyEnvironment } from '../../../../src/config/environment.ts'
 import { joined, type Offer } from '../../../../src/config/joined.ts'
 import type { JsonObject } from '../../../../src/config/json.ts'
-import { sourceOf } from '../../../../src/config/source.ts'
 import { readRaftInfo } from '../../../../src/consensus/raft/offline.ts'
 import type { Folder } from '../../../folder/folder.ts'
 import { readDocument } from '../../../folder/folder.ts'
@@ -22,9 +21,11 @@ import { invocation } from '../../invocation.ts'
 import { confirm, Input } from '../../prompt.ts'
 import type { ServiceContext } from '../context.ts'
 import { CommandError, doing } from '../context.ts'
+import { localDocument } from '../folder-access.ts'
 import { takeFreePorts } from '../free-ports.ts'
 import { promptSecret } from '../init.ts'
-import { countPins, saveFormerPins, withStore } from './former-pins.ts'
+import { useCrdtState, withStore } from '../state/crdt-store.ts'
+import { saveFormerPins } from './former-pins.ts'
 import type { Invited } from './invitation-text.ts'
 import { readInvitation } from './invitation-text.ts'
 import { changesText, decoded, isMemberAlready, membershipOf, overridingVariables } from './membership.ts'
@@ -67,13 +68,8 @@ async function whileStopped<T> ({ folder }: ServiceContext, use: () => Promise<T
   }
 }
 
-async function ownDocument ({ folder }: ServiceContext): Promise<JsonObject> {
-  const document = await doing('loading configurations', async () => await readDocument(folder))
-  if (await doing('loading configurations', () => sourceOf(document)) !== undefined) {
-    fail('service.json refers to a remote configuration ("source"). Change that configuration instead')
-  }
-  return document
-}
+const ownDocument = async ({ folder }: ServiceContext): Promise<JsonObject> =>
+  await localDocument(folder, joining, 'Change that configuration instead')
 
 /** Returns an unused numbered name in the folder, such as `leveldb-2`. */
 async function freeName (folder: Folder, name: string, first: number): Promise<string> {
@@ -203,7 +199,8 @@ async function replace (
       `this peer has data from a Raft cluster${count} that may still need its vote. Before joining, remove it from that cluster with \`peers rm\`, or save its pins with \`${invocation.service} state export\` and then run \`${invocation.service} state cleanup\``
     )
   }
-  err(changesText(config, next, isLeaving ? await countPins(context, config) : undefined, choice))
+  const pins = isLeaving ? await useCrdtState(context, config, async (state) => state.info().pins) : undefined
+  err(changesText(config, next, pins, choice))
   if (flags.yes !== true && await confirm(context, 'A backup will be saved.') !== true) {
     fail('cancelled: nothing was changed. Confirm with y, or use --yes')
   }

@@ -11,7 +11,7 @@ async function recommendExport (context: ServiceContext): Promise<void> {
     const count = await state.count?.() ?? 0
     if (count === 0) return
     context.err(`This peer has ${pinsText(count)}. To keep a copy, run \`state export -f pins.json\` first.\n`)
-  }).catch(() => {})
+  }).catch((error: unknown) => context.logger.forComponent('service').debug('failed to count the pins:', error))
 }
 
 export async function stateCleanup (context: ServiceContext, force: boolean): Promise<void> {

@@ -19,7 +19,26 @@ export const crdtState = (context: ServiceContext, config: Config): FolderState 
   replace: async (fill) => await replaceFolder(context, config, fill)
 })
 
-const readCrdtState = async (context: ServiceContext, store: Store, namespace: string): Promise<OfflineCrdtState> =>
+/** Opens a store in the folder and runs `use` on it. The caller must hold the folder's lock. */
+export async function withStore<T> (
+  { folder }: ServiceContext,
+  path: string,
+  use: (store: Store) => Promise<T>
+): Promise<T> {
+  const store = await doing('opening the datastore', async () => await openLevelStore(folder.at(path)))
+  try {
+    return await use(store)
+  } finally {
+    await store.close()
+  }
+}
+
+/** Reads the CRDT state under `namespace` in an open store. */
+export const readCrdtState = async (
+  context: ServiceContext,
+  store: Store,
+  namespace: string
+): Promise<OfflineCrdtState> =>
   await doing(
     'reading the state',
     async () => await openOfflineCrdtState({ store, logger: context.logger }, { namespace })
@@ -30,15 +49,10 @@ export async function useCrdtState<T> (
   config: Config,
   use: (state: OfflineCrdtState) => Promise<T>
 ): Promise<T> {
-  const store = await doing('opening the datastore', async () => {
-    await refuseForeign(context.folder, config)
-    return await openLevelStore(context.folder.at(config.datastore.leveldb.folder))
-  })
-  try {
+  await doing('opening the datastore', async () => await refuseForeign(context.folder, config))
+  return await withStore(context, config.datastore.leveldb.folder, async (store) => {
     return await use(await readCrdtState(context, store, config.consensus.crdt.datastoreNamespace))
-  } finally {
-    await store.close()
-  }
+  })
 }
 
 /**

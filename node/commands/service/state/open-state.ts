@@ -1,27 +1,17 @@
 /** Opens the folder of a stopped peer for the `state` commands. */
 import type { OfflineCrdtState } from '../../../../src/consensus/crdt/offline.ts'
 import type { Loaded } from '../../../folder/folder.ts'
-import { loadFolder } from '../../../folder/folder.ts'
-import { lockFolder } from '../../../folder/lock.ts'
 import type { ServiceContext } from '../context.ts'
 import { CommandError, doing } from '../context.ts'
+import { loadConfig, withLock } from '../folder-access.ts'
 import { crdtState, useCrdtState } from './crdt-store.ts'
 import type { FolderState } from './folder-state.ts'
 import { raftState } from './raft-store.ts'
 
 /** Runs `use` while holding the folder's lock, so that no daemon or other command can access the store. */
 export async function withFolder<T> (context: ServiceContext, use: (loaded: Loaded) => Promise<T>): Promise<T> {
-  const { folder, logger } = context
-  const loaded = await doing(
-    'loading configurations',
-    async () => await loadFolder(folder, context.environment, logger.forComponent('config'))
-  )
-  const lock = await doing('obtaining execution lock', async () => await lockFolder(folder.path))
-  try {
-    return await use(loaded)
-  } finally {
-    await lock.release()
-  }
+  const loaded = await loadConfig(context)
+  return await withLock(context.folder, async () => await use(loaded))
 }
 
 /** Runs `use` on the state of the configured consensus. */
