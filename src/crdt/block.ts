@@ -7,6 +7,7 @@ import { CID } from 'multiformats/cid'
 import { create as createDigest } from 'multiformats/hashes/digest'
 import { errorText } from '../component.ts'
 import { compareBytes } from '../encoding/bytes.ts'
+import { decoding } from '../encoding/decoding.ts'
 import { countFields } from '../encoding/protobuf-fields.ts'
 import { DecodeError } from '../errors.ts'
 import { type Delta as DeltaMessage, DeltaSchema, ElementSchema } from './crdt_pb.ts'
@@ -122,9 +123,5 @@ export function decodeDelta (bytes: Uint8Array): Delta {
 }
 
 function parse (bytes: Uint8Array): DeltaMessage {
-  try {
-    return fromBinary(DeltaSchema, bytes, { readUnknownFields: false })
-  } catch (error) {
-    throw new DecodeError(`invalid delta: ${errorText(error)}`, { cause: error })
-  }
+  return decoding('invalid delta', () => fromBinary(DeltaSchema, bytes, { readUnknownFields: false }))
 }

@@ -1,8 +1,8 @@
 /** Encodes and decodes head announcements. */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
 import type { CID } from 'multiformats/cid'
-import { errorText } from '../component.ts'
 import { cidOfBytes } from '../encoding/cid-bytes.ts'
+import { decoding } from '../encoding/decoding.ts'
 import { countFields } from '../encoding/protobuf-fields.ts'
 import { DecodeError } from '../errors.ts'
 import { type CRDTBroadcast, CRDTBroadcastSchema, HeadSchema } from './crdt_pb.ts'
@@ -20,17 +20,9 @@ export function decodeBroadcast (bytes: Uint8Array): readonly CID[] {
   const known = countFields(bytes, [1], maxLinks)
   if (known > maxLinks) throw new DecodeError('broadcast has too many heads')
   const encoded = countFields(bytes, undefined, known) > known ? [bytes] : parse(bytes).Heads.map((head) => head.Cid)
-  try {
-    return encoded.map((cid) => cidOfBytes(cid.slice()))
-  } catch (error) {
-    throw new DecodeError(`broadcast has an invalid CID: ${errorText(error)}`, { cause: error })
-  }
+  return decoding('broadcast has an invalid CID', () => encoded.map((cid) => cidOfBytes(cid.slice())))
 }
 
 function parse (bytes: Uint8Array): CRDTBroadcast {
-  try {
-    return fromBinary(CRDTBroadcastSchema, bytes, { readUnknownFields: false })
-  } catch (error) {
-    throw new DecodeError(`invalid broadcast: ${errorText(error)}`, { cause: error })
-  }
+  return decoding('invalid broadcast', () => fromBinary(CRDTBroadcastSchema, bytes, { readUnknownFields: false }))
 }

@@ -4,6 +4,7 @@ import { BinaryReader, WireType } from '@bufbuild/protobuf/wire'
 import type { CID } from 'multiformats/cid'
 import { create as createDigest } from 'multiformats/hashes/digest'
 import { cidOfBytes } from '../encoding/cid-bytes.ts'
+import { decoding } from '../encoding/decoding.ts'
 import { countFields } from '../encoding/protobuf-fields.ts'
 import { DecodeError } from '../errors.ts'
 import { digestOf, hashOf } from '../ipfs/hashes.ts'
@@ -155,11 +156,10 @@ function countWants (bytes: Uint8Array): number {
 }
 
 function parse (bytes: Uint8Array): Message {
-  try {
-    return fromBinary(MessageSchema, bytes, { readUnknownFields: false })
-  } catch (error) {
-    throw new DecodeError('bitswap message: invalid protobuf', { cause: error })
-  }
+  return decoding(
+    'bitswap message: invalid protobuf',
+    () => fromBinary(MessageSchema, bytes, { readUnknownFields: false })
+  )
 }
 
 function decodeCid (bytes: Uint8Array): CID {

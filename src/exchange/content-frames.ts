@@ -1,6 +1,7 @@
 /** Frames of `/pinswarm/content/1.0.0`, the content exchange between pinswarm peers. See docs/contributors/protocol.md. */
 import type { CID } from 'multiformats/cid'
 import { cidOfBytes } from '../encoding/cid-bytes.ts'
+import { decoding } from '../encoding/decoding.ts'
 import { frame } from '../encoding/frames.ts'
 import { DecodeError } from '../errors.ts'
 import { maxBlockSize } from '../ipfs/block.ts'
@@ -52,11 +53,7 @@ export function decodeRequest (body: Uint8Array): ContentRequest {
 }
 
 function decodeCid (bytes: Uint8Array): CID {
-  try {
-    return cidOfBytes(bytes)
-  } catch (error) {
-    throw new DecodeError('content request: invalid CID', { cause: error })
-  }
+  return decoding('content request: invalid CID', () => cidOfBytes(bytes))
 }
 
 const absent = Uint8Array.of(0)

@@ -1,8 +1,8 @@
 /** Conversion between CIDs and pinset keys. */
 import { base32upper } from 'multiformats/bases/base32'
 import { CID } from 'multiformats/cid'
-import { errorText } from '../component.ts'
 import { cidOfBytes } from '../encoding/cid-bytes.ts'
+import { decoding } from '../encoding/decoding.ts'
 import { DecodeError } from '../errors.ts'
 
 const maxKeyLength = 1024
@@ -16,11 +16,7 @@ export const cidKey = (cid: CID): string => '/' + base32upper.baseEncode(cid.byt
 /** Decodes the CID in a pin's key. Throws DecodeError. */
 export function keyToCid (key: string): CID {
   if (key.length > maxKeyLength || !key.startsWith('/')) throw new DecodeError('not a pin key')
-  try {
-    return cidOfBytes(base32upper.baseDecode(key.slice(1)))
-  } catch (error) {
-    throw new DecodeError(`not a pin key: ${errorText(error)}`, { cause: error })
-  }
+  return decoding('not a pin key', () => cidOfBytes(base32upper.baseDecode(key.slice(1))))
 }
 
 const base32Text = /^b[a-z2-7]+$/
@@ -28,22 +24,12 @@ const base32Text = /^b[a-z2-7]+$/
 /** Returns the pin key for a CID string. Throws DecodeError. */
 export function textKey (cid: string): string {
   if (base32Text.test(cid)) return '/' + cid.slice(1).toUpperCase()
-  try {
-    return cidKey(CID.parse(cid))
-  } catch (error) {
-    throw new DecodeError(`not a CID: ${errorText(error)}`, { cause: error })
-  }
+  return decoding('not a CID', () => cidKey(CID.parse(cid)))
 }
 
 /** Returns the bytes of a CID string. Faster than `CID.parse` for base32. Throws DecodeError. */
 export function textBytes (cid: string): Uint8Array {
-  if (!base32Text.test(cid)) {
-    try {
-      return CID.parse(cid).bytes
-    } catch (error) {
-      throw new DecodeError(`not a CID: ${errorText(error)}`, { cause: error })
-    }
-  }
+  if (!base32Text.test(cid)) return decoding('not a CID', () => CID.parse(cid).bytes)
   const bytes = new Uint8Array((cid.length - 1) * 5 >> 3)
   let bits = 0
   let held = 0

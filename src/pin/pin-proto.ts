@@ -1,8 +1,8 @@
 /** The protobuf encoding of a pin in the pinset, byte-for-byte identical to the Go implementation's. */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
 import type { CID } from 'multiformats/cid'
-import { errorText } from '../component.ts'
 import { cidOfBytes } from '../encoding/cid-bytes.ts'
+import { decoding } from '../encoding/decoding.ts'
 import { nilList, nilMap } from '../encoding/go/nil.ts'
 import { maxTime } from '../encoding/go/time.ts'
 import { allocationsFromBytes, multiaddrFromBytes, peerIdToBytes } from '../encoding/peer-ids.ts'
@@ -10,7 +10,6 @@ import { DecodeError } from '../errors.ts'
 import { modeOf, type Pin, pinTypes } from './pin.ts'
 import {
   MetadataSchema,
-  type Pin as PinMessage,
   type Pin_PinType,
   type PinOptions as PinOptionsMessage,
   PinOptionsSchema,
@@ -74,7 +73,7 @@ export interface DecodePinOptions {
 /** Decodes a pin. Throws DecodeError. */
 export function decodePin (bytes: Uint8Array, options: DecodePinOptions = {}): Pin {
   if (bytes.length > maxPinBytes) throw new DecodeError(`pin is too large (${bytes.length} bytes)`)
-  const message = parse(bytes)
+  const message = decoding('failed to decode pin', () => fromBinary(PinSchema, bytes, { readUnknownFields: false }))
   const pinOptions = message.Options ?? create(PinOptionsSchema)
   for (const list of [message.Allocations, pinOptions.Origins, pinOptions.SortedMetadata]) {
     if (list.length > maxEntries) throw new DecodeError(`pin has a list with too many entries (${list.length})`)
@@ -99,21 +98,9 @@ export function decodePin (bytes: Uint8Array, options: DecodePinOptions = {}): P
   }
 }
 
-function parse (bytes: Uint8Array): PinMessage {
-  try {
-    return fromBinary(PinSchema, bytes, { readUnknownFields: false })
-  } catch (error) {
-    throw new DecodeError(`failed to decode pin: ${errorText(error)}`, { cause: error })
-  }
-}
-
 /** Decodes a CID from a copy of the bytes, so that it does not keep the whole message in memory. */
 function cidOf (bytes: Uint8Array): CID {
-  try {
-    return cidOfBytes(bytes.slice())
-  } catch (error) {
-    throw new DecodeError(`pin has an invalid CID: ${errorText(error)}`, { cause: error })
-  }
+  return decoding('pin has an invalid CID', () => cidOfBytes(bytes.slice()))
 }
 
 function cidOrUnset (bytes: Uint8Array): CID | undefined {

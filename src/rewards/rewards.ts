@@ -203,7 +203,7 @@ export class Rewards implements Startable {
    * behind NAT, and Go peers do not relay the ledger.
    */
   async #reachWriters (): Promise<void> {
-    const { self, community: { payer }, ledger, transport, clock } = this.context
+    const { self, community: { payer }, ledger, transport, clock, log } = this.context
     await ledger.roster()
     await Promise.all(
       ledger.writers.filter((writer) => writer !== self).map(async (writer) => {
@@ -215,7 +215,8 @@ export class Rewards implements Startable {
           async (limited) => await transport.connect(peerIdOfText(writer), limited)
         )
         // Report only an unreachable payer as a problem. Auditors are dialed again in the next round.
-        await (writer === payer ? dial : dial.catch(() => {}))
+        if (writer === payer) await dial
+        else await dial.catch((error: unknown) => log.debug(`failed to dial auditor ${writer}:`, errorText(error)))
       })
     )
   }

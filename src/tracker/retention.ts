@@ -109,7 +109,7 @@ export class Retention {
       this.#schedule()
     }
     store?.batch([operation]).catch((error: unknown) => {
-      log.warn('could not store the list of retained copies: %s', errorText(error))
+      log.warn('failed to store the list of retained copies: %s', errorText(error))
     })
   }
 

@@ -355,7 +355,7 @@ class StatelessTracker implements PinTracker {
       if (this.#workers.keeps(pin) && !this.#mayLack(pin)) this.#reports.announceError(pin, reason)
       await this.recover(cid)
     } catch (error) {
-      this.#log.warn('could not queue the incomplete pin %s: %s', cid, errorText(error))
+      this.#log.warn('failed to queue the incomplete pin %s: %s', cid, errorText(error))
     }
   }
 

@@ -28,7 +28,7 @@ interface Member {
   readonly peer: PeerId
   /** The peer's ping value at the time of the ID request. */
   readonly ping: string
-  readonly askedAt: number
+  readonly queriedAt: number
   /** The kubo node of a Go peer. `none` for a pinswarm peer, and `unknown` if the peer or its kubo did not respond. */
   readonly kubo: IpfsId | 'none' | 'unknown'
   /** True if a pin is allocated to this peer. */
@@ -85,13 +85,13 @@ export class KuboFeeder {
     const { clock } = this.#components
     const name = peer.toString()
     const known = this.#members.get(name)
-    if (known?.ping === ping && (known.kubo !== 'unknown' || timeSince(clock, known.askedAt) < retryInterval)) return
+    if (known?.ping === ping && (known.kubo !== 'unknown' || timeSince(clock, known.queriedAt) < retryInterval)) return
     const queriedAt = clock.now()
     const kubo = await this.#kuboOf(peer, ping, options)
     this.#members.set(name, {
       peer,
       ping,
-      askedAt: queriedAt,
+      queriedAt,
       kubo,
       isHolder: known?.isHolder ?? false,
       isSearched: known?.isSearched ?? false

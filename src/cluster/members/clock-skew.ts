@@ -57,7 +57,7 @@ export class ClockSkewReporter {
         `${peer.equals(self) ? 'this peer' : peer.toString()}: ${value}.`,
         off > 0 && peer.equals(self)
           ? 'Pins are removed only once they have also expired on the other peers. Correct the system clock.'
-          : 'Correct the system clock of that peer.'
+          : 'Correct its system clock.'
       )
     }
     this.#reported = new Set(wrong.map(({ peer }) => peer.toString()))

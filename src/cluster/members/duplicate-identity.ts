@@ -2,11 +2,10 @@
  * Detects when two machines use the same peer identity. The two cannot connect to each other, and gossip reaches only
  * one of them, so each machine asks other peers whether they have seen a second instance.
  */
-import { within } from '../../async/signals.ts'
 import { shuffled } from '../../collections/shuffle.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
-import { responseTimeout } from '../../rpc/rpc.ts'
+import { timedCall } from '../../rpc/timed-call.ts'
 import type { PeerContext } from '../components.ts'
 import { MemberVersions } from './versions.ts'
 
@@ -45,17 +44,12 @@ export class DuplicateIdentityDetector {
    * Returns true if another peer sees a second instance with this peer's identity. Go peers do not support the query.
    */
   async #isDuplicated (options: AbortOptions): Promise<boolean> {
-    const { transport, rpc, clock, random, log, identity } = this.#components
+    const { transport, random, log, identity } = this.#components
     for (const peer of shuffled(transport.connectedPeers(), random).slice(0, sampleSize)) {
       try {
         if (
           await this.#versions.isPinswarm(peer, options)
-          && await within(
-            clock,
-            responseTimeout,
-            options,
-            async (limited) => await rpc.call(peer, 'PeerMonitor.IsDoubled', identity().instance ?? '', limited)
-          )
+          && await timedCall(this.#components, peer, 'PeerMonitor.IsDoubled', identity().instance ?? '', options)
         ) return true
       } catch (error) {
         options.signal?.throwIfAborted()

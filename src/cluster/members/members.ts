@@ -4,13 +4,12 @@
  * An unresponsive browser tab is removed immediately.
  */
 import type { PeerId } from '@libp2p/interface'
-import { within } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText, every, timeSince } from '../../component.ts'
 import { parsePeerId } from '../../monitor/ping-value.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { keptPinTypes } from '../../pin/pin.ts'
-import { responseTimeout } from '../../rpc/rpc.ts'
+import { timedCall } from '../../rpc/timed-call.ts'
 import type { Store, StoreOperation } from '../../store/store.ts'
 import { prefixRange } from '../../store/store.ts'
 import type { PeerContext } from '../components.ts'
@@ -97,18 +96,13 @@ export class Members {
    * while after the peer has gone.
    */
   async left (peer: PeerId, options: AbortOptions = {}): Promise<void> {
-    const { clock, rpc, transport } = this.#components
+    const { clock, transport } = this.#components
     const since = clock.now()
     await clock.sleep(reconnectGrace, options)
     const member = this.#known.get(peer.toString())
     if (member?.state !== 'present' || transport.connectedPeers().some((other) => other.equals(peer))) return
     try {
-      await within(
-        clock,
-        responseTimeout,
-        options,
-        async (limited) => await rpc.call(peer, 'Cluster.Version', {}, limited)
-      )
+      await timedCall(this.#components, peer, 'Cluster.Version', {}, options)
     } catch (error) {
       options.signal?.throwIfAborted()
       // An authorization error shows that the remote peer is alive, although it does not trust the local peer.

@@ -6,11 +6,11 @@
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { backoffTime } from '../../async/backoff.ts'
-import { within, withTimeout } from '../../async/signals.ts'
+import { withTimeout } from '../../async/signals.ts'
 import { shuffled } from '../../collections/shuffle.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText, timeSince } from '../../component.ts'
-import { responseTimeout } from '../../rpc/rpc.ts'
+import { timedCall } from '../../rpc/timed-call.ts'
 import type { AddressBook } from '../../transport/transport.ts'
 import type { PeerContext } from '../components.ts'
 
@@ -95,17 +95,12 @@ export class PeerDiscovery {
     wanted: ReadonlySet<string>,
     options: AbortOptions
   ): Promise<readonly Multiaddr[]> {
-    const { random, rpc, clock, log } = this.#components
+    const { random, log } = this.#components
     const ranked = shuffled(connected, random).toSorted((a, b) => Number(this.#isLight(a)) - Number(this.#isLight(b)))
     const responses = await Promise.all(
       ranked.slice(0, maxQueries).map(async (peer) => {
         try {
-          return (await within(
-            clock,
-            responseTimeout,
-            options,
-            async (limited) => await rpc.call(peer, 'Cluster.ID', {}, limited)
-          )).clusterPeersAddresses
+          return (await timedCall(this.#components, peer, 'Cluster.ID', {}, options)).clusterPeersAddresses
         } catch (error) {
           log.debug('failed to get peer addresses from %s: %s', peer, errorText(error))
           return []

@@ -8,8 +8,8 @@ import { InvalidValueError } from '../../errors.ts'
 import type { IpfsId } from '../../ipfs/ipfs.ts'
 import { limitedLog } from '../../observations/rate-limited-log.ts'
 import type { PeerInfo } from '../../rpc/methods.ts'
-import { rpcProtocol } from '../../rpc/rpc.ts'
-import { responseTimeout } from '../../rpc/rpc.ts'
+import { responseTimeout, rpcProtocol } from '../../rpc/rpc.ts'
+import { timedCall } from '../../rpc/timed-call.ts'
 import { version } from '../../version.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
@@ -80,16 +80,11 @@ export class PeersService {
 
   /** Adds a peer to the cluster, and requests its identity over the existing connection. */
   async add (peer: PeerId, options: AbortOptions = {}): Promise<PeerInfo> {
-    const { self, consensus, rpc, clock } = this.#components
+    const { self, consensus } = this.#components
     await consensus.peerset.add(peer, options)
     const info = peer.equals(self)
       ? await this.id(options)
-      : await within(
-        clock,
-        responseTimeout,
-        options,
-        async (limited) => await rpc.call(peer, 'Cluster.ID', {}, limited)
-      )
+      : await timedCall(this.#components, peer, 'Cluster.ID', {}, options)
     this.#limitedLog.info('peer added', peer.toString())
     return info.clusterPeers.some((member) => member.equals(self))
       ? info
@@ -98,18 +93,13 @@ export class PeersService {
 
   /** Dials a cluster peer and requests to be added. Returns its ID, or undefined if the address is this peer's own. */
   async join (address: Multiaddr, options: AbortOptions = {}): Promise<PeerId | undefined> {
-    const { self, transport, consensus, rpc, clock } = this.#components
+    const { self, transport, consensus } = this.#components
     if (consensus.name === 'raft') throw new Error('a Raft peer can only join at startup: use bootstrap')
     const named = address.getComponents().findLast(({ name }) => name === 'p2p')?.value
     if (named === undefined) throw new InvalidValueError('address', 'must end in /p2p/<peer ID>')
     if (named === self.toString()) return undefined
     const member = await transport.connect(address, options)
-    await within(
-      clock,
-      responseTimeout,
-      options,
-      async (limited) => await rpc.call(member, 'Cluster.PeerAdd', self, limited)
-    )
+    await timedCall(this.#components, member, 'Cluster.PeerAdd', self, options)
     return member
   }
 

@@ -3,10 +3,9 @@
  * in one call.
  */
 import type { PeerId } from '@libp2p/interface'
-import { within } from '../../async/signals.ts'
 import { LruMap } from '../../collections/bounded-map.ts'
 import type { AbortOptions } from '../../component.ts'
-import { responseTimeout } from '../../rpc/rpc.ts'
+import { timedCall } from '../../rpc/timed-call.ts'
 import { isOwnVersion } from '../../version.ts'
 import type { PeerContext } from '../components.ts'
 
@@ -23,16 +22,10 @@ export class MemberVersions {
 
   /** Returns true if the peer runs pinswarm. The version is requested once and cached. */
   async isPinswarm (peer: PeerId, options: AbortOptions): Promise<boolean> {
-    const { rpc, clock } = this.#components
     const key = peer.toString()
     let version = this.#versions.get(key)
     if (version === undefined) {
-      version = await within(
-        clock,
-        responseTimeout,
-        options,
-        async (limited) => await rpc.call(peer, 'Cluster.Version', {}, limited)
-      )
+      version = await timedCall(this.#components, peer, 'Cluster.Version', {}, options)
       this.#versions.set(key, version)
     }
     return isOwnVersion(version)

@@ -25,7 +25,7 @@ const queryBatchSize = 100
 
 /** Yields the status of the selected pins as JSON lines without newlines, in key order. */
 export async function* selectedLines (
-  { pinset, query: ask, list }: SelectedComponents,
+  { pinset, query, list }: SelectedComponents,
   filter: StatusFilter,
   { limit = Infinity, signal, ...range }: PinSelection & AbortOptions
 ): AsyncGenerator<readonly string[]> {
@@ -45,7 +45,7 @@ export async function* selectedLines (
     }
     if (queried + cids.length > maxQueries) break
     for (let at = 0; at < cids.length; at += queryBatchSize) {
-      const infos = await ask(cids.slice(at, at + queryBatchSize))
+      const infos = await query(cids.slice(at, at + queryBatchSize))
       signal?.throwIfAborted()
       const lines = infos.flatMap((info) => lineOf(info, filter)).slice(0, left)
       if (lines.length > 0) yield lines

@@ -1,6 +1,6 @@
 /** Publishes this peer's ping and informer metrics. */
 import type { PeerId } from '@libp2p/interface'
-import { withTimeout } from '../../async/signals.ts'
+import { pauseFor, withTimeout } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import type { Informer } from '../../informer/informer.ts'
@@ -137,11 +137,7 @@ export class MetricsPublisher {
         log.warn(`informer ${informer.name} failed:`, errorText(error))
         wait = ttl / 4
       }
-      try {
-        await clock.sleep(wait, { signal })
-      } catch {
-        return
-      }
+      await pauseFor(clock, wait, signal)
     }
   }
 

@@ -13,6 +13,7 @@ import { errorText, timeSince } from '../../component.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { pinWith } from '../../pin/pin.ts'
 import { responseTimeout } from '../../rpc/rpc.ts'
+import { timedCall } from '../../rpc/timed-call.ts'
 import { isOwnVersion } from '../../version.ts'
 import type { ConsensusPeer } from '../consensus.ts'
 
@@ -160,12 +161,7 @@ export class HeadsRequester implements Startable {
     // is certain to reach this peer.
     const since = clock.now()
     while (isQuiet() && timeSince(clock, since) < heartbeat) await clock.sleep(pollInterval, options)
-    await within(
-      clock,
-      responseTimeout,
-      options,
-      async (limited) => await rpc.call(peer, 'Consensus.LogUnpin', pin, limited)
-    )
+    await timedCall(this.#components, peer, 'Consensus.LogUnpin', pin, options)
     return true
   }
 }

@@ -111,11 +111,12 @@ export class RaftBootstrap {
   }
 
   async #connectTo (addresses: readonly Multiaddr[], abort: AbortOptions): Promise<void> {
-    const { transport, clock, options } = this.#components
-    // Best effort: some members may be offline, so failed dials and the timeout are ignored.
+    const { transport, clock, options, log } = this.#components
+    // Best effort: some members may be offline.
+    const onError = (error: unknown): void => log.debug('failed to connect to a cluster member:', errorText(error))
     await within(clock, options.heartbeatTimeout, abort, async (limited) => {
-      await Promise.allSettled(addresses.map(async (address) => await transport.connect(address, limited)))
-    }).catch(() => {})
+      await Promise.all(addresses.map(async (address) => await transport.connect(address, limited).catch(onError)))
+    }).catch(onError)
   }
 
   /**

@@ -1,6 +1,7 @@
 /** Maintains connections to the other voters, and detects the removal of this peer. */
 import { within } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
+import { errorText } from '../../component.ts'
 import { peerIdOfText } from '../../encoding/parse-address.ts'
 import { peerOf } from '../../transport/addresses.ts'
 import type { BootstrapComponents } from './bootstrap.ts'
@@ -13,7 +14,7 @@ import { pollVoters, survey } from './survey.ts'
  * election, and by then the leader, which may be the only peer that knows their addresses, is gone. Never rejects.
  */
 export async function connectToVoters (components: BootstrapComponents, abort: AbortOptions): Promise<void> {
-  const { self, voter, transport, addressBook, rpc, clock, options } = components
+  const { self, voter, transport, addressBook, rpc, clock, options, log } = components
   const connected = transport.connectedPeers().map(String)
   const missing = voter.voters.filter((each) => each !== self && !connected.includes(each))
   if (missing.length === 0) return
@@ -25,7 +26,7 @@ export async function connectToVoters (components: BootstrapComponents, abort: A
       const { clusterPeersAddresses } = await rpc.call(peerIdOfText(source), 'Cluster.ID', {}, limited)
       await addressBook?.remember(clusterPeersAddresses.filter((each) => missing.includes(String(peerOf(each)))))
     }))
-  }).catch(() => {})
+  }).catch((error: unknown) => log.debug('failed to get the addresses of the voters:', errorText(error)))
   // A voter that is down must not delay readiness for long, so a slow dial goes on in the background.
   const dials = Promise.allSettled(missing.map(async (each) => await transport.connect(peerIdOfText(each), abort)))
   await within(clock, options.heartbeatTimeout, abort, async () => await dials).catch(() => {})

@@ -251,7 +251,9 @@ export class RaftConsensus implements Consensus {
       if (leader === undefined) return log.info('there is no leader')
       log.info(`${leader === self ? 'this peer' : leader} is the leader for term ${voter.running?.node.raft.term}`)
       // Send a read request to detect whether the new leader is a Go peer. If it fails, the next request detects that.
-      this.#redirect.confirm(this.#stopped).catch(() => {})
+      this.#redirect.confirm(this.#stopped).catch((error: unknown) =>
+        log.debug('failed to reach the leader:', errorText(error))
+      )
     })
   }
 
@@ -302,7 +304,7 @@ export class RaftConsensus implements Consensus {
       // If no successor is elected in time, continue shutting down anyway.
       await within(clock, options.electionTimeout, {}, async (limited) => {
         await node.until(() => (node.raft.leader ?? self) !== self, limited)
-      }).catch(() => {})
+      }).catch((error: unknown) => log.debug('failed to transfer the leadership:', errorText(error)))
     }
     if (!options.leaveOnShutdown) return
     await requireMajorityWithout(this.#components, self, {})

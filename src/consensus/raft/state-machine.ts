@@ -84,7 +84,8 @@ export class StateMachine implements Records {
     const bytes = await this.store.get(progressKey)
     try {
       this.#progress = bytes === undefined ? noProgress : decode(progressSchema, bytes)
-    } catch {
+    } catch (error) {
+      this.#components.log.debug('the stored pinset progress is corrupt:', errorText(error))
       this.#progress = { ...noProgress, view: 0 }
     }
   }

@@ -39,5 +39,5 @@ export interface RaftStorage {
   /** Moves the stores and snapshots to a backup. The stores must be closed. */
   backUp: () => Promise<void>
   membership: () => Promise<MembershipState>
-  setMembership: (standing: MembershipState) => Promise<void>
+  setMembership: (state: MembershipState) => Promise<void>
 }

@@ -96,7 +96,7 @@ export class PinCheck {
     try {
       await store.batch([{ type: 'put', key: progressKey, value: new TextEncoder().encode(progress) }], { sync })
     } catch (error) {
-      log.warn('could not save the progress of the pin check: %s', errorText(error))
+      log.warn('failed to save the progress of the pin check: %s', errorText(error))
     }
   }
 

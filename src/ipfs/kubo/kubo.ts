@@ -214,7 +214,7 @@ export class KuboConnector implements IpfsConnector {
     for (const origin of origins.slice(0, maxOrigins)) {
       const connecting = this.swarmConnect([origin], { signal: this.#stopped.signal })
         .catch((error: unknown) => {
-          this.#log.debug('could not connect to origin %s: %s', origin, error)
+          this.#log.debug('failed to connect to origin %s: %s', origin, error)
         })
         .finally(() => {
           this.#background.delete(connecting)

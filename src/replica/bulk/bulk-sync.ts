@@ -244,10 +244,10 @@ export class BulkSync {
  * and received bytes refill the budget. Progress is measured per chunk, because one large frame may take longer than
  * the whole budget.
  */
-async function* timed (stream: ByteStream, patience: number, clock: Clock): AsyncGenerator<Uint8Array> {
+async function* timed (stream: ByteStream, idleTimeout: number, clock: Clock): AsyncGenerator<Uint8Array> {
   const tooSlow = new Error('the remote peer is sending too slowly')
   const iterator = stream.source[Symbol.asyncIterator]()
-  let left = patience
+  let left = idleTimeout
   while (true) {
     const start = clock.now()
     const stop = startTimer(clock, left, () => {
@@ -255,7 +255,7 @@ async function* timed (stream: ByteStream, patience: number, clock: Clock): Asyn
     })
     const next = await iterator.next().finally(stop)
     if (next.done === true) return
-    left = Math.min(patience, left - timeSince(clock, start) + next.value.length * 1000 / minRate)
+    left = Math.min(idleTimeout, left - timeSince(clock, start) + next.value.length * 1000 / minRate)
     if (left <= 0) throw tooSlow
     yield next.value
   }

@@ -3,7 +3,7 @@
  * are fetched individually.
  */
 import type { PeerId } from '@libp2p/interface'
-import { withAnySignal } from '../../async/signals.ts'
+import { pauseFor, withAnySignal } from '../../async/signals.ts'
 import type { Clock, Logger } from '../../component.ts'
 import type { BulkSync } from './bulk-sync.ts'
 
@@ -69,13 +69,10 @@ export class BulkSyncScheduler {
   /** Monitors the transfer rate, and switches to another peer if the stream stays slow. */
   async #watch (onChange: () => void, signal: AbortSignal): Promise<void> {
     const { bulk, clock, logger } = this.#components
-    while (!signal.aborted) {
+    while (true) {
       const before = bulk.received
-      try {
-        await clock.sleep(minRate.time, { signal })
-      } catch {
-        return
-      }
+      await pauseFor(clock, minRate.time, signal)
+      if (signal.aborted) return
       const isSlow = bulk.received - before < minRate.bytes
       if (isSlow && this.#state === 'slow') bulk.skip()
       if (isSlow === (this.#state === 'slow')) continue

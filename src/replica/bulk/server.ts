@@ -35,14 +35,14 @@ export async function serveSync (
   stream: ByteStream,
   replica: BlockMerger,
   log: Logger,
-  { idleTimeout: patience, onBadRequest }: SyncServerOptions,
+  { idleTimeout, onBadRequest }: SyncServerOptions,
   isBusy: boolean
 ): Promise<void> {
   let timer: ReturnType<typeof setTimeout> | undefined
   const within = async <T>(work: Promise<T>): Promise<T> => {
     timer = setTimeout(() => {
-      stream.abort(new Error(`the requesting peer was idle for ${patience} ms`))
-    }, patience)
+      stream.abort(new Error(`the requesting peer was idle for ${idleTimeout} ms`))
+    }, idleTimeout)
     try {
       return await work
     } finally {

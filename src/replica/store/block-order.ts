@@ -26,18 +26,18 @@ const maxRun = 1000
 
 const multihashPrefix = Uint8Array.of(0x12, 32)
 
-export const sortKeyPriority = (place: SortKey): number =>
-  Number(new DataView(place.buffer, place.byteOffset).getBigUint64(0))
-export const sortKeyHash = (place: SortKey): Uint8Array => place.subarray(priorityLength)
+export const sortKeyPriority = (sortKey: SortKey): number =>
+  Number(new DataView(sortKey.buffer, sortKey.byteOffset).getBigUint64(0))
+export const sortKeyHash = (sortKey: SortKey): Uint8Array => sortKey.subarray(priorityLength)
 /** Returns the ID of the block with this sort key. */
-export const sortKeyId = (place: SortKey): string =>
-  '/' + base32upper.baseEncode(concat([multihashPrefix, sortKeyHash(place)]))
+export const sortKeyId = (sortKey: SortKey): string =>
+  '/' + base32upper.baseEncode(concat([multihashPrefix, sortKeyHash(sortKey)]))
 
 export function sortKeyOf (priority: number, hash: Uint8Array): SortKey {
-  const place = new Uint8Array(sortKeyLength)
-  new DataView(place.buffer).setBigUint64(0, BigInt(priority))
-  place.set(hash, priorityLength)
-  return place
+  const sortKey = new Uint8Array(sortKeyLength)
+  new DataView(sortKey.buffer).setBigUint64(0, BigInt(priority))
+  sortKey.set(hash, priorityLength)
+  return sortKey
 }
 
 /** Returns the store operations that add these blocks to the order index. */
@@ -102,7 +102,7 @@ export async function* blockOrder (
 interface Cursor {
   readonly run: Uint8Array
   at: number
-  place: SortKey
+  sortKey: SortKey
 }
 
 /** Merges sorted runs into one sequence. `#open` holds a cursor for each run, with the smallest sort key last. */
@@ -110,19 +110,19 @@ class RunMerger {
   readonly #open: Cursor[] = []
 
   add (run: Uint8Array): void {
-    if (run.length >= sortKeyLength) this.#insert({ run, at: 0, place: run.subarray(0, sortKeyLength) })
+    if (run.length >= sortKeyLength) this.#insert({ run, at: 0, sortKey: run.subarray(0, sortKeyLength) })
   }
 
-  /** Appends to `places` all remaining sort keys that are smaller than `before`. */
+  /** Appends to `sortKeys` all remaining sort keys that are smaller than `before`. */
   take (sortKeys: SortKey[], before?: SortKey): void {
     for (let cursor = this.#open.at(-1); cursor !== undefined; cursor = this.#open.at(-1)) {
-      if (before !== undefined && compareBytes(cursor.place, before) >= 0) return
+      if (before !== undefined && compareBytes(cursor.sortKey, before) >= 0) return
       const last = sortKeys.at(-1)
-      if (last === undefined || compareBytes(last, cursor.place) !== 0) sortKeys.push(cursor.place)
+      if (last === undefined || compareBytes(last, cursor.sortKey) !== 0) sortKeys.push(cursor.sortKey)
       this.#open.pop()
       cursor.at += sortKeyLength
       if (cursor.at + sortKeyLength > cursor.run.length) continue
-      cursor.place = cursor.run.subarray(cursor.at, cursor.at + sortKeyLength)
+      cursor.sortKey = cursor.run.subarray(cursor.at, cursor.at + sortKeyLength)
       this.#insert(cursor)
     }
   }
@@ -132,7 +132,7 @@ class RunMerger {
     while (low < high) {
       const middle = (low + high) >>> 1
       const other = this.#open[middle]
-      if (other !== undefined && compareBytes(other.place, cursor.place) > 0) low = middle + 1
+      if (other !== undefined && compareBytes(other.sortKey, cursor.sortKey) > 0) low = middle + 1
       else high = middle
     }
     this.#open.splice(low, 0, cursor)

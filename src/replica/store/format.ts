@@ -1,7 +1,7 @@
 /** Opens or clears a stored replica. Opening migrates older formats and finishes interrupted operations. */
 import type { CID } from 'multiformats/cid'
-import { errorText } from '../../component.ts'
 import { cidOfBytes } from '../../encoding/cid-bytes.ts'
+import { decoding } from '../../encoding/decoding.ts'
 import { DecodeError } from '../../errors.ts'
 import { entryOperation } from '../../records/effects.ts'
 import { decodeRecord, encodeRecord } from '../../records/record.ts'
@@ -149,13 +149,7 @@ export async function loadReplica<T extends object> (storage: ReplicaStorage<T>)
   return { state, wanted, dirty: await store.has(layout.dirty) }
 }
 
-const readCid = (bytes: Uint8Array): CID => {
-  try {
-    return cidOfBytes(bytes)
-  } catch (error) {
-    throw new DecodeError(`a stored record is corrupt: ${errorText(error)}`, { cause: error })
-  }
-}
+const readCid = (bytes: Uint8Array): CID => decoding('a stored record is corrupt', () => cidOfBytes(bytes))
 
 async function hasAny (store: Store, prefix: string): Promise<boolean> {
   for await (const keys of store.keys({ ...prefixRange(prefix), limit: 1 })) if (keys.length > 0) return true

@@ -4,6 +4,7 @@ import { errorText } from '../../component.ts'
 import type { Heads } from '../../crdt/heads.ts'
 import { sortedHeads } from '../../crdt/heads.ts'
 import { multihashKey } from '../../crdt/names.ts'
+import { decoding } from '../../encoding/decoding.ts'
 import { isAmount, isObject } from '../../encoding/object-fields.ts'
 import { DecodeError } from '../../errors.ts'
 import type { Store, StoreOperation } from '../../store/store.ts'
@@ -67,11 +68,7 @@ export async function isOrdered (store: Store, layout: Layout): Promise<boolean>
 }
 
 function parseCid (text: string): CID {
-  try {
-    return CID.parse(text)
-  } catch (error) {
-    throw new DecodeError('the stored CRDT state is corrupt', { cause: error })
-  }
+  return decoding('the stored CRDT state is corrupt', () => CID.parse(text))
 }
 
 export async function readJson (store: Store, key: string): Promise<Readonly<Record<string, unknown>> | undefined> {

@@ -132,11 +132,8 @@ export class HeadBroadcaster {
     const { clock, random } = this.#components
     let began: number
     do {
-      try {
-        await clock.sleep(greetingDelay * (1 + jitter * random()), { signal })
-      } catch {
-        return // stopped
-      }
+      await pauseFor(clock, greetingDelay * (1 + jitter * random()), signal)
+      if (signal.aborted) return
       began = clock.now()
       await this.#publish(this.#heads())
     } while (timeSince(clock, this.#connectedAt) < greetingDelay + timeSince(clock, began))
@@ -149,11 +146,8 @@ export class HeadBroadcaster {
   async run (interval: number, signal: AbortSignal): Promise<void> {
     const { clock, random } = this.#components
     while (true) {
-      try {
-        await clock.sleep(interval * (1 - jitter + 2 * jitter * random()), { signal })
-      } catch {
-        return // stopped
-      }
+      await pauseFor(clock, interval * (1 - jitter + 2 * jitter * random()), signal)
+      if (signal.aborted) return
       const unseen = this.#heads().filter((cid) => !this.#seen.has(cid.toString()))
       this.#seen.clear()
       if (unseen.length === 0) continue
@@ -167,11 +161,8 @@ export class HeadBroadcaster {
     const { clock, logger } = this.#components
     let repeated = 0
     while (true) {
-      try {
-        await clock.sleep(afterBurst[0], { signal })
-      } catch {
-        return // stopped
-      }
+      await pauseFor(clock, afterBurst[0], signal)
+      if (signal.aborted) return
       const quiet = timeSince(clock, this.#lastAnnounced)
       if (quiet < afterBurst[0]) {
         repeated = 0

@@ -1,4 +1,5 @@
 /** Logs sync progress while much of the pinset is missing, and once more when the sync completes. */
+import { pauseFor } from '../../async/signals.ts'
 import type { Clock, Logger } from '../../component.ts'
 import type { LogProgress } from '../../records/progress.ts'
 
@@ -22,11 +23,8 @@ export async function logProgress ({ clock, logger, progress }: Components, sign
   let hasLogged = false
   let stalledChecks = 0
   while (true) {
-    try {
-      await clock.sleep(interval, { signal })
-    } catch {
-      return
-    }
+    await pauseFor(clock, interval, signal)
+    if (signal.aborted) return
     const now = progress()
     const missing = now.known - now.synced
     const arrived = now.synced - last.synced

@@ -4,7 +4,7 @@ import { forEachConcurrently } from '../../async/concurrently.ts'
 import { within } from '../../async/signals.ts'
 import { shuffled } from '../../collections/shuffle.ts'
 import type { AbortOptions } from '../../component.ts'
-import { timeSince } from '../../component.ts'
+import { errorText, timeSince } from '../../component.ts'
 import { peerIdOfText } from '../../encoding/parse-address.ts'
 import { dagSize } from '../../ipfs/dag/dag-size.ts'
 import { isAllocatedTo } from '../../pin/pin.ts'
@@ -137,7 +137,7 @@ export class Examiner {
     { deadlineMs }: Policy,
     options: AbortOptions
   ): Promise<void> {
-    const { clock, random } = this.#context
+    const { clock, random, log } = this.#context
     if (pins.length === 0) return
     await within(clock, deadlineMs, options, async (limited) =>
       await prover.withBlocks(limited, async (fetch) => {
@@ -147,7 +147,7 @@ export class Examiner {
           const root = pin.size === null ? await fetch(cid).catch(() => undefined) : undefined
           if (root !== undefined && pin.size === null) await this.#catalog.learn(pin, { size: dagSize(cid, root) ?? 0 })
         })
-      })).catch(() => {})
+      })).catch((error: unknown) => log.debug('failed to read the sizes of pins:', errorText(error)))
   }
 
   /** Sends a challenge. Returns the failure reason, or undefined if the response is correct. */

@@ -199,7 +199,8 @@ export class Dialler {
         async ({ signal }) => await node.peerRouting.findPeer(peer, { useCache: false, signal })
       )
       return multiaddrs.map((address) => withPeer(address, peer))
-    } catch {
+    } catch (error) {
+      this.#components.log.debug('failed to look up the addresses of %s: %s', peer, errorText(error))
       return []
     }
   }

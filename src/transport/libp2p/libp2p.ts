@@ -355,8 +355,11 @@ class NodeTransport implements Libp2pTransport {
     const identified = new Set(pubsub.getPeers().map(String))
     for (const peer of this.#connections.peers()) {
       const connection = identified.has(peer.toString()) ? undefined : this.#connections.to(peer)
-      // Ignore a failure, because the next gossipsub heartbeat tries again.
-      if (connection !== undefined && connection.limits === undefined) identify.identify(connection).catch(() => {})
+      if (connection === undefined || connection.limits !== undefined) continue
+      // After a failure, the next gossipsub heartbeat tries again.
+      identify.identify(connection).catch((error: unknown) =>
+        this.#log.debug('failed to identify %s: %s', peer, errorText(error))
+      )
     }
   }
 

@@ -124,7 +124,7 @@ export class GossipPubSub implements PubSub {
   constructor (
     gossip: GossipSub,
     log: Logger,
-    { onAuthor: heard, isRefused, penalize, clock, onBytes, neighbours }: GossipPolicy
+    { onAuthor, isRefused, penalize, clock, onBytes, neighbours }: GossipPolicy
   ) {
     needMembers('@libp2p/gossipsub', gossip, outboundMembers)
     this.#gossip = gossip
@@ -139,7 +139,7 @@ export class GossipPubSub implements PubSub {
     })
     gossip.addEventListener('message', ({ detail }) => {
       if (detail.type !== 'signed') return
-      heard(detail.from)
+      onAuthor(detail.from)
       this.#deliver(plain(detail))
     })
     gossip.addEventListener('gossipsub:heartbeat', () => {

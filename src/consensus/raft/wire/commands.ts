@@ -1,5 +1,5 @@
 /** Encodes pins and unpins as log entries, and the pinset as a snapshot, in the Go implementation's formats. */
-import { errorText } from '../../../component.ts'
+import { decoding } from '../../../encoding/decoding.ts'
 import type { Field, Schema } from '../../../encoding/msgpack/msgpack.ts'
 import { bytes, decode, encode, int, mapped, str, struct } from '../../../encoding/msgpack/msgpack.ts'
 import { ValueReader } from '../../../encoding/msgpack/value-reader.ts'
@@ -81,11 +81,12 @@ export function readCommand (data: Uint8Array): Command {
   }
   const { pin, type } = decode(logOp, data)
   if (type !== pinning && type !== unpinning) throw new DecodeError(`raft: unknown command type ${type}`)
-  try {
-    return { pin, key: cidKey(pin.cid), value: type === pinning ? encodePin(pin) : undefined, data }
-  } catch (cause) {
-    throw new DecodeError(`raft: failed to encode the pin: ${errorText(cause)}`, { cause })
-  }
+  return decoding('raft: failed to encode the pin', () => ({
+    pin,
+    key: cidKey(pin.cid),
+    value: type === pinning ? encodePin(pin) : undefined,
+    data
+  }))
 }
 
 export interface SnapshotItem {
