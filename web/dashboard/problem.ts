@@ -33,7 +33,8 @@ const explanations: ReadonlyArray<readonly [RegExp, string | ((...found: readonl
     (_, copies = '', needed = '') =>
       `the content is pinned, but so far stored on only ${copies} of ${peers(needed)}. The cluster keeps retrying`
   ],
-  [/store is full|disk .*is full|no space left|ENOSPC|quota.*exceeded|QuotaExceeded/i, noSpace],
+  // "forbidden: quota exceeded" refers to a user's pin limit, not to storage.
+  [/(?:store|storage|disk.*) is full|no space left|ENOSPC|(?<!forbidden: )quota.*exceeded/i, noSpace],
   [/follower mode/, 'this peer is a follower and cannot change the pinset. Use a trusted peer instead'],
   [/pin is not part of the pinset/, 'the CID is no longer pinned'],
   [/unpinning is disallowed/, 'unpinning is disabled on this peer by the unpin_disable setting'],

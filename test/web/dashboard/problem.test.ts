@@ -3,7 +3,9 @@ import { CID } from 'multiformats/cid'
 import { expect, it } from 'vitest'
 import { ApiError } from '../../../src/api/errors.ts'
 import { FewerCopiesError, FollowerModeError } from '../../../src/errors.ts'
-import { PinTimeoutError, StorageFullError } from '../../../src/ipfs/errors.ts'
+import { PathNotFoundError } from '../../../src/ipfs/dag/resolve.ts'
+import { BlockNotFoundError, PinTimeoutError, StorageFullError, UnpinDisabledError } from '../../../src/ipfs/errors.ts'
+import { lost } from '../../../src/tracker/listed.ts'
 import { explainError, isUnreachable, problemText } from '../../../web/dashboard/problem.ts'
 
 const cid = CID.parse('bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky')
@@ -23,7 +25,14 @@ it('translates peer errors into user-facing messages with a remedy', () => {
       'Post "http://127.0.0.1:5001/api/v0/pin/add?arg=x": dial tcp 127.0.0.1:5001: connect: connection refused',
       /^the peer’s IPFS daemon is not responding\. Restart kubo/
     ],
-    ['context deadline exceeded', /^the request timed out/]
+    ['context deadline exceeded', /^the request timed out/],
+    [new BlockNotFoundError(cid).message, /^no cluster peer/],
+    [new PathNotFoundError(`/ipfs/${cid}/a`).message, /^no file or folder exists at this path$/],
+    [new UnpinDisabledError().message, /^unpinning is disabled on this peer/],
+    [lost.error, /^the content is missing from this peer/],
+    ['cannot write to the database pins because browser storage is full', /^there is not enough free space/],
+    ['QuotaExceededError', /^there is not enough free space/],
+    ['forbidden: quota exceeded: ada is limited to 3 pins', /^forbidden: quota exceeded: ada is limited to 3 pins$/]
   ]
   for (const [text, expected] of cases) expect(explainError(text)).toMatch(expected)
   expect(explainError('something new')).toBe('something new')
