@@ -138,7 +138,7 @@ test('pins a CID with options, edits the options and undoes the edit', async ({ 
   await page.getByLabel('Minimum copies').fill('2')
   await page.getByLabel('Maximum copies').fill('2')
   await page.getByRole('button', { name: 'Pin', exact: true }).click()
-  await expect(page.getByRole('alert').getByRole('list', { name: 'Peers' })).toHaveText('can hold it: node')
+  await expect(page.getByRole('alert').getByRole('list', { name: 'Peers' })).toHaveText('eligible: node')
   await expectAccessible(page)
   await page.getByLabel('Minimum copies').fill('1')
   await page.getByLabel('Maximum copies').fill('1')

@@ -98,7 +98,7 @@ test('a peer that lost CRDT blocks and state restores them from another peer', a
     await store.batch([...blocks.slice(0, 3), '/c/state'].map((key) => ({ type: 'del', key })))
     await store.close()
     await other.start(['--bootstrap', address])
-    expect(other.log()).toContain('is being made anew of the stored blocks')
+    expect(other.log()).toContain('the CRDT state is corrupt, rebuilding it from the stored blocks')
     await vi.waitFor(expectAllPins, wait)
   } finally {
     await Promise.all([one.stop(), other.stop()])
@@ -172,8 +172,8 @@ describe('a full disk', () => {
       spawnSync('dd', ['if=/dev/zero', `of=${ballast}`, 'bs=4096'])
       let errorOutput = ''
       for (let tries = 0; errorOutput === '' && tries < 20; tries++) errorOutput = await pin()
-      expect(errorOutput).toContain('no room left on the disk')
-      expect(await pin()).toContain('no room left on the disk')
+      expect(errorOutput).toContain('no space left on the disk')
+      expect(await pin()).toContain('no space left on the disk')
       const listed = await text(peer, 'pin', 'ls')
       for (const cid of acknowledged) expect(listed).toContain(cid)
       await rm(ballast)

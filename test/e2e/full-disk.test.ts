@@ -62,7 +62,7 @@ test('allocates new pins to peers with free space, and fails an add that require
     const added = await alpha.ctl('add', '--allocations', fullId, join(alpha.folder, 'large'))
     expect(added.code).not.toBe(0)
     expect(added.stdout.toString() + added.stderr).toMatch(
-      new RegExp(`stored on 1 of at least 2 peers\\. Not on small \\(${fullId}\\): .*(ENOSPC|no space left)`)
+      new RegExp(`stored on 1 of at least 2 peers\\. Missing on small \\(${fullId}\\): .*(ENOSPC|no space left)`)
     )
   } finally {
     await Promise.all(peers.map(async (peer) => {

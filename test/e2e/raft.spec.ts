@@ -26,9 +26,9 @@ test('the dashboard shows the Raft voters, and a tab cannot join a Raft cluster'
   const invitation = (await run('ipfs-cluster-service', ['invite'], { env: first.env })).stdout.toString()
   const join = `#join=${/eyJ\S+/.exec(invitation)?.[0]}`
   await page.goto(`${first.base}/webui/${join}`)
-  await expect(page.getByText('a browser cannot be a member of a Raft cluster')).toBeVisible()
+  await expect(page.getByText('a browser cannot join a Raft cluster')).toBeVisible()
   await expect((await tabs.open(browser)).evaluate(async (link) => await lab.join({ join: link }), join)).rejects
-    .toThrow('cannot be a member')
+    .toThrow('cannot join a Raft cluster')
   expect(errors).toEqual([])
 })
 
@@ -40,9 +40,9 @@ test('the simulator elects a new leader after a fault, and none without a majori
     await page.locator('[data-role=leader]').getByRole('button', { name: fault, pressed: false }).click()
     await expect(page.locator('[aria-pressed=true]')).toHaveCount(before + 1)
   }
-  await expect(page.getByText('Nobody leads')).toBeVisible()
-  await page.getByRole('button', { name: 'Mend everything' }).click()
-  await expect(page.getByText(/^[A-E] leads/)).toBeVisible()
+  await expect(page.getByText('Leader: none')).toBeVisible()
+  await page.getByRole('button', { name: 'Clear all faults' }).click()
+  await expect(page.getByText(/^Leader: [A-E],/)).toBeVisible()
   await expect(page.locator('.holds')).toHaveCount(5)
   await page.getByRole('button', { name: 'Pause' }).click()
   await expectAccessible(page)

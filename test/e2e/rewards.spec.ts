@@ -42,7 +42,7 @@ test('the paying peer admits a storage peer, whose owner can then see and verify
     await page.route(`${owner.base}/rewards/epochs/${epoch}`, async (route) => await route.fulfill({ json }))
     await page.reload()
     await recompute.click()
-    await expect(page.getByText('the peer shows other figures than the records give')).toBeVisible()
+    await expect(page.getByText('the values that the peer reports do not match the signed records')).toBeVisible()
     expect(errors).toEqual([])
   } finally {
     for (const peer of [payer, owner]) await peer.stop('SIGKILL').then(peer.remove)

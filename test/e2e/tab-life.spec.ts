@@ -103,13 +103,13 @@ test('a tab that exceeds its quota does not store the new file and keeps existin
     }
     return await lab.addBytes('too-big.bin', big).then(() => 'added', String)
   })
-  // Either the add succeeds on the Node peer without a copy in the tab, or it fails with a reason.
+  expect(failure).toContain('the IPFS store is full')
+  // The failed add may leave a pin that only the Node peer stores.
   const pins = await page.evaluate(async () => await lab.pins())
   for (const cid of pins) {
     if (cid === kept) continue
     await expect.poll(async () => (await statusesOf(node, cid))[tab]).toMatch(/^(remote|pin_error|pin_queued)$/)
   }
-  expect(failure).not.toBe('')
   expect(await page.evaluate(async (cid) => (await lab.digest(cid)).size, kept)).toBe(200_000)
   await session.send('Storage.overrideQuotaForOrigin', { origin })
   const after = await page.evaluate(async () => await lab.addBytes('after.txt', new Uint8Array([1])))

@@ -1,6 +1,6 @@
 /** Tests a tab's peer without a network: profile persistence and leader election. */
 import { multiaddr } from '@multiformats/multiaddr'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { checkPage, UnsupportedPageError } from '../../web/errors.ts'
 import type { JoinLink, WebPeer, WebPeerOptions } from '../../web/index.ts'
 import {
@@ -250,6 +250,36 @@ it('emits peer:failed when a database is deleted, and can start again', async ()
   expect(again.role).toBe('leader')
 })
 
+it('closes the other databases if one of them fails to open', async () => {
+  const peer = await create({ store: newStore(), join: link() })
+  const open = indexedDB.open.bind(indexedDB)
+  const opening: Array<Promise<IDBDatabase>> = []
+  // The failure is immediate, so the other two databases finish opening after it.
+  const spy = vi.spyOn(indexedDB, 'open').mockImplementation((name, version) => {
+    if (name.endsWith('-state')) throw new DOMException('simulated failure', 'UnknownError')
+    const request = open(name, version)
+    if (/-(pins|blocks)$/.test(name)) {
+      opening.push(
+        new Promise((resolve) => {
+          request.addEventListener('success', () => {
+            resolve(request.result)
+          })
+        })
+      )
+    }
+    return request
+  })
+  onTestFinished(() => {
+    spy.mockRestore()
+  })
+  await expect(peer.start()).rejects.toThrow(/-state cannot be opened: simulated failure/)
+  const opened = await Promise.all(opening)
+  expect(new Set(opened.map(({ name }) => name.split('-').at(-1)))).toEqual(new Set(['pins', 'blocks']))
+  for (const database of opened) {
+    expect(() => database.transaction([...database.objectStoreNames]), database.name).toThrow(/connection is closing/)
+  }
+})
+
 it('checkPage lists the missing browser features', () => {
   checkPage()
   const bare = {
@@ -265,5 +295,5 @@ it('checkPage lists the missing browser features', () => {
   }).toThrow(UnsupportedPageError)
   expect(() => {
     checkPage(bare)
-  }).toThrow(/Web Locks, Web Crypto.*https or on localhost/)
+  }).toThrow(/Web Locks, Web Crypto.*HTTPS or on localhost/)
 })

@@ -70,12 +70,12 @@ it('closes a dialog on a backdrop click, but not when a text selection ends on t
 
 it('shows the peer counts and per-peer reasons of an allocation failure', () => {
   const error = new InsufficientAllocationsError(3, 4, 1, [{
-    reason: 'can hold it',
+    reason: 'eligible',
     count: 1,
     peers: [{ id: 'x', peername: 'alpha' }]
   }])
   expect(draw(<Failure what="Could not save" error={error} />).textContent).toBe(
-    'Could not save: the pin needs 3 peers, but only 1 can store it. Request fewer copies or add peerscan hold it: alpha'
+    'Could not save: the pin needs 3 peers, but only 1 can store it. Request fewer copies or add peerseligible: alpha'
   )
 })
 

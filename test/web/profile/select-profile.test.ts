@@ -63,7 +63,7 @@ it('two apps on one origin get separate peers, and each rejoins its own cluster'
   await one.client.pin(cids[0])
   visit('/b/')
   await expect(createWebPeer()).rejects.toThrow(NotJoinedError)
-  await expect(createWebPeer({ join: '#/photos/7' })).rejects.toThrow('Other pages of this site are in cluster a')
+  await expect(createWebPeer({ join: '#/photos/7' })).rejects.toThrow('Other pages of this site joined cluster a')
   const two = await started({ join: link('b') })
   expect([one.role, two.role, one.peerId.equals(two.peerId), await pinsOf(two)]).toEqual([
     'leader',
