@@ -20,6 +20,7 @@ const cid = 'QmT78zSuBmuS4z925WZfrqQ1qHaJ56DQaTfyMUF7F8ff5o'
 interface Step {
   readonly line: string
   readonly stdin?: string
+  readonly env?: NodeJS.ProcessEnv
 }
 
 /** Splits a command line into words, respecting double quotes. */
@@ -47,10 +48,10 @@ async function session (
 ): Promise<string> {
   let text = ''
   for (const step of steps) {
-    const { line, stdin }: Step = typeof step === 'string' ? { line: step } : step
+    const { line, stdin, env }: Step = typeof step === 'string' ? { line: step } : step
     const { code, stdout, stderr } = await run(program, [...options.before ?? [], ...wordsOf(line)], {
       cwd: options.cwd,
-      env: options.env ?? {},
+      env: { ...options.env, ...env },
       stdin: Buffer.from(stdin ?? '')
     })
     const shown = [stdout.toString(), ...stderr === '' ? [] : ['-- stderr\n', stderr]].map((part) =>
@@ -167,7 +168,7 @@ test('ipfs-cluster-service output matches the golden file', async () => {
     IPFS_CLUSTER_PATH: join(cwd, 'peer'),
     GOLOG_OUTPUT: 'none',
     GOLOG_LOG_FMT: 'nocolor',
-    CLUSTER_SECRET: ''
+    CLUSTER_SECRET: undefined
   }
   const shown = await session('ipfs-cluster-service', [
     'version',
@@ -178,6 +179,7 @@ test('ipfs-cluster-service output matches the golden file', async () => {
     'init --consensus paxos',
     'init --datastore mysql',
     { line: 'init --custom-secret', stdin: 'tooshort\n' },
+    { line: 'init', env: { CLUSTER_SECRET: '' } },
     'init',
     { line: 'init', stdin: 'n\n' },
     { line: 'init', stdin: 'maybe\n\n' },
