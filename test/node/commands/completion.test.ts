@@ -80,7 +80,7 @@ test('completion covers every command and rejects an unknown shell', async () =>
     expect([refused.code, refused.stdout.toString(), refused.stderr]).toEqual([
       1,
       '',
-      expect.stringContaining('completion is there for bash, zsh, fish') as string
+      expect.stringContaining('unsupported shell. Supported shells: bash, zsh, fish') as string
     ])
   }
 })

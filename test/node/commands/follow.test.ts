@@ -128,8 +128,8 @@ describe('ipfs-cluster-follow', () => {
   })
 
   test.each([
-    [['../evil', 'init', 'x.example'], /is not a name for a cluster/],
-    [['odd', 'init', 'ftp://x.example/'], /neither an http\(s\) URL nor/],
+    [['../evil', 'init', 'x.example'], /invalid cluster name/],
+    [['odd', 'init', 'ftp://x.example/'], /expected an HTTP\(S\) URL, an IPFS path or/],
     [['odd', 'init', 'x.example', '--max-storage', 'plenty'], /--max-storage.*size such as "10GB"/],
     [['odd', 'init', 'x.example', '--ipfs', 'floppy'], /--ipfs/],
     [['odd', 'run', '--nope'], /flag provided but not defined: -nope/]
@@ -239,7 +239,7 @@ describe('a follower', () => {
     const lock = await lockFolder(join(folder(), 'birds'))
     const again = launch()
     await vi.waitFor(() => {
-      expect(again.log()).toContain('Another program uses the folder')
+      expect(again.log()).toContain('Waiting for another program to release the folder')
     }, waitOptions)
     await lock.release()
     expect(await waitForPins(3, again.log)).toEqual(share)
@@ -271,7 +271,7 @@ describe('a follower', () => {
       })
       sendSighup()
       await vi.waitFor(() => {
-        expect(log()).toContain('consensus.crdt.trusted_peers: not trusted any more: 12D3')
+        expect(log()).toContain('consensus.crdt.trusted_peers: no longer trusted: 12D3')
       }, waitOptions)
       await stop()
     },

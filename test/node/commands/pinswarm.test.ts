@@ -241,14 +241,14 @@ describe('the connection status printed by join', () => {
   }
 
   test('lists the attempted addresses and hints once if no peer is reachable, and reports a later connection', async () => {
-    const members = [member(1), member(2, 'it has another cluster secret')]
+    const members = [member(1), member(2, 'the peer uses a different cluster secret')]
     const { messages, clock, done } = report('203.0.113.1', members)
     await clock.advance(19_000)
     expect(messages).toEqual([])
     await clock.advance(60_000)
     expect(messages).toEqual([
       expect.stringMatching(
-        /^No peer was reached[^]*\/ip4\/203\.0\.113\.1\/tcp\/9096\n[^]*another cluster secret[^]*firewall/
+        /^Could not reach any peer[^]*\/ip4\/203\.0\.113\.1\/tcp\/9096\n[^]*different cluster secret[^]*firewall[^]*Still trying/
       )
     ])
     expect(messages[0]).not.toContain('announce_multiaddress')
@@ -277,6 +277,6 @@ describe('the connection status printed by join', () => {
     const { messages, clock } = report('10.1.2.3', undefined)
     await clock.advance(20_000)
     expect(messages).toEqual([expect.stringMatching(/not ready[^]*10\.1\.2\.3[^]*announce_multiaddress/)])
-    expect(messages[0]).not.toContain('keeps trying')
+    expect(messages[0]).not.toContain('Still trying')
   })
 })

@@ -103,11 +103,11 @@ const variants: ReadonlyArray<readonly [string, (text: string) => Uint8Array, 's
   ['in UTF-16BE', (text) => utf16(text, 'big'), 'same'],
   ['with Windows line endings', (text) => Buffer.from(text.replaceAll('\n', '\r\n')), 'same'],
   ['with blank lines around it', (text) => Buffer.from(`\n\n${text}\n \n`), 'same'],
-  ['in Windows-1252', latin1, /: line \d+ is not UTF-8: save it as UTF-8/],
+  ['in Windows-1252', latin1, /: line \d+ is not valid UTF-8: save it as UTF-8/],
   [
     'in UTF-16 without a byte-order mark',
     (text) => utf16(text, 'little').subarray(2),
-    /UTF-16 without a byte-order mark does: save it as UTF-8|is not UTF-8: save it as UTF-8/
+    /UTF-16 without a byte-order mark: save it as UTF-8|is not valid UTF-8: save it as UTF-8/
   ]
 ]
 
@@ -203,19 +203,19 @@ test('reading a peerstore file returns its addresses and logs encoding errors', 
   ]) expect(await read(bytes)).toEqual([address])
   expect(errors).toEqual([])
   expect(await read(latin1(text))).toEqual([address])
-  expect(errors).toEqual([expect.stringContaining('peerstore: line 1 is not UTF-8: save it as UTF-8')])
+  expect(errors).toEqual([expect.stringContaining('peerstore: line 1 is not valid UTF-8: save it as UTF-8')])
 })
 
 test('rejects a DER certificate with an error that names the format', async () => {
   const der = Buffer.from(cert.replaceAll(/-----[^-]+-----|\s/g, ''), 'base64')
   await writeFile(folder.at('cert.der'), der)
   await expect(readCertificate(folder, 'api.restapi.ssl', 'cert.der', 'key.pem')).rejects.toThrow(
-    /^api\.restapi\.ssl_cert_file: .*cert\.der is DER or PKCS #12: save it as PEM \(Base64\)$/
+    /^api\.restapi\.ssl_cert_file: .*cert\.der is in DER or PKCS #12 format\. Convert it to PEM \(Base64\)$/
   )
 })
 
 test('state import rejects a list of CIDs and suggests pin add --from', async () => {
   await expect(inFile('pins.json', imported)(Buffer.from(`${cid}\n`))).rejects.toThrow(
-    'expected a JSON object, found "b" at line 1 column 1. A list of CIDs is for the running peer: ipfs-cluster-ctl pin add --from FILE'
+    'expected a JSON object, found "b" at line 1 column 1. To pin a list of CIDs, start the peer and run: ipfs-cluster-ctl pin add --from FILE'
   )
 })

@@ -172,7 +172,7 @@ describe('files that change during an upload', () => {
     expect(out.match(/ d(?:\/\w+)?\n/g)).toEqual([' d/a\n', ' d/c\n', ' d/dangling\n', ' d\n'])
     expect([code, error]).toEqual([
       1,
-      `error : added, but not as it was: ${folder}/d/a was changed, ${folder}/d/b was removed while it was read\n`
+      `error : the added content may be inconsistent: ${folder}/d/a was changed, ${folder}/d/b was removed while being read\n`
     ])
     expect(await collect(peer.pins())).toHaveLength(1)
   })

@@ -243,17 +243,17 @@ test('filters and paginates pin ls and status', async () => {
       const page = await inProcess([...command.split(' '), '--limit', '3', ...next])
       expect([page.code, namesOf(page).length]).toEqual([0, expected])
       seen.push(...namesOf(page))
-      const [, after] = /^more: --after (\w+)\n$/.exec(page.stderr) ?? []
+      const [, after] = /^next page: --after (\w+)\n$/.exec(page.stderr) ?? []
       expect(after !== undefined, page.stderr).toBe(expected === 3)
       next = ['--after', after ?? '']
     }
     expect(new Set(seen).size).toBe(7)
     for (
       const [flags, message] of [
-        ['--limit -1', '--limit is less than 1'],
+        ['--limit -1', '--limit must be at least 1'],
         ['--after x', 'error parsing after: invalid cid: cid too short'],
         ['--metadata x', 'error parsing metadata'],
-        [`--owner ana ${pinCid}`, '--owner does not go with a CID']
+        [`--owner ana ${pinCid}`, '--owner cannot be used with a CID']
       ] as const
     ) {
       const { code, stderr } = await inProcess([...command.split(' '), ...flags.split(' ')])
@@ -307,7 +307,10 @@ test('add and get round-trip symlinks, empty files, dotfiles and unusual names',
   expect((await inProcess(['get', `${root}/empty`])).code).toBe(0)
   expect(await readFile(join(folder, 'empty'), 'utf8')).toBe('')
   const directory = await inProcess(['cat', root])
-  expect([directory.code, directory.stderr]).toEqual([1, `error : /ipfs/${root} is a directory; use get\n`])
+  expect([directory.code, directory.stderr]).toEqual([
+    1,
+    `error : /ipfs/${root} is a directory, not a file. Use the get command\n`
+  ])
   expect((await inProcess(['add', '-r', 'tree'])).stdout.toString()).not.toContain('.hidden')
   const none = await inProcess(['get', `${root}/nope`, '-o', 'nothing'])
   expect([none.code, none.stdout.toString().split('\n')[1]]).toEqual([2, '  Code: 404'])
@@ -386,7 +389,7 @@ test('get never writes outside the output folder for a malicious directory', asy
   const outside = await inProcess(['get', root, '-o', 'trap'])
   expect([outside.code, outside.stdout.toString()]).toEqual([
     1,
-    expect.stringContaining('has an entry named "../escaped"') as string
+    expect.stringContaining('invalid directory entry name "../escaped"') as string
   ])
   expect(await readdir(folder)).not.toContain('escaped')
   // A symlink followed by a folder of the same name: the folder's files must not be written through the link.
@@ -414,7 +417,7 @@ test('add supports a URL with credentials and a percent-encoded name', async () 
   const refused = await inProcess(['add', url('wr0ng')])
   expect([refused.code, refused.stdout.toString()]).toEqual([
     1,
-    expect.stringMatching(/\/a%20file\.txt answered 401\n$/) as string
+    expect.stringMatching(/\/a%20file\.txt returned HTTP 401\n$/) as string
   ])
   expect(refused.stdout.toString()).not.toContain('wr0ng')
 })

@@ -132,7 +132,7 @@ test('--timeout aborts a request that gets no response', async () => {
   ])
   expect([code, stdout.toString()]).toEqual([
     1,
-    expect.stringMatching(/^An error occurred:\n {2}Code: 0\n {2}Message: .*no answer within 1 seconds/)
+    expect.stringMatching(/^An error occurred:\n {2}Code: 0\n {2}Message: .*no response within 1 seconds/)
   ])
 })
 

@@ -42,13 +42,13 @@ it('lists damaged pins, suggests --repair and exits with 4', async () => {
   expect(await ctl(['ipfs', 'verify'])).toEqual({
     code: 4,
     stdout:
-      `${cid} | lost | UNEXPECTEDLY_UNPINNED | at least 3 blocks missing\n2 of 2 pins checked, 1 damaged, 0 mended, 5 B read\n`,
-    stderr: '1 pin to mend: run it with --repair\n'
+      `${cid} | lost | UNEXPECTEDLY_UNPINNED | at least 3 blocks missing\n2 of 2 pins checked, 1 damaged, 0 repaired, 5 B read\n`,
+    stderr: '1 pin damaged. Run the command again with --repair\n'
   })
   expect(await ctl(['ipfs', 'verify', '--repair'])).toMatchObject({
     code: 4,
-    stdout: expect.stringContaining('| NOT MENDED: not found\n') as string,
-    stderr: '1 pin could not be mended\n'
+    stdout: expect.stringContaining('| NOT REPAIRED: not found\n') as string,
+    stderr: '1 pin could not be repaired\n'
   })
 })
 

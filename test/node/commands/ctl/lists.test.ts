@@ -167,7 +167,7 @@ describe('a pin list given with --from', () => {
       code: 1,
       stdout: '',
       stderr: expect.stringMatching(
-        /^line 302: invalid cid.*\n.*: 300 CIDs from column 2 \(cid\) with names from column 1 \(name\), 1 line refused\n(?: {2}baf\w+ \| photo \d\n){5} {2}and 295 more\nerror : not everything would be pinned: 1 refused\n$/
+        /^line 302: invalid cid.*\n.*: 300 CIDs from column 2 \(cid\) with names from column 1 \(name\), 1 line rejected\n(?: {2}baf\w+ \| photo \d\n){5} {2}and 295 more\nerror : not everything would be pinned: 1 rejected\n$/
       ) as string
     })
     expect(cluster.pinset.size).toBe(0)
@@ -176,7 +176,7 @@ describe('a pin list given with --from', () => {
     expect(added).toMatchObject({
       code: 1,
       stdout: '299 pinned, 1 already pinned\n',
-      stderr: expect.stringContaining('not everything was pinned: 1 refused') as string
+      stderr: expect.stringContaining('not everything was pinned: 1 rejected') as string
     })
     expect([cluster.pinset.get(one)?.name, cluster.pinset.get(two)]).toEqual([
       'mine',
@@ -227,7 +227,7 @@ describe('a pin list given with --from', () => {
     await ctl('pin', 'add', one, two)
     expect(await ctl('pin', 'rm', '--from', file)).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining('give --yes') as string
+      stderr: expect.stringContaining('Use --yes') as string
     })
     expect(await ctl('pin', 'rm', '--from', file, '--yes')).toMatchObject({
       code: 0,
@@ -241,7 +241,7 @@ describe('a pin list given with --from', () => {
     for (const command of ['add', 'rm']) {
       expect(await ctl('pin', command, '--dry-run', one), command).toMatchObject({
         code: 1,
-        stderr: expect.stringContaining('give --from') as string
+        stderr: expect.stringContaining('--dry-run requires --from') as string
       })
     }
     expect(cluster.pinset.size).toBe(1)
@@ -321,15 +321,17 @@ describe('a pin list given with --from', () => {
     // A sparse file that is too large to be read whole.
     const file = await list('large.txt', '')
     await truncate(file, 2 ** 33)
-    expect((await ctl('pin', 'add', '--from', file)).stderr).toContain('is larger than 128 MiB')
+    expect((await ctl('pin', 'add', '--from', file)).stderr).toContain('exceeds the limit of 128 MiB')
   })
 
   it('is rejected with a specific error if it is missing, has no CIDs or is combined with arguments', async () => {
     expect((await ctl('pin', 'add', '--from', join(folder, 'none'))).stderr).toContain('no such file')
     expect((await ctl('pin', 'add', '--from', await list('empty.txt', 'nothing here\n'))).stderr).toContain(
-      'there is no CID in'
+      'no CID found in'
     )
-    expect((await ctl('pin', 'add', '--from', await list('a.txt', one), two)).stderr).toContain('do not go together')
+    expect((await ctl('pin', 'add', '--from', await list('a.txt', one), two)).stderr).toContain(
+      'CID arguments cannot be used with --from'
+    )
   })
 
   it('stops being processed immediately if the API is unreachable', async () => {
@@ -337,7 +339,7 @@ describe('a pin list given with --from', () => {
     const { code, stderr } = await ctl('pin', 'add', '--from', await list('all.txt', texts.join('\n')))
     expect([code, stderr]).toEqual([
       1,
-      expect.stringContaining('0 pinned, of 2,500. The same command goes on from there.') as string
+      expect.stringContaining('0 pinned, out of 2,500. Run the same command again to resume.') as string
     ])
   })
 })
@@ -375,7 +377,7 @@ describe('pin import', () => {
     for (const flags of [['--dry-run'], []]) {
       expect(await ctl('pin', 'import', '--service', service, '--token', 'x', ...flags)).toMatchObject({
         code: 1,
-        stderr: expect.stringContaining('1 invalid, the service counts 5 pins but listed 2') as string
+        stderr: expect.stringContaining('1 invalid, the service reports 5 pins but listed 2') as string
       })
     }
     expect([...cluster.pinset.keys()]).toEqual([one])
@@ -389,7 +391,7 @@ describe('pin import', () => {
     expect(await ctl('pin', 'import', '--service', service, '--token', 'x')).toMatchObject({
       code: 1,
       stdout: expect.stringContaining(`${one} | gone: `) as string,
-      stderr: expect.stringContaining('nobody had 1 CID to give') as string
+      stderr: expect.stringContaining('failed to fetch 1 CID') as string
     })
   })
 
@@ -438,8 +440,8 @@ describe('pin import', () => {
     }
     expect((await remotePins(options)).pins).toEqual([{ cid: one, name: '', metadata: {}, origins: [] }])
     expect(delays).toEqual([3000, 2000])
-    await expect(remotePins(options)).rejects.toThrow('refuses this token')
+    await expect(remotePins(options)).rejects.toThrow('rejected the access token')
     const withCredentials = { ...options, service: 'http://ana:s3cret@127.0.0.1:1' }
-    await expect(remotePins(withCredentials)).rejects.toThrow('--service must hold no user or password')
+    await expect(remotePins(withCredentials)).rejects.toThrow('--service must not contain a user name or password')
   })
 })

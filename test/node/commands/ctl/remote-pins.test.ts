@@ -114,7 +114,7 @@ it('skips an invalid CID or address without affecting other entries', async () =
   ]
   expect(await listWith(() => Response.json({ count: 3, results }))).toMatchObject({
     pins: [{ cid: cids[0], origins: [good] }],
-    invalid: [expect.stringMatching(/^request "a": invalid cid.*nonsense/), expect.stringContaining('there is no CID')],
+    invalid: [expect.stringMatching(/^request "a": invalid cid.*nonsense/), expect.stringContaining('missing CID')],
     warnings: [expect.stringContaining('/ip4/999'), expect.stringContaining('/dns4/a')],
     received: 3
   })

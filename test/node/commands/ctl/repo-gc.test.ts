@@ -30,8 +30,8 @@ it.each([1, 7, 10_000])('prints the same GC report when it arrives in chunks of 
 })
 
 it('rejects a GC report that is truncated or not JSON', async () => {
-  await expect(collect(gcPartsOf(inPieces(50, bytes.length - 3)))).rejects.toThrow('cut before its end')
+  await expect(collect(gcPartsOf(inPieces(50, bytes.length - 3)))).rejects.toThrow('report is truncated')
   await expect(collect(gcPartsOf((async function* () {
     yield new TextEncoder().encode('<html>')
-  })()))).rejects.toThrow('not JSON')
+  })()))).rejects.toThrow('invalid JSON')
 })

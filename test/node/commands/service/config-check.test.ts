@@ -68,7 +68,7 @@ test('lists errors before warnings, each with its value and source, and the daem
   const found = await check(env)
   expect(found).toMatchObject({
     code: 1,
-    stderr: 'error checking the configuration: 5 errors, for which `daemon` would not start, 3 warnings\n'
+    stderr: 'error checking the configuration: 5 errors, 3 warnings. `daemon` would not start\n'
   })
   expect(linesOf(found)).toEqual([
     'error: cluster.follower_mode: is set, but empty: set a value (true or false) or unset it [from CLUSTER_FOLLOWERMODE]',
@@ -117,7 +117,7 @@ test('reports invalid certificates, missing files and an unparsable service.json
   await writeFile(join(folder, 'service.json'), '{\n  "cluster": { "secret": hunter2 }\n}')
   expect(linesOf(await check())).toEqual(['error: service.json: not valid JSON at line 2 column 26'])
   await writeFile(join(folder, 'service.json'), Buffer.from('{"cluster":{"peername":"caf\u00e9"}}', 'latin1'))
-  expect(linesOf(await check())).toEqual(['error: service.json: line 1 is not UTF-8: save it as UTF-8'])
+  expect(linesOf(await check())).toEqual(['error: service.json: line 1 is not valid UTF-8: save it as UTF-8'])
 })
 
 test('config export prints configuration errors and warnings to stderr, as config check does', async () => {
@@ -137,7 +137,7 @@ test('config export prints configuration errors and warnings to stderr, as confi
   expect(stderr.split('\n')).toEqual([
     'error: consensus.raft.max_append_entries: must be between 1 and 1024 [value 2000, from service.json]',
     'warning: shard_size is not a known section: ignored, and kept in the file [from service.json]',
-    '`daemon` of this program would not start with it.',
+    'A pinswarm peer would not start with this configuration.',
     ''
   ])
 })
@@ -188,7 +188,7 @@ test('reports an address in use, unless a peer is running in the folder', async 
   expect(await check(env)).toMatchObject({
     code: 0,
     stdout: '',
-    stderr: expect.stringContaining('A peer runs in this folder') as string
+    stderr: expect.stringContaining('a peer is running in this folder') as string
   })
 })
 

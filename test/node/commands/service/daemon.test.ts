@@ -163,7 +163,7 @@ describe('a daemon', () => {
     daemon.child.kill('SIGINT')
     daemon.child.kill('SIGTERM')
     expect(await daemon.exited).toBe(1)
-    expect(daemon.log()).toContain('Stopping now, without waiting')
+    expect(daemon.log()).toContain('Exiting without waiting')
   })
 
   test('rejects a peer with a different secret, logging one line on each side', async () => {
@@ -192,7 +192,7 @@ describe('a daemon', () => {
     const port = await freePort()
     const peer = await makePeer('alpha', { CLUSTER_IPFSHTTP_NODEMULTIADDRESS: `/ip4/127.0.0.1/tcp/${port}` }, [])
     const daemon = launch(peer)
-    await waitForLog(daemon, 'waiting for IPFS, which does not answer')
+    await waitForLog(daemon, 'waiting for IPFS to respond')
     await vi.waitFor(async () => {
       expect((await (await fetch(`${peer.url}/id`)).json() as { ipfs: { error: string } }).ipfs.error).not.toBe('')
     }, waitOptions)
@@ -306,14 +306,16 @@ describe('npm start', () => {
       `${plain}/p2p/12D3Koo`,
       env.CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS.replace('/ip4/', 'http://').replace('/tcp/', ':'),
       'ipfs-cluster',
-      'private: content moves between the members',
+      'private: content is exchanged only between the members',
       ` add FILE`,
       folder
     ]) expect(start.log()).toContain(text)
     expect(start.log()).not.toContain(secret)
     expect(start.log()).not.toContain((await readFile(join(folder, 'invite.token'), 'utf8')).trim())
     expect(start.log().match(/is ready\./g)).toHaveLength(1)
-    expect(start.log()).toMatch(/ Dashboard +(?:http:\/\/127\.0\.0\.1:\d+\/webui\/|not built: npm run build:webui)\n/)
+    expect(start.log()).toMatch(
+      / Dashboard +(?:http:\/\/127\.0\.0\.1:\d+\/webui\/|not built\. Run: npm run build:webui)\n/
+    )
     const live = await run('ipfs-cluster-service', ['invite'], { env: { IPFS_CLUSTER_PATH: folder } })
     const link = decodeJoinLink(/http:\S+#join=\S+/.exec(live.stdout.toString())?.[0] ?? '')
     expect(link?.secret).toBe(secret)

@@ -69,7 +69,7 @@ describe('join', () => {
     })
     expect((await readFile(join(home, 'b/peerstore'), 'utf8')).trim()).toBe(b.cluster.peer_addresses[0])
     expect((await service('b', ['join', await invitation('a')])).stderr).toContain(
-      'is a member of photos already. Nothing was changed'
+      'is already a member of photos. Nothing was changed'
     )
     const mail = `Hi, come in:\n> ${(await invitation('a')).replaceAll(/.{70}/g, '$&\n> ')}\nSee you`
     expect((await service('d', ['join', '-'], { stdin: mail })).stderr).toContain('Joined photos')
@@ -85,7 +85,7 @@ describe('join', () => {
     const before = await readFile(join(home, 'b/service.json'), 'utf8')
     const declined = await service('b', ['join', member], { stdin: `${secret}\nn\n` })
     expect(declined.code).toBe(1)
-    for (const text of ['cluster.secret\n', member, 'Pins in it: 1', 'nothing was changed']) {
+    for (const text of ['cluster.secret\n', member, '(pins: 1)', 'nothing was changed']) {
       expect(declined.stderr).toContain(text)
     }
     expect(declined.stdout).toMatch(/Continue\? \[y\/n\]: $/)
@@ -107,7 +107,9 @@ describe('join', () => {
     )
     // After a second join, `--drop-pins` still knows about the pins of the original cluster.
     expect((await service('b', ['join', '--yes', '--cluster-name', 'third', member], { stdin: secret })).code).toBe(0)
-    expect((await service('b', ['join', '--drop-pins'])).stderr).toContain('gives up the content of the former pins')
+    expect((await service('b', ['join', '--drop-pins'])).stderr).toContain(
+      'content of the previous pins will be unpinned'
+    )
   })
 
   test('refuses to run while the peer is running, or if the old pinset would leak into the new cluster', async () => {
@@ -116,17 +118,19 @@ describe('join', () => {
     expect(await service('b', ['join'], { stdin: `${member}\n${secret}\ny\n` })).toMatchObject({
       code: 1,
       stdout: '',
-      stderr: expect.stringContaining('is running: stop it first') as string
+      stderr: expect.stringContaining(`a peer is running in ${join(home, 'b')}. Stop it first`) as string
     })
     await lock.release()
     expect(
       (await service('b', ['join', '--yes', member], { stdin: secret, env: { CLUSTER_LEVELDB_FOLDER: 'leveldb' } }))
         .stderr
     ).toContain('CLUSTER_LEVELDB_FOLDER is set')
-    expect((await service('b', ['join', '--keep-pins'])).stderr).toContain('no pins of a former cluster')
-    expect((await service('b', ['join', '--keep-pins', '--drop-pins', member])).stderr).toContain('exclude each other')
+    expect((await service('b', ['join', '--keep-pins'])).stderr).toContain('no pins from a previous cluster')
+    expect((await service('b', ['join', '--keep-pins', '--drop-pins', member])).stderr).toContain(
+      'cannot be used together'
+    )
     await writeFile(join(home, 'b/service.json'), '{"source": "http://127.0.0.1:1/x"}')
-    expect((await service('b', ['join', member])).stderr).toContain('change it there')
+    expect((await service('b', ['join', member])).stderr).toContain('Change that configuration instead')
   })
 
   test('rejects an invalid invitation without echoing it', async () => {
@@ -135,22 +139,27 @@ describe('join', () => {
       expect([code, stderr]).toEqual([1, expect.stringMatching(/^error joining: /) as string])
       expect(stderr).not.toContain(secret)
     }
-    expect((await service('b', ['join', '-'])).stderr).toContain('there is no invitation')
+    expect((await service('b', ['join', '-'])).stderr).toContain('no invitation given')
     expect(await readdir(home)).toEqual([])
   })
 
   test('warns about environment variables that override the new cluster settings, and does not start the peer', async () => {
     const env = { CLUSTER_SECRET: 'ab'.repeat(32) }
     expect((await service('b', ['join', member], { stdin: secret, env })).stderr).toMatch(
-      /stronger than service\.json at the next start: CLUSTER_SECRET\./
+      /will override service\.json at the next start: CLUSTER_SECRET\./
     )
     expect((await service('b', ['join', '--yes', member], { stdin: secret, env: { CLUSTER_SECRET: secret } })).stderr)
-      .not.toContain('stronger')
+      .not.toContain('override')
     const started = await runInProcess(runStart, ['join', member], {
       stdin: secret,
       env: { IPFS_CLUSTER_PATH: join(home, 'c'), ...env }
     })
-    expect(started).toMatchObject({ code: 1, stderr: expect.stringContaining('the peer is not started') as string })
+    expect(started).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining(
+        'the environment overrides the settings of the joined cluster. Unset CLUSTER_SECRET'
+      ) as string
+    })
   })
 })
 

@@ -74,14 +74,14 @@ test('reloads trusted peers: syncs the pins of a newly trusted peer, and ignores
   await vi.waitFor(async () => {
     expect(await has(first)).toBe(true)
   }, { timeout: 5_000, interval: 20 })
-  expect(alpha.log()).toContain(`consensus.crdt.trusted_peers: trusted now: ${beta.id}`)
+  expect(alpha.log()).toContain(`consensus.crdt.trusted_peers: now trusted: ${beta.id}`)
 
   const good = await readFile(fileOf(alpha))
   await writeFile(fileOf(alpha), '{')
-  await waitForLog(alpha, /everything stays as it was: service\.json: not valid JSON/)
+  await waitForLog(alpha, /keeping the current one: service\.json: not valid JSON/)
   await writeFile(fileOf(alpha), good)
   await trustOnly(alpha, 'nobody')
-  await waitForLog(alpha, /everything stays as it was: consensus\.crdt\.trusted_peers: "nobody" is not a peer ID/)
+  await waitForLog(alpha, /keeping the current one: consensus\.crdt\.trusted_peers: "nobody" is not a peer ID/)
   const second = await pin()
   await vi.waitFor(async () => {
     expect(await has(second)).toBe(true)
@@ -90,10 +90,10 @@ test('reloads trusted peers: syncs the pins of a newly trusted peer, and ignores
   // Send no SIGHUP: the peer detects the file change itself.
   await editConfig(alpha, 'cluster', { replication_factor_min: 1, replication_factor_max: 2 })
   await trustOnly(alpha)
-  await waitForLog(alpha, `consensus.crdt.trusted_peers: not trusted any more: ${beta.id}`)
+  await waitForLog(alpha, `consensus.crdt.trusted_peers: no longer trusted: ${beta.id}`)
   await waitForLog(
     alpha,
-    /counts from the next start on: cluster\.replication_factor_min, cluster\.replication_factor_max/
+    /these changes require a restart: cluster\.replication_factor_min, cluster\.replication_factor_max/
   )
   const third = await pin()
   await waitForPing()
@@ -129,7 +129,7 @@ test('reloads API credentials, and logs an environment variable that overrides t
   }, waitOptions)
   await waitForLog(peer, 'CLUSTER_CRDT_TRUSTEDPEERS is set')
   await setCredentials(null)
-  await waitForLog(peer, /counts from the next start on: api\.pinsvcapi\.basic_auth_credentials/)
+  await waitForLog(peer, /these changes require a restart: api\.pinsvcapi\.basic_auth_credentials/)
   expect([await statusWith('second-word'), (await fetch(`http://127.0.0.1:${port}/pins`)).status]).toEqual([200, 401])
   expect(peer.log()).not.toContain('-word')
 })
@@ -214,7 +214,7 @@ test('logs only the trusted peers that were added or removed, and lists at most 
   trusted = 1
   await reloader.reload()
   expect(lines).toEqual([
-    `consensus.crdt.trusted_peers: trusted now: ${peers[2999]?.toString()}`,
-    `consensus.crdt.trusted_peers: not trusted any more: ${peers.slice(1, 11).join(', ')} and 2989 others`
+    `consensus.crdt.trusted_peers: now trusted: ${peers[2999]?.toString()}`,
+    `consensus.crdt.trusted_peers: no longer trusted: ${peers.slice(1, 11).join(', ')} and 2989 others`
   ])
 })

@@ -54,7 +54,7 @@ test('rotate sets and prints a new secret, and keeps the old secret until finish
     mine: { kept: true }
   })
   const again = await service(['secret', 'finish'])
-  expect([again.code, again.stderr]).toEqual([0, 'There is no old secret to forget. Nothing was changed.\n'])
+  expect([again.code, again.stderr]).toEqual([0, 'There is no old secret to remove. Nothing was changed.\n'])
 })
 
 test('rotate -s reads the new secret from stdin, and changes nothing if that secret is already current', async () => {
@@ -63,7 +63,7 @@ test('rotate -s reads the new secret from stdin, and changes nothing if that sec
   expect(await cluster()).toMatchObject({ secret: next, previousSecrets: [old] })
   const text = await readFile(path(), 'utf8')
   expect((await service(['secret', 'rotate', '-s'], { stdin: `${next.toUpperCase()}\n` })).stderr).toContain(
-    'has that secret already'
+    'already has that secret'
   )
   expect(await readFile(path(), 'utf8')).toBe(text)
   // Rotating back to the old secret before `finish` swaps the two secrets.
@@ -93,7 +93,7 @@ test('a failed rotate or finish changes nothing and prints no secret', async () 
   expect((await service(['secret', 'rotate'])).stderr).toContain('cluster.previous_secrets: already contains 4 secrets')
   await writeFile(path(), JSON.stringify({ source: 'http://127.0.0.1:1/service.json' }))
   expect((await service(['secret', 'rotate'])).stderr).toContain(
-    'change cluster.secret and cluster.previous_secrets there'
+    'Change cluster.secret and cluster.previous_secrets there'
   )
   await writeFile(path(), text.replace(old, ''))
   expect((await service(['secret', 'rotate'])).stderr).toContain('there is no secret to rotate')

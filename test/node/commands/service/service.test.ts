@@ -257,8 +257,10 @@ describe('invite', () => {
     expect(reader.stdout).toContain('CLUSTER_SECRET=SECRET CLUSTER_FOLLOWERMODE=true npm start')
     expect(reader.stdout).toContain('https://dash.example/x/#join=')
     expect(linkIn(reader.stdout)).toMatchObject({ role: 'reader', secret: undefined })
-    expect((await service(['invite', '--role', 'king'])).stderr).toMatch(/^error making the invitation: --role: "king"/)
-    expect((await service(['invite', '--url', 'dash'])).stderr).toMatch(/^error making the invitation: --url: "dash"/)
+    expect((await service(['invite', '--role', 'king'])).stderr).toMatch(
+      /^error creating the invitation: invalid --role "king"/
+    )
+    expect((await service(['invite', '--url', 'dash'])).stderr).toMatch(/^error creating the invitation: --url "dash"/)
     const help = (await service(['invite', '--help'])).stdout
     for (const word of ['reader', 'consensus.crdt.trusted_peers', 'https', 'ssl_cert_file', 'Examples']) {
       expect(help).toContain(word)
@@ -288,7 +290,7 @@ describe('invite', () => {
       )
       const { code, stdout } = await service(['invite'])
       expect(code).toBe(0)
-      expect(stdout).toContain('It names so many trusted peers that no QR code can hold it.')
+      expect(stdout).toContain('No QR code: the link lists too many trusted peers.')
       expect(stdout.includes('ipfs-cluster-service join - < invitation.txt')).toBe(count === 300)
       const joined = await service(['join', '-'], {
         stdin: stdout,
@@ -306,18 +308,18 @@ describe('invite', () => {
   test('explains that a join link for browsers needs a WebSocket listener', async () => {
     await service(['init'], { env: { CLUSTER_LISTENMULTIADDRESS: '/ip4/10.1.2.3/tcp/9096' } })
     expect((await service(['invite'])).stdout).toContain(
-      'No join link for browsers: this peer needs a listener for them, such as /ip4/0.0.0.0/tcp/9098/ws'
+      'No join link for browsers. It requires a browser listener, such as /ip4/0.0.0.0/tcp/9098/ws'
     )
   })
 
   test('fails for a peer without a secret or a fixed address', async () => {
     await service(['init'], { env: { CLUSTER_LISTENMULTIADDRESS: '/ip4/127.0.0.1/tcp/0' } })
     expect((await service(['invite'])).stderr).toMatch(
-      /^error making the invitation: this peer has no fixed TCP address/
+      /^error creating the invitation: this peer has no fixed TCP address/
     )
     const open = await config()
     await writeFile(join(folder, 'service.json'), JSON.stringify({ ...open, cluster: { ...open.cluster, secret: '' } }))
-    expect((await service(['invite'])).stderr).toMatch(/^error making the invitation: cluster\.secret is empty/)
+    expect((await service(['invite'])).stderr).toMatch(/^error creating the invitation: cluster\.secret is empty/)
   })
 })
 
@@ -375,12 +377,11 @@ describe('state', () => {
     await service(['state', 'import', '-f', golden])
     expect(await service(['state', 'import', golden])).toMatchObject({
       code: 1,
-      stderr: 'error importing state: nobody answers, and nothing was imported: --force imports without a question\n'
+      stderr: 'error importing state: confirmation required, but stdin is closed. Nothing was imported. Use --force\n'
     })
     expect(await service(['state', 'cleanup'])).toMatchObject({
       code: 1,
-      stderr:
-        'error cleaning the state: nobody answers, and nothing was removed: --force removes it without a question\n'
+      stderr: 'error cleaning the state: confirmation required, but stdin is closed. Nothing was removed. Use --force\n'
     })
     expect(await exported()).toEqual(await expectedPins())
   })
@@ -418,14 +419,14 @@ describe('state', () => {
     const cases: ReadonlyArray<readonly [string, string]> = [
       [`${first}\nnot json`, 'expected a JSON object, found "n" at line 2 column 1'],
       [`${first}{"cid":"nope"}`, 'pin 2: cid'],
-      [`${first}\n{"cid":`, 'the text ends inside an object that begins at line 2 column 1'],
+      [`${first}\n{"cid":`, 'unexpected end of input in the object that begins at line 2 column 1'],
       [`${first}\n{"cid":"x}\n${first}`, 'not valid JSON at line 2 column 11'],
       [`${first}\n{"cid":'x'}`, 'pin 2: not valid JSON at line 2 column 8'],
-      [`[${first}`, 'the text ends inside a list'],
+      [`[${first}`, 'unexpected end of input in an array'],
       [first.replace('"recursive"', '5'), 'pin 1: mode: not a string (line 1)'],
-      ['[]', 'there is no pin in it, and the'],
-      [first.replace('"my pin"', JSON.stringify('x'.repeat(2 ** 20))), 'are too long to be stored'],
-      ['\n', 'there is no pin in it, and the']
+      ['[]', 'the input contains no pins, so the existing pins'],
+      [first.replace('"my pin"', JSON.stringify('x'.repeat(2 ** 20))), 'exceed the limit of'],
+      ['\n', 'the input contains no pins, so the existing pins']
     ]
     for (const [text, message] of cases) {
       const bad = join(home, 'bad')
@@ -522,13 +523,13 @@ describe('state', () => {
       code: 1,
       stdout: '',
       stderr:
-        `error opening the datastore: the data folder ${data} is damaged: the file CURRENT is missing; stop the peer and mend it with \`ipfs-cluster-service state crdt repair\`\n`
+        `error opening the datastore: the data folder ${data} is damaged: the file CURRENT is missing; stop the peer and run \`ipfs-cluster-service state crdt repair\`\n`
     })
     const count = (await expectedPins()).length
     expect(await service(['state', 'crdt', 'repair'])).toEqual({
       code: 0,
       stdout: `Datastore repaired. pins: ${count}, blocks: 1, missing blocks: 0\n`,
-      stderr: `${refused.stderr.slice('error opening the datastore: '.length)}mending the files of the store\n`
+      stderr: `${refused.stderr.slice('error opening the datastore: '.length)}repairing the store files\n`
     })
     expect(await exported()).toEqual(await expectedPins())
     expect(await service(['state', 'crdt', 'repair'])).toMatchObject({ code: 0, stderr: '' })

@@ -77,7 +77,7 @@ test('a token can be created, used, listed and revoked while the API runs', asyn
   expect((await stat(path)).mode & 0o777).toBe(0o600)
   expect(await readFile(path, 'utf8')).not.toContain(token.slice(21))
   expect((await service('token', 'ls')).stdout).toMatch(
-    new RegExp(`^${id} \\| ana \\| read,pin \\| names "ana/"… \\| 5 pins \\| expires .*Z\\n$`)
+    new RegExp(`^${id} \\| ana \\| read,pin \\| name prefix "ana/" \\| max 5 pins \\| expires .*Z\\n$`)
   )
   expect(await as(token).version()).toBe('1.1.6')
   await expect(as(token).repoGc()).rejects.toMatchObject({
@@ -95,7 +95,7 @@ test('a token can be created, used, listed and revoked while the API runs', asyn
   await expect(as(token).version()).rejects.toMatchObject({ code: 401 })
   expect(await service('token', 'revoke', id)).toMatchObject({
     code: 1,
-    stderr: 'error revoking a token: there is none with this ID: see token ls\n'
+    stderr: 'error revoking a token: token not found. See `token ls`\n'
   })
 })
 
@@ -125,7 +125,7 @@ test('token create rejects invalid requests without writing a file', async () =>
   await service('init')
   expect(await service('token', 'create', 'ana', '--scope', 'read')).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining('no API asks for a login') as unknown
+    stderr: expect.stringContaining('no API requires authentication') as unknown
   })
   await enableAuth()
   for (const args of [
