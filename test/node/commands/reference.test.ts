@@ -61,7 +61,7 @@ test('docs/reference/cli.md matches the help texts', async () => {
     'This page has the `--help` text of every command.',
     table('Program', programs.map(({ name, summary }) => [link(name, name), summary])),
     'As in Go programs, an option takes one or two dashes, its value follows a space or `=`, and a boolean option accepts '
-    + '`=true` or `=false`. Everything after `--` is an argument. `[$NAME]` in a description is an environment variable '
+    + '`=true` or `=false`. If a boolean option is repeated, the last value applies. Everything after `--` is an argument. `[$NAME]` in a description is an environment variable '
     + 'that applies if the option is omitted.',
     ...(await Promise.all(programs.map(sectionsOf))).flat()
   ]
