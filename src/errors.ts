@@ -66,7 +66,7 @@ export class InsufficientAllocationsError extends Error {
 export const candidatesIn = (error: unknown): readonly Candidates[] | undefined =>
   error instanceof Error && 'candidates' in error ? error.candidates as readonly Candidates[] | undefined : undefined
 
-/** Formats candidates as one line, such as `can hold it: alpha; no metric tag:group: beta, gamma and 3 more`. */
+/** Formats candidates as one line, such as `eligible: alpha; no metric tag:group: beta, gamma and 3 more`. */
 export const candidatesText = (candidates: readonly Candidates[]): string =>
   candidates.map(({ reason, count, peers }) =>
     `${reason}: ${listText(peers.map(({ id, peername }) => peername === '' ? id : peername), count)}`

@@ -2,9 +2,8 @@
  * Limits the memory of a long-running peer, which would otherwise stay at its peak usage.
  *
  * Under load, V8's young generation grows to 134 MB, and the old generation to more than twice the live data.
- * docs/reference/performance.md shows how much these limits save, and how tighter ones would slow uploads. Outside V8, glibc
- * gives each thread its own heap (an arena). LevelDB's buffers are allocated on one thread and freed on another, which
- * fragments the arenas.
+ * Tighter limits than these would slow uploads. Outside V8, glibc gives each thread its own heap (an arena). LevelDB's
+ * buffers are allocated on one thread and freed on another, which fragments the arenas.
  */
 import { startupFlags } from './exit-deadlock.ts'
 

@@ -30,7 +30,7 @@ export function rewardsHandlers (
   const requireAuditor = async (caller: string): Promise<void> => {
     const { policies } = await ledger.roster()
     if (!policies.some(({ signer, body }) => signer === caller || body.auditors.includes(caller))) {
-      throw new RewardsError('it has no policy yet that names this auditor')
+      throw new RewardsError('the audited peer has not received a policy that lists this auditor')
     }
   }
   return {

@@ -1,7 +1,7 @@
 /**
  * Frees space when a tab's storage is full by evicting replicas of other peers' pins. A replica is evicted only if
- * another peer has the content. The databases trigger eviction, but they are opened before the peer exists, so nothing
- * is evicted until `begin` is called.
+ * another peer has the content. A failed IndexedDB write triggers eviction. Nothing is evicted until the peer has been
+ * created and `begin` is called.
  */
 import type { CID } from 'multiformats/cid'
 import { systemClock } from '../../src/component.ts'

@@ -159,8 +159,8 @@ export function givenLink (join: WebPeerOptions['join']): JoinLink | undefined {
 }
 
 /**
- * Returns the link to join, including its secret. `before` is the previously joined link. It is used if `join` is not
- * set, and it supplies a missing secret if its cluster has the same name.
+ * Returns the invitation link with its secret. Without the `join` option, returns `before`, the previously used link.
+ * A link without a secret gets the secret of `before` if both links name the same cluster.
  */
 export function withSecret ({ join, secret }: ProfileOptions, before: JoinLink | undefined): FullLink {
   const link = join ?? before

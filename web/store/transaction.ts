@@ -5,9 +5,9 @@ function rejectOnAbort (transaction: IDBTransaction, reject: (error: Error) => v
 }
 
 /**
- * Resolves when the transaction commits with the requested durability, or rejects with the abort reason. Do not use
- * this function to wait for reads. Chromium stores values over 64 KiB in files, and completes an explicitly committed
- * transaction before it delivers those values.
+ * Commits the transaction explicitly, and resolves when it is stored or rejects with the abort reason. Do not use this
+ * function to wait for reads, because Chromium completes an explicitly committed transaction before it delivers values
+ * larger than 64 KiB.
  */
 export async function committed (transaction: IDBTransaction): Promise<void> {
   const { promise, resolve, reject } = Promise.withResolvers<void>()

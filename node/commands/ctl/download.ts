@@ -23,9 +23,8 @@ export interface Destination {
   /** The CID or path of the content. */
   readonly source: string
   /**
-   * Whether an entry with exactly this name existed before the download. If false, an entry found at `path` is a name
-   * conflict: the file system treats two names as equal, for example because they differ only in case or Unicode
-   * normalization.
+   * Whether an entry with exactly this name existed before the download. It is used to detect name conflicts: on a
+   * file system that ignores case or Unicode normalization, `path` can also refer to an entry with a different name.
    */
   readonly existed: boolean
 }

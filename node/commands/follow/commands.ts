@@ -39,7 +39,7 @@ const cluster = command({
       summary: 'Run the follower peer',
       flags: {
         ...settingFlags,
-        init: optional('URL', 'initialize the peer from this URL first'),
+        init: optional('URL', 'initialize cluster peer with the given URL before running'),
         resync: toggle("ignore a Go peer's state in the folder, and fetch the pinset from the cluster")
       },
       notes:

@@ -14,8 +14,8 @@ export interface FolderState {
   readonly count?: () => Promise<number>
   readonly clear: () => Promise<void>
   /**
-   * Replaces the pinset. If `fill` fails or is interrupted, the old pinset is left unchanged, even if a Go peer wrote
-   * it.
+   * Replaces the pinset. If `fill` fails or is interrupted, the old pinset is left unchanged. This also applies to
+   * the state of a Go peer in the same folder.
    */
   readonly replace: (fill: Fill) => Promise<void>
 }
