@@ -132,7 +132,7 @@ test('a small run of pinswarm produces every measurement of the selected rows', 
     kinds: [ours],
     settings: { ...options.settings, newcomers: [ours] }
   })
-  const measured = results.get('ours')
+  const measured = results.get(ours.name)
   for (
     const figure of [
       'accepted',

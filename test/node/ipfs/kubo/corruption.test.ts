@@ -89,7 +89,7 @@ describe.runIf(has('kubo')).each([false, true])(`a corrupt block, with HashOnRea
     expect(await ctl('ipfs', 'gc', '--local')).toMatchObject(outcome(1, `damaged pins (${root.toString()})`))
     expect(deletions(stored)).toEqual([])
 
-    expect(await ctl('ipfs', 'verify', '--repair')).toMatchObject(outcome(0, 'PINNED | 1 block corrupt | mended'))
+    expect(await ctl('ipfs', 'verify', '--repair')).toMatchObject(outcome(0, 'PINNED | 1 block corrupt | repaired'))
     expect(deletions(stored)).toEqual([expect.stringContaining('repo/verify?heal=true')])
     expect(await cat(root)).toBe(text)
     expect(await ctl('ipfs', 'verify', '--full')).toMatchObject(outcome(0, '0 damaged'))
@@ -110,7 +110,7 @@ describe.runIf(has('kubo'))(`ipfs verify --repair, with an offline kubo${needs('
     await hasStatus(root, 'pin_error')
     expect(deletions(stored)).toEqual([])
     otherIpfs.addBlock({ cid: leaf, bytes })
-    expect(await ctl(...repair)).toMatchObject(outcome(0, 'mended'))
+    expect(await ctl(...repair)).toMatchObject(outcome(0, '| repaired'))
     expect(await cat(root)).toBe(text)
   })
 
