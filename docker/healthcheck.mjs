@@ -11,7 +11,7 @@ try {
   const { missing } = await answer.json()
   if (missing.includes('ipfs')) {
     throw new Error(
-      'nothing can be added or pinned: the IPFS does not answer (CLUSTER_IPFSHTTP_NODEMULTIADDRESS says where it is; IPFS_CLUSTER_IPFS=helia at the first start needs none)'
+      'IPFS is not responding, so nothing can be added or pinned. Check CLUSTER_IPFSHTTP_NODEMULTIADDRESS, or use the embedded store with IPFS_CLUSTER_IPFS=helia at the first start'
     )
   }
   if (missing.includes('consensus')) {

@@ -96,7 +96,7 @@ test('the health check fails if IPFS is unreachable, and passes while the pinset
   missing = ['ipfs', 'sync']
   expect(await check()).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining('the IPFS does not answer') as string
+    stderr: expect.stringContaining('IPFS is not responding') as string
   })
 })
 
