@@ -11,7 +11,7 @@ export interface AbortOptions {
   signal?: AbortSignal | undefined
 }
 
-/** The leveled logger of one component. Values are appended to the message, and must never be secrets. */
+/** The logger of one component. Extra arguments are appended to the message, so they must never contain secrets. */
 export interface Logger {
   debug: (message: string, ...values: unknown[]) => void
   info: (message: string, ...values: unknown[]) => void
@@ -33,8 +33,8 @@ export interface Clock {
 }
 
 /**
- * Returns the absolute difference in ms between now and `then`. Using the absolute value makes timeouts expire early
- * instead of stalling when the clock is set back.
+ * Returns the absolute difference in ms between now and `then`. If the clock is set back, a timeout based on this value
+ * expires early rather than hanging.
  */
 export const timeSince = (clock: Pick<Clock, 'now'>, then: number): number => Math.abs(clock.now() - then)
 
@@ -92,8 +92,8 @@ export async function stopAll (components: readonly Startable[]): Promise<void> 
 }
 
 /**
- * Returns a non-empty message for any thrown value. Node.js throws an AggregateError without a message when all
- * addresses of a host are unreachable.
+ * Returns a message for any thrown value. The message is never empty, even for the AggregateError without a message
+ * that Node.js throws when all addresses of a host are unreachable.
  */
 export function errorText (error: unknown): string {
   if (!(error instanceof Error)) return String(error) || 'unknown error'
@@ -105,7 +105,7 @@ export function errorText (error: unknown): string {
 }
 
 export interface EveryOptions {
-  /** Ends the loop; the promise then resolves. */
+  /** Stops the loop when it aborts. The promise returned by `every` then resolves. */
   readonly signal: AbortSignal
   /** Called when a run fails. The loop continues. */
   readonly onError: (error: unknown) => void

@@ -36,11 +36,14 @@ export class FollowerModeError extends Error {
   }
 }
 
-/** A group of peers that can or cannot take a pin for the same reason. The field names match the REST API. */
+/**
+ * A group of peers that share one reason for being eligible, or ineligible, to store a pin. The field names match the
+ * REST API.
+ */
 export type Candidates = {
   readonly reason: string,
   readonly count: number,
-  /** Truncated if there are many peers. `peername` is empty if it is unknown. */
+  /** The peers in this group. A long list is truncated. `peername` is empty if the name is unknown. */
   readonly peers: ReadonlyArray<{ readonly id: string, readonly peername: string }>
 }
 
@@ -72,7 +75,7 @@ export const candidatesText = (candidates: readonly Candidates[]): string =>
     `${reason}: ${listText(peers.map(({ id, peername }) => peername === '' ? id : peername), count)}`
   ).join('; ')
 
-/** Content was added and pinned, but too few peers stored it. The remaining peers retry automatically. */
+/** Content was added and pinned, but too few peers stored it. The peers that lack the content retry automatically. */
 export class FewerCopiesError extends Error {
   override name = 'FewerCopiesError'
   /** `missing` lists each peer that lacks the content, with the reason. */

@@ -68,8 +68,8 @@ const globally = (line: string, prefix: string): { readonly status: number | nul
   spawnSync(line, { shell: true, cwd: root, encoding: 'utf8', env: { ...process.env, npm_config_prefix: prefix } })
 
 /**
- * Runs the README's install command with `prefix` as npm's global prefix, then removes the copy of `tarball` that the
- * command creates in the repository.
+ * Runs the install command from the README, with `prefix` as npm's global prefix. The command leaves a copy of
+ * `tarball` in the repository, which this function then removes.
  */
 export async function installAsDocumented (prefix: string, tarball: string): Promise<void> {
   const [, line] = /^## Install\n[^]*?```sh\n([^]*?)```/m.exec(await readFile(join(root, 'README.md'), 'utf8')) ?? []

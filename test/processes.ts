@@ -14,8 +14,8 @@ import { isPackageCurrent } from '../node/build/up-to-date.ts'
 
 const root = join(import.meta.dirname, '..')
 /**
- * The folder and file extension of the project's programs: the build if it is up to date, because it starts in half the
- * time, or else the TypeScript sources.
+ * The folder and file extension of the project's programs. Uses the built JavaScript if it is up to date, because that
+ * starts in half the time. Otherwise uses the TypeScript sources.
  */
 export const programs = await isPackageCurrent()
   ? { folder: join(root, 'dist/bin'), extension: '.js' }
@@ -193,7 +193,8 @@ export async function createPeerProcess (settings: PeerSettings): Promise<PeerPr
     },
     stop: async (signal) => {
       if (daemon !== undefined) await end(daemon, signal)
-      // All peers in these tests are honest, including Go peers, so none may be reported as misbehaving.
+      // Check that the log reports no peer as misbehaving, because all peers in these tests are honest, including the
+      // Go peers.
       const accused = log.split('\n').find((line) => /\bbanned \w+ \(/.test(line))
       if (accused !== undefined) throw new Error(`an honest peer was reported as misbehaving: ${accused}`)
     },

@@ -86,8 +86,8 @@ async function report (
 }
 
 /**
- * Returns the title under which a skipped test is listed. Tests of a suite with a missing prerequisite use the suite's
- * title, so that they share one line.
+ * Returns the title to list for a skipped test. If a whole suite lacks a prerequisite, returns the suite's title, so
+ * that all of its tests are listed as one line.
  */
 const skippedTitle = (titles: readonly string[]): string =>
   titles.find((title) => missingIn(title).length > 0) ?? titles.join(': ')
@@ -159,7 +159,7 @@ async function runPlaywright (folder: string, env: NodeJS.ProcessEnv, args: read
   }
 }
 
-/** Runs every step, or the tests that the arguments select. */
+/** Runs all vitest and Playwright projects in turn, or only the tests that `args` select. */
 async function runSteps (folder: string, env: NodeJS.ProcessEnv, args: readonly string[]): Promise<Outcome[]> {
   if (args.length === 0) {
     return [
@@ -205,7 +205,7 @@ async function main (): Promise<number> {
       sum((outcome) => outcome.failed),
       sum((outcome) => outcome.skipped)
     ]
-    // With a test name pattern, vitest reports all non-matching tests as skipped, so those skips are ignored.
+    // Ignore skipped tests if a test name pattern is given, because vitest reports all non-matching tests as skipped.
     const isFiltered = args.some((arg) => /^(?:-t|--testNamePattern)(?:=|$)/.test(arg))
     const skipsAllowed = reportSkips(isFiltered ? [] : outcomes.flatMap(({ skippedNames }) => skippedNames))
     for (const name of outcomes.flatMap(({ failedNames }) => failedNames)) process.stdout.write(`failed: ${name}\n`)

@@ -15,9 +15,9 @@ export interface Delivery {
 }
 
 export interface AddedPinOptions extends AbortOptions {
-  /** Result of sending the blocks to the allocated peers. Undefined if no blocks were sent. */
+  /** The result of sending the blocks to the allocated peers. Undefined if no blocks were sent. */
   readonly delivery?: Delivery | undefined
-  /** Called with the pin once it is committed, even if too few peers have the blocks. */
+  /** Called after the pin has been committed to the pinset. It is called even if too few peers received the blocks. */
   readonly onCommitted?: ((pin: Pin) => void) | undefined
 }
 
@@ -50,8 +50,8 @@ export interface AddEntries extends AsyncIterable<AddEntry> {
 export interface AddOptions extends AbortOptions {
   readonly pin: PinOptions
   /**
-   * If set, results are passed to this callback and the iterator does not yield them. The add operation waits for the
-   * returned promise.
+   * Receives each result. If this callback is set, the iterator yields no results. The add operation waits for the
+   * promise that the callback returns.
    * @default results are yielded
    */
   readonly onAdded?: ((added: Added) => Promise<void> | undefined) | undefined
@@ -85,21 +85,24 @@ export interface AddOptions extends AbortOptions {
   /** Only compute the CIDs: nothing is stored or pinned. @default false */
   readonly onlyHash?: boolean | undefined
   /**
-   * Pack the blocks into shards of at most `pin.shardSize` bytes (0 = 100 MiB), each with its own allocations.
+   * Splits the blocks into groups (shards) that are allocated to peers separately. A shard holds at most
+   * `pin.shardSize` bytes, or 100 MiB if that is 0.
    * @default false
    */
   readonly shard?: boolean | undefined
 }
 
 /**
- * One result of an add operation: either a finished node, or a progress update, which has no `cid`. The final result is
- * the root of the content (the last root, if there are several). With `shard`, the final result is the cluster DAG, the
- * node that links all shards.
+ * One result of an add operation: a finished node or a progress update. A progress update has no `cid`. The last result
+ * is the root of the content, or the last of several roots. In a sharded add, the last result is the node that links
+ * all shards.
  */
 export interface Added {
   readonly name: string
   readonly cid?: CID | undefined
-  /** Bytes read so far (progress only), or the sum of block sizes (CAR). */
+  /**
+   * In a progress update, the number of bytes read so far. In the result of a CAR import, the total size of the blocks.
+   */
   readonly bytes?: number | undefined
   /** Cumulative DAG size. */
   readonly size?: number | undefined

@@ -7,7 +7,7 @@ import { InvalidValueError } from '../errors.ts'
 import { hashNamed } from '../ipfs/hashes.ts'
 import type { AddOptions } from './adder.ts'
 
-/** Returns the CID of a dag-pb or raw block, synchronously if the platform can hash synchronously. */
+/** Computes the CID of a dag-pb or raw block. Returns a promise only if the hash function is asynchronous. */
 export type CidMaker = (code: typeof dagPb.code | typeof raw.code, bytes: Uint8Array) => CID | Promise<CID>
 
 /** Matches the names of hash functions that the Go implementation recognizes but kubo does not accept for blocks. */
@@ -17,8 +17,8 @@ const unsupportedHash =
 const sha256Code = 0x12
 const digestSize = 32
 /**
- * Size in bytes of a buffer that many CIDs share. Sharing is faster than one array per CID: multiformats reads each
- * array's `buffer` property, and V8 is slow to allocate that buffer for a small array.
+ * Size in bytes of a buffer that holds the bytes of many CIDs. One shared buffer is faster than one array per CID,
+ * because multiformats reads each array's `buffer` property, which V8 is slow to create for small arrays.
  */
 const poolSize = 8192
 

@@ -10,7 +10,10 @@ import type { AddedPinOptions } from './adder.ts'
 export interface AdderComponents {
   readonly self: PeerId
   readonly rpc: Pick<RpcClient, 'stream'>
-  /** Returns the peers to send the blocks to: the allocations, or every live peer. */
+  /**
+   * Returns the peers that should receive the blocks. These are the allocated peers, or all live peers if the content
+   * is pinned everywhere.
+   */
   readonly allocate: (options: PinOptions) => readonly PeerId[] | Promise<readonly PeerId[]>
   /**
    * Commits a pin whose allocations are already set. If too few of the allocated peers have the blocks, commits the pin
@@ -19,8 +22,8 @@ export interface AdderComponents {
   readonly pin: (pin: Pin, options?: AddedPinOptions) => Promise<unknown>
   readonly isPinned: (cid: CID, options?: AbortOptions) => Promise<boolean>
   /**
-   * Unpins a shard, or the cluster DAG that links the shards, after an add operation is aborted. The argument is both a
-   * `Pin` and a `CID`, so an implementation can declare either type.
+   * Unpins what an aborted add operation left behind: a shard, or the node that links the shards. The argument is both
+   * a `Pin` and a `CID`, so that an implementation can accept either type.
    */
   readonly unpinPart: (part: CID & Pin) => Promise<void>
   readonly connector?: Pick<IpfsConnector, 'expectNoPin'> | undefined

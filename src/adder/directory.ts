@@ -1,4 +1,7 @@
-/** Builds UnixFS directories as the Go implementation does: flat, or as a HAMT once names and CIDs exceed 256 KiB. */
+/**
+ * Builds UnixFS directories as the Go implementation does. A directory is a single node until its entries' names and
+ * CIDs exceed 256 KiB. Larger directories become a HAMT.
+ */
 import * as dagPb from '@ipld/dag-pb'
 import { murmur3128 } from '@multiformats/murmur3'
 import type { CID } from 'multiformats/cid'
@@ -16,8 +19,8 @@ export interface Linked {
   readonly size: number
 }
 /**
- * Stores a block. Returns a promise only if the caller must wait before the next block. `size` is the cumulative size,
- * if known.
+ * Stores a block. If it returns a promise, the caller must await it before storing the next block. `size` is the total
+ * size of the block and its descendants, if known.
  */
 export type PutBlock = (block: Block, size?: number) => Promise<void> | undefined
 

@@ -19,7 +19,7 @@ export interface FileImport {
   readonly layout: FileLayout
   readonly leafType: 'file' | 'raw'
   readonly rawLeaves: boolean
-  /** Whether a file with a single leaf uses that leaf as its root. */
+  /** If true, a file with only one leaf gets no parent node: the leaf itself is the root. */
   readonly reduceSingleLeafToSelf: boolean
 }
 

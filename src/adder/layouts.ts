@@ -1,7 +1,7 @@
 /**
- * Links the leaves of a file into a tree. As in the Go implementation, each node is created right after its last child,
- * because block order determines the contents of each shard. (The layouts of ipfs-unixfs-importer create the same
- * nodes, but level by level.)
+ * Links the leaves of a file into a tree. Each node is created right after its last child, as in the Go implementation.
+ * This order matters because shards are filled with blocks in the order of their creation. ipfs-unixfs-importer creates
+ * the same nodes, but level by level.
  */
 import { UnixFS } from 'ipfs-unixfs'
 import type { InProgressImportResult } from 'ipfs-unixfs-importer'
@@ -12,8 +12,8 @@ const defaultLinks = 174
 const depthRepeat = 4
 
 /**
- * Returns a leaf with its length but without its data, to save memory. The data is already stored, and leaves are
- * retained until their parent node is full.
+ * Returns a copy of a leaf that keeps the length of its data but not the data, which is already stored. This saves
+ * memory, because leaves stay in memory until their parent node is full.
  */
 function withoutData (leaf: InProgressImportResult): InProgressImportResult {
   const data = leaf.unixfs?.data

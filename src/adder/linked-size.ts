@@ -8,7 +8,8 @@ export function linkedSize ({ cid, bytes }: Block): bigint {
   try {
     return dagPb.decode(bytes).Links.reduce((size, { Tsize }) => size + BigInt(Tsize ?? 0), BigInt(bytes.length))
   } catch {
-    // The size is only a hint. The receiver decides what to do with a block that does not parse.
+    // The size is only a hint, so an undecodable block is not an error here. The receiving peer decides how to handle
+    // it.
     return BigInt(bytes.length)
   }
 }

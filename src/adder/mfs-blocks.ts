@@ -1,8 +1,8 @@
 /**
- * Reproduces two kinds of unreferenced directory node that the Go adder creates as a side effect. One is the empty
- * directory, created when the first directory is needed. The other is a wrapper directory for each top-level file, in
- * which the file is named by its CID. The Go implementation includes these nodes in shards, so identical shards require
- * them.
+ * Creates the extra directory nodes that the Go adder stores as a side effect, although nothing links to them. Go
+ * includes these nodes in its shards, so pinswarm needs them to produce identical shards. One is the empty directory,
+ * stored when the first directory is needed. The others are wrapper directories, one per top-level file, which list the
+ * file under its CID.
  */
 import type { AddOptions } from './adder.ts'
 import type { CidMaker } from './cid-maker.ts'
@@ -22,13 +22,13 @@ export class MfsBlocks {
     this.#wrap = wrapWithDirectory
   }
 
-  /** Call before storing the blocks of an entry. */
+  /** Stores the extra nodes that the Go adder creates before the blocks of an entry. */
   async before (segments: readonly string[], kind: 'file' | 'directory' | 'symlink'): Promise<void> {
     const depth = segments.length - (this.#wrap ? 0 : 1) - (kind === 'directory' ? 0 : 1)
     if (depth > 0) await this.#begin()
   }
 
-  /** Call after storing the blocks of a file or symbolic link. */
+  /** Stores the extra nodes that the Go adder creates after the blocks of a file or symbolic link. */
   async after (segments: readonly string[], imported: Linked): Promise<void> {
     await this.#begin()
     if (this.#wrap || segments.length > 1) return

@@ -29,7 +29,10 @@ class Writer {
     this.bytes = new Uint8Array(size)
   }
 
-  /** Writes a field key and a varint: the field's value, or the length of a bytes field. */
+  /**
+   * Writes a protobuf field key followed by a varint. The varint is the value of a numeric field, or the length of a
+   * bytes field.
+   */
   number (key: number, value: number): void {
     this.bytes[this.#at++] = key
     let left = value

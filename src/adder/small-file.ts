@@ -6,7 +6,9 @@ import type { Linked } from './directory.ts'
 import type { FileImport } from './file-import.ts'
 import { encodeFile } from './pb-node.ts'
 
-/** Returns the bytes of `source` if there are at most `limit`, otherwise a new stream with the same content. */
+/**
+ * Reads `source` into one buffer if it has at most `limit` bytes. Otherwise returns a new stream with the same content.
+ */
 export async function bufferUpTo (
   limit: number,
   source: AsyncIterable<Uint8Array>

@@ -6,7 +6,7 @@ import { putDirectory } from './directory.ts'
 
 type Folder = Map<string, Linked | Folder>
 
-/** A finished directory. */
+/** A directory that has been stored, with its CID, size and path. */
 export interface PutFolder extends Linked {
   readonly path: string
 }
@@ -52,8 +52,8 @@ export class DirectoryTree {
   }
 
   /**
-   * Adds a file. An identical duplicate is ignored. A different file with the same name is rejected, because one would
-   * be lost.
+   * Adds a file. Adding the same file twice has no effect. Throws if a different file has the same name, because one of
+   * the two would be lost.
    */
   addFile (segments: readonly string[], linked: Linked): void {
     const name = segments.at(-1)
@@ -72,9 +72,9 @@ export class DirectoryTree {
   }
 
   /**
-   * Stores the directories in name order, children before their parent. Does nothing if the tree has not changed since
-   * the last call. If `name` is given, stores only that top-level directory. Without `name`, stores the root directory,
-   * whose path is empty.
+   * Stores the root directory, or only the top-level directory `name` if that is given. Subdirectories are stored in
+   * name order, before their parent. The root directory is reported with an empty path. Does nothing if the tree has
+   * not changed since the last call.
    */
   async *put (put: PutBlock, cidOf: CidMaker, name?: string): AsyncGenerator<PutFolder> {
     if (!this.#isChanged) return

@@ -57,11 +57,11 @@ const importerOptions = (options: AddOptions, layout: Layout): ImportOptions => 
   cidVersion: options.cidVersion ?? 0,
   fieldOrder: 'links-first',
   fileImportConcurrency: 1,
-  // Only one file is imported at a time, so no tree is needed.
+  // Pass the files through without building directories, because each call imports only one file.
   treeBuilder: async function* (files) {
     yield* files as AsyncIterable<ImportResult>
   },
-  // With shards the order of the blocks matters, so they are written one by one.
+  // When sharding, write blocks one at a time, because their order determines which shard each block goes into.
   ...options.shard === true ? { blockWriteConcurrency: 1 } : {}
 })
 
@@ -77,7 +77,10 @@ export class UnixFsImport {
   readonly #emit: (node: ImportedNode) => Promise<void> | undefined
   readonly #mfs: MfsBlocks | undefined
   readonly #tree = new DirectoryTree()
-  /** The top-level entries by name, each of which is a root. When wrapping, the wrapper directory is the only root. */
+  /**
+   * The root CIDs by name. Each top-level entry is a root, unless `wrapWithDirectory` makes the wrapper directory the
+   * only root.
+   */
   readonly #roots = new Map<string, CID>()
   #top: string | undefined
 
@@ -92,8 +95,8 @@ export class UnixFsImport {
   }
 
   /**
-   * Imports an entry. Entries must arrive depth first. Without a wrapper directory, each top-level entry is a root.
-   * Returns a promise only if the caller must wait.
+   * Imports an entry. Entries must arrive in depth-first order. Returns a promise if the work is asynchronous, and
+   * undefined if it is already done.
    */
   add (entry: AddEntry): Promise<void> | undefined {
     if (entry.kind !== 'file' || entry.whole === undefined || !this.#isSmall(entry.whole)) return this.#add(entry)
@@ -108,7 +111,8 @@ export class UnixFsImport {
       const putting = this.#put({ cid, bytes })
       this.#addFile(segments, { cid, size: bytes.length })
       const emit = (): Promise<void> | undefined => this.#emit({ name: displayName(segments), cid, size: bytes.length })
-      // Emit after the put, because the allocations are known only once the first block is sent.
+      // Report the file only after storing its block, because the report lists the allocated peers, which are chosen
+      // when the first block is sent.
       return putting === undefined ? emit() : putting.then(emit)
     }
     const cid = this.#cidOf(code, bytes)
@@ -126,8 +130,8 @@ export class UnixFsImport {
     const segments = segmentsOf(entry.path)
     const top = segments[0] ?? ''
     if (top !== this.#top && this.#top !== undefined && !wrapWithDirectory) {
-      // A sharded add allows only one root, because unpinning one of several roots would remove the shards of all
-      // roots.
+      // Reject a second root when sharding. The roots would share their shards, so unpinning one root would unpin the
+      // content of all.
       if (shard) {
         throw new DecodeError('sharding several files or folders requires wrap-with-directory')
       }
@@ -141,7 +145,8 @@ export class UnixFsImport {
     }
     const imported = await this.#import(entry, segments)
     await this.#mfs?.after(segments, imported)
-    // A file without a name (from stdin) is always the only entry. Use its CID as its name in a wrapper directory.
+    // A file read from stdin has no name, so the wrapper directory lists it under its CID. Such a file is always the
+    // only entry.
     this.#addFile(segments.length > 0 ? segments : [imported.cid.toString()], imported)
     await this.#emit({ name: displayName(segments), ...imported })
   }
@@ -193,8 +198,8 @@ export class UnixFsImport {
   }
 
   /**
-   * Stores the folders of the current top-level entry. If that entry reappears later, it is stored again with all its
-   * content.
+   * Stores the directories under the current top-level entry. If more files arrive for that entry later, the entry is
+   * stored again with both the old and the new files.
    */
   async #flush (): Promise<void> {
     const name = this.#options.wrapWithDirectory === true ? undefined : this.#top

@@ -78,7 +78,7 @@ class AddOperation {
               ? { ...entry, content: interruptible(entry.content, signal) }
               : entry
           )
-          // Avoid a microtask when there is nothing to wait for.
+          // Skip the `await` if `add` finished synchronously, because it would cost a microtask per entry.
           if (adding !== undefined) await adding
         }
       }

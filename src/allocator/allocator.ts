@@ -18,7 +18,8 @@ export interface AllocationRequest {
 
 export interface Allocator {
   /**
-   * Names of the metrics that a peer must have to receive allocations, in the order in which they partition the peers.
+   * The names of the metrics by which peers are grouped, outermost grouping first. A peer must have all of these
+   * metrics to receive allocations.
    */
   readonly metricNames: readonly string[]
   /**

@@ -10,7 +10,8 @@ import { sortByPartitions } from './partition.ts'
 /** Options of the balanced allocator; `allocator.balanced` in the configuration. */
 export interface BalancedOptions {
   /**
-   * Metrics to partition by, outermost first. A peer that lacks one of them gets no allocations.
+   * The metrics by which peers are grouped. The first metric forms the groups, and each further metric subdivides them.
+   * A peer that lacks one of the metrics gets no allocations.
    * @default ['tag:group', 'freespace']
    */
   readonly allocateBy?: readonly string[] | undefined
@@ -49,7 +50,7 @@ function allocate (
 }
 
 interface Classified {
-  /** The current allocations that still qualify, in their original order. */
+  /** The peers that already hold the pin and are still eligible, in their original order. */
   readonly holding: readonly PeerId[]
   readonly priority: readonly RankedPeer[]
   readonly candidates: readonly RankedPeer[]

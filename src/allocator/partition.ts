@@ -2,7 +2,10 @@
 import type { PeerId } from '@libp2p/interface'
 import type { Metric } from '../monitor/metric.ts'
 
-/** A peer with its metrics, one for each level of partitioning, outermost first. */
+/**
+ * A peer and the metrics by which it is grouped. The first metric selects its group, and each further metric selects a
+ * subgroup.
+ */
 export interface RankedPeer {
   readonly peer: PeerId
   readonly metrics: readonly Metric[]
@@ -57,7 +60,10 @@ function partition (peers: readonly RankedPeer[], level: number): Partition[] {
   return groups
 }
 
-/** Orders by weight descending, then aggregated weight descending, then value ascending by its UTF-8 bytes. */
+/**
+ * Sorts partitions by weight, highest first. Ties are broken by aggregated weight, highest first, and then by the UTF-8
+ * bytes of the metric value.
+ */
 const compare = (a: Partition, b: Partition): number =>
   descending(a.weight, b.weight) || descending(a.aggregatedWeight, b.aggregatedWeight) || compareUtf8(a.value, b.value)
 

@@ -21,15 +21,12 @@ export type { Api, Pages } from './service.ts'
 export interface ApiOptions extends ServiceOptions {
   /** Static pages served alongside the API, without authentication. @default none */
   readonly pages?: Pages | undefined
-  /**
-   * Returns the contents of a join link, and is called once per link. Without this option, the peer creates no join
-   * links.
-   */
+  /** Called once for each new join link, to get the data for the link. If omitted, the peer creates no join links. */
   readonly invitation?: (() => Invitation | Promise<Invitation>) | undefined
   /** Additional routes, used by server peers but not by browser tabs. @default none */
   readonly routes?: readonly RestRoute[] | undefined
   /**
-   * Builds the `/openapi.json` document; `openApiOf` is an implementation. Without this option, `/openapi.json`
+   * Builds the `/openapi.json` document. Pass `openApiOf` for the standard document. If omitted, `/openapi.json`
    * responds with 404.
    */
   readonly describe?:

@@ -152,8 +152,8 @@ export class ClusterClient {
   }
 
   /**
-   * Polls until `limit` peers (0 = all allocated peers) reach the status. Throws WaitFailedError if a peer reports a
-   * failure.
+   * Polls the status of a CID until `limit` peers report `status`. A limit of 0 means all allocated peers. Throws
+   * WaitFailedError if a peer reports a failure.
    */
   async waitFor (cid: Identifier, status: 'pinned' | 'unpinned', options: WaitOptions = {}): Promise<GlobalPinInfo> {
     const { signal, durable } = options
@@ -168,9 +168,9 @@ export class ClusterClient {
   }
 
   /**
-   * Uploads entries, which must be in depth-first order, and yields each entry as soon as it is added. The root is
-   * yielded last. An array of entries that hold only Blobs and bytes is sent as a single Blob, which every browser
-   * supports.
+   * Uploads entries, which must be in depth-first order. Yields each entry as soon as it is added, and the root last.
+   * If `entries` is an array with no streamed content, the upload is sent as one Blob, because all browsers support
+   * that.
    */
   add (entries: readonly UploadEntry[] | AsyncIterable<UploadEntry>, options?: AddCallOptions): AsyncIterable<Added> {
     return mapped(this.json.add(entries, options), addedFromJson)
@@ -188,7 +188,7 @@ export class ClusterClient {
     const response = await this.json.content(target, options)
     const node = await nodeOf(response)
     if (node.kind !== 'file') {
-      // Cancel the body, or the connection would stay open with unread data.
+      // Breaking out of the loop cancels the response body. Otherwise the connection would stay open with unread data.
       for await (const _ of response.body) break
       throw new ApiError(0, `${target.toString()} is a ${node.kind}`)
     }
@@ -206,8 +206,8 @@ export class ClusterClient {
     return mapped(this.json.verify(options), verifyStepFromJson)
   }
   /**
-   * Lists retained copies. When a pin is reallocated, this peer keeps its copy until enough of the new holders confirm
-   * a replica.
+   * Lists the content that the peer still stores although its pin has moved to other peers. The peer keeps such a copy
+   * until enough of those peers confirm that they have the content.
    */
   async *retained (options?: AbortOptions): AsyncIterable<RetainedCopy> {
     for await (const { cid, reason } of this.json.retained(options)) {
@@ -222,7 +222,7 @@ export class ClusterClient {
   async health (options?: AbortOptions): Promise<void> {
     await this.json.health(options)
   }
-  /** Returns the unmet readiness conditions; empty if the peer is ready. Requires no authentication. */
+  /** Returns the reasons why the peer is not ready, or an empty list if it is ready. Requires no authentication. */
   async lacking (options?: AbortOptions): Promise<readonly Lacking[]> {
     return readinessFromJson(await this.json.ready(options))
   }
@@ -261,8 +261,8 @@ export class ClusterClient {
     return inviteFromJson(await this.json.invite(request))
   }
   /**
-   * Streams the peer's live events, optionally filtered. The stream ends with the connection; the caller should then
-   * reload the state and subscribe again.
+   * Streams the peer's live events, optionally filtered. The stream ends when the connection closes. The caller should
+   * then reload any state that it derives from the events, and subscribe again.
    */
   async *events (request?: EventsRequest & AbortOptions): AsyncGenerator<ApiEvent> {
     for await (const { type, data } of this.json.events(request)) {

@@ -35,8 +35,8 @@ export function orBadRequest<T> (parse: () => T, message: (reason: string) => st
 }
 
 /**
- * Returns the HTTP status for an error. A "pin not found" error maps to 404. It is recognized by its message, because
- * the error may come from another peer.
+ * Returns the HTTP status for an error. A "pin not found" error maps to 404. That error is recognized by its message
+ * rather than its class, because it may come from another peer.
  */
 export function statusOf (error: unknown): number {
   if (error instanceof Error && error.name === 'ApiError') return (error as ApiError).code

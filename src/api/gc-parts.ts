@@ -4,8 +4,8 @@ import type { RepoGcOptions } from '../cluster/types.ts'
 import type { RepoGc } from '../rpc/methods.ts'
 
 /**
- * Yields the garbage collection report in parts as they arrive. If the cluster does not implement `repoGcParts`, yields
- * the report only after the collection has finished.
+ * Yields the garbage collection report in parts as they arrive. If the cluster has no `repoGcParts` method, nothing is
+ * yielded until garbage collection has finished.
  */
 export async function* gcPartsOf (
   cluster: Pick<Cluster, 'repoGc' | 'repoGcParts'>,

@@ -52,10 +52,7 @@ export function flag (query: URLSearchParams, name: string): boolean | undefined
   return value
 }
 
-/**
- * Checks for `local=true`. Only the exact value `true` counts here, whereas `/add` accepts all of Go's boolean
- * spellings.
- */
+/** Returns true if the query has exactly `local=true`. Unlike in `/add`, other spellings of true are not accepted. */
 export const isLocal = (query: URLSearchParams): boolean => query.get('local') === 'true'
 
 /**
@@ -183,8 +180,8 @@ export function pinSelection (query: URLSearchParams): PinSelection | undefined 
 }
 
 /**
- * Parses the `cids` parameter, which limits a status list to those CIDs. An empty item is rejected instead of skipped,
- * because skipping could leave an empty list, which selects all pins.
+ * Parses the `cids` parameter, which limits a status list to those CIDs. Throws on an empty item. Skipping it could
+ * leave the list empty, and an empty list selects all pins.
  */
 export function cidsParameter (query: URLSearchParams): readonly CID[] {
   const text = query.get('cids') ?? ''

@@ -52,11 +52,15 @@ export interface Api {
    * Handles a request, which is a web Request or the `ApiRequest` subset of it. Never rejects: errors become responses.
    */
   readonly fetch: (request: ApiRequest) => Promise<ApiResponse>
-  /** Ends all long-lived responses, such as event streams. Any that are requested later end immediately. */
+  /**
+   * Ends all long-lived responses, such as event streams. Long-lived responses that start after this call end
+   * immediately.
+   */
   readonly close: () => void
 }
 
-// Only hono's router is used. Its application class cannot send trailers, handles HEAD as GET, and never returns 405.
+// Creates a hono router for the routes. Hono's application class is not used, because it cannot send trailers, treats
+// HEAD as GET, and never responds with 405.
 function createRouter<C> (routes: ReadonlyArray<Route<C>>): TrieRouter<Route<C> | undefined> {
   const router = new TrieRouter<Route<C> | undefined>()
   for (const route of routes) router.add(route[0], route[1], route)
@@ -65,8 +69,8 @@ function createRouter<C> (routes: ReadonlyArray<Route<C>>): TrieRouter<Route<C> 
 }
 
 /**
- * Percent-decodes a path parameter. `allowBytes` permits bytes that are not valid UTF-8. Only `GET /ipfs/…` sets it,
- * because the other routes pass their parameters to kubo as text.
+ * Percent-decodes a path parameter. With `allowBytes`, the result need not be valid UTF-8. Only `GET /ipfs/…` allows
+ * this, because the other routes pass their parameters to kubo as text.
  */
 function decodeSegment (text: string, allowBytes: boolean): string {
   const decoded = percentDecode(text)
@@ -74,7 +78,7 @@ function decodeSegment (text: string, allowBytes: boolean): string {
   throw badRequest(`invalid URL escape in ${JSON.stringify(text.slice(0, 64))}`)
 }
 
-/** Splits a URL into its raw path and query. A URL object would normalize them. */
+/** Splits a URL into its raw path and query. The `URL` class is avoided because it would normalize both. */
 export function splitUrl (url: string): { readonly path: string, readonly search: string } {
   const [, path = '', search = ''] = /^[a-z][a-z0-9+.-]*:\/\/[^/?#]*([^?#]*)(\?[^#]*)?/i.exec(url) ?? []
   return { path: path === '' ? '/' : path, search }

@@ -1,6 +1,6 @@
 /**
- * Traces API requests as spans named `host:path:METHOD`, as in the Go implementation. Runs after the access log and
- * before authentication.
+ * Records a tracing span for each API request, named `host:path:METHOD` as in the Go implementation. Requests pass
+ * through this wrapper after the access log and before authentication.
  */
 import { onAbort } from '../async/signals.ts'
 import type { Span, Tracer } from '../observations/tracer.ts'

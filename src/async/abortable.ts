@@ -1,6 +1,9 @@
 import { onAbort } from './signals.ts'
 
-/** Yields the items of the source until the signal aborts, even while waiting for an item that may never arrive. */
+/**
+ * Yields the items of `source` until the signal aborts. An abort takes effect immediately, even if the source is still
+ * waiting for its next item.
+ */
 export async function* interruptible<T> (source: AsyncIterable<T>, signal: AbortSignal): AsyncGenerator<T> {
   const iterator = source[Symbol.asyncIterator]()
   let isPending = false

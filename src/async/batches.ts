@@ -14,8 +14,8 @@ interface Buffered<T> {
 }
 
 /**
- * Yields all buffered items as one batch, as soon as there is at least one. Reading from the source pauses while the
- * total `sizeOf` of the buffered items is `limit` or more.
+ * Yields the items of `source` in batches. Each batch holds all items that have arrived since the previous batch, and
+ * is never empty. Reading from the source pauses while the total `sizeOf` of the waiting items is `limit` or more.
  */
 export async function* batches<T> (
   source: AsyncIterable<T> & Ready<T>,

@@ -1,6 +1,9 @@
 /** Helpers that process items with limited concurrency. */
 
-/** Runs `work` on every item, `limit` at a time. Rejects with the first failure, without stopping the other workers. */
+/**
+ * Runs `work` on every item, with at most `limit` calls at a time. Rejects with the first error, but the remaining
+ * items are still processed.
+ */
 export async function forEachConcurrently<T> (
   items: Iterable<T> | AsyncIterable<T>,
   limit: number,
@@ -44,7 +47,7 @@ export async function* mapConcurrently<I, O> (
   for (const { promise } of running) yield await promise
 }
 
-/** Maximum number of concurrent requests from one caller, or to one peer. */
+/** Limits how many requests one caller runs concurrently, and how many are sent to one peer at a time. */
 const maxRequests = 16
 
 /** Like `mapConcurrently`, but yields plain results in input order, and throws when it reaches a failed item. */

@@ -100,8 +100,8 @@ export async function withTimeout<T> (
 }
 
 /**
- * Like `withTimeout`, but rejects on abort even if `work` ignores the signal. `work` must not open resources that need
- * closing.
+ * Like `withTimeout`, but rejects on abort even if `work` ignores the signal. Because `work` may then be abandoned, it
+ * must not open anything that needs closing.
  */
 export const within: typeof withTimeout = async (clock, ms, outer, work) =>
   await withTimeout(clock, ms, outer, async ({ signal }) => await raceSignal(work({ signal }), signal))

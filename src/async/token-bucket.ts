@@ -28,7 +28,10 @@ export class TokenBucket {
     return true
   }
 
-  /** Takes `amount` tokens even if the balance goes negative. Returns the time in ms until the debt is repaid. */
+  /**
+   * Takes `amount` tokens even if the bucket has too few, which makes its balance negative. Returns the time in ms
+   * until the balance is back at zero.
+   */
   spend (amount: number): number {
     this.#fill()
     this.#left -= amount

@@ -28,7 +28,7 @@ export interface ClusterEvents {
   'alert:raised': CustomEvent<Alert>
   /** A peer joined, became unresponsive, left or changed its name. */
   'member:changed': CustomEvent<Member>
-  /** Emitted at most a few times per second while the sync state changes. */
+  /** Emitted when the progress of the pinset sync changes, at most a few times per second. */
   'sync:progressed': CustomEvent<SyncState>
 }
 
@@ -78,11 +78,14 @@ export interface Cluster {
 
   status: (cid: CID, options?: LocalOptions) => Promise<GlobalPinInfo>
   statusAll: (filter: StatusFilter, options?: LocalOptions) => AsyncIterable<GlobalPinInfo>
-  /** Yields the status of all or selected pins as chunks of JSON lines without newlines. Suited to millions of pins. */
+  /**
+   * Yields the status of all or selected pins in batches. Each status is a JSON string without a trailing newline. Use
+   * this method for pinsets with millions of pins.
+   */
   statusLines: (filter: StatusFilter, options?: PinSelection & LocalOptions) => AsyncIterable<readonly string[]>
   /**
-   * Retries a failed pin or unpin. For a CID that is not in the pinset, a `local` call rejects with PinNotFoundError,
-   * and a cluster-wide call reports `unpinned` for every peer.
+   * Retries a failed pin or unpin. If the CID is not in the pinset, the call rejects with PinNotFoundError when `local`
+   * is set, and otherwise reports `unpinned` for every peer.
    */
   recover: (cid: CID, options?: LocalOptions) => Promise<GlobalPinInfo>
   recoverAll: (options?: LocalOptions) => AsyncIterable<GlobalPinInfo>
@@ -92,8 +95,8 @@ export interface Cluster {
    */
   retained?: (() => Iterable<RetainedCopy>) | undefined
   /**
-   * Unpins a retained copy on this peer, even if no other peer has the content. Returns false if this peer has no
-   * retained copy of the CID.
+   * Unpins content that this peer still holds although its pin has moved to other peers (see `retained`), even if no
+   * other peer has it. Returns false if this peer has no such copy of the CID.
    */
   release?: ((cid: CID, options?: AbortOptions) => Promise<boolean>) | undefined
 
@@ -121,9 +124,9 @@ export interface Cluster {
    */
   verify?: ((options?: VerifyOptions) => AsyncIterable<VerifyStep>) | undefined
   /**
-   * Streams the result of `repoGc` in parts, because it can list millions of blocks. The parts of one peer are
-   * consecutive, and the last part carries that peer's error, if any. This method is optional: if it is missing,
-   * callers use `repoGc`.
+   * Like `repoGc`, but streams the result in parts, because it can list millions of blocks. All parts of one peer
+   * arrive together, and the last one carries that peer's error, if any. If this optional method is missing, callers
+   * use `repoGc`.
    */
   repoGcParts?: ((options?: RepoGcOptions) => AsyncIterable<RepoGc>) | undefined
 

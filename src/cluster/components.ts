@@ -45,8 +45,8 @@ export interface PeerAdderComponents {
   readonly pin: (pin: Pin, options?: AddedPinOptions) => Promise<Pin>
   readonly isPinned: (cid: CID, options?: AbortOptions) => Promise<boolean>
   /**
-   * Unpins a shard or a cluster DAG (the block that lists the shards). If `part` is a Pin, the unpin is skipped when
-   * the pinset entry has changed since that pin was committed.
+   * Unpins a shard, or the block that lists the shards of some content. If `part` is a Pin, it is unpinned only if the
+   * pinset still holds that version of the pin.
    */
   readonly unpinPart: (part: CID | Pin) => Promise<void>
   readonly logger: ComponentLogger
@@ -68,16 +68,19 @@ export interface PeerComponents {
    * The monitor, which the peer starts and stops. By default, the peer creates a monitor from its `monitor` options.
    */
   readonly monitor?: Monitor | undefined
-  /** Persists the state of this peer's storage budget. If omitted, that state is not persisted. */
+  /** Where this peer saves the state of its storage budget. If omitted, that state is lost on restart. */
   readonly store?: Store | undefined
-  /** The kind of content store, and whether the browser granted persistent storage. @default helia */
+  /**
+   * Describes where this peer stores content. `persisted` reports whether the browser granted persistent storage.
+   * @default helia
+   */
   readonly contentStore?: {
     readonly kind: StorageState['kind'],
     readonly persisted?: (() => Promise<boolean>) | undefined
   } | undefined
   /**
-   * Creates the consensus. This is a factory because the consensus needs hooks that call the tracker, which the peer
-   * creates.
+   * Creates the consensus component. The peer calls this factory with hooks into its pin tracker, which does not exist
+   * until the peer is created.
    */
   readonly consensus: (components: ConsensusComponents) => Consensus
   readonly informers: readonly InformerFactory[]
@@ -85,17 +88,20 @@ export interface PeerComponents {
   readonly allocator?: Allocator | undefined
   /** Reconnects to previously known peers. If omitted, no peers are dialed. */
   readonly bootstrap?: Bootstrapping | undefined
-  /** Stores the peer addresses that a light peer discovers. If omitted, discovery is disabled. */
+  /**
+   * Stores the addresses that a light peer (a browser tab) learns from other peers. If omitted, this peer does not look
+   * for addresses.
+   */
   readonly addressBook?: Pick<AddressBook, 'remember'> | undefined
   readonly adder: (components: PeerAdderComponents) => Adder
   /**
-   * Services, such as block exchanges, that start after the transport and stop before it. A factory function receives
-   * the peer's context.
+   * Additional services, such as block exchanges. They start after the transport and stop before it. An entry can also
+   * be a function that creates a service from the peer's context.
    */
   readonly services?: ReadonlyArray<Startable | ((peer: PeerContext) => Startable)> | undefined
   /**
-   * Counters for Prometheus metrics. The caller must also pass them to the connector and the consensus, because the
-   * peer does not forward them. If omitted, no counters are exposed.
+   * Counters for Prometheus metrics. The peer does not pass them on, so give the same object to the IPFS connector and
+   * the consensus too. If omitted, no counters are exposed.
    */
   readonly measures?: Measures | undefined
   /** Traces this peer's operations and those of its consensus. If omitted, tracing is disabled. */
@@ -138,14 +144,14 @@ export interface PeerOptions {
    */
   readonly informerTriggerInterval?: number | undefined
   /**
-   * Returns the minimum TTL, in ms, of the metrics that this peer publishes. It is called for each publication, because
-   * a page needs a longer TTL while the browser throttles its timers.
+   * Returns the minimum TTL in ms for the metrics that this peer publishes. It is called on every publish, so that a
+   * browser tab can raise the TTL while its timers are throttled.
    * @default () => 0
    */
   readonly leastMetricTtl?: (() => number) | undefined
   /**
-   * Makes this a light peer (a browser tab), which other peers do not rely on. `keepEverywhere` selects whether it
-   * stores the content that is pinned everywhere, as far as space allows. If omitted, this is a full peer.
+   * If set, this peer is a light peer: a browser tab that other peers do not rely on. With `keepEverywhere`, it also
+   * stores content that is pinned on all peers, as far as space allows. If omitted, this is a full peer.
    */
   readonly lightPeer?: Pick<LightOptions, 'keepEverywhere' | 'pace' | 'room'> | undefined
   readonly tracker?: Omit<StatelessTrackerOptions, 'light'> | undefined

@@ -1,5 +1,6 @@
 /**
- * Returns true if the remote peer denied the RPC call. Callers leave a peer that denies a call out of their results.
+ * Returns true if the error means that the remote peer denied the RPC call. Such peers are left out of cluster-wide
+ * results.
  */
 export const isAuthorizationError = (error: unknown): boolean =>
   error instanceof Error && error.name === 'RpcError' && 'kind' in error && error.kind === 'authorization'

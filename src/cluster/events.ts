@@ -5,9 +5,9 @@ type Detail<K extends keyof ClusterEvents> = ClusterEvents[K] extends CustomEven
 /** A typed event emitter built on `EventTarget`. */
 export class ClusterEmitter {
   /**
-   * Holds a separate EventTarget for each event type and listener. A shared target would trigger the Node.js leak
-   * warning at more than ten listeners, and each `GET /events` client is a listener. Events without listeners are never
-   * created, because an initial sync emits very many.
+   * One EventTarget per event type and listener. Listeners do not share a target, because Node.js warns of a leak at
+   * more than ten listeners, and every `GET /events` client adds one. If a type has no listeners, `emit` creates no
+   * event object, which matters during an initial sync.
    */
   readonly #targets = new Map<string, Map<unknown, EventTarget>>()
 

@@ -1,7 +1,7 @@
 /**
- * Manages former pins: the pins of a cluster that this peer has left, stored separately from the new pinset. Their
- * content stays pinned in the local IPFS node until the user runs `join --keep-pins` or `join --drop-pins`. This
- * prevents the new cluster from unpinning or moving the old cluster's only copy of some content.
+ * Manages former pins: the pins of a cluster that this peer has left. They are stored apart from the new cluster's
+ * pinset, so that the new cluster cannot unpin or move what may be the only copy of their content. The content stays
+ * pinned in the local IPFS node until the user runs `join --keep-pins` or `join --drop-pins`.
  */
 import type { CID } from 'multiformats/cid'
 import { backoffTime } from '../async/backoff.ts'
@@ -30,8 +30,8 @@ const concurrency = 32
 /** Interval in ms between checks for whether the new cluster's pinset has synced. */
 const pollInterval = 1000
 /**
- * Time in ms to wait for heads after first contact with another peer. Peers announce their heads once a minute, so
- * silence for this long means that the pinset is empty.
+ * How long to wait for CRDT heads after first contact with another peer, in ms. Peers announce their heads once a
+ * minute, so if none arrive in this time, the cluster's pinset is empty.
  */
 const headsTimeout = 70_000
 /** Initial and maximum delay of the exponential retry backoff, in ms. */
@@ -102,8 +102,8 @@ export class FormerPins {
   }
 
   /**
-   * Returns a service that keeps or drops the former pins in the background, as the user chose. If that fails for a
-   * pin, its content stays pinned and the service retries it.
+   * Returns a background service that carries out the user's choice to keep or drop the former pins. If it fails for a
+   * pin, the content stays pinned and the service tries again.
    */
   settling (peer: Peer): Startable {
     const abort = new AbortController()
@@ -163,8 +163,8 @@ export class FormerPins {
   }
 
   /**
-   * Waits until the new cluster's pinset has synced, because its pins take precedence over former pins. Peers with an
-   * empty pinset announce no heads, so the wait for heads ends after `headsTimeout`.
+   * Waits until this peer has synced the new cluster's pinset, because a former pin must not overwrite a pin in it.
+   * Stops waiting for CRDT heads after `headsTimeout`, because peers with an empty pinset announce none.
    */
   async #untilSynced (peer: Peer, signal: AbortSignal): Promise<void> {
     const { clock } = this.#components
@@ -185,7 +185,8 @@ export class FormerPins {
     const { cid, type, name, mode, metadata, origins, expireAt, replicationFactorMin, replicationFactorMax } = pin
     const now = this.#components.clock.now()
     if (expireAt !== undefined && expireAt <= now) return
-    // Prefer this peer as an allocation, because it has the content and the others can fetch it from here.
+    // Ask for the pin to be allocated to this peer, because it already has the content and other peers can fetch it
+    // from here.
     if (type === 'pin') {
       await peer.pin(
         cid,

@@ -42,7 +42,10 @@ export interface Peer extends Cluster, Startable {
   readonly isReady: boolean
   /** Resolves once the peer's IPFS has responded; the API is usable earlier. Rejects if the peer stops first. */
   ready: () => Promise<void>
-  /** Publishes the peer's metrics immediately, or announces that it is leaving. No-op until the peer is ready. */
+  /**
+   * Publishes the peer's metrics immediately. With `isLeaving`, tells the other peers that it is shutting down instead.
+   * Does nothing until the peer is ready.
+   */
   announce: (options?: AnnounceOptions) => Promise<void>
 }
 
@@ -153,8 +156,8 @@ export class ClusterPeer implements Peer {
   }
 
   /**
-   * Rejects if the consensus has no leader. Without a leader, peers publish no metrics, so allocation would fail with a
-   * misleading error.
+   * Rejects if the consensus has no leader. Peers publish no metrics while there is no leader, so without this check,
+   * allocating a pin would fail with a misleading error.
    */
   async #writable (options?: AbortOptions): Promise<void> {
     await this.context.consensus.log.writable?.(options)

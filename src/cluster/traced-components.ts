@@ -14,7 +14,8 @@ import type { RpcCallName, RpcStreamName } from '../rpc/methods.ts'
 import type { RpcClient } from '../rpc/rpc.ts'
 
 /**
- * Maximum number of stored span contexts. One is kept per pinset change until the IPFS request for that change is made.
+ * Maximum number of pinset changes whose trace context is remembered. A context is kept until the IPFS request for its
+ * change is made.
  */
 const maxRemembered = 10_000
 
@@ -47,7 +48,7 @@ export class ChangeContexts {
 /** The wrappers that a peer with tracing applies to its components. */
 export interface PeerTracing {
   readonly tracer: Tracer
-  /** Records that the pinset change in the current span affects this CID. */
+  /** Called when a CID's pin changes, so that the resulting IPFS request is linked to the current span. */
   readonly changed: (cid: CID) => void
   readonly connector: (connector: IpfsConnector) => IpfsConnector
   readonly rpc: (rpc: RpcClient) => RpcClient

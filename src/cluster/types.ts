@@ -67,7 +67,8 @@ export interface LocalOptions extends AbortOptions {
 
 export interface RepoGcOptions extends LocalOptions {
   /**
-   * On peers with kubo, runs without waiting for adds in progress. The content of those adds may be lost.
+   * If true, a peer that uses kubo collects garbage without waiting for running add operations. Those operations may
+   * lose their content.
    * @default false
    */
   readonly force?: boolean | undefined

@@ -4,8 +4,8 @@ export interface Ranked {
 }
 
 /**
- * A binary max-heap of keys, ordered by their numeric `rank`. Only the top entry can be removed, so the caller must
- * skip entries that have become stale.
+ * A binary max-heap of keys, ordered by their numeric `rank`. Entries cannot be removed from the middle, so callers
+ * must skip outdated entries when those reach the top.
  */
 export class PriorityQueue {
   readonly #heap: Ranked[] = []

@@ -54,8 +54,8 @@ function defaultCluster (ipfs: 'ipfshttp' | 'helia'): ClusterConfig {
 }
 
 /**
- * Returns the configuration that `init` writes: one consensus, one connector, one datastore, and every component of the
- * other groups. The caller supplies the peer name and a new secret.
+ * Returns the configuration that `init` writes. It enables one consensus, one IPFS connector, one datastore and all
+ * other components. The caller supplies the peer name and a new secret.
  */
 export const defaultConfig = (
   settings: { readonly peername: string, readonly secret: string, readonly ipfs: 'ipfshttp' | 'helia' }

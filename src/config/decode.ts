@@ -37,7 +37,10 @@ export function decodeConfig (document: Json, { peername, warn }: DecodeOptions)
 }
 
 export interface ReadConfig {
-  /** Only usable if there are no errors, because invalid values are replaced by their defaults. */
+  /**
+   * The decoded configuration. Do not use it if there are errors, because it then has defaults in place of the invalid
+   * values.
+   */
   readonly config: Config
   /** The document with environment variables applied. */
   readonly document: JsonObject

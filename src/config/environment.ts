@@ -13,8 +13,8 @@ import { clusterSchema } from './sections/cluster.ts'
 import { rewardsSchema } from './sections/rewards.ts'
 
 /**
- * Adds a default section for each component that runs without a section in the file, if an environment variable sets
- * one of the component's keys.
+ * Some components run even if the file has no section for them. Adds a default section for such a component if an
+ * environment variable configures it, so that the variable can be applied.
  */
 function withImplied (document: JsonObject, environment: Environment): JsonObject {
   const hasRewards = ['CLUSTER_REWARDS_PAYER', 'CLUSTER_REWARDS_PAYTO'].some((name) => (environment[name] ?? '') !== '')
@@ -25,7 +25,7 @@ function withImplied (document: JsonObject, environment: Environment): JsonObjec
       const prefix = `${prefixOf(component)}_`
       if (!Object.entries(environment).some(([name, text]) => name.startsWith(prefix) && text !== undefined)) continue
       const existing = componentsIn(complete, key)
-      // Do not add a section if `helia` is configured, because only one IPFS connector is allowed.
+      // Never add a kubo connector section next to `helia`, because only one IPFS connector is allowed.
       if (existing.has(component) || existing.has('helia')) continue
       const group = { ...Object.fromEntries(existing), [component]: encodeSection(schema, defaultsOf(schema)) }
       complete = { ...complete, [spellingOf(complete, key) ?? key]: group }
@@ -35,8 +35,8 @@ function withImplied (document: JsonObject, environment: Environment): JsonObjec
 }
 
 /**
- * Applies the `CLUSTER_*` environment variables to the sections in the document, and to components that run without a
- * section. Throws InvalidConfigError naming an invalid variable.
+ * Applies the `CLUSTER_*` environment variables to the document. This includes variables for components that run with
+ * their defaults because they have no section. Throws an InvalidConfigError that names the variable if one is invalid.
  */
 export function applyEnvironment (document: JsonObject, environment: Environment): JsonObject {
   const findings = new Findings()
@@ -46,7 +46,8 @@ export function applyEnvironment (document: JsonObject, environment: Environment
 }
 
 export function withVariables (document: JsonObject, environment: Environment, findings: Findings): JsonObject {
-  // Warn that an empty secret is ignored, because in the Go implementation it means an open network.
+  // An empty `CLUSTER_SECRET` is ignored. Warn about that, because in the Go implementation it makes the cluster open
+  // to all peers.
   if (environment['CLUSTER_SECRET'] === '') {
     findings.warn('CLUSTER_SECRET', ' is set, but empty: using cluster.secret from the configuration')
   }

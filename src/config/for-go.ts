@@ -10,7 +10,10 @@ import { durationKind } from './schema/value-types.ts'
 import { sections } from './sections.ts'
 import { rewardsSchema } from './sections/rewards.ts'
 
-/** Returns the object with the nested object at `key` transformed by `replace`. A null result disables that section. */
+/**
+ * Returns a copy of the object in which the section at `key` is replaced by the result of `replace`. If that result is
+ * null, the section is disabled.
+ */
 export function replaced (object: JsonObject, key: string, replace: (part: JsonObject) => Json): JsonObject {
   const name = spellingOf(object, key)
   const part = name === undefined ? undefined : object[name]
@@ -69,11 +72,10 @@ const sectionsForGo = (document: JsonObject): JsonObject =>
   )
 
 /**
- * Converts the document so that a Go peer can run it. Removes pinswarm-only keys and listeners. Replaces LevelDB with
- * Pebble, because a Go peer would mistake pinswarm's LevelDB for its own.
- *
- * Throws InvalidConfigError for settings that have no equivalent in Go. For example, a Go peer would ignore
- * `ipfs_connector.helia` and use the IPFS node on port 5001 instead.
+ * Converts a configuration document so that a Go peer can run it. Keys and listeners that only pinswarm supports are
+ * removed. The datastore is switched to Pebble, because a Go peer would mistake pinswarm's LevelDB for its own. Throws
+ * InvalidConfigError for a setting that Go cannot honor, such as `ipfs_connector.helia`: a Go peer would ignore it and
+ * use the IPFS node on port 5001.
  */
 export function configForGo (document: JsonObject): JsonObject {
   const connectors = lookUp(document, 'ipfs_connector')

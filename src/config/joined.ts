@@ -8,7 +8,7 @@ import { defaultsOf } from './schema/schema.ts'
 import { encodeSection } from './schema/write-section.ts'
 import { raftSchema } from './sections/raft.ts'
 
-/** A node owner's reward settings. Omitted settings keep their current values. */
+/** The settings with which a peer offers storage in return for rewards. Omitted settings keep their current values. */
 export interface Offer {
   readonly payTo?: string | undefined
   /** Storage offered, in bytes. */
@@ -74,9 +74,9 @@ const withStorage = (document: JsonObject, bytes: number): JsonObject =>
   )
 
 /**
- * Replaces the membership settings in the document. If the peer already had state, `pinset` names a new datastore
- * folder. The secret and the folder change in the same document, because the new secret combined with the old pinset
- * would leak the old pins into the new cluster.
+ * Returns the document with the settings of the cluster to join. If the peer has state from its old cluster, `pinset`
+ * names a new datastore folder. The folder changes together with the secret, because the peer would otherwise leak its
+ * old pins into the new cluster.
  */
 export function joined (
   document: JsonObject,
@@ -100,12 +100,13 @@ export function joined (
       crdt: withKeys(isObject(crdt) ? crdt : {}, { cluster_name: clusterName, trusted_peers: trusted })
     }
   })
-  // Add a datastore section if one is needed, because a Raft configuration may not have one.
+  // Add a datastore section if CRDT consensus or the new folder needs one. It may be missing, because Raft
+  // configurations do not require it.
   const whole = spellingOf(consensus, 'datastore') === undefined && (isRaft !== true || pinset !== undefined)
     ? { ...consensus, datastore: { leveldb: {} } }
     : consensus
-  // When switching to a new datastore folder, keep only `leveldb`. The sections of Go storage engines have no effect on
-  // where this peer stores its state.
+  // Set the new folder in the `leveldb` section, and drop the sections of Go storage engines, which this peer does not
+  // use.
   return pinset === undefined ? whole : replaced(whole, 'datastore', (engines) => {
     const name = spellingOf(engines, 'leveldb')
     const leveldb = name === undefined ? undefined : engines[name]

@@ -1,6 +1,6 @@
 /**
- * Registry of all `service.json` sections. Adding a component takes one line here; its defaults, parsing, serialization
- * and environment variables are derived from it.
+ * The registry of all `service.json` sections. A new component needs only one line here. Its defaults, parsing,
+ * serialization and environment variables are all derived from that line.
  */
 import type { JsonObject } from './json.ts'
 import type { Fields, Schema, SchemaValues } from './schema/schema.ts'
@@ -52,7 +52,7 @@ export const groups = {
   },
   pinTracker: { stateless: { schema: statelessSchema, absent: 'defaults' } },
   monitor: { pubsubmon: { schema: pubsubmonSchema, absent: 'defaults' } },
-  // Configurations that predate the allocator section allocated by free space only.
+  // If the section is missing, allocate by free space only, as peers did before this section existed.
   allocator: { balanced: { schema: balancedSchema, absent: { allocate_by: ['freespace'] } } },
   informer: {
     disk: { schema: diskSchema, absent: 'off' },

@@ -15,8 +15,8 @@ export interface TakenOver {
 }
 
 /**
- * Number of nesting levels at which changes are reported: group, component and key. A deeper change is reported as a
- * change of that key.
+ * The maximum number of segments in the dotted name of a changed setting (`group.component.key`). A change nested more
+ * deeply is reported under its first three segments.
  */
 const depth = 3
 
@@ -43,8 +43,8 @@ const withCredentials = <T extends HttpApiConfig | undefined>(
     : { ...api, basicAuthCredentials }
 
 /**
- * Applies the reloadable settings: `consensus.crdt.trusted_peers`, and `basic_auth_credentials` of APIs that have
- * credentials both before and after the change.
+ * Applies the settings that can change without a restart: `consensus.crdt.trusted_peers` and each API's
+ * `basic_auth_credentials`. Credentials are applied only if the API has some both before and after the change.
  */
 export function reloadConfig (running: Config, next: Config): TakenOver {
   const config: Config = {

@@ -9,8 +9,8 @@ import type { RpcClient } from '../rpc/rpc.ts'
 import type { Transport } from '../transport/transport.ts'
 
 /**
- * Callbacks for each change of the agreed pinset, called in order. Both must be idempotent, because the same pin may be
- * reported again.
+ * Callbacks that report the changes to the pinset, in order. They must be idempotent, because the same change may be
+ * reported more than once.
  */
 export interface PinsetHooks {
   /** Called when a pin is added or replaced, with the version that is now in effect for its CID. */
@@ -20,10 +20,7 @@ export interface PinsetHooks {
 }
 
 export interface ChangeOptions extends AbortOptions {
-  /**
-   * Makes the change conditional: it is skipped if the stored pin has been removed or no longer equals this one.
-   * Without this option, the change is always applied.
-   */
+  /** If set, the change is applied only if the pinset still contains exactly this pin. */
   readonly unlessChanged?: Pin | undefined
 }
 
@@ -33,13 +30,13 @@ export interface PinLog {
   /** Removes a pin. An unknown CID is not an error. */
   delete: (cid: CID, options?: ChangeOptions) => Promise<void>
   /**
-   * Resolves when the pinset reflects every change acknowledged before this call. With batching, changes are
-   * acknowledged before they are visible.
+   * Resolves once all changes that were acknowledged before this call are visible in the pinset. With batching, a
+   * change is acknowledged before it becomes visible.
    */
   settled: () => Promise<void>
   /**
-   * Resolves when the local pinset reflects every change that any peer acknowledged before this call. Returns false if
-   * the leader cannot confirm that the pinset is current. Only Raft implements this method.
+   * Waits until the local pinset includes every change that any peer has acknowledged so far. Returns false if the
+   * leader cannot confirm this. Only Raft implements this method.
    */
   confirm?: (options?: AbortOptions) => Promise<boolean>
   /** Resolves when there is a leader, and rejects if none is elected in time. Raft only. */
@@ -58,8 +55,8 @@ export interface Peerset {
   add: (peer: PeerId, options?: AbortOptions) => Promise<void>
   remove: (peer: PeerId, options?: AbortOptions) => Promise<void>
   /**
-   * Rejects if the cluster could not accept changes after this removal. This method is optional: without it, every
-   * removal is considered safe.
+   * Rejects if removing the peer would leave the cluster unable to accept changes. If this optional method is missing,
+   * every removal is considered safe.
    */
   checkRemoval?: (peer: PeerId, options?: AbortOptions) => Promise<void>
 }
@@ -69,7 +66,10 @@ export type TrustedPeers = '*' | readonly PeerId[]
 
 export interface Trust {
   isTrusted: (peer: PeerId) => boolean
-  /** Replaces the trusted peers from the configuration. Peers added with `trust` stay trusted. */
+  /**
+   * Replaces the list of trusted peers that came from the configuration. Peers that were added with `trust()` stay
+   * trusted.
+   */
   configure: (peers: TrustedPeers) => void
   /** Trusts the peer until the process exits. */
   trust: (peer: PeerId) => void
@@ -113,18 +113,21 @@ export interface Consensus extends Startable {
   readonly log: PinLog
   readonly peerset: Peerset
   readonly trust: Trust
-  /** Called once before `start`, except in follower mode. Lets the consensus send requests to other peers. */
+  /**
+   * Gives the consensus access to the local peer, so that it can send requests to other peers. Called once before
+   * `start`, but not in follower mode.
+   */
   attach?: (peer: ConsensusPeer) => void
   /** Resolves once reads and writes are possible. */
   ready: (options?: AbortOptions) => Promise<void>
   progress: () => LogProgress
   /** Returns when another peer last announced its state, as Unix time in ms, or -Infinity if none has. */
   heardAt: () => number
-  /** Calls the listener whenever there is progress. Returns a function that removes the listener. */
+  /** Calls the listener whenever the pinset sync makes progress. Returns a function that removes the listener. */
   onProgress: (listener: () => void) => () => void
   /**
-   * Returns whether this peer is responsible for expiring and reallocating all pins. Undefined means that each peer
-   * handles the pins closest to it.
+   * Returns true if this peer alone expires and reallocates all pins, and false if another peer does. Returns undefined
+   * if the peers share this work, each handling the CIDs closest to it.
    */
   isInCharge?: () => boolean | undefined
   /**

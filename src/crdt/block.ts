@@ -1,4 +1,7 @@
-/** Merkle-CRDT blocks. Each holds a delta and links to the heads that its author knew. */
+/**
+ * Encodes and decodes Merkle-CRDT blocks. Each block holds one delta, and links to the DAG heads at the time it was
+ * written.
+ */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
 import * as dagPb from '@ipld/dag-pb'
 import { sha256 } from '@noble/hashes/sha2.js'
@@ -14,19 +17,22 @@ import { type Delta as DeltaMessage, DeltaSchema, ElementSchema } from './crdt_p
 import { maxBlockBytes, maxDeltaEntries, maxLinks, maxPriority } from './limits.ts'
 import { cleanId, cleanKey, multihashKey } from './names.ts'
 
-/** A key and its value. The element's ID is that of its block, and is not transmitted. */
+/**
+ * A key and value that a delta adds to the set. An element has no ID field, because it is identified by the block that
+ * contains it.
+ */
 export interface Element {
   readonly key: string
   readonly value: Uint8Array
 }
 
-/** Removes the element of `key` that was added by the block with this ID. */
+/** Records the removal of a key. It removes only the element that the block with ID `id` added for that key. */
 export interface Tombstone {
   readonly key: string
   readonly id: string
 }
 
-/** One change. Tombstones take effect before elements. */
+/** The changes in one block. Its tombstones (removals) are applied before its elements (additions). */
 export interface Delta {
   readonly elements: readonly Element[]
   readonly tombstones: readonly Tombstone[]
@@ -36,7 +42,7 @@ export interface Delta {
 
 export interface DeltaBlock {
   readonly cid: CID
-  /** The ID of the elements that the block adds: `/` followed by its multihash in base32. */
+  /** The block's ID, which also identifies the elements that it adds: `/` followed by its multihash in base32. */
   readonly id: string
   readonly links: readonly CID[]
   readonly delta: Delta

@@ -4,7 +4,10 @@ import type { Delta, Element, Tombstone } from './block.ts'
 /** Maximum protobuf overhead of one key and value, in bytes. */
 const overhead = 16
 
-/** Collects changes in order. A later change to a key replaces the element added earlier for that key. */
+/**
+ * Collects the changes for one delta. If a key is changed twice, the later change replaces the value that the earlier
+ * one added.
+ */
 export class DeltaDraft {
   readonly #elements = new Map<string, Element>()
   readonly #tombstones = new Map<string, Tombstone>()
@@ -24,7 +27,10 @@ export class DeltaDraft {
     this.#size += key.length + value.length + overhead
   }
 
-  /** Removes a key. `ids` lists all of its live elements that the author knows. */
+  /**
+   * Removes a key by adding a tombstone for each of `ids`, the IDs of all known blocks whose value for this key has not
+   * been removed yet.
+   */
   delete (key: string, ids: readonly string[]): void {
     this.#forget(key)
     for (const id of ids) {

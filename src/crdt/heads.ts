@@ -6,14 +6,17 @@ import { maxPriority } from './limits.ts'
 
 export interface Head {
   readonly cid: CID
-  /** The priority of the head's block. */
+  /** The height of the head's block in the DAG, which is also its CRDT priority. */
   readonly height: number
 }
 
 /** Heads by block ID. */
 export type Heads = ReadonlyMap<string, Head>
 
-/** Returns the heads after merging these blocks. `isWanted` reports whether a merged block already links to a block. */
+/**
+ * Returns the new heads after merging `blocks`. A block does not become a head if an already merged block links to it,
+ * which `isWanted` reports.
+ */
 export function advanceHeads (
   heads: Heads,
   blocks: readonly DeltaBlock[],

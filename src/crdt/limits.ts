@@ -1,6 +1,6 @@
 /** Size limits for data from other peers. Anything larger is rejected without being decoded. */
 
-/** Size in bytes at which a delta is committed. */
+/** A delta is committed as soon as it reaches this size, in bytes. */
 export const maxDeltaBytes = 1024 * 1024
 /** Maximum block size in bytes: the bitswap limit plus a little framing overhead. */
 export const maxBlockBytes = 2 * 1024 * 1024 + 4096

@@ -1,4 +1,7 @@
-/** Merges a group of blocks at once. Pure: takes the current key states and returns the changes. */
+/**
+ * Computes the effect of merging several CRDT blocks at once. It takes the current state of each key and returns the
+ * changes, without doing any I/O.
+ */
 import type { DeltaBlock } from './block.ts'
 import { keyDeltas, type KeyState, mergeKey, unknownKey } from './set.ts'
 
@@ -32,6 +35,6 @@ export function mergeBlocks (
   return changes
 }
 
-/** Sorts blocks by ascending priority, so that elements come before their tombstones. */
+/** Sorts blocks by ascending priority (DAG height), so that an addition comes before the tombstone that removes it. */
 export const parentsFirst = (blocks: readonly DeltaBlock[]): readonly DeltaBlock[] =>
   blocks.toSorted((one, other) => one.delta.priority - other.delta.priority)

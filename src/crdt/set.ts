@@ -2,9 +2,9 @@
 import { compareBytes } from '../encoding/bytes.ts'
 import type { DeltaBlock } from './block.ts'
 
-/** An element that no tombstone has removed. */
+/** A value that was added for a key and that no tombstone has removed. */
 export interface LiveElement {
-  /** Id of the block that added it. */
+  /** ID of the block that added the element. */
   readonly id: string
   readonly priority: number
   readonly value: Uint8Array
@@ -12,20 +12,26 @@ export interface LiveElement {
 
 export interface Winner extends LiveElement {
   /**
-   * The bytewise greatest value that the block wrote for this key. Set only if the block wrote several values and
-   * `value` is not the greatest.
+   * If the block wrote several values for this key, the greatest of them in byte order. Undefined if that is `value`
+   * itself.
    */
   readonly greatest?: Uint8Array | undefined
 }
 
-/** The state of one key. The key is in the set if there is a winner. */
+/**
+ * The CRDT state of one key. Of the values that were added and not removed, `winner` is the one in effect. Without a
+ * winner, the key is not in the set.
+ */
 export interface KeyState {
   readonly winner: Winner | undefined
-  /** Live elements that did not win. */
+  /** The key's other values that have not been removed. One of them takes effect if the winner is removed. */
   readonly others: readonly LiveElement[]
-  /** Number of non-winning live elements that were not loaded from the store. Must be 0 when tombstones are merged. */
+  /**
+   * Number of elements that belong in `others` but have not been loaded from the store. All must be loaded before
+   * tombstones are merged.
+   */
   readonly unread: number
-  /** IDs of blocks whose tombstone arrived before the block itself. */
+  /** IDs of blocks that have not arrived yet, but whose value for this key a tombstone has already removed. */
   readonly early: ReadonlySet<string>
 }
 
@@ -34,13 +40,15 @@ export interface KeyDelta {
   readonly id: string
   readonly priority: number
   readonly tombstones: readonly string[]
-  /** The values in block order. Well-behaved authors write only one. */
+  /**
+   * The values that the block adds for the key, in the order in which they appear in it. Normally there is only one.
+   */
   readonly values: readonly Uint8Array[]
 }
 
 export const unknownKey: KeyState = { winner: undefined, others: [], unread: 0, early: new Set() }
 
-/** Returns the IDs of the live elements that were read, starting with the winner. */
+/** Returns the block IDs of the key's current value and of its other loaded values, in that order. */
 export const liveIdsOf = ({ winner, others }: KeyState): readonly string[] => [
   ...(winner === undefined ? [] : [winner.id]),
   ...others.map(({ id }) => id)
@@ -73,8 +81,8 @@ export function mergeKey (state: KeyState, delta: KeyDelta, isMerged: (id: strin
 }
 
 /**
- * Converts the winner to a plain element that has its block's greatest value, which is the value compared in later
- * conflicts.
+ * Converts a `Winner` to a plain element. If its block wrote several values for the key, the element gets the greatest,
+ * because later conflicts are decided by that value.
  */
 const settled = ({ id, priority, value, greatest }: Winner): LiveElement => ({ id, priority, value: greatest ?? value })
 
@@ -97,8 +105,8 @@ function addElement (state: KeyState, { id, priority, values }: KeyDelta): KeySt
   )
   if (greatest === undefined) return state
   if (state.early.has(id)) return { ...state, early: new Set([...state.early].filter((other) => other !== id)) }
-  // Each value is compared with the winner from before this block, not with the block's other values. The last value
-  // that beats that winner is stored.
+  // If the block has several values for this key, take the last one that beats the previous winner. The block's values
+  // are not compared with each other.
   const taken = values.findLast((value) => state.winner === undefined || beats(priority, value, state.winner))
   if (taken === undefined) return { ...state, others: [...state.others, { id, priority, value: greatest }] }
   return {

@@ -1,4 +1,7 @@
-/** The single parser for user-supplied content references: a CID in any base or case, a path, or a gateway URL. */
+/**
+ * Parses the ways in which users can refer to content: a CID in any base or letter case, a path, or a gateway URL. All
+ * such input goes through this module.
+ */
 import { base10 } from 'multiformats/bases/base10'
 import { base16 } from 'multiformats/bases/base16'
 import { base32, base32hex, base32hexpad, base32pad, base32z } from 'multiformats/bases/base32'
@@ -61,9 +64,9 @@ export function foreignCharacter (text: string): string | undefined {
 }
 
 /**
- * Parses a bare CID in any base, as strictly as the Go implementation does. `toString()` on the result returns the
- * canonical form. Use this function for all external input, because `CID.parse` accepts stray padding and its result
- * prints the input verbatim.
+ * Parses a bare CID in any base, as strictly as the Go implementation does. Use this instead of `CID.parse` for all
+ * external input. `CID.parse` accepts stray padding, and its result prints as the original text rather than in
+ * canonical form.
  */
 export function plainCid (given: string): CID {
   if (given.length < 2) throw new DecodeError('invalid cid: cid too short')
@@ -74,7 +77,8 @@ export function plainCid (given: string): CID {
   const text = !isV0 && caseless.test(given) ? given.toLowerCase() : given
   const decoder = decoders.get(text.charAt(0))
   try {
-    // A CIDv0 has only one valid spelling, so `CID.parse` is safe here, and it avoids encoding the string again later.
+    // Use `CID.parse` for a CIDv0, because it caches the input as the CID's string form. That is safe here, since a
+    // CIDv0 has only one valid spelling.
     if (isV0) return CID.parse(text)
     if (decoder !== undefined) {
       if (text.endsWith('=') && !padded.test(text)) throw new Error('unexpected padding')

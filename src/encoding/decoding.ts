@@ -1,7 +1,7 @@
 import { errorText } from '../component.ts'
 import { DecodeError } from '../errors.ts'
 
-/** Runs a decoder. If it throws, throws a DecodeError whose message is `context`, followed by the cause. */
+/** Calls `decode`, and wraps any error in a DecodeError whose message starts with `context`. */
 export function decoding<T> (context: string, decode: () => T): T {
   try {
     return decode()

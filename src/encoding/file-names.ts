@@ -51,7 +51,7 @@ export const percentEncode = (name: string): string =>
 export function percentDecode (text: string): string | undefined {
   try {
     return decodeURIComponent(text)
-  } catch { /* malformed, or not UTF-8 */ }
+  } catch { /* The text has a malformed escape or is not UTF-8. Both cases are handled below. */ }
   if (/%(?![\da-f]{2})/i.test(text)) return undefined
   return nameOfBytes(
     Uint8Array.from(

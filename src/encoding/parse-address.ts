@@ -14,8 +14,8 @@ const maxHashLength = 256
 const maxInlineKey = 42
 
 /**
- * Checks that a peer ID identifies a public key. libp2p also accepts URLs, padded keys and hashes of the wrong length
- * as peer IDs, but cannot parse such IDs back from their string form.
+ * Returns true if a peer ID is a public key or a valid hash of one. libp2p also accepts URLs, padded keys and hashes of
+ * the wrong length, but it cannot parse those IDs back from their string form.
  */
 export function identifiesKey (peer: PeerId): boolean {
   const { size } = peer.toMultihash()

@@ -76,7 +76,10 @@ export const multiaddrFromText = sharedByText(encodableAddress)
 /** Returns the binary multihash of a peer ID. */
 export const peerIdToBytes = (peer: PeerId): Uint8Array => peer.toMultihash().bytes
 
-/** Checks whether a binary address contains an overlong peer ID, whose base58 encoding would take quadratic time. */
+/**
+ * Returns true if a binary multiaddr contains a peer ID that is too long. Such an ID is slow to print, because base58
+ * encoding takes quadratic time.
+ */
 function hasLongId (bytes: Uint8Array): boolean {
   for (let at = 0; at < bytes.length;) {
     const [code, codeLength] = varint.decode(bytes, at)

@@ -20,6 +20,6 @@ function escaped (character: string): string {
  */
 export const printable = (text: string): string => text.replace(unsafe, escaped)
 
-/** Like `printable`, but keeps line feeds and tabs. For output that is already laid out. */
+/** Like `printable`, but keeps line feeds and tabs. Use it for text that is already formatted into lines. */
 export const printableLines = (text: string): string =>
   text.replace(unsafe, (character) => character === '\n' || character === '\t' ? character : escaped(character))

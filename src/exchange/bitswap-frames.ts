@@ -46,7 +46,8 @@ async function* messages (
 ): AsyncGenerator<Uint8Array> {
   let lengthBytes = 0
   let length = 0
-  // Undefined while the length is still being read.
+  // The number of bytes of the current message that have not arrived yet. Undefined while the length prefix is being
+  // read.
   let missing: number | undefined
   let parts: Uint8Array[] = []
   for await (const bytes of source) {

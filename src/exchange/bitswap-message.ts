@@ -41,7 +41,7 @@ const maxCidBytes = 168
 
 export interface WantEntry {
   readonly cid: CID
-  /** `have` only asks whether the peer has the block. */
+  /** `block` requests the block, `have` only asks whether the peer has it, and `cancel` withdraws an earlier want. */
   readonly want: 'block' | 'have' | 'cancel'
   readonly sendDontHave?: boolean | undefined
   readonly priority?: number | undefined

@@ -12,7 +12,10 @@ import { bitswapProtocols, emptyMessage, encodeMessage, maxWants, prefixOf } fro
 
 /** A message is sent once its blocks reach this many bytes. */
 const messageSize = 1_048_576
-/** Blocks of up to this many bytes are sent in full even if the peer only asked whether this peer has them. */
+/**
+ * Maximum size in bytes of a block that is sent in full in response to a `have` want. For a larger block, only HAVE is
+ * sent.
+ */
 const smallBlock = 1024
 /** Maximum number of wants stored per peer. Further wants are dropped, and the peer has to resend them. */
 const maxLedger = 4096
@@ -28,8 +31,8 @@ const burstTime = 10
 /** How long entries are batched during a burst, in ms. */
 const batchDelay = 3
 /**
- * After this many batching delays that collected no new entry, only one of every `probeEvery` messages is delayed.
- * Normal batching resumes when an entry arrives during a delay.
+ * Number of consecutive batching delays that may pass without a new entry arriving. After that, only one in
+ * `probeEvery` messages is delayed, until an entry arrives during a delay again.
  */
 const maxEmptyWaits = 3
 const probeEvery = 32
@@ -56,7 +59,7 @@ export class BitswapPeer {
   readonly #due = new Set<string>()
   #protocol: BitswapProtocol | undefined
   #burst = { since: 0, messages: 0 }
-  /** Number of messages sent in bursts since a new entry last arrived during a batching delay. */
+  /** Counts the messages sent during bursts. It is reset when a batching delay collects a new entry. */
   #emptyWaits = 0
   #stream: ByteStream | undefined
   #idleTimer: ReturnType<typeof setTimeout> | undefined
@@ -93,7 +96,7 @@ export class BitswapPeer {
     if (this.#due.size > 0) this.#wake()
   }
 
-  /** Rechecks the peer's want for a block that may now be in the store. */
+  /** Called when a block may have been stored. If the peer wants that block, looks it up again. */
   offer (cid: CID): void {
     const key = cid.toString()
     if (!this.#ledger.has(key)) return
@@ -148,8 +151,8 @@ export class BitswapPeer {
         this.#closeStream()
       }, idleTime)
     } catch (error) {
-      // Drop the unsent entries instead of resending them. The remote peer repeats its own wants, and local wants are
-      // retried.
+      // Drop the unsent entries. They need not be resent, because the remote peer repeats its own wants and this peer
+      // retries its wants later.
       this.#outgoing.clear()
       this.#due.clear()
       this.#drop(error)
@@ -158,8 +161,8 @@ export class BitswapPeer {
   }
 
   /**
-   * Delays sending during a burst, so that several entries share one message. Outside a burst, returns immediately.
-   * Most delays are skipped if they gather no entries, as when a peer fetches a chain one block at a time.
+   * Delays the next message during a burst, so that several entries can share it. If recent delays collected no
+   * entries, most further delays are skipped. That happens when a peer fetches a chain one block at a time.
    */
   async #pace (): Promise<void> {
     const { clock, signal } = this.#components
@@ -226,8 +229,8 @@ export class BitswapPeer {
       this.#due.delete(key)
       const wanted = this.#ledger.get(key)
       const data = wanted && await this.#components.blocks.get(wanted.cid, { signal: this.#components.signal })
-      // Read the want again, because it may have changed from `have` to `block` during the lookup. Kubo does not repeat
-      // a want once it has received any response.
+      // Read the want again, because it may have changed from `have` to `block` during the lookup. Kubo would not
+      // resend the changed want after it has received a response.
       const entry = this.#ledger.get(key)
       if (entry === undefined) continue
       if (data === undefined) {
@@ -257,7 +260,7 @@ export class BitswapPeer {
         if (!(error instanceof Error) || error.name !== 'UnsupportedProtocolError') throw error
       }
     }
-    // Do not cache this failure: a starting peer connects shortly before it registers its protocols.
+    // Do not cache this failure, because a peer that is starting up may connect before it has registered its protocols.
     throw new Error(`${this.peerId.toString()} does not support bitswap`)
   }
 }

@@ -20,7 +20,7 @@ export interface BitswapWantsOptions {
 
 interface PeerState {
   readonly peer: BitswapPeer
-  /** Wants for which the block was requested from this peer. */
+  /** The wanted blocks that have been requested from this peer. */
   readonly requested: Set<Want>
   /** Whether this peer has delivered a block before. Such peers are preferred. */
   good: boolean
@@ -43,14 +43,17 @@ interface Want {
    * `retryInterval`.
    */
   readonly tried: Set<string>
-  /** Peers that sent DONT_HAVE in this round. */
+  /** Peers that answered DONT_HAVE in the current round of requests. */
   readonly refused: Set<string>
   /** Peers that received this want and therefore need a cancel. */
   readonly sentTo: Set<string>
-  /** Timestamps of the last block request and of the start of this round, in ms. */
+  /**
+   * `requestedAt` is when the block was last requested, and `roundAt` is when the current round of requests started.
+   * Both are in ms.
+   */
   requestedAt: number
   roundAt: number
-  /** Whether the want was broadcast in this round. */
+  /** Whether the want has been broadcast in the current round of requests. */
   broadcast: boolean
 }
 
@@ -60,7 +63,7 @@ const tick = 250
 /** Backoff after a peer's first timeout, in ms. It doubles with each further timeout. */
 const minBackoff = 1_000
 const maxBackoff = 60_000
-/** When ranking peers, one outstanding request counts as much as this many ms of latency. */
+/** Penalty in ms that each outstanding request adds to a peer's latency when peers are ranked. */
 const queueWeight = 20
 /** Weight of a new sample in the smoothed latency. */
 const smoothing = 0.2
@@ -202,7 +205,10 @@ export class BitswapWants {
     if (dontHaves.length > 0) this.#advance(queueCheck)
   }
 
-  /** Returns true if at least one peer sent DONT_HAVE in the current round and all connected peers have sent it. */
+  /**
+   * Returns true if every connected peer has answered DONT_HAVE in the current round of requests. At least one such
+   * answer is required.
+   */
   #isUnavailable ({ refused }: Want): boolean {
     return refused.size > 0 && [...this.#peers.keys()].every((name) => refused.has(name))
   }
@@ -301,7 +307,8 @@ export class BitswapWants {
   }
 
   /**
-   * Records a request timeout. The backoff does not grow if the request was sent before the peer's previous timeout.
+   * Records that a request to the peer timed out. This increases the peer's backoff, unless the request was sent before
+   * the peer's previous timeout.
    */
   #missed (state: PeerState, want: Want): void {
     const { clock } = this.#options

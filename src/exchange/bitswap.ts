@@ -182,7 +182,7 @@ class Bitswap implements BitswapExchange {
       }
     }
     this.#wants.inform(from, message.haves, message.dontHaves)
-    // A late message must not recreate the state of a disconnected peer.
+    // Ignore the wants if the peer has already disconnected, so that a late message does not recreate its state.
     if (message.wants.length > 0 || message.full) this.#peers.get(from.toString())?.receive(message.wants, message.full)
   }
 }

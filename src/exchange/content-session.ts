@@ -25,9 +25,12 @@ interface PendingRequest {
 /** Maximum number of outstanding requests, which also limits the blocks in memory per peer. */
 const maxOutstanding = 32
 const minRequest = 8
-/** A chunk of up to this many bytes is assumed to hold only have/don't-have responses, and no block content. */
+/**
+ * Maximum size in bytes of a received chunk that is assumed to contain only answers to `have` requests. Larger chunks
+ * are assumed to contain block data.
+ */
 const maxPresenceBytes = 5 * maxOutstanding
-/** Rate limit for corrupt blocks from the peer. Exceeding it fails the session's requests. */
+/** How often the peer may send a corrupt block. If it exceeds this rate, all requests of the session fail. */
 const damagedBlocks = { perSecond: 1 / 30, burst: 3 }
 /** Maximum delay before requesting a corrupt block from this peer again, in ms. */
 const maxBackoff = 600_000
@@ -148,7 +151,8 @@ export class ContentSession {
   }
 
   /**
-   * Restarts the timeout on every chunk. Responses arrive in order, so a chunk is progress for all pending requests.
+   * Yields the received chunks and restarts the response timeout on each one. Every chunk counts as progress for all
+   * pending requests, because responses arrive in order.
    */
   async *#watched (source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     for await (const chunk of source) {
@@ -195,8 +199,8 @@ export class ContentSession {
   }
 
   /**
-   * Dequeues up to `limit` requests of the same kind (`block` or `have`). To avoid many small batches, dequeues nothing
-   * while `limit` is below both `minRequest` and the queue length.
+   * Dequeues up to `limit` requests of the same kind (`block` or `have`). Returns no requests if `limit` is less than
+   * `minRequest` and too small to empty the queue. This avoids sending many small batches.
    */
   #pick (limit: number): PendingRequest[] {
     const picked: PendingRequest[] = []

@@ -38,7 +38,10 @@ export interface ContentOptions {
   readonly maxInboundStreams?: number | undefined
 }
 
-/** Number of preferred peers to ask for the block itself, before asking all other peers whether they have it. */
+/**
+ * Number of preferred peers from which a block is requested directly. If they lack it, all other peers are asked
+ * whether they have it.
+ */
 const directRequests = 2
 const longestRetry = 10_000
 
@@ -141,7 +144,10 @@ export class ContentExchange implements BlockExchange {
     return undefined
   }
 
-  /** Returns the peers to query. Suggested peers and previous providers come first, and ties go to the least busy. */
+  /**
+   * Returns the peers to query, best first. Peers in `from` and peers that have delivered blocks before are preferred.
+   * Among equally ranked peers, the least busy comes first.
+   */
   #candidates (
     from: readonly PeerId[]
   ): Array<{ readonly peer: PeerId, readonly rank: number, readonly load: number }> {
@@ -189,9 +195,9 @@ export class ContentExchange implements BlockExchange {
   }
 
   /**
-   * Sends a request to one peer. Returns undefined if the block is corrupt or the request fails. After a failure the
-   * peer is skipped for a while or until it reconnects, because a starting peer connects shortly before it registers
-   * the protocol.
+   * Sends a request to one peer. Returns undefined if the block is corrupt or the request fails. A peer whose request
+   * failed is skipped for a while, or until it reconnects. The skip is temporary because a peer that is starting up may
+   * connect before it has registered the protocol.
    */
   async #request (peer: PeerId, cid: CID, want: Want, options: FetchOptions): Promise<ContentResponse | undefined> {
     const name = peer.toString()

@@ -1,4 +1,7 @@
-/** Combines several block sources for one exchange. Each of a peer's replicas adds its own source. */
+/**
+ * Combines several block sources, so that one block exchange can serve them all. Each CRDT replica on this peer adds
+ * its own source.
+ */
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../component.ts'
 import type { LocalBlocks } from '../ipfs/block-exchange.ts'

@@ -18,8 +18,8 @@ export interface DiskInformerOptions {
 export interface DiskInformerComponents {
   readonly connector: Pick<IpfsConnector, 'repoStat'>
   /**
-   * Returns the bytes left in the storage budget for new allocations, or undefined if there is no budget. This function
-   * is optional: omitting it also means that there is no budget.
+   * Returns how many bytes of this peer's storage budget are still available for new pins. If the function is omitted
+   * or returns undefined, the peer has no budget.
    */
   readonly budgetLeft?: (() => number | undefined) | undefined
   /** Counters for Prometheus metrics. If omitted, they are not exposed. */

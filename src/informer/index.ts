@@ -14,8 +14,8 @@ export interface InformerComponents {
   readonly connector: Pick<IpfsConnector, 'repoStat'>
   readonly pinQueueSize: () => number
   /**
-   * Returns the bytes left in the storage budget for new allocations, or undefined if there is no budget. This function
-   * is optional: omitting it also means that there is no budget.
+   * Returns how many bytes of this peer's storage budget are still available for new pins. If the function is omitted
+   * or returns undefined, the peer has no budget.
    */
   readonly budgetLeft?: (() => number | undefined) | undefined
   readonly measures?: Measures | undefined

@@ -1,4 +1,4 @@
-/** Publishes a peer's configured tags as metrics, by which the allocator groups peers. */
+/** Publishes a peer's configured tags as metrics. The allocator uses these metrics to group peers. */
 import type { Informer, MetricValue } from './informer.ts'
 
 /** Options of the tags informer; `informer.tags` in the configuration. */

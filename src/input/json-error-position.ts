@@ -1,4 +1,7 @@
-/** Locates JSON syntax errors. V8 reports a position only for some errors, and other engines word it differently. */
+/**
+ * Locates JSON syntax errors. The messages of `JSON.parse` cannot be used for this, because V8 includes a position only
+ * for some errors and other engines use a different format.
+ */
 import { Tokenizer, TokenParser } from '@streamparser/json'
 
 const pieceBytes = 4096

@@ -31,7 +31,9 @@ export interface RefusedRow {
 }
 
 export interface UnexplainedCid extends RefusedRow {
-  /** The field that contains the CID. Set only if selecting that field would make the CID part of the pin list. */
+  /**
+   * The field that contains the CID. Set only if the user could include the CID in the pins by selecting this field.
+   */
   readonly field: string | undefined
 }
 
@@ -60,9 +62,9 @@ export interface PinList {
   readonly ignored: ReadonlyArray<readonly [reason: string, count: number]>
   /** The number of duplicate occurrences of CIDs that were already in the list. */
   readonly repeated: number
-  /** The number of paths in the list. For each path, its root CID is used. */
+  /** The number of entries that are IPFS paths and not plain CIDs. Only the root CID of each path is used. */
   readonly paths: number
-  /** The number of entries without a CID that precede the first CID. */
+  /** The number of entries, such as titles, that appear before the first CID in the list. */
   readonly leading: number
   /**
    * The fields that the CIDs and the names were read from, formatted for display, such as `column 2 (ipfs_pin_hash)`.
@@ -148,7 +150,8 @@ class Ledger {
     if (!isExpected || entry.error !== undefined || (state !== undefined && state !== 'direct')) return
     const { text = '', key = '', field = '' } = first ?? {}
     const isDamaged = looksLikeCid(text) || (text !== '' && field !== 'text' && isCidKey(key))
-    // Entries without a CID are not errors before the first CID, where they are usually titles or planned entries.
+    // An entry without a CID is not an error if it appears before the first CID in the list, because it is usually a
+    // title or a placeholder.
     if (!this.#hasSeenCid && !isDamaged) this.#counts.leading++
     else this.#reject(entry, reasonWithoutCid(text))
   }
@@ -202,7 +205,10 @@ class Ledger {
     this.#refused.push({ number: line, text: texts.join(' ').slice(0, maxExcerpt), reason })
   }
 
-  /** Scans the raw input, independently of its format, for CIDs that the entries did not account for. */
+  /**
+   * Finds the CIDs that were neither accepted, ignored nor rejected while parsing the entries. Scans the raw input
+   * text, regardless of its format.
+   */
   #unexplained (text: string): UnexplainedCid[] {
     const result = new Map<string, UnexplainedCid>()
     const isSettled = (cid: string): boolean => this.#pins.has(cid) || this.#damaged.has(cid) || result.has(cid)
@@ -221,7 +227,8 @@ class Ledger {
       const reason = unresolved?.reason ?? error ?? 'outside any readable entry'
       result.set(cid, { number: line, text: cid.slice(0, maxExcerpt), reason, field: unresolved?.field })
     }
-    // Add the unresolved CIDs that the raw scan missed, which can happen if they contain JSON escapes.
+    // Also report the unresolved CIDs from the parsed entries. The scan of the raw text misses a CID that is written
+    // with JSON escapes.
     for (const [cid, { line: number, reason, field }] of this.#unresolved) {
       if (!isSettled(cid)) result.set(cid, { number, text: cid.slice(0, maxExcerpt), reason, field })
     }

@@ -64,8 +64,8 @@ export class TextPieces {
   /** Decodes the next chunk. Throws InvalidValueError with the line number if it is not valid UTF-8. */
   next (piece: Uint8Array): string {
     const bytes = this.#waiting.length === 0 ? piece : concat([this.#waiting, piece])
-    // Wait for a second byte only if the first could start a UTF-16 byte-order mark. Any other single byte is decoded
-    // immediately, because it may be all that a user types.
+    // Choose the decoder now, unless the only byte so far could start a UTF-16 byte-order mark. Do not wait for a
+    // second byte otherwise, because an interactive user may have typed just one character.
     if (bytes.length > 1 || (bytes[0] ?? 0xff) < 0xfe) this.#decoder ??= decoderOf(bytes)
     const end = this.#decoder === undefined
       ? 0

@@ -15,7 +15,8 @@ export interface FetchOptions extends AbortOptions {
   /** Peers to query first. */
   from?: readonly PeerId[] | undefined
   /**
-   * Reject with BlockNotFoundError as soon as every connected peer has reported that it lacks the block.
+   * If true, the fetch rejects with BlockNotFoundError as soon as every connected peer has reported that it lacks the
+   * block.
    * @default wait until a peer has the block
    */
   onlyNow?: boolean | undefined

@@ -1,6 +1,9 @@
 /** Multicodec names of the IPLD codecs that neither kubo nor the embedded store can decode, for error messages. */
 
-/** Each row holds a codec code and the space-separated names of consecutive codecs, starting at that code. */
+/**
+ * Each element holds a multicodec code and a space-separated list of names. The first name belongs to that code, and
+ * each further name to the next code.
+ */
 const rows: ReadonlyArray<readonly [first: number, names: string]> = [
   [0x7b, 'torrent-info torrent-file'],
   [0x80, 'blake3-hashseq leofcoin-block leofcoin-tx leofcoin-pr'],

@@ -36,12 +36,16 @@ export interface Block {
 }
 
 export interface PinProgressOptions extends AbortOptions {
-  /** Blocks (and bytes, where known) fetched so far; each call counts as progress for the pin timeout. */
+  /**
+   * Called with the number of blocks fetched so far, and the number of bytes if it is known. Each call counts as
+   * progress for the pin timeout.
+   */
   onProgress?: ((blocks: number, bytes?: number) => void) | undefined
   /** Called as the bytes of a block arrive, if the connector can observe that. */
   onBytes?: (() => void) | undefined
   /**
-   * Awaited before each fetch, so that blocks are fetched one at a time. A rejection fails the pin.
+   * If set, blocks are fetched one at a time, and this function is awaited before each fetch. If it rejects, the pin
+   * fails.
    * @default no throttling
    */
   pace?: ((options: AbortOptions) => Promise<void>) | undefined
@@ -51,15 +55,18 @@ export interface GcOptions extends AbortOptions {
   /** Keep recently stored blocks, if the connector tracks them. Used for automatic collections. @default false */
   keepRecent?: boolean | undefined
   /**
-   * Start collecting immediately, even if that deletes blocks of add operations in progress. Only the kubo connector
-   * would wait for these operations.
+   * Start garbage collection immediately, even if that deletes blocks of add operations in progress. This option
+   * affects only the kubo connector, which otherwise waits for those operations.
    * @default false
    */
   force?: boolean | undefined
 }
 
 export interface BlockPutOptions extends AbortOptions {
-  /** The peer that sends the blocks of an add. @default the blocks are not part of an add */
+  /**
+   * Set if the blocks belong to an add operation. Identifies the peer that sends them.
+   * @default the blocks are not part of an add
+   */
   readonly caller?: PeerId | undefined
 }
 
@@ -84,7 +91,7 @@ export interface IpfsConnector extends Startable {
    * may be pinned.
    */
   mayHold?: (cid: CID) => boolean
-  /** Returns the status of a pin, queried in the pin's own mode. */
+  /** Returns the status of a pin. IPFS is queried only for the pin's mode (recursive or direct). */
   pinStatus: (pin: Pin, options?: AbortOptions) => Promise<IpfsPinStatus>
   /**
    * Returns true only if every block of the pin is present. Fetches nothing and does not verify hashes. `onBytes`
@@ -105,14 +112,14 @@ export interface IpfsConnector extends Startable {
   repoStat: (options?: AbortOptions) => Promise<RepoStat>
   repoGc: (options?: GcOptions) => AsyncIterable<RepoGcKey>
   /**
-   * Sets a function that returns the roots waiting to be pinned. `repoGc` keeps such a root if its DAG is stored
-   * completely, because the content may have been added on this peer. This method is optional: without it, only pins
-   * protect content.
+   * Registers a function that returns the root CIDs that are waiting to be pinned. `repoGc` keeps the DAG of such a
+   * root if all its blocks are stored, because the content may have been added on this peer. If a connector omits this
+   * method, only pinned content is protected.
    */
   awaits?: ((roots: () => Iterable<CID>) => void) | undefined
   /**
-   * Reports that an add of this root ended without a pin, so that `repoGc` does not wait for one. This method is
-   * optional.
+   * Reports that an add operation ended and its root will not be pinned, so that `repoGc` does not wait for that pin.
+   * This method is optional.
    */
   expectNoPin?: ((root: CID) => void) | undefined
   swarmConnect: (addresses: readonly Multiaddr[], options?: AbortOptions) => Promise<void>
@@ -133,9 +140,9 @@ export interface IpfsConnector extends Startable {
    */
   replaceBlocks?: ((blocks: readonly Block[], options?: AbortOptions) => Promise<void>) | undefined
   /**
-   * Records that `block` is corrupt or missing, so that `pin` rejects for `root` until its content is intact. If
-   * `block` is undefined, removes the record. This method is optional: a node that tracks damage itself does not need
-   * it.
+   * Marks the pin `root` as damaged because `block` is corrupt or missing. `pin` then rejects for this root until its
+   * content is intact. If `block` is undefined, removes the mark. A node that tracks damage itself can omit this
+   * method.
    */
   markDamaged?: ((root: CID, block: CID | undefined) => void) | undefined
   /**

@@ -41,8 +41,8 @@ export function browserAddresses (
   const sorted = [...unique.values()].filter((address) => isDialable(address) && !isUseless(address)).toSorted((a, b) =>
     rankOf(a) - rankOf(b) || kindOf(a) - kindOf(b)
   )
-  // Pick addresses from each transport in turn. On a host with many networks, one transport could otherwise fill the
-  // link and exclude the only transport that a page can dial.
+  // Alternate between the transports when picking addresses. Otherwise, on a host with many networks, the addresses of
+  // one transport could fill the join link, and a browser might be unable to dial any of them.
   const kinds = [0, 1, 2].map((kind) => sorted.filter((address) => kindOf(address) === kind))
   const chosen = new Set(
     sorted.flatMap((_, index) => kinds.flatMap((same) => same[index] ?? [])).slice(0, maxAddresses)

@@ -76,8 +76,8 @@ export function encodeJoinFragment (
  * InvalidJoinLinkError if the link is invalid. If `assumeLink` is true, `text` is treated as a link even without `join=`.
  */
 export function decodeJoinLink (text: string, assumeLink = false): JoinLink | undefined {
-  // Remove percent escapes, HTML entities and all characters outside the base64url alphabet. A quoted-printable escape
-  // such as `=3D` leaves `3D` behind.
+  // Remove percent escapes, HTML entities and all characters outside the base64url alphabet. Quoted-printable escapes
+  // are only partly removed, so the check below allows a leftover `3D` from `=3D`.
   const letters = text.replace(/%[\da-f]{2}|&\w+;|[^\w-]/gi, '')
   const at = letters.indexOf(begin)
   if (!assumeLink && (at < 0 ? !/(?:^|#)join=/.test(text) : !/join[-\dD]*$/i.test(letters.slice(0, at).slice(-16)))) {

@@ -12,7 +12,8 @@ export interface MetricLimits {
   /** Different metric names per peer. @default 128 */
   readonly namesPerPeer: number
   /**
-   * Maximum number of metric names across all peers. Once it is reached, each peer is limited to eight names.
+   * Maximum number of metric names across all peers. Once this limit is reached, a peer that already has eight names
+   * cannot add more.
    * @default 16_384
    */
   readonly names: number
@@ -64,8 +65,8 @@ export class MetricStore {
   #length = 0
   #names = 0
   /**
-   * The earliest Unix time in ms at which a peer could become evictable, because all its metrics have expired. Before
-   * this time, a full store skips the search for such a peer.
+   * No peer's metrics will all have expired before this Unix time in ms. Until then, a full store need not search for
+   * an expired peer to evict.
    */
   #allCurrentUntil = -Infinity
   readonly #connected: () => readonly PeerId[]
@@ -89,7 +90,7 @@ export class MetricStore {
     if (entry === undefined) return false
 
     const before = entry.length
-    // When the store is full, a peer may only replace its own metrics.
+    // If the store is full, the total length of this peer's metrics may not grow.
     const maxLength = Math.min(lengthPerPeer, before + Math.max(0, this.#limits.length - this.#length))
     const namesBefore = entry.byName.size
     const kept = this.#put(entry, metric, window, maxLength)
@@ -203,8 +204,8 @@ export class MetricStore {
   }
 
   /**
-   * Returns a peer whose metrics have all expired, if any. Skips the scan before `#allCurrentUntil`, because it could
-   * not find such a peer.
+   * Returns a peer whose metrics have all expired, if any. The search is skipped until the time `#allCurrentUntil`,
+   * because no such peer can exist before then.
    */
   #findGone (nowMs: number): string | undefined {
     if (nowMs < this.#allCurrentUntil) return undefined
@@ -240,7 +241,10 @@ export class MetricStore {
     return low
   }
 
-  /** Drops older values of the peer's other metrics until `size` fits. */
+  /**
+   * Makes room for a value of length `size` by dropping older values of the peer's metrics, except the metric named
+   * `except`. Returns false if there is still not enough room.
+   */
   #thin (entry: PeerMetrics, except: string, size: number, maxLength: number): boolean {
     for (const [name, ring] of entry.byName) {
       while (name !== except && ring.length > 1 && entry.length + size > maxLength) {

@@ -42,8 +42,8 @@ export interface PingValue {
   /** Distinguishes this process from others with the same identity. Go neither writes nor reads this field. */
   readonly instance?: string | undefined
   /**
-   * The TTL of this ping in ms. Set only if it differs from the sender's usual ping TTL, in which case the ping is not
-   * used to estimate clock skew. Go neither writes nor reads this field.
+   * The TTL of this ping in ms. It is set only if it differs from the sender's usual TTL. A ping with this field is not
+   * used to estimate clock skew. The Go implementation neither writes nor reads this field.
    */
   readonly life?: number | undefined
 }

@@ -24,8 +24,8 @@ export interface Monitor extends Startable {
    */
   clocks: () => readonly PeerClock[] | undefined
   /**
-   * Records that the process `instance` uses this peer ID. This helps to detect a duplicate identity when that
-   * process's pings do not arrive.
+   * Records that the process with this instance ID uses this peer ID. This allows a duplicate identity to be detected
+   * even if no pings arrive from that process.
    */
   met: (peer: PeerId, instance: string) => void
   /** Returns the peers whose identity is used by two processes. */

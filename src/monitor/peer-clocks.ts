@@ -1,8 +1,7 @@
 /**
- * Estimates the clock offsets of other peers from their pings.
- *
- * A ping carries its expiry time, but not its send time. It expires two ping intervals after it was sent, and each peer
- * can configure its own interval. The interval is derived from the expiries of successive pings.
+ * Estimates the clock offsets of other peers from their pings. A ping carries only its expiry time, which is two ping
+ * intervals after it was sent. Each peer can configure its own ping interval, so the interval is derived from the
+ * expiry times of successive pings.
  */
 import type { PeerId } from '@libp2p/interface'
 import { LruMap } from '../collections/bounded-map.ts'
@@ -30,7 +29,10 @@ const maxPeers = 1024
 const defaultTtl = 30_000
 /** Time in ms without a ping after which a peer is ignored. */
 const longestSilence = 900_000
-/** Time in ms after startup or a local clock jump within which most peers will have pinged again. */
+/**
+ * How long to wait for the first pings after startup or a local clock jump, in ms. Most peers send a ping within this
+ * time.
+ */
 const settling = 60_000
 
 export class PeerClocks {
@@ -67,8 +69,8 @@ export class PeerClocks {
 }
 
 /**
- * Estimates how many ms a peer's clock is ahead. A peer sends extra pings for new connections, which can make its ping
- * interval look too short. The estimate then understates how far its clock is behind.
+ * Estimates how far a peer's clock is ahead, in ms. The estimate can be too high for a clock that is behind, because
+ * the extra pings that a peer sends for new connections make its ping interval look too short.
  */
 function aheadBy (pings: readonly Sample[]): number {
   const expiries = pings.map(({ expire }) => expire).toSorted((one, other) => one - other)

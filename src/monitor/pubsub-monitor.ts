@@ -29,8 +29,8 @@ const lateInterval = 3_600_000
 const maxLate = 256
 
 /**
- * Maximum delay in ms of a periodic check that is attributed to a busy machine. A longer delay counts as a process
- * suspension or a clock jump.
+ * How late a periodic check may run, in ms, before the monitor assumes that the process was suspended or the clock
+ * jumped. Shorter delays are normal on a busy machine.
  */
 const lateness = 5000
 
@@ -68,7 +68,7 @@ class PubsubMonitor implements Monitor {
   readonly #listeners = new Set<(alert: Alert) => void>()
   /** Caches parsed ping values, which are read often. */
   readonly #pings = new WeakMap<Metric, { readonly value: PingValue | undefined }>()
-  /** The time of the last warning that a peer's metric had expired on arrival, by peer ID. */
+  /** Maps a peer ID to the last time that a warning was logged about already expired metrics from that peer. */
   readonly #late = new Map<string, number>()
   readonly #clocks: PeerClocks
   readonly #instances = new Instances()
@@ -257,8 +257,8 @@ class PubsubMonitor implements Monitor {
   }
 
   /**
-   * Returns the current time. If the process was suspended or the clock jumped, first renews the stored metrics, so
-   * that they do not expire over a period in which no metrics could be received.
+   * Returns the current time. If the process was suspended or the clock jumped, this method also extends the expiry of
+   * the stored metrics, because no new metrics could arrive during that gap.
    */
   #wake (): number {
     const now = this.#clock.now()

@@ -39,8 +39,8 @@ const texts = (list: ReadonlyArray<{ toString: () => string }>): readonly string
   list === nilList ? null : list.map(String)
 
 /**
- * Checks that the string form of a multiaddr can be parsed back. This fails for some binary addresses, and one such
- * address would abort the listing of all pins.
+ * Returns true if the string can be parsed as a multiaddr. Some binary multiaddrs convert to strings that cannot be
+ * parsed, and one such address would make the listing of all pins fail.
  */
 function isAddress (text: string): boolean {
   try {

@@ -64,8 +64,8 @@ export function encodePin (pin: Pin): Uint8Array {
 
 export interface DecodePinOptions {
   /**
-   * The CID from the key under which the pin is stored. If given, it is used instead of the CID in the encoded pin,
-   * which may then be invalid or absent.
+   * The CID from the pin's key in the pinset. If given, it replaces the CID inside the encoded pin, so that the pin can
+   * be decoded even if its own CID is invalid or absent.
    */
   readonly cid?: CID | undefined
 }

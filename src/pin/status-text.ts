@@ -16,8 +16,8 @@ export interface StatusText {
   /** The JSON object of one entry in `peer_map`. */
   readonly short: string
   /**
-   * True if the peer could not report a status. When statuses are merged, the `summary` from another peer is then
-   * preferred.
+   * True if the peer could not report a status. When the statuses of several peers are merged, a `summary` without this
+   * flag is preferred.
    */
   readonly isError?: boolean | undefined
 }
@@ -84,7 +84,10 @@ export class ShortTexts {
     this.#before = text.slice(0, text.lastIndexOf('"status":"pinned"') + '"status":"'.length)
   }
 
-  /** Builds the entry for a pin with no pending operation. `timestamp` is the string from the pin's stored line. */
+  /**
+   * Builds the `peer_map` entry for a pin that has no pending operation. `timestamp` is copied from the pin's stored
+   * JSON.
+   */
   settled (status: string, timestamp: string, error: string): string {
     return `${this.#before}${status}","timestamp":"${timestamp}","error":${
       stringifyGo(error)

@@ -10,14 +10,14 @@ import type { PinsFilter } from './pinset.ts'
 type Keys = AsyncIterable<readonly string[]>
 
 /**
- * Maximum number of name prefix matches that are collected and sorted. If there are more matches, the listing scans the
- * pinset in key order instead, which then fills a page quickly.
+ * Maximum number of pins that a search by name prefix collects from the index and sorts. If more pins match, the pinset
+ * is scanned in key order instead. With so many matches, a scan fills a page quickly.
  */
 const maxPrefixMatches = 5000
 
 /**
- * Returns the range of store keys that start with `prefix` and sort after the CID `after`. `prefix` ends with a slash,
- * which replaces the leading slash of the CID's key.
+ * Returns the range of store keys under `prefix` that come after the CID `after`. `prefix` must end with a slash,
+ * because the CID's key is appended without its own leading slash.
  */
 export const rangeAfter = (
   prefix: string,
@@ -78,8 +78,8 @@ async function* inOrder (streams: readonly Keys[]): AsyncGenerator<readonly stri
       for (const reader of readers) if (reader.keys.length === 0) reader.keys = (await reader.chunks.next()).value ?? []
       const open = readers.filter(({ keys }) => keys.length > 0)
       if (open.length === 0) return
-      // Yield keys only up to the smallest last key of the current chunks. Beyond it, a stream's next chunk may hold
-      // smaller keys.
+      // Take the last key of each stream's current chunk, and yield only keys up to the smallest of them. Larger keys
+      // must wait, because that stream's next chunk may contain keys that sort before them.
       const end = open.map(({ keys }) => keys.at(-1) ?? '').reduce((one, other) => one < other ? one : other)
       const next = open.flatMap(({ keys }) => keys.filter((key) => key <= end)).sort()
       for (const reader of open) reader.keys = reader.keys.filter((key) => key > end)

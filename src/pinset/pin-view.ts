@@ -33,11 +33,14 @@ export const expiredRange = (indexes: string, now: number): { readonly gte: stri
 /** Returns the index prefix of a pin type. Plain pins are not indexed by type. */
 export const typePrefix = (type: number): string => `t/${type}/`
 
-/** Returns the index prefix of names that start with this string. Entries are sorted by name. */
+/** Returns the index key prefix for all pin names that start with `beginning`. The index is sorted by name. */
 export const beginningPrefix = (beginning: string): string =>
   `n/${encodeURIComponent(beginning.toWellFormed()).slice(0, maxNameLength)}`
 
-/** Returns the index prefix of names that equal `name` after truncation. */
+/**
+ * Returns the index key prefix for pins with this exact name. Long names are truncated in the index, so other names may
+ * share the prefix.
+ */
 export const namePrefix = (name: string): string => `${beginningPrefix(name)}/`
 
 /** Returns a pin's index entries. Each ends with the pin's key, which starts at the last slash. */

@@ -6,7 +6,7 @@ import type { Pin } from '../pin/pin.ts'
 import type { PinSelection } from '../pin/selection.ts'
 
 export interface PinsFilter extends PinSelection, AbortOptions {
-  /** Flags of pin types (`pinTypeFlag`). @default all */
+  /** Bit mask of the pin types to include (see `pinTypeFlag`). @default all */
   types?: number | undefined
 }
 
@@ -24,7 +24,10 @@ export interface PinsetReader {
   pins: (filter?: PinsFilter) => AsyncIterable<Pin>
   /** Yields the stored JSON lines in chunks, without line terminators. Used for listings and exports. */
   lines: (filter?: PinsFilter) => AsyncIterable<readonly Uint8Array[]>
-  /** Yields the lines as parsed JSON in chunks, for listings that need a few fields of millions of pins. */
+  /**
+   * Yields the pins as parsed JSON, in chunks. This is meant for listings that read only a few fields from each of
+   * millions of pins.
+   */
   listed: (filter?: PinsFilter) => AsyncIterable<readonly PinJson[]>
   /** Yields the pins that expire before `now` (Unix ms), using an index. */
   expired: (now: number, options?: AbortOptions) => AsyncIterable<Pin>

@@ -18,7 +18,7 @@ type PinRecords = ReadonlyArray<readonly [key: string, record: Uint8Array]>
 /** Number of lines parsed per batch. Other requests can run between batches. */
 const parseBatchSize = 128
 
-/** Returns false if the bytes cannot be a JSON line, which means that the record is damaged. */
+/** Quickly checks that the bytes look like a pin's JSON line. If they do not, the record is damaged. */
 const isLine = (line: Uint8Array): boolean => line[0] === 0x7b && line[line.length - 1] === 0x7d
 
 /** Reads the pinset from the records of a log that uses `pinView`. */

@@ -1,4 +1,7 @@
-/** Translates log changes into store writes: records, index entries and the number of listed items. */
+/**
+ * Translates a change in the replicated log into store writes. These update the key's record, its index entries and the
+ * item count.
+ */
 import { equals } from 'multiformats/bytes'
 import type { StoreOperation } from '../store/store.ts'
 import type { RecordLayout } from './layout.ts'
@@ -32,8 +35,8 @@ export interface RecordEffects<T> {
 const none = { operations: [], count: 0, change: undefined }
 
 /**
- * Computes the store operations for one change. The caller adds the log's own operations (blocks and heads, or the
- * applied index), and writes everything in one batch.
+ * Computes the store operations for one change. The caller writes them in one batch together with its own bookkeeping:
+ * blocks and heads for the CRDT, or the applied index for Raft.
  */
 export function recordEffects<T extends object> (
   view: View<T>,
@@ -57,8 +60,8 @@ export function recordEffects<T extends object> (
   return {
     operations: [put(part), ...isSame ? [] : indexed(view, layout, key, before, item)],
     count: countOf(part) - countOf(before?.part),
-    // Report no change for an undecodable value. A newer version may have written it, and reporting it as a removal
-    // would unpin content.
+    // If the value cannot be decoded, report no change. A newer version of pinswarm may have written the value, and
+    // reporting it as removed would unpin its content.
     change: item && { key, item, isChanged: !isSame }
   }
 }

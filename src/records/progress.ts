@@ -9,8 +9,8 @@ export interface LogProgress {
   readonly known: number
   /** Number of blocks or entries being fetched or queued for fetching. */
   readonly queue: number
-  /** Number of missing blocks that merged blocks link to. Persisted across restarts. */
+  /** Number of blocks that are missing although a merged block links to them. The count persists across restarts. */
   readonly wanted: number
-  /** True if blocks or entries are missing, or the store is marked for a full scan. */
+  /** True if blocks or log entries are missing, or if the store has been marked for a full scan for missing blocks. */
   readonly dirty: boolean
 }

@@ -14,15 +14,17 @@ export interface Stored {
   readonly priority: number
   readonly value: Uint8Array
   /**
-   * The bytewise greatest value that the block wrote for this key. Set only if the block wrote several values and
-   * `value` is not the greatest.
+   * If the block wrote several values for this key, this is the greatest of them in byte order. It is omitted if it
+   * equals `value`.
    */
   readonly greatest?: Uint8Array | undefined
 }
 
 export interface KeyRecord {
   readonly winner: Stored
-  /** Number of other live CRDT elements for this key, whose values lost to `winner`. */
+  /**
+   * Number of other values (live CRDT elements) that exist for this key but lost the conflict resolution to `winner`.
+   */
   readonly others: number
   /** The precomputed listing data. Undefined if the value is left out of listings. */
   readonly part: Part | undefined

@@ -9,6 +9,6 @@ export interface Records {
   readonly layout: RecordLayout
   /** Returns the number of listed items from a counter, without reading them. */
   readonly count: () => number
-  /** Called when a record is unreadable, so that it gets rebuilt. Listings continue without it. */
+  /** Called when a record is unreadable, to trigger a rebuild of that record. Listings skip the record and continue. */
   readonly onDamage: () => void
 }

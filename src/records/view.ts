@@ -1,13 +1,19 @@
-/** A view decodes the values of a log. The CRDT and Raft access the data that they replicate only through a view. */
+/**
+ * Defines the view, which decodes the values of a replicated log. The CRDT and Raft treat values as opaque bytes, and
+ * interpret them only through a view.
+ */
 
 /** The data that listings need for an item. Stored next to the value, so that listings need not decode the value. */
 export interface Part {
-  /** A number from 0 to 31 by which listings filter parts. */
+  /** A category number from 0 to 31. Listings can filter items by this number. */
   readonly tag: number
   readonly bytes: Uint8Array
 }
 
-/** Decodes values. Must be pure and synchronous: reading the store would cost one lookup per record in a bulk merge. */
+/**
+ * Decodes the values of a replicated log. Its functions must be pure and synchronous, because reading the store would
+ * add one lookup per record to a bulk merge.
+ */
 export interface View<T extends object> {
   /**
    * The version of the listing data and index entries. Increment it when their format changes, so that the next start

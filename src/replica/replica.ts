@@ -68,7 +68,8 @@ export interface ReplicaOptions<T extends object> extends Omit<StoredReplicaOpti
    */
   readonly repairInterval?: number | undefined
   /**
-   * Interval in ms, ± 30 %, between rebroadcasts of heads that no other peer has announced.
+   * Interval in ms at which heads are rebroadcast if no other peer has announced them. The interval varies randomly by
+   * ±30%.
    * @default 60_000
    */
   readonly rebroadcastInterval?: number | undefined
@@ -233,8 +234,8 @@ export class Replica<T extends object> implements Startable {
 
   progress (): LogProgress {
     const { heads, height, merged, missing, dirty } = this.stats()
-    // Use the height as a lower bound for the number of blocks before they arrive: below a head, there is at least one
-    // block of each lower priority.
+    // Estimate the total number of blocks. The height is a lower bound, because the DAG has at least one block for each
+    // priority below its highest head.
     const known = missing === 0 ? merged : Math.max(merged + missing, height)
     return {
       heads: heads.length,
@@ -261,8 +262,8 @@ export class Replica<T extends object> implements Startable {
   }
 
   /**
-   * Fetches the heads that newly trusted peers announced earlier. Call this when the set of trusted peers may have
-   * grown.
+   * Fetches the heads that were ignored because their sender was untrusted, if that sender is trusted now. Call this
+   * when the set of trusted peers may have grown.
    */
   fetchIgnored (): void {
     if (this.#running === undefined) return

@@ -8,11 +8,10 @@ export interface Rules {
    */
   readonly version?: number | undefined
   /**
-   * Returns the reason for ignoring a change, or undefined to accept it. A change without a value is a deletion. The
-   * block is stored and served either way.
-   *
-   * The result must depend only on the key and value, because merge, repair and rebuild all call this. If it depended
-   * on time, order or other records, peers would diverge permanently.
+   * Returns the reason why a change must be ignored, or undefined to accept it. `value` is undefined for a deletion.
+   * The block that contains the change is stored and served in either case. The result must depend only on the key and
+   * value, because this function is called again during repairs and rebuilds. A dependency on time, order or other
+   * records would make peers diverge permanently.
    */
   readonly refusal: (key: string, value?: Uint8Array) => string | undefined | Promise<string | undefined>
 }

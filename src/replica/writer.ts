@@ -1,4 +1,7 @@
-/** Turns changes into deltas, either by group commit or in batches limited by size and age. */
+/**
+ * Turns changes into CRDT deltas. Without batching, changes that arrive during a commit are committed together next.
+ * With batching, changes are collected until the batch is large or old enough.
+ */
 import type { Clock, Logger } from '../component.ts'
 import { errorText } from '../component.ts'
 import type { DeltaBlock } from '../crdt/block.ts'
@@ -65,7 +68,7 @@ function countCommit (measures: Measures, changes: number): void {
 /** Maximum number of request spans that the trace span of one commit links to. */
 const maxCauses = 64
 
-/** Commits within a trace span, whose parent is the first request that contributed a change. */
+/** Runs a commit within a trace span. The span's parent is the first request that contributed a change. */
 async function commitTraced<T extends object> (
   { replica, tracer }: Components<T>,
   operations: () => ReadonlyArray<Operation<T>>,
@@ -131,7 +134,7 @@ class GroupWriter<T extends object> implements ReplicaWriter<T> {
         for (const { reject } of this.#queue.splice(0, Math.max(1, window.length))) reject(error)
       }
     }
-    this.#draining = undefined // no await since the last check of the queue, so it is still empty
+    this.#draining = undefined // the queue is still empty, because nothing was awaited since it was checked
   }
 
   /** Announces the block, then resolves the writes. Announcements stay in order, but do not delay the next commit. */
@@ -154,23 +157,23 @@ interface Batching {
 }
 
 /**
- * Acknowledges a change once it is queued. Commits when the batch is full, when its first item is old enough, and on
- * stop.
+ * A writer that resolves each write as soon as the change is queued. It commits a batch when the batch is full, when
+ * its oldest change reaches the maximum age, or when the writer stops.
  */
 class BatchWriter<T extends object> implements ReplicaWriter<T> {
   readonly #components: Components<T>
   readonly #batching: Batching
   readonly #queue: Array<Operation<T>> = []
   /**
-   * Deletions that are not committed yet, each with the IDs of the elements that it removes. If an earlier queued write
-   * to the same key is committed, its element ID is added to the list.
+   * The queued deletions, each with the IDs of the CRDT elements that it will remove. When a write that was queued
+   * before a deletion of the same key is committed, its element ID is added to that deletion.
    */
   readonly #deletions = new Set<{ readonly key: string, readonly ids: string[] }>()
   /** The traced requests that caused the queued changes. */
   readonly #causes: TracePlace[] = []
   /**
-   * Number of committed operations (`#committed`), and the callers waiting for that number to reach their `count`
-   * (`#waiters`).
+   * `#committed` counts the committed operations. `#waiters` holds the callers that are waiting for this number to
+   * reach their `count`.
    */
   #committed = 0
   #waiters: ReadonlyArray<{ readonly count: number, readonly resolve: () => void }> = []
@@ -268,12 +271,12 @@ class BatchWriter<T extends object> implements ReplicaWriter<T> {
     }
     this.#committing = undefined
     if (!failed) this.#next()
-    else if (!this.#stopped) this.#commitLater() // the items stay queued
+    else if (!this.#stopped) this.#commitLater() // the changes stay queued for the retry
   }
 
   /**
-   * Records that these operations were committed. Extends pending deletions to the elements just added for their keys,
-   * because the deletions were requested later.
+   * Records that these operations were committed. If a queued deletion targets a key that was just written, it is
+   * extended to remove the new value too, because the deletion was requested after the write.
    */
   #settle (committed: ReadonlyArray<Operation<T>>, block: DeltaBlock | undefined): void {
     this.#committed += committed.length

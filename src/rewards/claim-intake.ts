@@ -18,8 +18,9 @@ import type { Policy } from './policy.ts'
 import { adapters } from './settle/payout.ts'
 
 /**
- * Maximum number of new claims (requests to be paid) and vouches (confirmations of a shared owner) that one ledger
- * writer accepts per day. The limit is needed because identities are free to create and records are never deleted.
+ * Maximum number of new claims and vouches that one ledger writer accepts per day. A claim asks for rewards, and a
+ * vouch confirms that two peers have the same owner. The limit is needed because identities are free to create and
+ * records are never deleted.
  */
 export const claimsPerDay = 500
 

@@ -26,7 +26,10 @@ const view: View<object> = {
   part: () => ({ tag: 0, bytes: new Uint8Array(0) }),
   entries: () => []
 }
-/** Maximum number of versions read per signer and subject. Two are enough to prove a conflict. */
+/**
+ * Maximum number of versions of a record that are read for one signer and subject. Two versions are enough to prove
+ * that the signer signed conflicting records.
+ */
 const maxVersions = 2
 
 export async function refusalOf (community: Community, key: string, value?: Uint8Array): Promise<string | undefined> {
@@ -85,7 +88,7 @@ export class Ledger implements Startable {
     this.blocks = this.#replica.blocks
   }
 
-  /** The newest policy that `roster` has read. It may not take effect until the next epoch. */
+  /** The newest policy as of the last `roster` call. This policy may not take effect until the next epoch. */
   get policy (): Policy | undefined {
     return this.#roster.policies[0]?.body
   }

@@ -76,8 +76,9 @@ export async function admit (
   const siblings = [...admitted.values()].flatMap(({ body }) =>
     body.operator === operator && body.peer !== peer ? body.peer : []
   )
-  // If the address already belongs to an admitted peer, require that peer's confirmation (a vouch). A stranger could
-  // otherwise use the address, displace the owner's peer and fail audits in its place.
+  // If the payout address already belongs to an admitted peer, that peer must vouch for the new one. Otherwise a
+  // stranger could register with the same address, take over the credit for the owner's content and then fail the
+  // audits.
   const isVouched = (await ledger.list('vouch', peer)).some(({ signer, body }) =>
     siblings.includes(signer) && body.operator === operator
   )
@@ -99,8 +100,8 @@ export async function admit (
 }
 
 /**
- * Writes the result of an epoch (a Close record) when it is due. Writes a second Close record if the first has too few
- * signatures and an auditor's summary (Day record) arrived late.
+ * Writes the result of an epoch (a Close record) when it is due. If that record gets too few signatures and an
+ * auditor's epoch summary arrives late, writes a second Close record that includes it.
  */
 export async function closeEpoch ({ ledger, community, clock, log }: RewardsContext, epoch: number): Promise<void> {
   const roster = await ledger.roster()

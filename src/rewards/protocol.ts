@@ -52,7 +52,7 @@ const methods = {
     v.object({ cid: cidText, index: whole() }),
     v.object({ piece: bytesOf(1024), path: listOf(bytesOf(32), 53) })
   ],
-  /** Returns the index of a block's first piece. */
+  /** Returns the position of a block in the pin's Merkle tree, as the index of the block's first piece. */
   Locate: [v.object({ cid: cidText, block: cidText }), v.nullable(whole())]
 } as const
 
@@ -144,7 +144,7 @@ export function rewardsServer (transport: Transport, clock: Clock, handlers: Han
       const first = await requests.next()
       if (first.done === true) return
       await respond(stream, first.value, options)
-      // The caller closes the stream after reading all responses.
+      // Wait for the caller to close the stream, which it does after reading all responses.
       await requests.next()
     })
   }
@@ -152,7 +152,8 @@ export function rewardsServer (transport: Transport, clock: Clock, handlers: Han
     start: async () => {
       await transport.handle(rewardsProtocol, (stream) => {
         streams.add(stream)
-        // Handler errors are sent to the caller, so `serve` rejects only if the stream fails or times out.
+        // Ignore a rejection, which only means that the stream failed or timed out. Errors from the handler are sent to
+        // the caller instead.
         void serve(stream).catch(() => {}).finally(() => {
           stream.abort(callEnded)
           streams.delete(stream)

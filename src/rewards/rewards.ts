@@ -199,8 +199,8 @@ export class Rewards implements Startable {
   }
 
   /**
-   * Dials the payer and the auditors. This peer must connect to them itself, because an auditor cannot dial a peer
-   * behind NAT, and Go peers do not relay the ledger.
+   * Dials the payer and the auditors. This peer must open these connections itself, because an auditor cannot dial it
+   * if it is behind NAT. It also needs them to receive the ledger, which Go peers do not relay.
    */
   async #reachWriters (): Promise<void> {
     const { self, community: { payer }, ledger, transport, clock, log } = this.context

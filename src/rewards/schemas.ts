@@ -15,8 +15,8 @@ export const bytesOf = (max: number) =>
   v.custom<Uint8Array>((value) => value instanceof Uint8Array && value.length <= max, `must be at most ${max} bytes`)
 
 /**
- * Matches a peer ID by pattern, without decoding it. An auditor's epoch summary contains thousands of IDs, and an
- * invalid ID is never looked up.
+ * Checks a peer ID against a pattern only, because decoding the thousands of IDs in an auditor's epoch summary would be
+ * slow. An invalid ID that passes is harmless, because it is never looked up.
  */
 export const peerText = v.pipe(
   v.string(),

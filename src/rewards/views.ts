@@ -11,7 +11,10 @@ import { amountText } from './amounts.ts'
  */
 export type EpochState = 'agreed' | 'unsigned' | 'incomplete' | 'wrong'
 
-/** Audit verdicts. `open`: the challenge failed and will be retried. `empty`: the peer holds no paid pin. */
+/**
+ * The possible results of an audit. `open` means that the challenge failed and will be retried. `empty` means that the
+ * peer holds no pin that earns rewards.
+ */
 export const verdicts = ['pass', 'late', 'missed', 'absent', 'open', 'empty'] as const
 
 export type AuditJson = {

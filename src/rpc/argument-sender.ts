@@ -59,8 +59,8 @@ export class ArgumentSender<M extends RpcStreamName> {
         : undefined
     this.#iterator = Symbol.asyncIterator in args ? args[Symbol.asyncIterator]() : args[Symbol.iterator]()
     this.outcome = this.#run(method).then(() => ({}), (error: unknown) => {
-      // If the argument source failed, reset the stream to notify the peer. A failed write needs no reset, because the
-      // code that reads the replies then receives a reply or a reset.
+      // If reading the arguments failed, reset the stream to notify the peer. If writing to the stream failed, no reset
+      // is needed, because the reading side will receive the peer's reply or reset.
       if (!this.#writer.failed && !this.#stopped) {
         this.#sourceFailure = error
         stream.abort(asError(error))

@@ -42,10 +42,16 @@ const heavyMethods: ReadonlySet<RpcMethodName> = new Set<RpcMethodName>([
   'Cluster.PeerRemove'
 ])
 
-/** Time in ms that a call may wait for the remote caller before it temporarily releases its concurrency permit. */
+/**
+ * How long a call may hold its concurrency permit while it waits for the remote caller, in ms. After that, it releases
+ * the permit until the wait ends.
+ */
 const lendAfter = 10_000
 
-/** A semaphore permit held by one call. Other calls may use it while that call waits for the remote caller. */
+/**
+ * A semaphore permit held by one call. The call can lend the permit to other calls while it waits for the remote
+ * caller.
+ */
 export class Permit {
   readonly #semaphore: Semaphore
   readonly #clock: Clock
@@ -88,8 +94,8 @@ export class Permit {
 }
 
 /**
- * The permits that a call may temporarily release while it waits for arguments (`receiving`) or for the caller to read
- * replies (`sending`).
+ * The permits that a call may temporarily release. `receiving` is released while the call waits for arguments, and
+ * `sending` while it waits for the caller to read replies.
  */
 export interface Lent {
   readonly receiving?: Permit
@@ -145,8 +151,9 @@ export class Callers {
   }
 
   /**
-   * Runs a method. An expensive method also acquires a `heavy` permit. While it waits for the caller, it releases only
-   * the `heavy` permit, because releasing both could deadlock two calls that each hold one.
+   * Runs an RPC method. An expensive method needs a `heavy` permit in addition to its normal permit. While such a call
+   * waits for the remote caller, it releases only the `heavy` permit. If it released both, two calls could each
+   * reacquire one permit and deadlock.
    */
   async runMethod (
     caller: Caller,

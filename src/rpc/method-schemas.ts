@@ -93,7 +93,7 @@ export const methodSchemas: { readonly [M in RpcMethodName]: MethodSchema<M> } =
   'PinTracker.Holds': method('unary', cid, bool),
   'PinTracker.Recover': method('unary', cid, pinInfo),
   'PeerMonitor.IsDoubled': method('unary', str, bool),
-  // IPFS blocks have at most 2 MiB, unless a user forced a larger one.
+  // An IPFS block is normally at most 2 MiB. The limit is higher because a user can force a larger block.
   'IPFSConnector.BlockStream': method('stream', nodeWithMeta, empty, { maxArgument: 8 * mib }),
   'IPFSConnector.RepoStat': method('unary', empty, repoStat),
   'IPFSConnector.SwarmPeers': method('unary', empty, list(peerId)),

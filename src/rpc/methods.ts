@@ -50,14 +50,14 @@ export interface RpcMethods {
   /** pinswarm only: returns one status per CID, in order. */
   'PinTracker.StatusMany': Stream<CID, PinInfo>
   /**
-   * pinswarm only: returns whether the CID's status is `pinned`. Any peer may call it, so that a follower can verify
-   * that another peer has taken over a pin.
+   * pinswarm only: returns whether the CID's status is `pinned`. Untrusted peers may call it too, so that a peer in
+   * follower mode can verify that another peer has taken over a pin.
    */
   'PinTracker.Holds': Unary<CID, boolean>
   'PinTracker.Recover': Unary<CID, PinInfo>
   /**
-   * pinswarm only: checks whether another process uses the caller's identity. The argument identifies the caller's
-   * process, because the called peer may not receive the pings of both processes.
+   * pinswarm only: checks whether another process uses the caller's peer ID. The caller passes its own instance ID,
+   * because the called peer may receive pings from only one of the two processes.
    */
   'PeerMonitor.IsDoubled': Unary<string, boolean>
   'IPFSConnector.BlockStream': Stream<NodeWithMeta, Empty>

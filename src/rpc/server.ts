@@ -48,8 +48,8 @@ export interface RpcServerComponents {
 
 export interface RpcServerOptions {
   /**
-   * Methods that only the local peer may call, in addition to those marked `closed` in `rpcPolicy`. A follower peer
-   * lists `Cluster.RepoGCLocal` here.
+   * Additional methods that remote peers may not call, besides those marked `closed` in `rpcPolicy`. For example, a
+   * peer in follower mode lists `Cluster.RepoGCLocal`.
    * @default []
    */
   readonly closed?: readonly RpcMethodName[] | undefined

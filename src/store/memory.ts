@@ -9,7 +9,10 @@ type Entry = readonly [key: string, value: Uint8Array]
 /** Items in one chunk of a range read. */
 const chunkSize = 1000
 
-/** Sorts lazily: writes go to a map, and the next range read merges them into a new sorted array. */
+/**
+ * An in-memory store that sorts its keys lazily. Writes go to a map, and the next range read merges them into a new
+ * sorted array.
+ */
 export class MemoryStore implements Store {
   readonly #values = new Map<string, Uint8Array>()
   readonly #unsorted = new Set<string>()

@@ -39,14 +39,14 @@ export interface Store {
   keys: (range: StoreRange) => AsyncIterable<readonly string[]>
   values: (range: StoreRange) => AsyncIterable<readonly Uint8Array[]>
   /**
-   * True if batches may be missing from anywhere in the write history, not just from its end. This happens after a
-   * power loss, or if the store dropped damaged data.
+   * True if earlier write batches may have been lost even though later ones survived. This can happen after a power
+   * loss, or if the store dropped damaged data.
    * @default false
    */
   readonly mayHaveGaps?: boolean | undefined
   /**
-   * Recovers from a failed batch, so that it is either fully written or not written at all. Call this before reading
-   * data for the next batch. Optional: custom implementations may omit it.
+   * Recovers from a failed batch, so that the batch ends up either fully written or not written at all. After a failed
+   * batch, call this before reading the data on which the next batch is based. Custom stores may omit this method.
    */
   readonly mend?: (() => Promise<void>) | undefined
   close: () => Promise<void>

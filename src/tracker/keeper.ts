@@ -22,8 +22,8 @@ export type Task = 'pin' | 'remote'
 
 export interface Keeper {
   /**
-   * True if the cluster relies on this peer to store content that is pinned everywhere. If false, such a pin has the
-   * status `remote` until it is stored locally, and never has an error status.
+   * True if the cluster relies on this peer to store the pins that are replicated on every peer. If false, such a pin
+   * never gets an error status here. Its status is `remote` until it is stored locally.
    */
   readonly isCountedOn: boolean
   /** Bytes that can still be allocated to this peer. Undefined if it has no storage budget. */
@@ -54,7 +54,10 @@ export interface Keeper {
   takes?: (cid: CID, bytes: number) => boolean
   /** Called when the tracker has pinned or unpinned a CID. */
   ended?: (cid: CID, result: 'pinned' | 'unpinned') => void
-  /** Retries a pin with the status `remote` when a recovery is requested, if the keeper is responsible for that pin. */
+  /**
+   * Called when recovery is requested for a pin whose status is `remote`. Tries to store the pin again if the keeper is
+   * responsible for it.
+   */
   retry?: (cid: CID, options?: AbortOptions) => Promise<void>
   /** Returns the CIDs that the keeper has yet to pin. The list may be incomplete. */
   awaited?: () => Iterable<CID>

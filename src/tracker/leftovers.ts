@@ -1,6 +1,7 @@
 /**
- * Finds out which of the pins allocated to other peers are still in the local IPFS node. A new peer can receive a
- * million such pins. One listing of the IPFS pins avoids an unpin request for each of them.
+ * Finds leftover pins: pins that are allocated to other peers but are still in the local IPFS node. Listing the IPFS
+ * pins once avoids sending an unpin request for every pin allocated elsewhere, of which a new peer can receive a
+ * million.
  */
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions, Clock, Logger } from '../component.ts'
@@ -28,8 +29,8 @@ const failureDelay = 60_000
 export class Leftovers {
   readonly #components: LeftoversComponents
   /**
-   * The IPFS pins from the last listing, plus the CIDs queued since then. This stays accurate because the tracker never
-   * pins a CID while its removal is queued.
+   * The IPFS pins from the last listing, plus the CIDs that were queued for removal since then. A queued CID that is
+   * absent from this set cannot be pinned, because the tracker never pins a CID while its removal is queued.
    */
   #held: IpfsPins | undefined
   #added = 0
@@ -54,8 +55,8 @@ export class Leftovers {
   }
 
   /**
-   * Returns true if the operation certainly has nothing to unpin. `waiting` is the number of operations queued behind
-   * it.
+   * Returns true if the operation's CID is certainly not pinned in IPFS, so that no unpin request is needed. `waiting`
+   * is the number of operations queued behind this one.
    */
   async hasNothing ({ cid, after }: Operation, waiting: number, options: AbortOptions): Promise<boolean> {
     if (waiting >= minQueued && this.#added >= minQueued) await this.#list(options)

@@ -20,7 +20,7 @@ export const isOperation = (state: OperationState | Derived): state is Operation
 
 export const sharded: Derived = { status: 'sharded', error: '' }
 export const remote: Derived = { status: 'remote', error: '' }
-/** The status of a pin on a peer with a storage budget, until that peer has determined the pin's size. */
+/** The status that a peer with a storage budget reports for a pin whose size it has not determined yet. */
 export const unsized: Derived = { status: 'pin_queued', error: '' }
 export const pinned: Derived = { status: 'pinned', error: '' }
 export const lost: Derived = { status: 'unexpectedly_unpinned', error: 'the item should be pinned but it is not' }

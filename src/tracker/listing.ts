@@ -35,8 +35,8 @@ const ipfsBits = trackerStatusBits.pinned | trackerStatusBits.unexpectedly_unpin
 const lostBits = trackerStatusBits.pin_error | trackerStatusBits.unexpectedly_unpinned
 
 /**
- * Results of the operations that ended after a listing began, by key. They override the listing's snapshot of the IPFS
- * pins.
+ * Maps a pin's key to the result of an operation that ended after a listing began. These results are newer than the
+ * listing's snapshot of the IPFS pins, and so override it.
  */
 type Recent = Map<string, 'pinned' | 'unpinned'>
 
@@ -44,8 +44,8 @@ export class StatusListing {
   readonly #components: ListingComponents
   readonly #self: string
   /**
-   * The recent operation results of each running listing. Each listing has its own map, so that a paused reader cannot
-   * affect later listings.
+   * Holds one map of recent operation results for each running listing. The maps are separate so that a listing whose
+   * reader is paused cannot affect later listings.
    */
   readonly #running = new Set<Recent>()
 
@@ -82,7 +82,8 @@ export class StatusListing {
   }
 
   /**
-   * Yields the CID strings of pins that failed or are missing from IPFS. Skips failures at or after `before` (Unix ms).
+   * Yields the CID strings of pins that failed or are missing from IPFS. A failed pin is included only if it failed
+   * earlier than `before` (Unix ms).
    */
   async *recoverable (before: number, options: AbortOptions): AsyncGenerator<string> {
     for await (const chunk of this.pins(lostBits, options)) {
@@ -105,8 +106,8 @@ export class StatusListing {
   }
 
   /**
-   * Derives the status of a pin that has no operation. Returns undefined if the status depends on the IPFS pins, but
-   * `held` is undefined.
+   * Derives the status of a pin that has no tracker operation. `held` is the set of IPFS pins. Returns undefined if
+   * that set is needed but was not given.
    */
   #derived (pin: PinJson, key: string, held: IpfsPins | undefined, recent: Recent): Derived | undefined {
     if (pin.type === 'meta-pin') return sharded

@@ -48,7 +48,7 @@ export async function* listOperations (
     key > from
   )
   let next = 0
-  /** Returns up to one chunk of the entries whose keys sort before `end`. */
+  /** Returns the next chunk of entries whose keys sort before `end`. */
   const before = async (end?: string): Promise<readonly Listed[]> => {
     const from = next
     while (next < keys.length && next - from < chunkSize && (end === undefined || (keys[next] ?? '') < end)) next++

@@ -23,7 +23,7 @@ export interface Enqueued {
   readonly now: number
   /** Returns whether the operation has priority, given the number of earlier attempts. */
   readonly priority: (attempts: number) => boolean
-  /** Work on the same CID that must end first. */
+  /** Earlier work on the same CID, which must end before this operation starts. */
   readonly after?: Promise<void> | undefined
 }
 
@@ -31,8 +31,7 @@ const queueFull = 'pin/unpin operation queue is full. Try increasing max_pin_que
 /** Maximum number of pins cached for queued operations, to avoid reading them again. */
 const maxPins = 1000
 /**
- * Placeholder for the CID in stored error messages. It makes most messages identical, so that they can share one
- * string.
+ * Replaces the CID in stored error messages. Most messages are then identical, so they can share one string in memory.
  */
 const cidMark = '\u0000'
 
@@ -107,7 +106,7 @@ export class Operations {
     for (const { type, cid, cancelled } of this.#active.values()) if (type === 'pin' && !cancelled) yield cid
   }
 
-  /** Returns the sorted keys (`cidKey`) of the pins whose operations match. */
+  /** Returns the sorted CID keys (see `cidKey`) of the operations for which `matches` returns true. */
   keys (matches: (state: OperationState) => boolean): readonly string[] {
     const keys: string[] = []
     for (const [cid, state] of this.entries()) if (matches(state)) keys.push(cidKey(cid))
@@ -150,8 +149,8 @@ export class Operations {
   }
 
   /**
-   * Takes the next operation of this type, or returns undefined once the signal aborts. If the queue was empty, also
-   * awaits `gather` after an operation arrives, so that more operations can arrive for a batch.
+   * Takes the next operation of this type, waiting for one if the queue is empty. After such a wait, it also awaits
+   * `gather`, which gives more operations time to arrive for a batch. Returns undefined once the signal aborts.
    */
   async take (type: OperationType, signal: AbortSignal, gather?: () => Promise<void>): Promise<Operation | undefined> {
     while (!signal.aborted) {
@@ -174,7 +173,7 @@ export class Operations {
     return more
   }
 
-  /** Returns an operation to the front of its queue. With `alone`, it will not be batched again. */
+  /** Puts an operation back at the front of its queue. If `alone` is true, the operation will not be batched again. */
   putBack (operation: Operation, alone: boolean): void {
     const { type, cid, key, priority, attempts, timestamp, pin, after } = operation
     const isStarted = operation.phase === 'running'
@@ -234,7 +233,7 @@ export class Operations {
     return after
   }
 
-  /** Removes an operation. Returns true if it was the current one for its CID. */
+  /** Removes an operation and returns true. Returns false if the operation has already been replaced or removed. */
   finish (operation: Operation): boolean {
     if (!this.#isCurrent(operation)) return false
     this.#active.delete(operation.key)

@@ -64,7 +64,7 @@ export class PinBatcher {
       if (started.length > 0) await pinLocal(started.map(({ cid }) => cid), { signal: abort.signal })
       if (started.length > 1) this.#size.succeeded()
       for (const operation of started) {
-        // The pin's options may have changed during the call.
+        // Check the pin again, because its options may have changed during the IPFS call.
         if (operation.pin === undefined || !isPlain(operation.pin)) operations.putBack(operation, true)
         else if (!operation.cancelled) pinned(operation)
       }
@@ -111,8 +111,8 @@ const maxBatchSize = 32
 /** Minimum queue length for batching. */
 const minQueued = 4
 /**
- * Initial and maximum number of pins sent individually after a failed batch. The number doubles with each further
- * failure.
+ * After a batch fails, the next `firstAlone` pins are sent one at a time. That number doubles with each further
+ * failure, up to `mostAlone`.
  */
 const firstAlone = 32
 const mostAlone = 4096

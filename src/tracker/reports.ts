@@ -13,7 +13,7 @@ import type { OperationState } from './operation.ts'
 import { statusOf } from './operation.ts'
 import type { PinProgress } from './tracker.ts'
 
-/** The status of a pin without an operation. `timestamp` is in Unix ms. */
+/** The status of a pin that has no queued, running or failed operation. `timestamp` is in Unix ms. */
 export interface Settled {
   readonly status: TrackerStatus
   readonly error?: string
@@ -83,7 +83,7 @@ export class Reports {
     if (this.hasListeners) this.#emit(this.settled(pin, { status, timestamp: this.#components.clock.now() }), progress)
   }
 
-  /** Reports that a pin failed outside an operation. */
+  /** Emits `pin_error` for a failure that did not come from a pin operation. */
   announceError (pin: Pin, error: string): void {
     if (this.hasListeners) {
       this.#emit(this.settled(pin, { status: 'pin_error', error, timestamp: this.#components.clock.now() }))

@@ -35,7 +35,10 @@ export class RetryLater {
     this.#overflowed = false
   }
 
-  /** Schedules a retry. `lacksSpace` marks a pin that may fit as soon as space is freed. */
+  /**
+   * Schedules a retry. Set `lacksSpace` if the pin failed for lack of space, so that it is retried sooner when space is
+   * freed.
+   */
   add (pin: Pin, lacksSpace = false): void {
     const key = pin.cid.toString()
     const attempts = (this.#failed.get(key)?.attempts ?? 0) + 1
@@ -56,8 +59,8 @@ export class RetryLater {
   }
 
   /**
-   * Brings forward the retries of pins that failed for lack of space. A pin that failed once is due immediately, and
-   * each further failure adds a minute.
+   * Reschedules the pins that failed for lack of space, so that they are retried sooner. A pin that failed once is
+   * retried immediately. Each further failure adds a minute of delay.
    */
   spaceFreed (): void {
     for (const [key, failed] of this.#failed) {
@@ -98,8 +101,8 @@ export class RetryLater {
   }
 
   /**
-   * Returns the time in ms until `at`. A wait longer than the maximum delay means that the clock was set back, so it
-   * returns 0 in that case.
+   * Returns the time in ms until `at`. Returns 0 if that time exceeds the maximum delay, because the clock must then
+   * have been set back.
    */
   #left (at: number): number {
     const left = at - this.#clock.now()

@@ -24,7 +24,7 @@ export class SpaceReclaimer {
   readonly #lackedSpace = new Set<string>()
   readonly #mutex = new Mutex()
   #reclaiming: Promise<void> | undefined
-  /** Number of consecutive attempts to reclaim space after which no pin fit. */
+  /** How many times in a row space was reclaimed without any pin fitting afterwards. */
   #failures = 0
   #triedAgain = false
   /** True if something was unpinned and its blocks may not have been collected yet. */
@@ -85,8 +85,8 @@ export class SpaceReclaimer {
   async #reclaim (signal: AbortSignal): Promise<void> {
     this.#isFreed = false
     const removed = await this.#collectGarbage(signal)
-    // If blocks of failed attempts were removed, retry once without a delay. Later retries wait for the backoff or for
-    // an unpin.
+    // If garbage collection removed blocks, retry the pins immediately, but only once. Otherwise, wait until the
+    // backoff delay has passed or something is unpinned.
     if (removed > 0 && !this.#triedAgain) this.#triedAgain = true
     else if (!this.#isFreed) {
       const pause = backoffTime(++this.#failures, this.#pause, 128 * this.#pause)

@@ -78,7 +78,7 @@ export interface StatelessTrackerOptions {
   readonly maxPinQueueSize?: number | undefined
   /** @default 10 */
   readonly concurrentPins?: number | undefined
-  /** Time in ms after submission for which a pin has priority. @default 86_400_000 */
+  /** How long a pin has priority after it was submitted, in ms. @default 86_400_000 */
   readonly priorityPinMaxAge?: number | undefined
   /** Number of attempts after which a pin loses its priority. @default 5 */
   readonly priorityPinMaxRetries?: number | undefined
@@ -216,8 +216,8 @@ class StatelessTracker implements PinTracker {
     }
     const task = this.#keeper.offer(pin)
     if (task === undefined) {
-      // The keeper now handles this pin, so drop any pin operation, such as a failure recorded when the pin did not
-      // fit.
+      // The keeper decides when to pin this CID, so drop any existing pin operation. For example, a failed operation
+      // remains if the pin did not fit earlier.
       if (this.#operations.get(pin.cid)?.type === 'pin') void this.#operations.drop(pin.cid)
     } else if (task === 'remote' && this.#hasNothingOf(pin.cid)) this.#reports.announce(pin, 'remote')
     else this.#workers.enqueue(task, pin)
@@ -243,7 +243,7 @@ class StatelessTracker implements PinTracker {
     }
     try {
       const held = await this.#components.connector.pinStatus(pin, options)
-      // An operation may have started during the IPFS request.
+      // Check again, because an operation for this CID may have started during the IPFS request.
       const started = this.#operations.get(cid)
       return started === undefined
         ? this.#settled(pin, isPinned(held, pin.maxDepth))
@@ -360,8 +360,8 @@ class StatelessTracker implements PinTracker {
   }
 
   /**
-   * Yields the CIDs that this peer has yet to pin. The connector needs them because their content may have been added
-   * locally.
+   * Yields the CIDs that this peer has yet to pin. The connector needs this list because the content of these CIDs may
+   * already have been added locally, without being pinned.
    */
   *#awaited (): Generator<CID> {
     yield* this.#operations.awaited()

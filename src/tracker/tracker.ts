@@ -16,8 +16,8 @@ export interface PinProgress {
 }
 
 /**
- * Content that a peer keeps although its pin is now allocated to other peers, because too few of those peers have
- * confirmed that they store it.
+ * Content that a peer still stores after its pin has moved to other peers. The peer keeps it until enough of those
+ * peers confirm that they store it.
  */
 export interface RetainedCopy {
   readonly cid: CID

@@ -39,7 +39,7 @@ export class WaitingOperations {
   #times = new Float64Array(firstCapacity)
   #next = new Int32Array(firstCapacity)
   #previous = new Int32Array(firstCapacity)
-  /** Hash table of slot number + 1; 0 means empty. */
+  /** A hash table whose entries are slot numbers plus one, so that 0 marks an empty position. */
   #table = new Int32Array(firstCapacity * 2)
   readonly #long = new Map<number, Uint8Array>()
   readonly #errors = new Map<number, string>()
@@ -235,7 +235,10 @@ export class WaitingOperations {
     if (--this.#size === 0) this.#clear()
   }
 
-  /** Clears a table position, and shifts back the entries that the gap would make unreachable. */
+  /**
+   * Clears a position in the hash table. Later entries are moved into the gap if a lookup would otherwise stop before
+   * reaching them.
+   */
   #close (position: number): void {
     const mask = this.#table.length - 1
     let empty = position

@@ -32,8 +32,8 @@ export interface WorkersComponents {
   /** Called when a pin or unpin has completed. */
   readonly onEnded: (operation: Operation, result: 'pinned' | 'unpinned') => void
   /**
-   * Called to retry a pin that failed for lack of space, once space may be available again. Only called if the cluster
-   * relies on this peer.
+   * Retries a pin that failed for lack of space. It is called when space may be available again, and only if the
+   * cluster relies on this peer to store the pin.
    */
   readonly onSpace: (cid: CID, options: AbortOptions) => Promise<void>
   readonly clock: Clock
@@ -42,7 +42,7 @@ export interface WorkersComponents {
 
 export interface WorkersOptions {
   readonly concurrentPins: number
-  /** Time in ms after submission for which a pin has priority. */
+  /** How long a pin has priority after it was submitted, in ms. */
   readonly priorityPinMaxAge: number
   /** Number of attempts after which a pin loses its priority. */
   readonly priorityPinMaxRetries: number
@@ -104,14 +104,17 @@ export class Workers {
     })
   }
 
-  /** Retries the failed unpins of content that is allocated to other peers, retained copies included. */
+  /**
+   * Retries the failed unpins of content that is allocated to other peers. This includes the copies that were kept
+   * because too few other peers had the content.
+   */
   retryRemote (): void {
     for (const [cid, { type, phase }] of this.#components.operations.entries()) {
       if (type === 'remote' && phase === 'failed') this.enqueue('remote', pinWith(cid))
     }
   }
 
-  /** Unpins a retained copy without checking its replicas. */
+  /** Unpins a retained copy without checking whether other peers have the content. */
   async release (cid: CID, options?: AbortOptions): Promise<void> {
     const { connector, operations, pinset, retention, reclaimer } = this.#components
     await connector.unpin(cid, options)
@@ -131,7 +134,7 @@ export class Workers {
     return !isEverywhere(pin) && isAllocatedTo(pin, this.#components.peerId)
   }
 
-  /** Returns true if the pin is allocated to this peer and the keeper stores it. */
+  /** Returns true if the pin is allocated to this peer and is among the pins that this peer has chosen to store. */
   keeps (pin: Pin): boolean {
     return isAllocatedTo(pin, this.#components.peerId) && this.#components.keeper.has(pin.cid.toString())
   }
@@ -204,7 +207,8 @@ export class Workers {
     if (operation.pin !== undefined) return operation.pin
     if (operation.type !== 'pin') return operation.pin = pinWith(operation.cid)
     const pin = await this.#components.pinset.get(operation.cid)
-    // A newer version of the pin may have arrived during the read.
+    // Do not overwrite `operation.pin`, because a newer version of the pin may have been set while the pinset was being
+    // read.
     if (operation.pin === undefined && pin !== undefined && (this.keeps(pin) || this.owes(pin))) operation.pin = pin
     return operation.pin
   }
@@ -229,11 +233,9 @@ export class Workers {
 
   /**
    * Unpins a CID. Does nothing if the pinset now assigns the CID to this peer, which can happen because pinset hooks
-   * can arrive late.
-   *
-   * Once the unpin request is sent, it is awaited even if a new pin replaces the operation. During garbage collection,
-   * kubo delays an unpin and runs it later even if the client has disconnected. An abandoned unpin could therefore
-   * remove the new pin.
+   * can arrive late. Once the unpin request is sent, this method waits for the response even if a new pin replaces the
+   * operation. The reason is that kubo delays unpins during garbage collection and runs them later, even if the client
+   * has disconnected, so an abandoned unpin could remove the new pin.
    */
   async #unpin (operation: Operation, signal: AbortSignal, stopped: AbortSignal): Promise<'unpinned' | undefined> {
     const { cid, type } = operation

@@ -23,7 +23,10 @@ export const isNamed = (address: Multiaddr): boolean => nameKinds.has(address.ge
 export const isRelayed = (address: Multiaddr): boolean =>
   address.getComponents().some(({ name }) => name === 'p2p-circuit')
 
-/** Returns true for a `/webrtc` address, which connects undialable peers directly after signaling through a relay. */
+/**
+ * Returns true for a `/webrtc` address. Peers that cannot accept connections use such an address to connect directly,
+ * after signaling through a relay.
+ */
 export const isWebRtc = (address: Multiaddr): boolean => address.getComponents().some(({ name }) => name === 'webrtc')
 
 /** Returns true for a `/webrtc-direct` address, which belongs to a peer that listens on UDP. */

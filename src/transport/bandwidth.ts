@@ -18,7 +18,10 @@ interface Totals {
 
 const ratePeriod = 1000
 
-/** Tracks total bytes since startup, and rates in bytes per second between the last two readings. */
+/**
+ * Tracks the total bytes since startup. Also computes transfer rates in bytes per second, from the difference between
+ * the last two readings.
+ */
 export class BandwidthCounter {
   readonly #totals = new Map<string, Totals>()
   readonly #now: () => number

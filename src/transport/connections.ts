@@ -58,7 +58,7 @@ export class Connections {
     return open.findLast(isDirect) ?? open.findLast(({ limits }) => limits === undefined) ?? open.at(-1)
   }
 
-  /** Starts using a relayed connection because no better one was found. */
+  /** Marks a relayed connection as usable. Call this when no better connection to the peer was found. */
   useRelayed (connection: Connection): void {
     this.#add(connection)
   }
@@ -104,9 +104,8 @@ export class Connections {
   }
 
   /**
-   * If the number of connections exceeds the high watermark, closes connections until the low watermark is reached.
-   * Skips protected peers and recent connections. Starts with the hosts that have the most connections, and with their
-   * oldest connections.
+   * Closes connections when their number exceeds the high watermark, until it reaches the low watermark. Protected
+   * peers and recent connections are skipped. Hosts with the most connections lose theirs first, oldest first.
    */
   #trim (): void {
     const all = [...this.#byPeer.values()].flatMap((connections) => [...connections])

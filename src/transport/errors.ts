@@ -39,7 +39,10 @@ export class NotStartedError extends Error {
   }
 }
 
-/** The decrypted bytes are not valid libp2p, so the remote peer uses a different secret or none. */
+/**
+ * The remote peer uses a different cluster secret, or none. This is detected when its data does not decrypt to valid
+ * libp2p messages.
+ */
 export class DifferentSecretError extends Error {
   override name = 'DifferentSecretError'
   constructor (options?: ErrorOptions) {
@@ -47,7 +50,10 @@ export class DifferentSecretError extends Error {
   }
 }
 
-/** A remote peer on a transport without a connection protector failed to prove that it has the cluster secret. */
+/**
+ * The remote peer failed to prove that it has the cluster secret. This proof is required on transports that bypass the
+ * connection protector, such as WebRTC.
+ */
 export class MemberProofError extends Error {
   override name = 'MemberProofError'
 }

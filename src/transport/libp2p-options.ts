@@ -40,7 +40,7 @@ export interface NoiseCrypto {
 export interface PubSubOptions {
   /** Interval between heartbeats, in ms. @default 10_000 */
   readonly heartbeatInterval?: number | undefined
-  /** Scales the mesh size: each topic aims for 6 times this many mesh peers. @default 4 */
+  /** Multiplier for the mesh size. Each topic aims for `6 * dFactor` peers in its mesh. @default 4 */
   readonly dFactor?: number | undefined
   /** Number of heartbeats for which messages stay cached. @default 6 */
   readonly historyLength?: number | undefined
@@ -84,7 +84,10 @@ export interface Libp2pTransportOptions {
   readonly noAnnounce?: readonly Multiaddr[] | undefined
   /** 64 hex characters, or the empty string for an open swarm. */
   readonly secret: string
-  /** Older secrets that are still accepted and tried while the cluster rotates to `secret`. @default [] */
+  /**
+   * Older secrets that are still accepted, and tried when dialing, while the cluster switches to `secret`.
+   * @default []
+   */
   readonly previousSecrets?: readonly string[] | undefined
   /** Agent string reported to other peers. @default 'pinswarm' */
   readonly agentVersion?: string | undefined
@@ -97,8 +100,8 @@ export interface Libp2pTransportOptions {
   /** Dial timeout per address, in ms. Relayed addresses get at least 8000. @default 3000 */
   readonly dialTimeout?: number | undefined
   /**
-   * The authors of pubsub messages are dialed until this many peers are connected. Browser tabs use this to find each
-   * other.
+   * While fewer than this many peers are connected, the peer dials the authors of the pubsub messages it receives.
+   * Browser tabs use this to find each other.
    * @default 0
    */
   readonly seek?: number | undefined

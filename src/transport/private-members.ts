@@ -10,8 +10,8 @@ export const testedVersions = {
 } as const
 
 /**
- * Returns true if the object has a property path such as `mcache.msgs`. The `in` check finds properties that have no
- * value yet. The read finds libp2p's components, which `in` does not report.
+ * Returns true if the object has a property path such as `mcache.msgs`. Each property is both tested with `in` and
+ * read. `in` finds properties that have no value yet, but libp2p's components can only be found by reading them.
  */
 const has = (owner: unknown, [name = '', ...rest]: readonly string[]): boolean =>
   typeof owner === 'object' && owner !== null && (name in owner || Reflect.get(owner, name) !== undefined)

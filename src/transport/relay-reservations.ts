@@ -146,7 +146,7 @@ class RelayReservations implements Startable {
         const { protocols } = await peerStore.get(remotePeer)
         if (protocols.includes(relayHop)) await store.addRelay(remotePeer, 'discovered')
       } catch {
-        // The next relay may accept the reservation.
+        // Ignore the failure, because the next relay may accept the reservation.
       }
     }
   }

@@ -19,7 +19,8 @@ export class RetainedAddresses {
 
   constructor (node: Pick<Libp2p, 'addEventListener' | 'peerStore'>) {
     node.addEventListener('connection:open', ({ detail: { direction, remotePeer, remoteAddr } }) => {
-      // A working address replaces the unverified IP addresses, so that stale ones do not accumulate.
+      // After a successful outbound connection, keep its address and drop the peer's unverified IP addresses, so that
+      // stale addresses do not accumulate.
       if (direction === 'outbound' && !isRelayed(remoteAddr)) {
         this.#set(remotePeer, [...this.#of(remotePeer).filter(isNamed), remoteAddr])
       }
@@ -27,12 +28,12 @@ export class RetainedAddresses {
     node.addEventListener('peer:update', ({ detail: { peer: { id, addresses } } }) => {
       const stored = new Set(addresses.map(({ multiaddr }) => withoutPeer(multiaddr)))
       const multiaddrs = this.#of(id).filter((address) => !stored.has(withoutPeer(address)))
-      // A failure is harmless: the next update of this peer tries again.
+      // Ignore a failure, because the merge is tried again the next time this peer's record is updated.
       if (multiaddrs.length > 0) node.peerStore.merge(id, { multiaddrs }).catch(() => {})
     })
   }
 
-  /** Retains more addresses of a peer. If the limit is exceeded, the earlier addresses are kept. */
+  /** Adds addresses to keep for a peer. If there are too many, the earlier ones take precedence. */
   add (peer: PeerId, addresses: readonly Multiaddr[]): void {
     this.#set(peer, [...this.#of(peer), ...addresses.filter((address) => !isRelayed(address))])
   }

@@ -48,8 +48,8 @@ export class SendWindow {
   }
 
   /**
-   * The number of bytes sent between two pings. It is also the maximum that one stream may send before the next
-   * stream's turn.
+   * The number of bytes to send between two pings. It is also the most that one stream may send before the next stream
+   * gets a turn.
    */
   get quantum (): number {
     return Math.max(minQuantum, Math.ceil(this.#size / pingsPerWindow))
@@ -76,7 +76,8 @@ export class SendWindow {
     this.#acknowledged = ping.offset
     const rtt = performance.now() - ping.sentAt
     this.onRtt(rtt)
-    // Long paths get more slack, because their round-trip time varies more.
+    // Allow more queueing delay on connections with a long round-trip time, because their round-trip time also varies
+    // more.
     const allowed = this.#minRtt + Math.max(targetDelay, this.#minRtt / 2)
     const ideal = ping.inFlight * Math.min(2, allowed / rtt) + fairShare
     // Do not shrink the window after a fast response, even if few bytes were in flight.

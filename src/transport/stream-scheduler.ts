@@ -10,7 +10,10 @@ import { SendWindow } from './send-window.ts'
 
 /** A stream with no more than this many bytes to send goes before the others. */
 const smallMessage = 2048
-/** Ping IDs from this value up belong to the send window. The library's own IDs start at 0. */
+/**
+ * The send window uses ping IDs from this value upwards, so that they do not collide with the library's own IDs, which
+ * start at 0.
+ */
 const firstPingId = 2 ** 31
 
 export interface ScheduledMuxer {
@@ -74,7 +77,7 @@ export class StreamScheduler {
         this.#waiting.add(stream)
         return { sentBytes: 0, canSendMore: false }
       }
-      // The library calls `sendData` again with the remaining bytes.
+      // Send only as many bytes as are allowed. The library calls `sendData` again with the rest.
       const result = sendData(allowed < data.byteLength ? data.sublist(0, allowed) : data)
       if (turn !== undefined) turn.remaining -= result.sentBytes
       this.#window.onSent(result.sentBytes)
@@ -87,7 +90,8 @@ export class StreamScheduler {
   }
 
   #serve (): void {
-    // Send small messages even if the window is full, because it can take long to drain after the link has slowed down.
+    // Send small messages even if the send window is full, because a full window can take a long time to drain after
+    // the link has slowed down.
     if (!this.#connection.writableNeedsDrain) {
       const small = [...this.#waiting].filter(({ writeBufferLength }) => writeBufferLength <= smallMessage)
       for (const stream of small) this.#giveTurn(stream)

@@ -33,7 +33,10 @@ export interface PubSubMessage {
 }
 
 export interface PubSub {
-  /** Signs and sends a message to the topic's peers, but not to itself. Succeeds even if there are no subscribers. */
+  /**
+   * Signs a message and sends it to the topic's peers. The local peer does not receive its own message. Succeeds even
+   * if there are no subscribers.
+   */
   publish: (topic: string, data: Uint8Array) => Promise<void>
   /**
    * Subscribes to a topic and returns a function that unsubscribes. If `validate` returns false, the message is neither
@@ -59,7 +62,10 @@ export interface Transport extends Startable {
   /** Returns the known addresses of the given peers, each ending in /p2p/<id>. */
   addressesOf: (peers: readonly PeerId[]) => Promise<readonly Multiaddr[]>
   connect: (target: PeerId | Multiaddr, options?: AbortOptions) => Promise<PeerId>
-  /** Returns the peers with a direct connection, or with a relayed one if no better connection was found. */
+  /**
+   * Returns the connected peers. A peer with only a relayed connection is included once attempts to find a better
+   * connection have failed.
+   */
   connectedPeers: () => readonly PeerId[]
   onConnect: (listener: (peer: PeerId) => void) => () => void
   onDisconnect: (listener: (peer: PeerId) => void) => () => void
@@ -72,8 +78,8 @@ export interface Transport extends Startable {
   /** Prevents a trusted peer's connection and addresses from being pruned. */
   protect: (peer: PeerId) => void
   /**
-   * Reports a protocol violation. A peer that reaches 100 points in a short time is disconnected and temporarily banned
-   * (see libp2p/peer-bans.ts).
+   * Adds penalty points to a peer for a protocol violation. A peer that collects 100 points in a short time is
+   * disconnected and temporarily banned (see libp2p/peer-bans.ts).
    */
   penalize: (peer: PeerId, offence: string, points: number) => void
   /**
@@ -94,7 +100,8 @@ export interface KnownPeer {
   readonly peer: PeerId
   readonly addresses: readonly Multiaddr[]
   /**
-   * Whether the peer belongs to another cluster: it was only discovered locally and uses a different secret.
+   * Whether the peer belongs to another cluster. This is assumed if it is known only from local discovery and uses a
+   * different secret.
    * @default false
    */
   readonly isStranger?: boolean | undefined

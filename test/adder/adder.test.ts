@@ -95,7 +95,7 @@ describe('pins and destinations', () => {
     expect(cluster.stores.size).toBe(2)
   })
 
-  it('with `local`, stores blocks only on this peer, which replaces the last peer in the allocations', async () => {
+  it('with `local`, stores blocks only on this peer and puts this peer in place of the last allocation', async () => {
     const cluster = new FakeCluster()
     cluster.allocations = [beta, gamma]
     await collect(cluster.add([hello()], { local: true }))
@@ -269,7 +269,7 @@ describe('directory trees', () => {
     expect(cluster.allocationRequests).toHaveLength(1)
   })
 
-  it('still pins the remaining top-level entries if one entry has too few replicas, and then throws', async () => {
+  it('pins the other top-level entries before throwing if one entry has too few replicas', async () => {
     const cluster = new FakeCluster()
     cluster.pinError = (pin) =>
       pin.cid.toString().startsWith('Qm') && cluster.pins.push(pin) === 1

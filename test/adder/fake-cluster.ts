@@ -49,8 +49,8 @@ export class FakeCluster {
     },
     isPinned: async (cid) => this.pins.some((pin) => pin.cid.equals(cid)),
     unpinPart: async (part) => {
-      // Compare by object identity, not with `equals`: another add operation may have pinned the same CID since then,
-      // and its pin must stay.
+      // Compare the pins by identity instead of with `equals`, because another add may have pinned the same CID in the
+      // meantime, and its pin must not be removed.
       this.#remove(this.pins.find(({ cid }) => cid === part.cid))
     }
   })

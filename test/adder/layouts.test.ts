@@ -5,7 +5,7 @@ import { balanced, trickle } from '../../src/adder/layouts.ts'
 import { testCid } from '../contract/values.ts'
 
 test.each([['balanced', balanced], ['trickle', trickle]] as const)(
-  'the %s layout frees the data of leaves that wait for their parent node, but keeps their sizes',
+  'the %s layout keeps only the sizes of leaves, not their data, until their parent node is built',
   async (_name, layout) => {
     const leaves = async function* (): AsyncGenerator<InProgressImportResult> {
       for (let number = 1; number <= 400; number++) {

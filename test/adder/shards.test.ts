@@ -197,7 +197,7 @@ describe('a failed sharded add', () => {
     expect(cluster.pins).toEqual([])
   })
 
-  it('keeps a shard that two concurrent add operations use until both have failed', async () => {
+  it('keeps a shard shared by two concurrent adds until both adds have failed', async () => {
     const cluster = new FakeCluster()
     const [first, second] = [await startAdd(cluster), await startAdd(cluster)]
     await second.fail()
@@ -216,7 +216,7 @@ describe('a failed sharded add', () => {
 })
 
 describe('shard link nodes', () => {
-  it('uses a single node up to the link limit, and above the limit builds the same two-level tree as Go', async () => {
+  it('puts links in one node up to the limit, and in the same two-level tree as Go beyond it', async () => {
     const link = await cidOf(1)
     const many = (count: number): CID[] => Array.from({ length: count }, () => link)
     const keys = async (count: number): Promise<number[]> =>

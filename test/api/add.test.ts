@@ -1,4 +1,4 @@
-/** Runs the `POST /add` contract against a real in-process peer. */
+/** Runs the shared `POST /add` test suite against a real in-process peer. */
 import { describe } from 'vitest'
 import { createApi } from '../../src/api/api.ts'
 import { addContract } from '../contract/add-parameters.ts'

@@ -79,7 +79,7 @@ test('responds with 405 for an unsupported method and 404 for an unknown path', 
   expect((await call('GET', '/monitor/metrics/%ff')).status).toBe(400)
 })
 
-test('reports a failure in the middle of a list in the trailer or the last line', async () => {
+test('uses the trailer or the last line to report an error that occurs partway through a list', async () => {
   const { cluster, call } = setup()
   for (let i = 0; i < 3; i++) {
     await call(
@@ -172,7 +172,7 @@ test('rejects an upload with invalid parameters or an invalid body before adding
   expect(cluster.pinset.size).toBe(0)
 })
 
-test('reports an upload failure after the first part in the trailer or the last line', async () => {
+test('uses the trailer or the last line to report an upload that fails after its first part', async () => {
   const { call } = setup()
   const cut = '--B\r\nContent-Disposition: form-data; filename="a"\r\n\r\ncut'
   const headers = { 'content-type': 'multipart/form-data; boundary=B' }
@@ -209,7 +209,7 @@ test('serves an added tree: files with range support, directories as JSON lines'
     '17',
     '<b>0123456789</b>'
   ])
-  // User content must not run as a page of this origin.
+  // The sandbox prevents user content from running as a page of the API's origin.
   expect(file.header('content-security-policy')).toContain('sandbox')
   const part = await call('GET', `/ipfs/${root}/d/page.html`, { range: 'bytes=3-12' })
   expect([part.status, part.header('content-range'), await part.text()]).toEqual([206, 'bytes 3-12/17', '0123456789'])

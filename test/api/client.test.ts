@@ -276,7 +276,7 @@ const calls: Readonly<Record<string, (client: ClusterClient, signal?: AbortSigna
 }
 
 test.each(Object.entries(calls))(
-  'a call rejects with the abort reason if aborted, and with an ApiError if the response is truncated: %s',
+  'rejects with the abort reason when aborted, and with an ApiError when the response is truncated: %s',
   async (_, call) => {
     const reason = new Error('enough')
     await expect(call(setup().client, AbortSignal.abort(reason))).rejects.toBe(reason)
@@ -333,7 +333,7 @@ test('waits until a pin reaches a status', async () => {
   await expect(client.waitFor(cid, 'pinned', { signal })).rejects.toThrow('enough')
 })
 
-test('waitFor with `durable` waits for a copy on a server, ignoring browser tabs and offline servers', async () => {
+test('waitFor with `durable` waits until a server has the pin, and ignores browser tabs and offline servers', async () => {
   const { cluster, client } = setup()
   await client.pin(cid)
   const status = cluster.status.bind(cluster)
@@ -359,7 +359,7 @@ test('waitFor with `durable` waits for a copy on a server, ignoring browser tabs
     await client.waitFor(cid, 'pinned', { durable: true, limit, clock: { now: () => 0, sleep: async () => {} } })
     return polls
   }
-  // The mock has no member list yet (Go peers have none either), so every peer counts as a server.
+  // Without a member list, every peer counts as a server. The mock has no such list yet, and Go peers never have one.
   expect(await countPolls([['pinning', 'cluster_error'], ['pinned', 'pin_error']])).toBe(2)
   expect(await countPolls([['pinned', 'pinning'], ['pinned', 'pinned']], 2)).toBe(2)
   Object.assign(cluster, {

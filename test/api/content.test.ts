@@ -83,7 +83,7 @@ describe('formats', () => {
     }
   })
 
-  test('returns a CAR file with the blocks along the path, followed by the DAG in depth-first order without duplicates', async () => {
+  test("returns a CAR with the path's blocks first, then the DAG's blocks depth-first without duplicates", async () => {
     const { send, cidOf, root, stored } = await setup()
     const big = cidOf('d/big')
     const blocksOf = async (response: Response): Promise<readonly string[]> => {

@@ -107,7 +107,7 @@ describe('events', () => {
     await expect.poll(() => cluster.listeners).toBe(0)
   })
 
-  it('filters events by CID or peer, and omits events that lack the filtered field', async () => {
+  it('filters events by CID or peer, and drops events that have no CID or peer to match', async () => {
     const { cluster, client } = start()
     const other = CID.parse('bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq')
     const pin = await cluster.pin(cid)

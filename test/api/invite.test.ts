@@ -74,7 +74,7 @@ describe('join links', () => {
     await expect(without.invite()).rejects.toMatchObject({ code: 404 })
   })
 
-  test('responds with 400 to invalid parameters, and with 409 if the cluster lacks a secret or an address that browsers can dial', async () => {
+  test('responds with 400 to invalid parameters, and with 409 if there is no secret or no address for browsers', async () => {
     expect(await send({ query: '?role=king' })).toMatchObject({ status: 400 })
     expect(await send({ query: '?secret=maybe' })).toMatchObject({ status: 400 })
     expect(await send({ options: { invitation: () => ({ ...invitation, secret: '' }) } })).toMatchObject({
@@ -164,7 +164,7 @@ describe('cluster secret in join links', () => {
       .toMatchObject({ hasSecret: true })
   })
 
-  test('with authentication enabled, requires valid credentials or the invite token, which is rejected on other routes', async () => {
+  test('with authentication, requires credentials or the invite token, and other routes reject that token', async () => {
     const options = { login: loginWith({ ana: 'pass' }), tokens }
     const remote: Call = {
       options,
@@ -220,7 +220,7 @@ test('lists only addresses that a browser can dial, best first', () => {
   ])
 })
 
-test('keeps the addresses that HTTPS pages can dial when a host has many networks', () => {
+test('limits the addresses per transport, so that those for HTTPS pages are not crowded out', () => {
   const listed = ['tcp/2/ws', `udp/3/webrtc-direct/certhash/${hash}`].flatMap((transport) =>
     Array.from({ length: 10 }, (_, network) => multiaddr(`/ip4/172.${17 + network}.0.1/${transport}${peer}`))
   )

@@ -469,8 +469,8 @@ export class MemoryCluster implements Cluster {
 }
 
 /**
- * Simulates a client that disconnects right after its next pin is created, and returns that client's abort signal. The
- * cluster then rejects any unpin that uses this signal.
+ * Simulates a client that disconnects right after its next pin is created. Returns the client's abort signal. Once the
+ * signal has aborted, the mock cluster rejects any unpin that is made with it.
  */
 export function abortAfterNextPin (cluster: MemoryCluster): AbortSignal {
   const controller = new AbortController()

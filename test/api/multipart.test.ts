@@ -237,7 +237,7 @@ test('preserves the bytes of names and symlink targets that are not UTF-8', asyn
   expect(new Uint8Array(await blob?.arrayBuffer() ?? new ArrayBuffer())).toEqual(written)
 })
 
-test('coalesces small files into few chunks, and flushes before reading a stream', async () => {
+test('combines small files into a few chunks, and sends buffered data before reading from a stream', async () => {
   const small = Array.from({ length: 2000 }, (_, number): UploadEntry => ({
     kind: 'file',
     path: `f${number}`,

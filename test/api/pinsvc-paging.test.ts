@@ -248,7 +248,7 @@ test('normalizes client timestamps of any zone and precision', () => {
   }
 })
 
-test('keeps entries with the same timestamp on one page, unless they alone exceed the page size', () => {
+test('does not split entries with the same timestamp across pages, unless they do not fit on one page', () => {
   const page = (limit: number, ...fractions: readonly string[]): string[] => {
     const newest = new Newest(limit)
     for (const fraction of fractions) newest.add({ created: `2026-11-25T12:00:00.${fraction}Z`, key: fraction })

@@ -96,7 +96,8 @@ test('matches the recorded Go response for every command', async () => {
     })
     expect(result.status, each.name).toBe(each.status)
     expect(comparable(result.headers), each.name).toEqual(comparable(each.headers))
-    // Only some bodies can be compared exactly, because the pinset, repo size and hashes differ from the recording.
+    // Compare the body only for some commands, because the others depend on the pinset, repo size and hashes, which
+    // differ from the recording.
     if (/^(?:pin add|pin rm|pin ls (?:one|missing)|pin update)/.test(each.name)) {
       expect(result.text, each.name).toBe(each.body)
     } else if (/^(?:add|repo stat)/.test(each.name)) {
@@ -261,7 +262,7 @@ describe('commands handled by the cluster', () => {
     expect([...cluster.pinset.keys()]).toEqual([other])
   })
 
-  test('pin/update names the argument that is missing, with status 400', async () => {
+  test('pin/update responds with 400 and names the missing argument', async () => {
     const { call } = open()
     expect(await call('/api/v0/pin/update')).toMatchObject({
       status: 400,
@@ -288,7 +289,7 @@ describe('commands handled by the cluster', () => {
   })
 
   test.each(['', '?stream=true'])(
-    'closes the pinset iterator if the client stops after the first chunk: pin/ls%s',
+    'pin/ls%s closes the pinset iterator if the client stops reading after the first chunk',
     async (query) => {
       const { cluster, call, proxy } = open()
       await call(`/api/v0/pin/add?arg=${cid}`)

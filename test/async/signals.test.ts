@@ -29,7 +29,7 @@ function counted (): { readonly controller: AbortController, readonly listeners:
 
 const never = async (): Promise<never> => await new Promise<never>(() => {})
 
-it('leaves no timers and no listeners on a long-lived signal after repeated use', async () => {
+it('leaves no timers or listeners behind when a long-lived signal is used repeatedly', async () => {
   const { controller, listeners } = counted()
   const { signal } = controller
   const clock = new ManualClock()

@@ -93,7 +93,7 @@ export interface PinRunOptions {
   readonly progress?: (text: string) => void
 }
 
-/** Milliseconds without a new pin after which a run is aborted as stalled. */
+/** A run is aborted as stalled if no pin completes for this many milliseconds. */
 const stallTimeout = 60_000
 
 /** Resolves when all pins are done. Polls the mock kubo if there is one, which puts no load on the server. */
@@ -119,7 +119,7 @@ async function untilPinned (base: string, wanted: number, { standIn, progress }:
   }
 }
 
-/** Pins `count` fresh CIDs from `clients` connections, then waits until no operation is left. */
+/** Pins `count` new CIDs over `clients` connections, then waits until the server has finished pinning them. */
 export async function pinRun (
   base: string,
   count: number,

@@ -34,7 +34,7 @@ export class MemoryLog {
   #begun = 0
   #timer: NodeJS.Timeout | undefined
 
-  /** Starts a new track, which receives all following samples and phases. */
+  /** Starts a new memory recording. All later samples and phases are added to it. */
   begin (title: string): void {
     this.#endPhase()
     this.#begun = performance.now()

@@ -25,7 +25,7 @@ function path (samples: readonly Sample[], x: (at: number) => number, y: (megaby
   return drawn
 }
 
-/** The maximum of both axes, shared so that the plots of several servers are comparable. */
+/** The maximum values of both axes. All servers' plots use the same scale, so that they can be compared. */
 export interface Scale {
   readonly seconds: number
   readonly megabytes: number

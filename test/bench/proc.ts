@@ -7,7 +7,7 @@ const field = (pid: number, name: string): number | undefined => {
     return kilobytes === undefined ? undefined : Number(kilobytes) * 1024 / 1e6
   } catch {
     return undefined
-  } // The process does not exist while a server restarts.
+  } // Ignore the error, because the process does not exist while a server is restarting.
 }
 
 /** Returns a process's resident memory in MB, or undefined if the process or /proc does not exist. */

@@ -68,7 +68,7 @@ function areaOf ({ functionName, url }: Frame, above: string | undefined): strin
   const named = byFunction.find(([pattern]) => pattern.test(functionName))?.[1]
   if (named === '?json' && url === '') return 'JSON'
   if (named !== undefined && named !== '?json') return named
-  // Built-ins are attributed to their caller.
+  // Count the time spent in a built-in function toward its caller's code area.
   if (url === '' && above !== undefined) return above
   return byFile.find(([pattern]) => pattern.test(url))?.[1] ?? 'other'
 }
@@ -79,7 +79,7 @@ export interface Share {
   readonly part: number
 }
 
-/** Returns self time by area, largest first, with each area's share of the non-idle time. */
+/** Returns the self time of each code area, largest first, and its fraction of the total non-idle time. */
 export function sharesOf ({ nodes, samples, timeDeltas }: Profile): readonly Share[] {
   const byId = new Map(nodes.map((node) => [node.id, node]))
   const areas = new Map<number, string>()

@@ -7,8 +7,8 @@ import { call, freshCid, median, pinRun } from './load.ts'
 
 const elections = 7
 /**
- * The Go peer reports the leader only in its `raftlib:info` log, and readiness only in its `cluster:info` log.
- * `cluster:info` also logs one line per pin.
+ * A Go peer logs its leader only at `raftlib:info`, and logs that it is ready only at `cluster:info`. The latter level
+ * also adds one log line per pin.
  */
 const env = { CLUSTER_MONITORPINGINTERVAL: '15s', IPFS_CLUSTER_LOG_LEVEL: 'error,cluster:info,raftlib:info' }
 const log = (text: string): boolean => process.stderr.write(`${text}\n`)

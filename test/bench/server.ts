@@ -6,9 +6,9 @@ export interface Server {
   readonly label: string
   /** REST URL. */
   readonly base: string
-  /** Undefined if the benchmark does not know the server's process. */
+  /** Returns the server's process ID. Undefined if the benchmark does not know the process. */
   readonly pid?: (() => number) | undefined
-  /** Undefined if the benchmark may not start and stop the server. */
+  /** Starts and stops the server. Undefined if the benchmark does not control the server. */
   readonly control?: Control | undefined
   /** Returns the server's log output. Only available if the benchmark started it. */
   readonly log?: (() => string) | undefined
@@ -16,7 +16,9 @@ export interface Server {
 }
 
 export interface Control {
-  /** Starts the server. Returns the ms from spawn until it reports a live IPFS identity. */
+  /**
+   * Starts the server. Returns the time in ms from spawning the process until it reports the identity of its IPFS node.
+   */
   readonly start: () => Promise<number>
   /** Sends SIGTERM and resolves when the process has exited. */
   readonly stop: () => Promise<void>
@@ -27,23 +29,26 @@ export interface Control {
 }
 
 export interface OpenOptions {
-  /** The server's purpose, if it is not the round's main server. */
+  /** Describes what the server is used for. Omitted for the main server of a benchmark round. */
   readonly role?: string
   readonly secret?: string
   /** Address of a peer to join. */
   readonly join?: string
   /** Pinswarm only: use the embedded store instead of kubo. */
   readonly helia?: boolean
-  /** Pinswarm only: start with this many pins, one delta each. */
+  /** Number of pins to prefill the store with, using one CRDT delta per pin. Applies only to pinswarm. */
   readonly unbatched?: number
   /** Pinswarm only: output folder for CPU profiles. One is written at each stop. */
   readonly profile?: string | undefined
 }
 
-/** A kind of server: each `open` starts a fresh one, unless it was given by URL. */
+/**
+ * A kind of server, such as pinswarm or Go. Each call to `open` starts a new server, except for servers given with
+ * `--url`, which are already running.
+ */
 export interface ServerKind {
   readonly name: string
-  /** True if the benchmark can start and stop the server, which some rows require. */
+  /** True if the benchmark can start and stop the server. Some measurements require this. */
   readonly controlled: boolean
   readonly isPinswarm: boolean
   readonly open: (opening?: OpenOptions) => Promise<Server>

@@ -116,8 +116,8 @@ async function round (
 }
 
 /**
- * Runs all rounds. Any failure discards all results, because the failure would be easy to overlook in a partly filled
- * table.
+ * Runs all rounds. If anything fails, no results are returned, because a failure would be easy to overlook in a partly
+ * filled table.
  */
 export async function benchServers (options: ServerBenchOptions): Promise<ServerBench> {
   const memory = new MemoryLog()

@@ -26,7 +26,9 @@ const format = (value: number): string =>
     ? value.toFixed(1)
     : value.toFixed(2)
 
-/** Returns the median, or a progress description if at least half of the rounds did not finish. */
+/**
+ * Returns the median of the rounds. If at least half of them timed out, returns a text that describes how far they got.
+ */
 function summarize (values: ReadonlyArray<number | string> | undefined): number | string | undefined {
   if (values === undefined || values.length === 0) return undefined
   const numbers = values.filter((value) => typeof value === 'number')

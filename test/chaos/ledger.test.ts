@@ -29,13 +29,13 @@ describe('the ledger', () => {
     for (const value of ['1', undefined]) expect(doubtful.check('x', value)).toBeUndefined()
   })
 
-  it('reports a missing pin if it was made after every unpin of its CID', () => {
+  it('reports a missing pin if no unpin of its CID came after it', () => {
     const ledger = new Ledger()
     acknowledged(ledger, 'a', 'x', '1')
     acknowledged(ledger, 'b', 'x', undefined)
     acknowledged(ledger, 'a', 'x', '2')
     expect(ledger.check('x', undefined)).toMatch(/pin 2 .* is missing/)
-    // Pin 2 supersedes pin 1, because peer a had seen pin 1. The unpin by peer b may not have removed pin 1.
+    // Reading pin 1 is a violation. It may have survived peer b's unpin, but peer a replaced it with pin 2.
     expect(ledger.check('x', '1')).toMatch(/in place of the later pin 2/)
     expect(ledger.check('x', '2')).toBeUndefined()
   })
@@ -53,7 +53,7 @@ describe('the ledger', () => {
     expect(elsewhere.check('x', '1')).toMatch(/although unpinned/)
   })
 
-  it('derives the order of pins from what a peer has read, including other CIDs', () => {
+  it("orders a peer's pin after everything that the peer has read, even reads of other CIDs", () => {
     const ledger = new Ledger()
     acknowledged(ledger, 'a', 'x', '1')
     acknowledged(ledger, 'a', 'y', '2')
@@ -92,7 +92,7 @@ describe('the ledger', () => {
     expect(ledger.check('x', undefined)).toMatch(/is missing/)
   })
 
-  it('reports a peer that loses a pin after returning or acknowledging it', () => {
+  it('reports a peer that no longer has a pin that it previously listed or acknowledged', () => {
     const ledger = new Ledger()
     acknowledged(ledger, 'a', 'x', '1')
     expect(read(ledger, 'b', 'x', undefined)).toBeUndefined()

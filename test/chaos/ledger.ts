@@ -19,7 +19,7 @@ export interface Operation {
    * `refused`: it had no effect.
    */
   state: 'open' | 'acknowledged' | 'doubtful' | 'refused'
-  /** The operations that the peer had certainly merged when this one was requested. */
+  /** The operations that the peer is known to have merged by the time this operation was requested. */
   readonly seen: ReadonlySet<number>
   /** The IDs of all operations that precede this one, directly or indirectly, as a bit set. */
   readonly past: bigint
@@ -37,8 +37,8 @@ export class Ledger {
   readonly #byValue = new Map<string, Operation>()
   readonly #byCid = new Map<string, Operation[]>()
   /**
-   * The operations that each peer has certainly merged. `mark` is the number of writes that the peer's store had
-   * completed at the merge.
+   * The operations that each peer is known to have merged. Each entry's `mark` is the number of writes that the peer's
+   * store had completed when the operation was merged.
    */
   readonly #known = new Map<string, Knowledge[]>()
   #time = 0
@@ -84,8 +84,8 @@ export class Ledger {
   }
 
   /**
-   * Records that the peer lost all store writes after position `mark`. The peer forgets the operations in those writes,
-   * and its own operations among them become `doubtful`.
+   * Records that the peer's store lost all writes after the first `mark` writes. The peer no longer counts as having
+   * merged the operations in those writes. Any of them that it made itself become `doubtful`.
    */
   lose (peer: string, mark: number): void {
     const known = this.#knowledge(peer)
@@ -96,9 +96,12 @@ export class Ledger {
     }
   }
 
-  /** Starts a read of a CID on a peer. The returned function takes the value read, and returns any violation. */
+  /**
+   * Starts a read of a CID on a peer. Call the returned function with the value that was read. It returns the rule that
+   * this value violates, if any.
+   */
   startRead (peer: string, cid: string): (value: string | undefined, mark?: number) => string | undefined {
-    // Changes that are still buffered in the peer's memory need not be visible yet.
+    // Leave out changes that are still buffered in the peer's memory, because a read does not have to show them yet.
     const before = new Set(this.#knowledge(peer).filter(({ mark }) => mark < Infinity).map(({ id }) => id))
     return (value, mark = 0) => {
       const shown = value === undefined ? undefined : this.#byValue.get(value)
@@ -146,8 +149,8 @@ export class Ledger {
   }
 
   /**
-   * Returns true if an unpin of the CID may have taken effect after the pin, because it had not completed when the pin
-   * was requested.
+   * Returns true if an unpin may have removed this pin. That is possible for any unpin of the same CID that had not
+   * completed when the pin was requested.
    */
   #mayBeUnpinned (pin: Operation): boolean {
     return this.#of(pin.cid).some((operation) =>

@@ -59,7 +59,7 @@ describe('pins of a former cluster', () => {
     ).toBeUndefined()
   })
 
-  test('the content stays pinned until the user chooses keep or drop, even if the new cluster unpins or moves it', async () => {
+  test('former pins stay pinned until the user keeps or drops them, even if the new cluster unpins or moves them', async () => {
     const { cluster, store, first, second, held } = await afterJoining()
     expect(second.peer.pinCount()).toBe(0)
     await first.peer.pin(testCid(1))

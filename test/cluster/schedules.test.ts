@@ -42,8 +42,8 @@ it.each([1, 2, 3, 4, 5, 6])('all peers converge and hold their allocated pins (s
         allocated.toSorted()
       )
     }
-    // Check only the minimum replication factor. A pin can exceed its maximum, because it keeps any holder that was
-    // unreachable when the pin changed.
+    // Check only the minimum replication factor. A pin can have more holders than its maximum, because a holder that
+    // was unreachable when the pin changed stays in its allocations.
     for (const { allocations, replicationFactorMin } of first) {
       expect(allocations.length).toBeGreaterThanOrEqual(replicationFactorMin)
     }

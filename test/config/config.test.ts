@@ -511,7 +511,7 @@ describe('environment variables', () => {
     )
   })
 
-  test("apply even if the component's section is missing, except for the allocator and an unused connector", () => {
+  test('apply even if their section is missing from the file, except for the allocator and an unused connector', () => {
     const bare = ['ipfs_connector', 'pin_tracker', 'monitor', 'allocator'].reduce<JsonObject>(
       (document, name) => Object.fromEntries(Object.entries(document).filter(([key]) => key !== name)),
       fresh()

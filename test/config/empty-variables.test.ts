@@ -35,7 +35,7 @@ const withValue = (document: Json | undefined, [key, ...rest]: readonly string[]
     ? value
     : { ...document as JsonObject, [key]: withValue((document as JsonObject)[key], rest, value) }
 
-test('an empty Raft variable is an error for numeric keys, clears init_peerset, and is ignored for other keys', () => {
+test('an empty Raft variable fails for numbers, clears init_peerset, and is ignored otherwise', () => {
   const raft = { init_peerset: [testPeer(1).toString()], data_folder: 'log', heartbeat_timeout: '900ms' }
   const document = { ...unusual, consensus: { raft } }
   const before = read(document, {}).written
@@ -48,7 +48,7 @@ test('an empty Raft variable is an error for numeric keys, clears init_peerset, 
   }
 })
 
-test('every non-Raft variable is listed in one of the tables of expected behavior for empty values', () => {
+test('the tables of expected behavior for empty values cover every variable except those for Raft', () => {
   const all = sections.filter(({ schema }) => schema !== raftSchema).flatMap(({ schema, prefix }) =>
     variablesOf(schema, prefix)
   )

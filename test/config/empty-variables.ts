@@ -162,8 +162,8 @@ export const kept: readonly string[] = [
 ]
 
 /**
- * Variables that clear the value from the configuration file when empty, each with its key path and the resulting
- * value.
+ * The variables that clear a configuration value when they are empty. Each maps to the path of its key and the
+ * resulting value.
  */
 export const emptied: Readonly<Record<string, readonly [key: string, value: Json]>> = {
   CLUSTER_ANNOUNCEMULTIADDRESS: ['cluster.announce_multiaddress', []],
@@ -210,8 +210,8 @@ export const refused: readonly string[] = [
 ]
 
 /**
- * Variables that exist only in pinswarm: those that are ignored when empty (`kept`), and those that prevent startup
- * (`refused`).
+ * The variables that exist only in pinswarm. When empty, those in `kept` are ignored and those in `refused` prevent
+ * startup.
  */
 export const pinswarmOnly = {
   kept: [

@@ -124,7 +124,7 @@ test('an environment variable with an invalid value is named in the error', () =
   }
 })
 
-test('setting a key that has no effect causes one warning, even for a zero value', () => {
+test('warns once when a variable sets a key that has no effect, even if the value is zero', () => {
   const warnings = (environment: Record<string, string>): readonly string[] => {
     const messages: string[] = []
     decodeConfig(

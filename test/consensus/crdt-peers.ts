@@ -30,7 +30,7 @@ export interface CrdtClusterOptions {
   readonly clock?: Clock
   readonly random?: () => number
   readonly store?: () => Store
-  /** Do not start or connect the peers. */
+  /** If true, the peers are created but not started or connected. */
   readonly idle?: boolean
   /** Enables bulk sync. */
   readonly bulk?: boolean

@@ -1,6 +1,6 @@
 /**
- * Go peers announce their CRDT heads after a write, so a new peer prompts one of them to write a dummy pin. These tests
- * cover who sends that prompt, when, and how often.
+ * A Go peer announces its CRDT heads after a write. To learn the heads, a new peer therefore asks one Go peer to write
+ * a dummy pin. These tests cover which peer asks, when, and how often.
  */
 import { expect, it } from 'vitest'
 import { silentLogger } from '../../src/component.ts'
@@ -114,7 +114,7 @@ it('a new peer triggers a heads announcement by making one Go peer add and remov
   expect((pin?.expireAt ?? 0) - cluster.clock.now()).toBeLessThan(0)
 })
 
-it('delays removing the dummy pin if the heads announcement after adding it was missed', async () => {
+it('waits before removing the dummy pin if adding it produced no heads announcement', async () => {
   const cluster = new TestCluster()
   const members = await goMembers(cluster, 3, { announcesOnPin: false })
   await startNewPeers(cluster, 1)

@@ -26,8 +26,8 @@ const raw = '{"name":"a.txt","cid":"bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5b
 const x = 'QmULKig5Fxrs2sC4qt9nNduucXfb92AFYQ6Hi3YRqDmrYC'
 
 /**
- * Query strings that the API accepts with status 200, and the expected response lines. The optional third element holds
- * the expected fields of the pin, or 'none' if no pin is created.
+ * The query strings that the API accepts with status 200, each with its expected response lines. An optional third
+ * element gives the expected fields of the pin, or 'none' if no pin is created.
  */
 const accepted: ReadonlyArray<readonly [query: string, lines: readonly string[], pin?: Partial<Pin> | 'none']> = [
   ['', [v0]],

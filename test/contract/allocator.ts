@@ -116,7 +116,8 @@ export function allocatorContract (name: string, open: () => Allocator): void {
     it('ignores peers that lack a required metric', () => {
       const allocator = open()
       expect(() => allocator.allocate(request({ metrics: new Map() }))).toThrow(/Available candidates: 0/)
-      // Peers 3 to 6 report only an unrelated metric. Neither holding the pin nor having priority qualifies them.
+      // Peers 3 to 6 report only an unrelated metric, so they must not be chosen, even if they already hold the pin or
+      // have priority.
       const metrics = new Map([
         ...freespace([1, 2]),
         ['ping', testPeers(6).map((peer) => testMetric('ping', peer))]

@@ -98,7 +98,7 @@ export function blockStorageContract (name: string, create: (storageMax?: bigint
       const [first] = await collect(storage.all())
       if (first === undefined) throw new Error('nothing is stored')
       const bytes = await storage.get(first) ?? new Uint8Array()
-      await storage.put({ cid: first, bytes }) // already stored, so it needs no space
+      await storage.put({ cid: first, bytes }) // this block is already stored, so putting it again needs no space
       await storage.delete(first)
       await expect(numberedBlock(100, 101).then((block) => storage.put(block))).rejects.toMatchObject({
         name: 'StorageFullError'

@@ -274,7 +274,7 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
     // The remaining tests do not apply to Raft, where the log defines the peerset and every voter is trusted.
     if (hasVoters) return
 
-    it('returns a sorted peerset that consists of the local peer and the peers that sent ping metrics', async () => {
+    it('returns a sorted peerset made up of this peer and the peers that sent ping metrics', async () => {
       const [member] = await openMany(2)
       if (member === undefined) throw new Error('no member')
       expect((await member.consensus.peerset.peers()).map(String)).toContain(member.peerId.toString())

@@ -119,7 +119,7 @@ export function monitorContract (name: string, open: (settings: MonitorSettings)
       expect(monitor.latestPing(two)).toBeUndefined()
     })
 
-    it('alerts once when a metric expires, and again when its replacement expires', async () => {
+    it('raises one alert when a metric expires, and another if the next metric also expires', async () => {
       const { node, metric, clock } = await setup(one)
       const { monitor } = node(0)
       const received: Alert[] = []

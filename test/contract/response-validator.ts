@@ -48,8 +48,8 @@ export interface TestResponse {
 }
 
 /**
- * Returns a copy of the schema that rejects unknown properties. The published schemas allow unknown properties for
- * forward compatibility, which would hide undocumented fields.
+ * Returns a copy of the schema that rejects unknown properties, so that undocumented fields are caught. The published
+ * schemas allow unknown properties for forward compatibility.
  */
 function closed (schema: unknown): unknown {
   if (Array.isArray(schema)) return schema.map(closed)

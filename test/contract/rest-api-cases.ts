@@ -239,7 +239,10 @@ const badOptions: ReadonlyArray<readonly [string, string | RegExp]> = [
   ['origins=x', /^error decoding multiaddress: /],
   ['origins=/ip4/127.0.0.1/tcp/4001', /^multiaddress does not contain peer ID: /]
 ]
-/** Sample `candidates` field of a "not enough peers" error, which groups the peers by allocation outcome. */
+/**
+ * An example of the `candidates` field of a "not enough peers" error. It groups the peers by the reason why they were
+ * or were not chosen.
+ */
 export const candidates: readonly Candidates[] = [
   { reason: 'holds it already', count: 1, peers: [{ id: alpha.toString(), peername: 'alpha' }] },
   { reason: 'no free space, or its IPFS does not answer', count: 300, peers: [{ id: beta.toString(), peername: '' }] }

@@ -57,8 +57,9 @@ const self = testPeer(1)
 const other = testPeer(2)
 
 /**
- * Contract tests for every tracker. `open` must return an unstarted tracker for peer 1, configured so that a pin loses
- * priority after one day or more than five attempts. `here` holds the pin fields that allocate a pin to peer 1.
+ * Contract tests for every tracker. `open` must return an unstarted tracker for peer 1. In that tracker, a pin must
+ * lose its priority after one day or more than five attempts. `here` contains the pin fields that allocate a pin to
+ * peer 1.
  */
 export function trackerContract (
   name: string,
@@ -352,7 +353,7 @@ export function trackerContract (
       await expectStatus(2, 'pin_queued')
     })
 
-    it('keeps reporting unpin_error until that CID is recovered', async () => {
+    it('keeps a failed unpin as unpin_error until `recover` is called for its CID', async () => {
       const { tracker, connector, expectStatus } = await setup()
       connector.fail('unpin', new Error('busy'))
       tracker.untrack(testCid(1))

@@ -26,7 +26,7 @@ function mergeInGroups (random: () => number, model: Model, blocks: readonly Del
 }
 
 describe('CRDT merge rules', () => {
-  it('match the Go implementation after every block, including blocks that no honest peer would write', () => {
+  it('give the same state as Go after every block, even for blocks that no honest peer would write', () => {
     for (const seed of seeds) {
       const random = seededRandom(seed)
       const go = new GoRules()
@@ -39,7 +39,7 @@ describe('CRDT merge rules', () => {
     }
   })
 
-  it('converge regardless of block order, grouping and duplicates', () => {
+  it('give the same state however the blocks are reordered, grouped or duplicated', () => {
     for (const seed of seeds) {
       const random = seededRandom(seed)
       const blocks = honestHistory(random)
@@ -78,7 +78,7 @@ describe('CRDT merge rules', () => {
 })
 
 describe('CRDT commits', () => {
-  it('tombstone every live element of a deleted key, and write nothing for an absent key', () => {
+  it('write a tombstone for every value of a deleted key, and nothing if the key does not exist', () => {
     const [one, other] = [new Model(), new Model()]
     const first = one.commit([[keyOf(1), valueOf(1, 'one')]])
     const second = other.commit([[keyOf(1), valueOf(1, 'other')]])
@@ -105,7 +105,7 @@ describe('CRDT commits', () => {
     expect(model.state()).toEqual({ [keyOf(1)]: hex(valueOf(1, 'c')) })
   })
 
-  it('refuse to merge tombstones for a key whose live elements are not all loaded', async () => {
+  it('throw if tombstones are merged into a key whose current values are only partly loaded', async () => {
     const { mergeKey } = await import('../../src/crdt/set.ts')
     expect(() =>
       mergeKey({ ...unknownKey, unread: 1 }, { id: '/A', priority: 1, tombstones: ['/B'], values: [] }, () => true)

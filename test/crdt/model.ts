@@ -50,8 +50,8 @@ export class Model {
   }
 
   /**
-   * Handles an announced head as a peer does: collects its missing ancestors, then merges them either as one group with
-   * parents first, or one by one from the head down.
+   * Handles an announced head as a real peer does: collects the missing ancestors and merges them. They are merged
+   * either all together, parents first, or one at a time starting from the head.
    */
   receive (
     head: CID,

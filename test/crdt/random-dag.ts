@@ -38,7 +38,7 @@ export function honestHistory (random: () => number, { authors = 3, steps = 40, 
       return random() < 0.35 ? [keyOf(key)] as const : [keyOf(key), valueOf(key, `name ${below(random, 4)}`)] as const
     })
     const block = replica.commit(operations)
-    if (block === undefined || all.has(block.id)) continue // two authors may write identical blocks
+    if (block === undefined || all.has(block.id)) continue // skip duplicates, because two authors may write identical blocks
     written.push(block)
     all.set(block.id, block)
   }

@@ -95,7 +95,7 @@ describe('the sequential scenario', () => {
     }
   })
 
-  it("keeps the same live elements, blocks, heads and values as the Go peer's datastore", () => {
+  it('stores the same set elements, blocks, heads and values as the Go peer', () => {
     const replica = new Model()
     for (const { block } of steps) if (block !== undefined) replica.merge([read(block)])
     const dump = vectors.sequential.datastore_dump
@@ -132,7 +132,7 @@ describe('the concurrent scenario', () => {
   const blocks = concurrent.map(read)
   const all = byId(blocks)
 
-  it('resolves concurrent writes (a priority tie, an add against a delete) as the Go peers do', () => {
+  it('resolves a priority tie and a concurrent add and delete as the Go peers do', () => {
     const replica = new Model()
     replica.merge(blocks.slice(0, 2))
     expect([replica.state(), replica.headCids()]).toEqual([tied, tiedHeads])

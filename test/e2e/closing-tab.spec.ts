@@ -36,7 +36,7 @@ test('the browser asks for confirmation before closing a page that holds the onl
   // Browsers show the beforeunload prompt only after a user interaction.
   await page.mouse.click(5, 5)
   await node.stop('SIGKILL')
-  // The content may still be allocated to the killed Node peer, in which case the add ends with an error.
+  // Tolerate an error from the add, because the content may still be allocated to the Node peer that was just killed.
   const cid = await page.evaluate(async () => {
     let root = ''
     try {

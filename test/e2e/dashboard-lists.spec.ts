@@ -52,8 +52,8 @@ test('pins a pasted or uploaded CID list with its names and shows the rejected l
   await page.getByRole('button', { name: 'Pin 2 CIDs' }).click()
   await expect(run).toContainText('2 pinned')
   await page.goto(`${node.base}/webui/#/pins`)
-  // Searches for the pin, because its row may not be rendered: the table renders only visible rows, and pins created in
-  // the same second have no defined order.
+  // Search for the pin, because its row may not be on screen. The table renders only visible rows, and pins created in
+  // the same second can appear in any order.
   await page.getByLabel('Search pins by name or CID').fill('photo 299')
   await expect(page.getByText('photo 299').first()).toBeVisible()
   expect(errors).toEqual([])

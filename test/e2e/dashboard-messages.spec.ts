@@ -76,7 +76,7 @@ test('shows a notice for content that no peer has', async ({ page, cluster }) =>
   await expectInside(page)
 })
 
-test('shows a full-disk warning in every view, also for the disk of another peer', async ({ page, cluster }) => {
+test("shows a warning in every view when this peer's disk or another peer's disk is full", async ({ page, cluster }) => {
   const node = await cluster.peer('node')
   const { addresses } = await idOf(node)
   const small = await cluster.peer('small', { env: { CLUSTER_HELIA_STORAGEMAX: '1MB' } }, [

@@ -51,7 +51,7 @@ test('a tab that joins by link can add and unpin files, and keeps its pins after
   expect(errors).toEqual([])
 })
 
-test('prompts for the secret if the link omits it, and prompts again after a reload if the secret was not saved', async ({ page, cluster }) => {
+test('asks for the secret if the link omits it, and asks again after a reload unless it was saved', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
   const link = await cluster.link([node])
   const fields = JSON.parse(Buffer.from(link.slice('join='.length), 'base64url').toString()) as Record<string, unknown>

@@ -41,8 +41,8 @@ test('invites a tab by link, lists it as a peer, and lets it leave the cluster',
   await page.getByRole('button', { name: 'Invite' }).click()
   const dialog = page.getByRole('dialog', { name: 'Invite to this cluster' })
   const shown = dialog.getByTestId('join-link')
-  // The dialog offers the cluster secret only to a page that has the invite token. Without the token, the request could
-  // come from any local program or proxied client.
+  // The dialog offers the cluster secret only if the page has the invite token, because a request without it could come
+  // from any local program or through a proxy.
   await expect(dialog.getByText('pinswarm invite')).toBeVisible()
   await expect(dialog.getByText('Treat it like a password')).toBeHidden()
   await expect(dialog.getByLabel('Include the secret in the link')).toBeHidden()
@@ -97,7 +97,7 @@ test('invites a tab by link, lists it as a peer, and lets it leave the cluster',
   await expect(definitionOf(panel(tab, 'Storage'), 'Location')).toHaveText('this browser')
   await expectAccessible(tab)
 
-  // An invitation from a tab contains the addresses that the tab joined through, but never the secret.
+  // An invitation created in a tab contains the addresses that the tab used to join. It never contains the secret.
   await tab.getByRole('button', { name: 'Invite' }).click()
   await expect(tab.getByText('Recipients must enter it to join')).toBeVisible()
   const forwarded = Buffer.from(

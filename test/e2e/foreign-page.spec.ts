@@ -26,7 +26,7 @@ test('a cross-origin page cannot pin or add unless CORS allows its origin', asyn
       for (const url of all) {
         await fetch(url, { method: 'POST', mode: 'no-cors', ...url.includes('/add?') ? { body: upload } : {} })
       }
-      // Image requests, which send neither an Origin nor a Referer header.
+      // Also load the URLs as images, because those requests carry neither an Origin nor a Referer header.
       for (const url of all) {
         const image = new Image()
         image.referrerPolicy = 'no-referrer'

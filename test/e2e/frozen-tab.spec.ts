@@ -11,8 +11,8 @@ const add = async (page: Page, name: string): Promise<string> =>
   await page.evaluate(async (given) => await lab.addBytes(given, new TextEncoder().encode(given)), name)
 
 /**
- * A script that pauses the page while no IndexedDB transaction is open. This matches Chromium, which never freezes a
- * page whose transaction blocks other pages.
+ * A script that pauses the page at a moment when no IndexedDB transaction is open. Chromium does the same: it never
+ * freezes a page while one of its transactions blocks other pages.
  */
 const stopBetweenTransactions = `(async () => {
   const { transaction } = IDBDatabase.prototype
@@ -68,7 +68,7 @@ test('a second tab takes over from a frozen leader tab, and both can write once 
   }
   await expect.poll(async () => (await ctl(node, 'pin', 'ls')).match(/Qm\w{44}|baf\w{56}/g)?.toSorted()).toEqual(all)
 
-  // The writes were also persisted to IndexedDB.
+  // Close the second tab, to check that the writes were saved to IndexedDB.
   await second.close()
   await expect.poll(async () => await roleOf(first)).toBe('leader')
   expect((await first.evaluate(async () => await lab.pins())).toSorted()).toEqual(all)

@@ -11,7 +11,7 @@ import { mountSmall } from '../small-file-system.ts'
 
 const wait = { timeout: 60_000, interval: 250 }
 
-test('allocates new pins to peers with free space, and fails an add that requires the full peer', async (context) => {
+test('allocates new pins to the peers with free space, and fails an add that needs the peer with the full disk', async (context) => {
   const small = await mkdtemp(join(tmpdir(), 'pinswarm-full-disk-'))
   if (!mountSmall(small, 32)) {
     await rm(small, { recursive: true })
@@ -53,7 +53,7 @@ test('allocates new pins to peers with free space, and fails an add that require
         .toContain(fullId)
     }
 
-    // Second case: the peer reports free space, and its disk then fills up during an add.
+    // Now test a disk that fills up during an add, after the peer has reported free space.
     await rm(join(small, 'ballast'))
     await vi.waitFor(async () => {
       expect((await freeSpace()).trim().split('\n')).toHaveLength(3)

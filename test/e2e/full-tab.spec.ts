@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { ctl, expect, joinTab, statusesOf, test } from './support/fixtures.ts'
 
-test('a tab whose storage is full of replicas keeps locally added content and can restart', async ({ browser, cluster, tabs }) => {
+test("a tab whose storage is full of other peers' content keeps its own content and can restart", async ({ browser, cluster, tabs }) => {
   test.setTimeout(300_000)
   const node = await cluster.peer('node')
   const page = await tabs.open(browser)

@@ -8,7 +8,7 @@ import { addFile, goTo, isLive, rowOf, textFile } from './support/dashboard.ts'
 import { ctl, expect, idOf, joinTab, root, test } from './support/fixtures.ts'
 
 interface Expected {
-  /** Expected text in the pin's table row. */
+  /** The status and replica count that the pin list should show for the pin. */
   readonly row: readonly [status: string, copies: string]
   readonly holders: string
   /** Expected state of the other server in the Peers view. */

@@ -108,7 +108,7 @@ test('throws SecretNeededError for a join link without the secret', async ({ bro
 })
 
 for (const [name, only] of transports) {
-  test(`${name}: a tab that dials a malicious node reveals nothing and does not list it as a peer`, async ({ browser, cluster, tabs }) => {
+  test(`${name}: a tab reveals nothing to a malicious node that it dials, and does not list that node as a peer`, async ({ browser, cluster, tabs }) => {
     const reports: Array<Record<string, unknown>> = []
     const evil = spawn(process.execPath, [join(root, 'test/e2e/support/evil-node.ts')], {
       stdio: ['ignore', 'pipe', 'inherit']

@@ -32,7 +32,7 @@ test('the dashboard shows the Raft voters, and a tab cannot join a Raft cluster'
   expect(errors).toEqual([])
 })
 
-test('the simulator elects a new leader after a fault, and none without a majority', async ({ page }) => {
+test('the simulator elects a new leader after a fault, but only if a majority of peers is left', async ({ page }) => {
   const errors = errorsOf(page)
   await page.goto(pathToFileURL(pagePath).href)
   await page.getByLabel('Speed').selectOption('10 times')

@@ -1,4 +1,4 @@
-/** Tests the Rewards view on two peers: the peer that pays rewards (the payer) and a peer that earns them. */
+/** Tests the Rewards view on two peers: one that pays rewards and one that earns them. */
 import { readFile } from 'node:fs/promises'
 import { createPeerProcess } from '../processes.ts'
 import { eventually } from '../raft/processes.ts'
@@ -6,7 +6,7 @@ import { addFor, foundPair, rewardsAt } from '../rewards/processes.ts'
 import { errorsOf, expectAccessible, expectInside } from './support/dashboard.ts'
 import { expect, test } from './support/fixtures.ts'
 
-test('the paying peer admits a storage peer, whose owner can then see and verify the payout', async ({ page }) => {
+test("the paying peer admits a storage peer, and that peer's owner can see and verify the payout", async ({ page }) => {
   const create = async (name: string) => await createPeerProcess({ name, secret: '18'.repeat(32), ipfs: 'helia' })
   const [payer, owner] = [await create('payer'), await create('attic')]
   try {

@@ -104,7 +104,7 @@ test('a tab that exceeds its quota does not store the new file and keeps existin
     return await lab.addBytes('too-big.bin', big).then(() => 'added', String)
   })
   expect(failure).toContain('the IPFS store is full')
-  // The failed add may leave a pin that only the Node peer stores.
+  // The failed add may still have created a pin. If so, only the Node peer stores its content.
   const pins = await page.evaluate(async () => await lab.pins())
   for (const cid of pins) {
     if (cid === kept) continue

@@ -116,14 +116,14 @@ test('a tree and a big file are added, replicated twice and read back from every
   expect(await text(peer(2), 'cat', `${treeCid}/d1/file 1.bin`).then((bytes) => bytes.length > 0)).toBe(true)
 })
 
-test('repins the content of a killed peer, which loses no acknowledged pins when it restarts', async () => {
+test("repins a killed peer's content, and that peer still has all acknowledged pins after a restart", async () => {
   const names = ['alpha', 'beta', 'gamma']
   const lost = names.indexOf((await holders(peer(0), bigCid)).find((name) => name !== 'alpha') ?? '')
   const late = (await text(peer(lost), 'add', '-Q', '--name', 'late', join(files, 'tree', 'd1', 'file 1.bin'))).trim()
   await peer(lost).stop('SIGKILL')
   const left = names.filter((_, index) => index !== lost).toSorted()
-  // Does not check the `late` pin yet. The peer was killed right after accepting that pin, so the other peers may not
-  // receive it until the peer restarts.
+  // Do not check the `late` pin yet. The peer was killed right after accepting it, so the other peers may not receive
+  // it until that peer restarts.
   await vi.waitFor(async () => {
     for (const cid of [treeCid, bigCid]) expect(await holders(peer(0), cid)).toEqual(left)
   }, settings)

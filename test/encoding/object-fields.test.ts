@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { lowerFields, spellingOf } from '../../src/encoding/object-fields.ts'
 
-test('matches field names case-insensitively, and uses the last of several spellings', () => {
+test('matches field names case-insensitively, and uses the last field if several match', () => {
   expect(lowerFields({ Name: 'a', CID: 'b', name: 'c', meta: { Key: 1 } as object | string })).toEqual({
     name: 'c',
     cid: 'b',

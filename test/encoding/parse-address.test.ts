@@ -67,15 +67,15 @@ it('rejects an overlong certhash before decoding its base58', () => {
 })
 
 /**
- * Encodes and decodes a pin as the pinset does, and returns two views of the result: the status summary, and the pin as
- * a client parses it.
+ * Encodes and decodes a pin as the pinset does. Returns the result in two forms: as a status summary, and as the pin
+ * that a client would parse.
  */
 const listed = (pin: Pin) =>
   parseLines([encodePinLine(decodePin(encodePin(pin)))]).flatMap((
     json
   ) => [summaryOfPinJson(json, 0), pinFromJson(json)])
 
-it('omits an origin whose string form cannot be parsed when listing a pin', () => {
+it('leaves an origin out of a pin listing if its string form cannot be parsed', () => {
   const nameWithSlash = multiaddr(Uint8Array.of(54, 3, ...new TextEncoder().encode('a/b')))
   const found = listed(testPin(1, { origins: [nameWithSlash, multiaddr('/dns4/a.b')] }))
   expect(found.map(({ origins }) => origins.join())).toEqual(['/dns4/a.b', '/dns4/a.b'])

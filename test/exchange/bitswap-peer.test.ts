@@ -3,7 +3,7 @@ import { silentLogger, systemClock } from '../../src/component.ts'
 import { BitswapPeer } from '../../src/exchange/bitswap-peer.ts'
 import { testCid, testPeer } from '../contract/values.ts'
 
-it('sends the block if a `have` want is upgraded to a `block` want during the lookup', async () => {
+it('sends the block if a peer changes its request from want-have to want-block during the lookup', async () => {
   const cid = testCid(1)
   const { signal } = new AbortController()
   let sent = 0

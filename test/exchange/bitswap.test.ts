@@ -69,7 +69,7 @@ async function withScript (options = {}) {
   return { self, other, store, exchange, received, send }
 }
 
-it('responds to a HAVE want with the block (small), HAVE (large) or, if requested, DONT_HAVE (missing)', async () => {
+it('answers want-have with a small block itself, HAVE for a large one, and DONT_HAVE only if requested', async () => {
   const { store, received, send } = await withScript()
   const [small, large, missing, silent] = [
     await newBlock('small'),
@@ -258,7 +258,7 @@ it('falls back to another peer if one lacks the block, does not respond or disco
   ).toEqual(bytes)
 })
 
-it('retries a starting peer once it has registered the bitswap protocol', async () => {
+it('retries a peer that was still starting, once that peer supports bitswap', async () => {
   const [self, starting] = await connected(2) as [Transport, Transport]
   const { cid, bytes } = await newBlock('with the one that starts')
   const exchange = bitswapExchange(
@@ -326,7 +326,7 @@ it('rejects an `onlyNow` fetch once every peer has reported that it lacks the bl
   await expect(waiting).rejects.toThrow('exchange stopped')
 })
 
-it('stops asking an unresponsive peer, even if the caller suggests it for every block', async () => {
+it('stops asking an unresponsive peer, even if the caller names it as the source of every block', async () => {
   const [self, silent, helpful] = await connected(3) as [Transport, Transport, Transport]
   const blocks = await Promise.all(Array.from({ length: 40 }, async (_, index) => await newBlock(`block ${index}`)))
   const held = new Map(blocks.map(({ cid, bytes }) => [cid.toString(), bytes]))
@@ -351,7 +351,8 @@ it('stops asking an unresponsive peer, even if the caller suggests it for every 
       }
     })().catch(() => {})
   })
-  // Fetch sequentially, as when walking a chain, and always suggest only the silent peer.
+  // Fetch the blocks one at a time, as when following a chain of links. Each fetch names only the unresponsive peer as
+  // its source.
   for (const { cid, bytes } of blocks) expect(await exchange.fetch(cid, { from: [silent.peerId] })).toEqual(bytes)
   expect(requested.size).toBeGreaterThan(0)
   expect(requested.size).toBeLessThanOrEqual(5)
@@ -385,7 +386,7 @@ it('retries on schedule even if the system clock is set back', async () => {
   clock.now = () => now() - 3_600_000
   await clock.advance(4000)
   expect(requested.slice(2)).toContain('2 one')
-  // The peer that timed out is asked again, because its backoff ends after the usual time.
+  // The peer that timed out is asked again, because setting the clock back did not extend its backoff.
   await clock.advance(60_000)
   fetching.push(wants.fetch(testCid(2), { from }).catch(() => {}))
   expect(requested.at(-1)).toBe('2 other')

@@ -68,7 +68,7 @@ it('fetches a block from the peer that has it, even if other peers do not suppor
   expect(await at(all, 0).content.fetchNow(block.cid)).toEqual(block.bytes)
 })
 
-it('retries a starting peer once it has registered the content protocol', async () => {
+it('retries a peer that was still starting, once that peer supports the content protocol', async () => {
   const { members: all, plain } = await members(1, { refusalTime: 20 })
   const { cid, bytes } = await rawBlock('with the one that starts')
   expect(await at(all, 0).content.fetchNow(cid)).toBeUndefined()
@@ -80,7 +80,7 @@ it('retries a starting peer once it has registered the content protocol', async 
   })
 })
 
-it('queries the suggested peer first, then prefers the peer that had the previous block', async () => {
+it('asks the peer that the caller named first, and afterwards prefers the peer that had the last block', async () => {
   const { members: all } = await members(3)
   const [first, second] = [await rawBlock('first'), await rawBlock('second')]
   for (const { ipfs } of [at(all, 1), at(all, 2)]) {
@@ -153,7 +153,7 @@ it('keeps fetching other blocks from a peer that sent one corrupt block', async 
   const from = [provider.transport.peerId]
   const fetchAll = async (): Promise<readonly unknown[]> =>
     await Promise.all(blocks.map(({ cid }) => requester.content.fetchNow(cid, { from })))
-  // Repeat the requests to check that the corrupt block is requested only once.
+  // Fetch the blocks repeatedly, to check that the provider is asked for the corrupt block only once.
   for (let times = 0; times < 10; times++) {
     expect(await fetchAll()).toEqual([undefined, ...intact.map(({ bytes }) => bytes)])
   }
@@ -224,7 +224,7 @@ it('sends a large block over a slow link without timing out', async () => {
       closed.abort(reason)
     },
     write: async (part) => {
-      await clock.sleep(part.byteLength / 20, { signal: closed.signal }) // 20 kB/s
+      await clock.sleep(part.byteLength / 20, { signal: closed.signal }) // limit the link to 20 kB/s
       sent += part.byteLength
     }
   }

@@ -121,7 +121,7 @@ it('bitswap disconnects a peer whose incomplete messages exceed the buffer limit
   expect(await honestFetch(cid)).toEqual([bytes, bytes])
 })
 
-it('limits the blocks loaded for a peer that does not read them, and eventually disconnects it', async () => {
+it('loads only a limited number of blocks for a peer that stops reading, and then disconnects it', async () => {
   const { cid, bytes } = await newBlock('large', 1_000_000)
   const small = await newBlock('small')
   let loaded = 0

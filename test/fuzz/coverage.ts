@@ -16,7 +16,7 @@ const size = 1 << 17
 const hits = new Uint8Array(size)
 /** A view of the hit counts as 32-bit words, so that a scan can skip four zero counts at a time. */
 const words = new Uint32Array(hits.buffer)
-/** The hit count buckets seen so far for each branch, one bit per bucket. */
+/** For each branch, a bit mask of the hit count ranges (1, 2, 3, 4–7 and so on) that have been seen so far. */
 const seen = new Uint8Array(size)
 /** Maps a hit count to the bit of its bucket. The buckets are 1, 2, 3, 4–7, 8–15, 16–31, 32–127, and 128 or more. */
 const rangeOf = Uint8Array.from(
@@ -131,7 +131,10 @@ export const resetHits = (): void => {
   hits.fill(0)
 }
 
-/** Returns true if any branch reached a new hit count bucket, and resets the hit counts. */
+/**
+ * Returns true if any branch has a hit count in a range that was not seen before for that branch. Also resets the hit
+ * counts.
+ */
 export function isNew (): boolean {
   let found = false
   for (let word = 0; word * 4 < used; word++) {

@@ -88,5 +88,5 @@ export async function* pieces (bytes: Uint8Array): AsyncGenerator<Uint8Array> {
 }
 
 export async function readAll (values: AsyncIterable<unknown>): Promise<void> {
-  for await (const _ of values) { /* drain */ }
+  for await (const _ of values) { /* discard the values */ }
 }

@@ -155,7 +155,8 @@ const rpc: Decoder = {
   name: 'rpc',
   errors: decodeError,
   seeds: () => {
-    // Seeds are recorded messages to and from Go peers, paired with each schema that decodes them.
+    // The fuzzer starts from recorded messages to and from Go peers. Each message is paired with every schema that can
+    // decode it.
     const bodies = [
       ...streams.flatMap((each) => [each.client_to_server_hex, each.server_to_client_hex]),
       ...live.calls_probe_to_go.map((each) => each.response_hex),
@@ -190,8 +191,8 @@ const wire: readonly Decoder[] = [
     encode: encodePin
   },
   {
-    // Runs a pin through all its conversions: protobuf to stored JSON line, then to a parsed pin with its status
-    // summary, then back to protobuf.
+    // Converts a pin through all its formats: from protobuf to a stored JSON line, then to a parsed pin and its status
+    // summary, and back to protobuf.
     name: 'pin-line',
     errors: decodeError,
     seeds: () => pins.map(({ hex }) => fromHex(hex)),
@@ -257,7 +258,7 @@ const wire: readonly Decoder[] = [
     seeds: () => streams.flatMap((each) => [each.client_to_server_hex, each.server_to_client_hex]).map(fromHex),
     decode: async (bytes) => {
       const reader = new ValueReader(pieces(bytes))
-      while (await reader.next(500) !== undefined) { /* only read */ }
+      while (await reader.next(500) !== undefined) { /* discard the values */ }
     }
   },
   {
@@ -453,8 +454,8 @@ const files: readonly Decoder[] = [
   ...(['block', 'index'] as const).map((kind): Decoder => ({
     name: `level-${kind}`,
     errors: decodeError,
-    // A LevelDB block with two entries, followed by one restart point at offset 0. The entries' values are valid block
-    // handles, so the block also works as an index.
+    // The seed is a LevelDB block with two entries and one restart point at offset 0. Both values are valid block
+    // handles, so the block can also be read as an index block.
     seeds: () => [fromHex('000902610100000000000000000001090262010000000000000000050000000001000000')],
     decode: (bytes) => [...readLevelTable(tableAround(bytes, kind)).entries()].length
   })),

@@ -9,7 +9,7 @@ const texts = ['1e999', '-1e999', '1e300', '1e16', '-1', '0.5'].map((text) => ne
 /** Extreme varints: 2^53, and 2^63 - 1, which is rounded up when converted to a double. */
 const varints = [[...Array<number>(7).fill(0x80), 0x10], [...Array<number>(8).fill(0xff), 0x7f]]
   .map((bytes) => Uint8Array.from(bytes))
-/** Number of leading byte positions at which varints are substituted. */
+/** Extreme varints are substituted only within this many bytes from the start of an input. */
 const header = 16
 const maxSeeds = 16
 

@@ -42,8 +42,8 @@ const handleOf = (...numbers: readonly number[]): readonly number[] =>
   numbers.flatMap((number) => [...varint.encodeTo(number, new Uint8Array(varint.encodingLength(number)))])
 
 /**
- * Builds a valid LevelDB table that has `bytes` as its only data block or as its index. The table gets fresh checksums,
- * because almost no mutated block would pass the checksum test.
+ * Builds a valid LevelDB table that uses `bytes` as its only data block or as its index block. The checksums are
+ * recomputed, because a mutated block would otherwise almost always be rejected before it is parsed.
  */
 export function tableAround (bytes: Uint8Array, kind: 'block' | 'index'): Uint8Array {
   const block = sealed(bytes)

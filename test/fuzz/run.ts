@@ -95,7 +95,8 @@ async function inThread (task: Omit<WorkerTask, 'buffer'>, shared: Shared, { onF
 }): Promise<boolean> {
   const worker = new Worker(new URL('worker.ts', import.meta.url), {
     workerData: { ...task, buffer: shared.buffer } satisfies WorkerTask,
-    // Keep the heap limit high: reaching it would crash the process before the memory check runs.
+    // Set a high heap limit, because reaching it would crash the process before the fuzzer's own memory check could
+    // report the input.
     resourceLimits: { maxOldGenerationSizeMb: 4096 }
   })
   worker.on('message', onFinding)

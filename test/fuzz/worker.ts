@@ -1,4 +1,4 @@
-/** The worker thread that fuzzes one decoder by mutating inputs that increased coverage. */
+/** The worker thread that fuzzes one decoder. It keeps the inputs that increase coverage and mutates them further. */
 import { getHeapStatistics } from 'node:v8'
 import { parentPort, workerData } from 'node:worker_threads'
 import { countBranches, coverage, isNew, resetHits } from './coverage.ts'

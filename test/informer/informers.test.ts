@@ -58,7 +58,7 @@ describe('disk informer', () => {
     }])
   })
 
-  it('caps the free space at the remaining storage budget, and reports an invalid metric once the budget is used up', async () => {
+  it('reports no more free space than the storage budget has left, and an invalid metric if none is left', async () => {
     const metric = async (left: number, metricType: 'freespace' | 'reposize') => {
       const [metric] = await diskInformer({ connector: disk(40n, 100n), budgetLeft: () => left }, { metricType })
         .metrics()

@@ -101,7 +101,7 @@ const parts = fc.array(
 )
 
 it.each([24, 25, 26, 27])(
-  'accepts or reports every listed CID in a random mix of formats, and never accepts a CID that must be skipped (seed %d)',
+  'accepts or reports every CID in a random mix of formats, except those it must skip (seed %d)',
   (seed) => {
     fc.assert(
       fc.property(parts, fc.constantFrom('add' as const, 'remove' as const), (drawn, purpose) => {
@@ -127,8 +127,8 @@ it.each([24, 25, 26, 27])(
         const accepted = pins.map(({ cid }) => cid)
         const reported = [...unexplained, ...refused].map((row) => row.text).join(' ')
         expect(wanted.filter((cid) => !accepted.includes(cid) && !reported.includes(cid)), text).toEqual([])
-        // Check for decoy CIDs only in complete lists, because truncation can cut off the marker (such as `indirect`)
-        // that excludes a decoy.
+        // Only complete lists are checked for CIDs that must not be pinned, because truncation can cut off the marker
+        // that excludes such a CID, for example `indirect`.
         if (drawn.every(({ cut }) => cut === 0)) {
           expect(accepted.filter((cid) => !wanted.includes(cid)), text).toEqual([])
         }

@@ -167,7 +167,7 @@ describe('lists of pins to remove', () => {
     }
   )
 
-  it('accepts a shard CID or peer ID from `pin ls` output, so that a mistaken pin of it can be removed', () => {
+  it('accepts a shard CID or peer ID from `pin ls` output, so that it can be unpinned if pinned by mistake', () => {
     expect(read(pinLs(car, '') + pinLs(key, ''), { purpose }).pins).toEqual([car, withCodec(0x72).toString()])
   })
 

@@ -65,7 +65,7 @@ describe('text file decoding', () => {
     })).toBe('pins.json: line 3 is not valid UTF-8: save it as UTF-8')
   })
 
-  it('decodes the first byte without waiting for more if it cannot start a byte-order mark', () => {
+  it('decodes the first byte immediately if it cannot be the start of a byte-order mark', () => {
     expect(new TextPieces('stdin').next(utf8('\n'))).toBe('\n')
   })
 })
@@ -90,7 +90,7 @@ describe('JSON', () => {
     ['{"a": True}', 'line 1 column 7']
   ])('reports the syntax error in %j at %s', (text, position) => {
     expect(messageOf(() => parseJsonText(text, 'service.json'))).toBe(`service.json: not valid JSON at ${position}`)
-    // The position is also correct after more than one chunk of valid input.
+    // Check that the position is still correct if the error comes after several chunks of valid input.
     expect(messageOf(() => parseJsonText(`["${'ö'.repeat(5000)}",\n${text}`))).toBe(
       `the text: not valid JSON at ${position.replace(/\d+/, (line) => String(Number(line) + 1))}`
     )

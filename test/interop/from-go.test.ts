@@ -14,8 +14,8 @@ import { createKubo, newSecret } from './programs.ts'
 
 vi.setConfig({ testTimeout: 600_000, hookTimeout: 600_000 })
 /**
- * Polling options. The timeout is long because a Go peer may take 156 s to rebroadcast a pin that it added before
- * joining the pubsub mesh.
+ * Polling options. The timeout is long because, if a Go peer adds a pin before it has joined the pubsub mesh, it can
+ * take 156 s to announce that pin again.
  */
 const wait = { timeout: 200_000, interval: 500 }
 
@@ -204,8 +204,8 @@ describe.runIf(has('go', 'kubo'))(
     })
 
     /**
-     * Adds a pin on each peer. Then waits until both peers have every pin in their pinset and in kubo, and list each
-     * other under their original peer IDs.
+     * Adds a pin on each peer. Then waits until both peers have every pin, in the pinset and in kubo, and until they
+     * list each other under their original peer IDs.
      */
     async function expectConverged (): Promise<void> {
       for (const member of [one, other]) cids.push(await pin(member, `pin-${cids.length}`))
@@ -233,7 +233,7 @@ describe.runIf(has('go', 'kubo'))(
       }, wait)
     }
 
-    test('migrates to pinswarm: the first peer resyncs the pinset, and the last peer keeps its stored pinset', async () => {
+    test('migrates two peers to pinswarm: one syncs the pinset again, and the other keeps its stored pinset', async () => {
       const before = await pinsOf(one)
       await runAll(one, inspect)
       await one.stop()
@@ -253,7 +253,7 @@ describe.runIf(has('go', 'kubo'))(
       for (const { folder } of [one, other]) await access(join(folder, 'pebble'))
     })
 
-    test('migrates back to Go: the first peer resyncs the pinset, and the last peer keeps its stored pinset', async () => {
+    test('migrates two peers back to Go: one syncs the pinset again, and the other keeps its stored pinset', async () => {
       await one.stop()
       await runAll(one, makeBack)
       await one.start(runBack?.[0] ?? '')

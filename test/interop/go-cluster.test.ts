@@ -1,6 +1,6 @@
 /**
- * Tests a cluster of one Go 1.1.6 peer and one pinswarm peer, over TCP and WebSocket, with pinswarm on kubo and on
- * Helia.
+ * Tests a cluster of one Go 1.1.6 peer and one pinswarm peer. The tests run over both TCP and WebSocket, and the
+ * pinswarm peer uses either kubo or Helia.
  */
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -30,7 +30,7 @@ describe.runIf(present).each(
     { transport: 'tcp', ipfs: 'helia' }
   ] as const
 )(
-  `a Go peer and a pinswarm peer over $transport, pinswarm on $ipfs${needs('go', 'kubo')}`,
+  `a Go peer and a pinswarm peer connected over $transport, with pinswarm using $ipfs${needs('go', 'kubo')}`,
   ({ transport, ipfs }) => {
     const kubos: Kubo[] = []
     let go: GoPeer
@@ -99,7 +99,7 @@ describe.runIf(present).each(
       }
     })
 
-    test('replicates pin options, metadata and updates for content that only one peer has', async () => {
+    test('replicates pin options, metadata and updates, even if only one peer has the content', async () => {
       const file = join(ours.folder, 'options.txt')
       await writeFile(file, `options ${Math.random()}`)
       const cid = (await pinswarmCtl('add', '-Q', '--local', '--no-pin', file)).trim()

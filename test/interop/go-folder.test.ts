@@ -54,7 +54,7 @@ describe.skipIf(program === undefined)(
   `Go and pinswarm configuration folders${needs('go')}`,
   () => {
     test.each(['pebble', 'badger3', 'badger', 'leveldb'])(
-      'refuses a Go folder with a %s datastore until it is migrated with state export and import',
+      'refuses to use a Go folder with a %s datastore until its state is exported and imported',
       async (engine) => {
         go('a', 'init', '--datastore', engine)
         await writeFile(join(home, 'in.json'), pins)

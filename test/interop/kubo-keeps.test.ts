@@ -1,6 +1,7 @@
 /**
- * Checks that a pinswarm peer never drops the existing pins of its kubo, even briefly, while the cluster changes and
- * garbage collection runs. Each pin has a name in kubo, which would be lost if the pin were removed and recreated.
+ * Checks that a pinswarm peer never removes a pin that its kubo already had, even briefly, while the cluster changes
+ * and garbage collection runs. To detect this, the tests give each pin a name in kubo. The name would be lost if the
+ * pin were removed and recreated.
  */
 import { randomBytes } from 'node:crypto'
 import { mkdir, rm, writeFile } from 'node:fs/promises'
@@ -154,8 +155,8 @@ describe.runIf(has('kubo'))(
     })
 
     test('are kept when another peer that holds the same pins is killed', async () => {
-      // Starts the spare peer only now. If it had run earlier, it could have taken over the pins during the restarts in
-      // the previous tests.
+      // The spare peer starts only in this test, because it could otherwise have taken over the pins while earlier
+      // tests restarted peers.
       await spare.start()
       const { id } = await idOf(spare)
       await vi.waitFor(async () => {

@@ -104,8 +104,8 @@ describe.runIf(usable)(`connecting to kubo${needs('kubo')}`, () => {
     })
     await peer.start()
     const cid = await addsAndPins(peer)
-    // Commands that the cluster handles use the connector's credentials. Requests that are forwarded to kubo use the
-    // proxy's credentials, unless the client sends credentials itself.
+    // The IPFS proxy uses the connector's credentials for commands that the cluster handles itself. For requests that
+    // it forwards to kubo, it uses its own credentials, unless the client has sent some.
     expect((await runIpfs(proxy, ['pin', 'ls'], '', peer.folder)).stdout).toContain(cid)
     expect((await runIpfs(proxy, ['cat', cid], '', peer.folder)).stdout).toContain('private_key')
     expect((await runIpfs(proxy, ['refs', 'local'], '', peer.folder)).stderr).toContain('Access Denied')

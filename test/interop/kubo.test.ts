@@ -39,7 +39,7 @@ describe.runIf(has('kubo'))(
       await kubo.remove()
     })
 
-    test('add, pin, direct pin and unpin reach kubo', async () => {
+    test('applies adds, recursive pins, direct pins and unpins to kubo', async () => {
       const cid = await add('hello')
       await ctl('pin', 'add', '--wait', cid)
       expect(await kubo.call(`pin/ls?arg=${cid}&type=recursive`)).toContain(cid)

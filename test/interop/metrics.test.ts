@@ -64,7 +64,7 @@ describe.runIf(has('go', 'kubo'))(
         await vi.waitFor(async () => {
           expect(clusterValues(await families())).toMatchObject({ pins: 1, pins_pin_add: 1, pins_pinning: 0 })
         }, { timeout: 45_000, interval: 200 })
-        await goCtl(host, 'status') // makes the peer list its IPFS pins
+        await goCtl(host, 'status') // `status` makes the peer list its IPFS pins, which updates the metrics.
         const values = clusterValues(await families())
         return Object.fromEntries(comparable.map((name) => [name, values[name]]))
       }

@@ -18,8 +18,8 @@ vi.setConfig({ testTimeout: 240_000, hookTimeout: 240_000 })
 /** An unreachable address to announce, so that the peers can connect only through the test link. */
 const nowhere = '/ip4/127.0.0.1/tcp/1'
 /**
- * Polling options with a timeout that ends before the first rebroadcast. An idle Go peer first rebroadcasts after 42 s
- * by default, and after 7 min in this test.
+ * Options for `vi.waitFor`. The timeout ends before the Go peer first rebroadcasts its heads, so a test cannot pass
+ * because of a rebroadcast. An idle Go peer first rebroadcasts after 42 s by default, and after 7 min in this test.
  */
 const soon = { timeout: 35_000, interval: 100 }
 

@@ -22,7 +22,7 @@ const textOf = async (base: string, path: string, method = 'GET'): Promise<strin
 describe.runIf(has('go'))(
   `secret rotation with Go peers${needs('go')}`,
   () => {
-    test('a pinswarm peer relays pins between Go peers that cannot query each other', async () => {
+    test('a pinswarm peer relays pins between two Go peers that have different secrets', async () => {
       const [old, next] = [newSecret(), newSecret()]
       const ipfs = await Promise.all([startMockKuboProcess(), startMockKuboProcess(), startMockKuboProcess()])
       onTestFinished(async () => {
@@ -36,8 +36,8 @@ describe.runIf(has('go'))(
         ipfs: one.port,
         env: { CLUSTER_PREVIOUSSECRETS: old }
       })
-      // Use a short rebroadcast interval. A Go peer that pins before it has joined the pubsub mesh announces that pin
-      // only in every second rebroadcast.
+      // Use a short rebroadcast interval to avoid a long wait. If a Go peer pins before it has joined the pubsub mesh,
+      // other peers learn of the pin only from a rebroadcast, and only every second rebroadcast includes it.
       const env = { CLUSTER_CRDT_REBROADCASTINTERVAL: '5s' }
       const before = await createGoPeer({ name: 'before', secret: old, kuboApiPort: other.port, env })
       const after = await createGoPeer({ name: 'after', secret: next, kuboApiPort: third.port, env })

@@ -28,7 +28,7 @@ const { values } = parseArgs({
     json: { type: 'string' }
   }
 })
-/** Time in ms after which pinsets that differ and no longer change count as diverged. */
+/** If the pinsets still differ and have not changed for this many ms, they count as diverged. */
 const settleTimeout = 150_000
 /** True once the run has been interrupted. No peer is restarted after that. */
 let ending = false

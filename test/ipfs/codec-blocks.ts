@@ -21,8 +21,8 @@ export async function gitObject (type: string, ...parts: ReadonlyArray<string | 
 }
 
 /**
- * Builds a git DAG whose root is a tag of a signed merge commit. Each kind of git link is the only path to at least one
- * block, so a parser that misses a kind misses a block.
+ * Builds a git DAG whose root is a tag of a signed merge commit. For each kind of git link, some block is reachable
+ * only through that kind. A parser that ignores one kind of link therefore fails to find all blocks.
  */
 export async function gitDag (name: string): Promise<{ readonly root: Block, readonly blocks: readonly Block[] }> {
   const blocks: Block[] = []

@@ -111,7 +111,8 @@ describe('join links', () => {
     ],
     ['invisible characters', (url) => url.replaceAll(/.{40}/g, '$&\u200B')]
   ])('decodes a link with %s', (_, change) => {
-    // The cluster names give JSON lengths of 0, 1 and 2 modulo 3, because each remainder ends differently in base64url.
+    // Use cluster names that give the JSON every possible length modulo 3, because base64url encodes the end of the
+    // data differently in each case.
     for (const clusterName of ['c', 'cc', 'Zürich 🦆']) {
       const given = { ...link, clusterName }
       expect(plain(decodeJoinLink(change(`https://node.example/webui/#${encodeJoinFragment(given)}`)))).toEqual(

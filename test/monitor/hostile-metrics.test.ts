@@ -111,7 +111,7 @@ it('stays within its limits when flooded with fake peers, and still admits conne
       store.add(testMetric(name, testPeer(number), { value: 'x'.repeat(300) }), now)
     }
   }
-  // Try to exceed the total size limit through peers that are already in the store.
+  // Try to exceed the store's total size limit by sending more metrics from peers that it already knows.
   for (let number = 0; number < 1000; number++) {
     for (let times = 0; times < 5; times++) {
       store.add(testMetric('ping', testPeer(number), { value: String(times).padEnd(300) }), now)

@@ -43,14 +43,14 @@ it('is not misled by delayed pings', () => {
     .toEqual([0])
 })
 
-it('never overestimates how far a clock is behind when pings are lost or extra pings are sent', () => {
+it("does not report a peer's clock as behind just because pings were lost or extra pings were sent", () => {
   const clocks = new PeerClocks(0)
   for (const sent of [0, 15_000, 16_000, 60_000]) clocks.record({ peer: testPeer(1), expire: at(sent + 30_000) }, sent)
   expect(aheadIn(clocks, 61_000)?.[0]).toBeGreaterThanOrEqual(0)
   expect(aheadIn(clocks, 61_000)?.[0]).toBeLessThanOrEqual(30_000)
 })
 
-it('reports no clock offsets after startup or a local clock jump, until a ping arrives or a minute passes', () => {
+it('reports offsets only after a ping or a one-minute wait, both at startup and after a local clock jump', () => {
   const clocks = new PeerClocks(0)
   expect(clocks.all(59_000)).toBeUndefined()
   expect(clocks.all(61_000)).toEqual([])

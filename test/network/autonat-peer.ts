@@ -1,8 +1,7 @@
 /**
- * A libp2p node that runs the AutoNAT client and server of pinswarm 0.2.0. That server closes any connection on which
- * it receives a request. The node connects to the given address and prints a line for each connection event.
- *
- * Usage: CLUSTER_SECRET=… node autonat-peer.ts <multiaddr>
+ * A libp2p node that runs the same AutoNAT client and server as pinswarm 0.2.0. That version's server closes every
+ * connection on which it receives an AutoNAT request. The node connects to the given address and prints a line for each
+ * connection event. Usage: CLUSTER_SECRET=… node autonat-peer.ts <multiaddr>
  */
 import { autoNAT } from '@libp2p/autonat'
 import { identify } from '@libp2p/identify'

@@ -115,8 +115,8 @@ export class Cluster {
   }
 
   /**
-   * Tests replication in both directions: the first daemon pushes added blocks to the other peers, and then the other
-   * peers pull blocks that were added locally on the last daemon.
+   * Tests both ways of replicating content. First, an add on the first daemon pushes the blocks to the other peers.
+   * Then a local add on the last daemon makes the other peers pull the blocks.
    */
   async checkReplication (megabytes = 2): Promise<void> {
     const [first] = this.#running

@@ -18,7 +18,7 @@ export class Host {
 
   /** Creates a host that has only a loopback interface and resolves host names only from `hostsFile`. */
   static async create (name: string, hostsFile: string): Promise<Host> {
-    // `cat` exits when the test process does, which removes the namespaces.
+    // The script ends in `cat`, which keeps the namespaces alive until the test process exits.
     const script = `echo ${name} > /proc/sys/kernel/hostname && mount --bind ${hostsFile} /etc/hosts
       mount --bind /dev/null /etc/resolv.conf && ip link set lo up && echo ready && exec cat`
     const holder = spawn('unshare', ['--net', '--mount', '--uts', 'sh', '-ec', script])
@@ -38,7 +38,8 @@ export class Host {
 
   spawn (command: readonly string[], env: NodeJS.ProcessEnv = {}): ChildProcessWithoutNullStreams {
     const [program, ...args] = this.prefix
-    // Settings of the developer's shell, such as proxies, must not reach the programs under test.
+    // Do not inherit the environment, so that settings of the developer's shell, such as proxies, do not affect the
+    // programs under test.
     const child = spawn(program, [...args, ...command], { env: { PATH: process.env['PATH'], ...env } })
     this.#children.add(child)
     child.once('exit', () => this.#children.delete(child))

@@ -1,6 +1,6 @@
 /**
- * Tests the time and data limits of relays, using much smaller values than the defaults (two hours for the timers). The
- * peers run in this process, on loopback.
+ * Tests the time and data limits of circuit relays. The tests use much smaller limits than the defaults, because the
+ * default time limits are two hours. The peers run in this process, on loopback.
  */
 import { circuitRelayServer } from '@libp2p/circuit-relay-v2'
 import { generateKeyPair } from '@libp2p/crypto/keys'
@@ -52,7 +52,7 @@ async function relayedPair ({ onTestFinished }: TestContext, reservations: Limit
 }
 
 it.concurrent('a reservation is renewed before it expires, and its connections stay open', async (context) => {
-  // Use a lifetime above 30 s, because the relay library never renews a reservation sooner than that.
+  // Make the reservation last longer than 30 s, because the relay library waits at least 30 s before it renews one.
   const { send, connectionId } = await relayedPair(context, { reservationTtl: 50_000, defaultDurationLimit: 600_000 })
   const before = connectionId()
   await sleep(55_000)

@@ -20,21 +20,21 @@ import { busy, cpuIsIdle, eventually, soakMinutes } from './schedule.ts'
 import { Tab } from './tab.ts'
 
 /**
- * A run time, in minutes, that is long enough for the five-minute timers of libp2p and the cluster to fire (see
- * docs/network.md).
+ * How many minutes a cluster must run for the five-minute timers in libp2p and pinswarm to fire (see docs/network.md).
  */
 const allTimers = 5.25
 const secret = randomBytes(32).toString('hex')
 
 /**
- * The steps of a test scenario. They may return a function with further steps, which runs once no other scenario is
- * doing CPU-heavy work.
+ * Runs a test scenario. It may return a follow-up function, which is called once no other scenario is doing CPU-heavy
+ * work.
  */
 type Steps = (cluster: Cluster, internet: Internet) => Promise<void | (() => Promise<void>)>
 
 /**
- * Returns a test that runs the steps on a new simulated internet. The cluster then keeps running until its newest
- * daemon has run for `minutes`. The default is long enough for all timers of up to one minute to fire.
+ * Returns a test that runs `steps` on a new simulated internet. Afterwards, the test keeps the cluster running until
+ * its newest daemon has been up for `minutes`. By default, that is long enough for every timer of up to one minute to
+ * fire.
  */
 const scenario =
   (consensus: Consensus, steps: Steps, minutes = 1.25) =>
@@ -130,8 +130,8 @@ describe.runIf(has('network')).concurrent(`network topologies${needs('network')}
   )
 
   describe.for(['crdt', 'raft'] as const)('%s', (consensus) => {
-    // Skip the extra run time for Raft: libp2p's timers do not depend on the consensus, and an idle Raft peer needs
-    // much more CPU time.
+    // Raft clusters are not kept running after the steps, because an idle Raft peer needs much more CPU time. The CRDT
+    // runs already cover libp2p's timers, which do not depend on the consensus.
     const minutes = consensus === 'raft' ? 0 : undefined
 
     it(
@@ -148,7 +148,7 @@ describe.runIf(has('network')).concurrent(`network topologies${needs('network')}
     )
 
     it(
-      'reconnects to a cloud host behind 1:1 NAT at the address used for joining',
+      'reconnects to a cloud host behind 1:1 NAT by reusing the address from the initial join',
       scenario(consensus, async (cluster, internet) => {
         const vpc = await internet.lan('gateway', '10.0.0')
         const cloud = await cluster.startFirst(await vpc.host('cloud', '1-65535'), { CLUSTER_SECRET: secret })
@@ -245,7 +245,8 @@ describe.runIf(has('network')).concurrent(`network topologies${needs('network')}
           consensus === 'raft' ? await termOf(daemon) : await daemon.get('/health/alerts')
         return async () => {
           const before = await Promise.all(cluster.daemons.map(state))
-          // Add through two daemons: at least one of them is a Raft follower, and usually the other is the leader.
+          // Add content through two daemons, so that at least one add goes through a Raft follower. The other daemon is
+          // usually the leader.
           const added = []
           for (const daemon of cluster.daemons.slice(0, 2)) added.push(await cluster.add(daemon, 15))
           expect(await Promise.all(cluster.daemons.map(state))).toEqual(before)

@@ -23,7 +23,7 @@ async function spyOnBatches (path: string) {
 }
 
 it.each([[true, {}], [false, { sync: false }], [false, { leveldbOptions: { no_sync: true } }]] as const)(
-  'the fsync option of pin writes is %s with the LevelDB settings %o',
+  'writes pins with fsync set to %s if the LevelDB settings are %o',
   async (expected, leveldb) => {
     const path = await mkdtemp(join(tmpdir(), 'pinswarm-compose-'))
     onTestFinished(() => rm(path, { recursive: true, force: true }))

@@ -183,7 +183,8 @@ test('serves the REST API and the Pinning Service API when they are enabled', as
   expect((await fetch(`http://127.0.0.1:${port}/version`)).status).toBe(200)
   expect(peer.pinsvcAddresses()).toEqual([`/ip4/127.0.0.1/tcp/${pinsvc}`])
   expect(await (await fetch(`http://127.0.0.1:${pinsvc}/pins`)).json()).toEqual({ count: 0, results: [] })
-  // Shutdown must close the REST API's event stream without waiting for this unfinished Pinning Service request.
+  // Leave a request to the Pinning Service API unfinished. Shutdown must close the REST API's event stream without
+  // waiting for that request.
   const held = connect(pinsvc, '127.0.0.1').on('error', () => {})
   await once(held, 'ready')
   held.write('POST /pins HTTP/1.1\r\nHost: x\r\nContent-Length: 100\r\n\r\n{')

@@ -20,7 +20,7 @@ for await (const { name } of peer.add([{ kind: 'file', path: 'hello.txt', conten
   process.stdout.write(`${name}\n`)
 }
 await peer.stop()
-// Standard streams and callbacks that are about to finish do not keep the process alive.
+// Leave standard streams and finishing callbacks out of the list, because they do not keep the process alive.
 setImmediate(() => {
   process.stdout.write(
     `left: ${

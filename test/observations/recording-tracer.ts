@@ -1,6 +1,6 @@
 /**
- * A tracer that records all spans. It tracks the active span only until the first `await`, because there is no async
- * context API that works in both Node.js and browsers.
+ * A tracer that records all spans. It loses track of the active span at the first `await`, because no async context API
+ * works in both Node.js and browsers.
  */
 import { errorText } from '../../src/component.ts'
 import type { Span, SpanAttributes, SpanOptions, TracePlace, Tracer } from '../../src/observations/tracer.ts'

@@ -152,7 +152,7 @@ it('links IPFS requests to the pinset change that caused them', async () => {
   expect(tracer.spans.every(({ ended }) => ended === 1)).toBe(true)
 })
 
-it('limits the number of span contexts that it keeps for pinset changes', () => {
+it('keeps the span contexts of only a limited number of pinset changes', () => {
   const tracer = new RecordingTracer()
   const contexts = new ChangeContexts(tracer)
   tracedNow(tracer, 'change', {}, () => {

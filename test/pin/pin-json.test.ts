@@ -20,10 +20,10 @@ describe('pin JSON', () => {
     it(`round-trips ${name}`, () => {
       expect(text.decode(encodePinLine(pinFromJson(pin)))).toBe(whole)
     })
-    it(`encodes ${name} in its stored form`, () => {
+    it(`encodes ${name} as it appears when read from the pinset`, () => {
       expect(text.decode(encodePinLine(pinFromJson(pin), { fromState: true }))).toBe(JSON.stringify(decoded))
     })
-    it(`encodes ${name} in its stored form after a protobuf round trip`, () => {
+    it(`encodes ${name} as it appears in the pinset after a protobuf round trip`, () => {
       expect(text.decode(encodePinLine(decodePin(encodePin(pinFromJson(pin)))))).toBe(JSON.stringify(decoded))
     })
   }
@@ -44,14 +44,14 @@ describe('pin JSON', () => {
     expect(line).toContain('"metadata":{"a":"2","b":"1"}')
   })
 
-  it('distinguishes nil from empty', () => {
+  it("encodes Go's nil lists and maps as null, and empty ones as [] and {}", () => {
     const line = (userAllocations: readonly [] | typeof nilList, metadata: Readonly<Record<string, string>>): unknown =>
       JSON.parse(text.decode(encodePinLine(pinWith(cid, { userAllocations, metadata }))))
     expect(line(nilList, nilMap)).toMatchObject({ user_allocations: null, metadata: null })
     expect(line([], {})).toMatchObject({ user_allocations: [], metadata: {} })
   })
 
-  it('encodes a max depth below -1, which a stored pin may have, as -1', () => {
+  it('encodes a max depth below -1 as -1', () => {
     expect(pinFromJson(pinToJson({ ...testPin(1), maxDepth: -7 })).maxDepth).toBe(-1)
   })
 

@@ -23,7 +23,7 @@ describe('pin protobuf', () => {
 
   const cid = CID.parse('QmTDPv6TFivv9nGX3oiReXBiRcwtvDxkpARZUZC9Fwysre')
 
-  it('prefers the CID from the key over the CID in the value, which may be invalid', () => {
+  it('takes the CID from the datastore key, because the CID in the stored value may be invalid', () => {
     expect(decodePin(fromHex('0a03ffffff10013200'), { cid }).cid.equals(cid)).toBe(true)
     expect(decodePin(fromHex('10013200'), { cid }).type).toBe('pin')
     expect(() => decodePin(fromHex('0a03ffffff10013200'))).toThrow(expect.objectContaining({ name: 'DecodeError' }))

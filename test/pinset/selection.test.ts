@@ -142,7 +142,7 @@ describe('filtered pinset listings', () => {
     for (let number = 0; number < 50; number++) expect(seen).toContain(cidKey(testCid(number)))
   })
 
-  it('stay correct when more names share a prefix than can be sorted in memory', async () => {
+  it('stay correct when the pin names with a common prefix are too many to sort in memory', async () => {
     const list = Array.from(
       { length: 5200 },
       (_, number) => testPin(number, { name: `${number % 2 === 0 ? 'even' : 'odd'}/${number}` })

@@ -11,8 +11,8 @@ import { collect } from '../contract/values.ts'
 import { PinReplica } from '../replica/pin-replica.ts'
 
 /**
- * Version 0.2.0 accepted some malformed CIDs and peer IDs. `typed` is the malformed user input, which it kept in the
- * pin's cached JSON. `stored` is the valid value that it decoded from that input.
+ * Version 0.2.0 accepted some malformed CIDs and peer IDs. `typed` is such a malformed input, which 0.2.0 saved
+ * unchanged in the pin's cached JSON. `stored` is the valid value that 0.2.0 decoded from the input.
  */
 const cid = {
   typed: 'QmYwAPJzv5CZsnA625s3Xf2nemtYgPpHdWEz79ojWnPbd…',
@@ -23,7 +23,7 @@ const peer = {
   stored: '12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJPh1A'
 }
 
-test('a pin that 0.2.0 stored with an invalid CID or origin is listed with valid ones, and can be removed', async () => {
+test('a pin saved by 0.2.0 with a malformed CID or origin is listed with valid values and can be removed', async () => {
   const store = new MemoryStore()
   const logger = silentLogger.forComponent('crdt')
   const old = new PinReplica(

@@ -55,7 +55,7 @@ describe('unpinPart removes the shards of an aborted add', () => {
   })
 })
 
-it('Cluster.RepoGCLocal works with call (0.1.0) and with stream (0.2.0), locally and remotely', async () => {
+it('Cluster.RepoGCLocal works as a single call (as in 0.1.0) and as a stream (as in 0.2.0)', async () => {
   const clients: Array<PeerAdderComponents['rpc']> = []
   const adder: PeerComponents['adder'] = (parts) => {
     clients.push(parts.rpc)

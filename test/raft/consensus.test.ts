@@ -39,7 +39,7 @@ describe('Raft changes', () => {
     expect((await other.peer.unpin(testCid(1))).name).toBe('1')
   })
 
-  it("a conditional unpin is checked by the leader, not against a follower's stale pinset", async () => {
+  it('the leader, not a follower with a stale pinset, checks the condition of a conditional unpin', async () => {
     const [leader, follower] = await new MemoryCluster().found(3)
     await put(follower, 1)
     const unlessChanged = await follower.peer.pinGet(testCid(1))
@@ -48,7 +48,7 @@ describe('Raft changes', () => {
     expect(await confirmedNames(leader)).toEqual(['renewed'])
   })
 
-  it('a change fails with an unknown outcome and is not retried if the leader loses its majority', async () => {
+  it('if the leader loses its majority, a change fails with an unknown outcome and is not retried', async () => {
     const cluster = new MemoryCluster()
     const [leader, follower] = await cluster.found(3)
     cluster.network.partition([leader.peerId])
@@ -98,7 +98,7 @@ describe('Raft changes', () => {
 })
 
 describe('Raft snapshots', () => {
-  it('a snapshot replaces the pinset of a member that was offline, and hooks fire only for the differences', async () => {
+  it('a snapshot replaces the pinset of a member that was offline, and only changed pins trigger events', async () => {
     const cluster = new MemoryCluster(shortLog)
     const [leader, follower, offline] = await cluster.found(3)
     await put(offline, 1, 2)
@@ -155,7 +155,7 @@ describe('Raft membership', () => {
   })
 
   it.each([['a leader', 0], ['a follower', 1]] as const)(
-    '%s that is removed stops and backs up its data',
+    'when %s is removed, it stops and backs up its data',
     async (_, index) => {
       const cluster = new MemoryCluster()
       const members = await cluster.found(3)
@@ -240,7 +240,8 @@ describe('Raft storage faults', () => {
     cluster.network.partition([leader.peerId], [behind.peerId])
     await emptied.start({ initPeerset: testPeers(3) })
     await cluster.clock.sleep(3000)
-    // The emptied voter and the lagging voter would together form a majority in which no member has the pin.
+    // Isolate the leader, which is the only member that has the pin. If the voter that lost its data voted now, it
+    // would form a majority with the lagging voter, and the pin would be lost.
     cluster.network.partition([leader.peerId])
     await cluster.clock.sleep(10_000)
     expect((await behind.consensus.raftStatus()).leader).toBeUndefined()
@@ -285,7 +286,7 @@ describe('Raft storage faults', () => {
     await cluster.until(() => leader.peer.pinCount() === 2)
   })
 
-  it('a voter with a damaged last entry refuses to start until it rejoins', async () => {
+  it('a voter whose last log entry is damaged does not start unless it rejoins the cluster', async () => {
     const [leader, damaged] = await new MemoryCluster().found(3)
     await put(damaged, 1)
     await damaged.stop()

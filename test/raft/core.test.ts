@@ -11,14 +11,14 @@ function afterIsolation (state: DurableState): Raft<null> {
   return raft
 }
 
-it('follows the leader that it voted for, even if that leader joined while it was offline', () => {
+it('follows a leader that it voted for, even if that leader joined the cluster while it was offline', () => {
   const raft = afterIsolation(foundingState(['A', 'B']))
   raft.receive('C', { kind: 'vote', term: 3, last: { index: 9, term: 2 }, isTransfer: false }, null)
   raft.receive('C', { kind: 'append', term: 3, previous: origin, entries: [], commit: 0 }, null)
   expect(raft.leader).toBe('C')
 })
 
-it('a restarted member starts an election if its own removal is in its log but uncommitted', () => {
+it('a restarted member starts an election if its log has an uncommitted entry that removes it', () => {
   const founded = foundingState(['A', 'B'])
   const removal: Entry = { index: 2, term: 2, kind: 'configuration', voters: ['B'] }
   const raft = afterIsolation({ ...founded, term: 2, lastIndex: 2, entries: [...founded.entries, removal] })

@@ -101,7 +101,7 @@ it('round-trips arbitrary append requests', () => {
 })
 
 it.each([[4, 2], [3, 1], [3, 3]])(
-  'rejects an append whose first entry (index %i, term %i) cannot follow index 2, term 2',
+  'rejects an append whose first entry (index %i, term %i) does not follow the previous entry',
   (index, term) => {
     expect(() => read(encodeRequest(self, { ...append, entries: [{ index, term, kind: 'noop' }] }))).toThrow(
       'out of sequence'

@@ -35,7 +35,7 @@ export interface Verdict {
   readonly reads: number
   readonly open: number
   readonly faults: number
-  /** Histories of single CIDs that are not linearizable. */
+  /** The operation histories that are not linearizable, one per CID. */
   readonly wrong: ReadonlyArray<readonly Operation[]>
 }
 
@@ -60,7 +60,7 @@ async function perform (
   }
   if (value !== undefined) {
     const body = await request(value === '' ? 'DELETE' : 'POST', `/pins/${cid}?name=${value}`)
-    // An unpin that finds no pin counts as a read of the empty value.
+    // If an unpin finds no pin, record it as a read that returned the empty value (not pinned).
     return { kind: body === undefined ? 'read' : 'write', value }
   }
   if (isConfirmed) await request('GET', '/raft/barrier')

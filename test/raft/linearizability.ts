@@ -16,7 +16,7 @@ export interface Operation {
 
 export function isLinearizable (history: readonly Operation[]): boolean {
   const read = new Set(history.flatMap(({ kind, value }) => kind === 'read' ? [value] : []))
-  // A failed write whose value was never read can always be ordered last, so ignore it.
+  // Ignore a failed write if no read returned its value, because such a write can always be placed last in the order.
   const operations = history.filter(({ end, value }) => end < Infinity || read.has(value))
     .sort((one, other) => one.begin - other.begin)
   const seen = new Set<string>()

@@ -87,7 +87,7 @@ describe('on a slow uplink', () => {
     return founder
   }
 
-  it('a peer joins without causing an election, even if its snapshot takes longer than every timeout', async () => {
+  it('a peer joins without causing an election, even if its snapshot transfer outlasts all timeouts', async () => {
     const cluster = new MemoryCluster(shortLog)
     cluster.wrap = throttled(cluster.clock, 16)
     const founder = await founderWithSnapshot(cluster)
@@ -106,14 +106,14 @@ describe('on a slow uplink', () => {
     expect(leader.lines.filter((line) => line.includes('Raft request to'))).toEqual([])
   })
 
-  it('snapshot data counts as a heartbeat while the transfer delays the heartbeat messages', async () => {
+  it('a follower treats snapshot data as a heartbeat while the transfer delays the real heartbeats', async () => {
     const cluster = new MemoryCluster(shortLog)
     let bulkAt = -Infinity
     const throttle = throttled(cluster.clock, 300, (bytes) => {
       if (bytes > 1000) bulkAt = cluster.clock.now()
       return true
     })
-    // Small writes wait until the bulk transfer has ended, as behind a full send queue.
+    // Delay small writes until the snapshot transfer has ended, to simulate a full send queue.
     cluster.wrap = (inner) => {
       const { transport } = throttle(inner)
       const starved = (stream: ByteStream): ByteStream => {
@@ -158,7 +158,8 @@ describe('on a slow uplink', () => {
     const client = new RaftClient(newcomer.transport, cluster.clock, 1000)
     await client.call(`${founder.peerId}`, { kind: 'vote', term: 9, last: origin, isTransfer: true })
     await newcomer.peer.ready()
-    // If the first transfer continued, twice as many bytes would be sent.
+    // The snapshot must be sent only about once. If the interrupted transfer had continued, it would have been sent
+    // twice.
     expect(sent).toBeLessThan(1.3 * (founder.storage.files.get(52)?.length ?? 0))
   })
 })

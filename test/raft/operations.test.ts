@@ -13,7 +13,9 @@ import { confirmedNames, MemoryCluster, type MemoryMember, MemoryStorage, put, v
 
 const logOf = ({ lines }: MemoryMember): string => lines.join('\n')
 
-/** Creates a founder with pins 1 to 3, and further members that join through it. */
+/**
+ * Creates a cluster: the first member founds it with test pins 1 to 3, and the other members join through that member.
+ */
 async function grow (
   cluster: MemoryCluster,
   count: number
@@ -50,7 +52,7 @@ describe('--bootstrap', () => {
   })
 
   it.each([2, 3])(
-    'keeps the only remaining log in a cluster of %d peers when the other voters restart without their data',
+    'the last peer that has the log keeps it if all others in a cluster of %d restart without their data',
     async (count) => {
       const cluster = new MemoryCluster()
       const [founder, survivor, ...others] = await grow(cluster, count)
@@ -79,7 +81,7 @@ describe('--bootstrap', () => {
     expect(await confirmedNames(member)).toEqual(['1', '2', '3'])
   })
 
-  it('rejoins after a majority of the voters has confirmed the removal', async () => {
+  it('a removed peer rejoins once a majority of the voters confirms that it was removed', async () => {
     const cluster = new MemoryCluster()
     const [founder, offline] = await grow(cluster, 3)
     await offline.stop()
@@ -139,7 +141,7 @@ describe('state import', () => {
   })
 
   it.each([[[1, 2], true], [[1, 3], false], [[1], false], [[1, 2, 3], false]])(
-    "compares a voter's import of the pins %j with the other voters' import of pins 1 and 2 (accepted: %s)",
+    'a voter that imported pins %j joins voters that imported pins 1 and 2 only if they match (accepted: %s)',
     async (numbers, isAccepted) => {
       const members = await new MemoryCluster().found(3)
       const [one, two, late] = members
@@ -190,7 +192,7 @@ describe('peers rm', () => {
 })
 
 describe('without a leader', () => {
-  it('the status names the voter with the most recent log, not a deposed leader whose log is longer', async () => {
+  it("the status names the voter whose log is most up to date, even if a former leader's log is longer", async () => {
     const cluster = new MemoryCluster()
     const [deposed, ...others] = await cluster.found(5)
     cluster.network.partition([deposed.peerId])
@@ -213,7 +215,7 @@ describe('without a leader', () => {
   })
 
   it.each([false, true])(
-    'pin and add errors name the missing leader as the cause, not IPFS (restarted: %s)',
+    'pin and add errors say that there is no leader, instead of blaming IPFS (restarted: %s)',
     async (isRestarted) => {
       const cluster = new MemoryCluster({}, { replicationFactorMin: 2, replicationFactorMax: 2 })
       const [alone, ...lost] = await cluster.found(3)

@@ -19,7 +19,7 @@ export interface RaftProcess extends DaemonProcess, Endpoint {
   readonly address: string
   readonly ipfs: MockKuboProcess
   readonly get: (path: string) => Promise<string>
-  /** Runs this implementation's service program on the peer's folder, and returns its stdout. */
+  /** Runs this peer's `ipfs-cluster-service` (Go or pinswarm) on its folder, and returns stdout. */
   readonly service: (...args: string[]) => Promise<string>
 }
 

@@ -12,7 +12,8 @@ it(
         throw new Error(`npm run raft:simulate -- --from ${index + 1} --seeds 1`, { cause })
       }
     })
-    // Check for activity, because a simulation in which nothing happens would also pass.
+    // Check that each kind of event occurred, because a simulation in which nothing happens would also pass the safety
+    // checks.
     for (const name of ['commits', 'elections', 'snapshots', 'changes', 'reads'] satisfies Array<keyof Tally>) {
       expect(tallies.reduce((sum, tally) => sum + tally[name], 0), name).toBeGreaterThan(200)
     }

@@ -1,4 +1,7 @@
-/** Tests a replica of arbitrary data instead of pins: nested keys, value-dependent rules and recovery from damage. */
+/**
+ * Tests a CRDT replica that holds arbitrary keys and values instead of pins. Covers nested keys, rules that refuse
+ * changes by value, and recovery from damage.
+ */
 import { expect, it } from 'vitest'
 import { silentLogger } from '../../src/component.ts'
 import type { DeltaBlock } from '../../src/crdt/block.ts'
@@ -35,7 +38,10 @@ const rules: Rules = {
 /** Test keys. Some are nested in other keys, and `/a%2Fb` looks like the escaped form of `/a/b`. */
 const keys = ['/a', '/a/b', '/a/b/c', '/a%2Fb', '/A', '/claim/ä ö/💾', '/kept', '/a-b_c.d~']
 
-/** Returns the blocks of several authors that ignore the rules. */
+/**
+ * Returns the blocks of a random history by several authors. Some of their changes violate the replica's validation
+ * rules.
+ */
 function history (random: () => number): readonly DeltaBlock[] {
   const authors = [new Model(), new Model(), new Model()]
   const written = new Map<string, DeltaBlock>()
@@ -87,7 +93,7 @@ async function open (store: MemoryStore, rulesVersion?: number): Promise<StoredR
   return replica
 }
 
-/** Returns the contents by key, and asserts that records, indexes and the count agree. */
+/** Returns the replica's values by key. Also asserts that its records, its indexes and its key count are consistent. */
 async function contents ({ records: { store, layout, count } }: StoredReplica<Note>): Promise<Record<string, string>> {
   const here: Record<string, string> = {}
   for (const key of keys) {
@@ -106,7 +112,7 @@ async function contents ({ records: { store, layout, count } }: StoredReplica<No
   return Object.fromEntries(Object.entries(here).toSorted(([one], [other]) => one < other ? -1 : 1))
 }
 
-it('converges in any merge order, also after record repair and a rebuild from the blocks', async () => {
+it('reaches the same state for any merge order, and keeps it after a repair or a rebuild', async () => {
   for (let seed = 1; seed <= 25; seed++) {
     const random = seededRandom(seed)
     const blocks = history(random)
@@ -131,7 +137,7 @@ it('converges in any merge order, also after record repair and a rebuild from th
   }
 })
 
-it('stores and serves blocks with refused changes, and applies those changes when the rules change', async () => {
+it('keeps blocks whose changes the rules refuse, and applies the changes if new rules allow them', async () => {
   const author = new Model()
   const [block] = [author.commit([['/a', bytesOf('bad')], ['/a/b', bytesOf('good')]])] as [DeltaBlock]
   const store = new MemoryStore()

@@ -47,8 +47,8 @@ const putOf = (number: number, name: string): PinOperation => {
 }
 
 /**
- * Returns the part of the replica's state that is independent of merge order. It omits which of two equal elements won,
- * and any tombstones for elements that never existed.
+ * Returns the part of the replica's state that does not depend on the merge order. It leaves out two details that do:
+ * which of two equal elements is the winner, and tombstones for elements that never existed.
  */
 async function contents (store: MemoryStore, replica: PinReplica): Promise<unknown> {
   const under = async (prefix: string): Promise<ReadonlyArray<readonly [string, Uint8Array]>> =>
@@ -83,7 +83,7 @@ async function contents (store: MemoryStore, replica: PinReplica): Promise<unkno
   }
 }
 
-/** Returns a store with a random history, merged in groups. */
+/** Returns a store that contains a random history of blocks, which were merged a few at a time. */
 async function filled (
   random: () => number
 ): Promise<

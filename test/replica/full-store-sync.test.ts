@@ -5,7 +5,7 @@ import { Model } from '../crdt/model.ts'
 import { keyOf, valueOf } from '../crdt/random-dag.ts'
 import { openLonePeer } from './lone-peer.ts'
 
-it('backs off fetching a block that a full store cannot save, and merges it once space is free', async () => {
+it('backs off from fetching a block while the store is full, and merges the block once space is free', async () => {
   const author = new Model()
   const blocks = [1, 2, 3].flatMap((number) => author.commit([[keyOf(number), valueOf(number, `n${number}`)]]) ?? [])
   const [below, , head] = blocks
@@ -26,7 +26,7 @@ it('backs off fetching a block that a full store cannot save, and merges it once
   const before = peer.fetched.length
   await peer.clock.advance(3_600_000)
   expect(refused).toBeGreaterThan(1)
-  expect(peer.fetched.length - before).toBeLessThan(300) // at most one fetch every 15 s
+  expect(peer.fetched.length - before).toBeLessThan(300) // The backoff allows about one fetch every 15 s.
   store.batch = batch
   await peer.clock.advance(600_000)
   await vi.waitFor(() => {

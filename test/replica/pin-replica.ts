@@ -1,4 +1,4 @@
-/** A stored replica of pins, with its pinset. */
+/** A CRDT replica that is kept in a store and exposes its contents as a pinset. */
 import type { Logger } from '../../src/component.ts'
 import { silentLogger } from '../../src/component.ts'
 import { pinRules } from '../../src/consensus/crdt/pin-rules.ts'

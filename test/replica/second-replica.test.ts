@@ -1,4 +1,4 @@
-/** Tests a second replica, such as a ledger, next to the pinset in the same peer. */
+/** Tests a peer that runs a second CRDT replica, such as a ledger, alongside its pinset. */
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { silentLogger, stopAll, systemClock } from '../../src/component.ts'
 import { createCrdtConsensus } from '../../src/consensus/crdt/crdt-consensus.ts'
@@ -30,7 +30,7 @@ const entryView: View<Entry> = {
   entries: () => []
 }
 
-/** A peer with a pinset and a ledger on one store, one exchange and one transport. */
+/** Opens a peer whose pinset and ledger share one store, one block exchange and one transport. */
 async function openPeer (network: MemoryNetwork, number: number) {
   const transport = network.join(testPeer(number))
   const store = new MemoryStore()
@@ -76,7 +76,7 @@ async function openPeer (network: MemoryNetwork, number: number) {
 const entriesOf = async (ledger: Replica<Entry>): Promise<readonly string[]> =>
   (await collect(readParts(ledger.records))).flat().map(text)
 
-it('a second replica syncs its own keys over the shared exchange, independently of the pinset', async () => {
+it('a second replica syncs independently of the pinset, although both use the same block exchange', async () => {
   const network = createMemoryNetwork()
   const one = await openPeer(network, 1)
   const other = await openPeer(network, 2)
@@ -103,7 +103,7 @@ it('a second replica syncs its own keys over the shared exchange, independently 
   expect(one.ledger.records.count()).toBe(3)
 })
 
-it("a replica's rules refuse individual changes based only on key and value", async () => {
+it("a replica's validation rules can refuse single changes, based only on their key and value", async () => {
   const network = createMemoryNetwork()
   const honest = await openPeer(network, 1)
   const hostile = await openPeer(network, 2)

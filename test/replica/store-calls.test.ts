@@ -1,6 +1,6 @@
 /**
- * Counts the store calls, operations and decodes per change. An increase would slow down every pin, and no other test
- * would notice.
+ * Counts how many store calls, store operations and decodes each pinset change needs. An increase would slow down every
+ * pin, and no other test would detect it.
  */
 import { expect, it } from 'vitest'
 import { silentLogger } from '../../src/component.ts'
@@ -55,7 +55,8 @@ it('writes a new pin with one single-key read and one batch, without decoding it
   const replica = await openReplica()
   const pin = testPin(1, { name: 'new' })
   await replica.commit(() => [{ key: cidKey(pin.cid), value: encodePin(pin), item: asStored(pin) }])
-  // The batch has five operations: the block, its order entry, the record, the state, and the index entry for the name.
+  // The batch writes five entries: the block, its entry in the sorted block index, the pin record, the replica's state,
+  // and the entry in the pin name index.
   expect(calls).toEqual(['getMany 1', 'batch 5'])
   expect(decoded).toBe(0)
 })

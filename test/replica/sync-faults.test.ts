@@ -121,7 +121,7 @@ const hasAll = ({ wants }: BitswapMessage): Partial<BitswapMessage> | undefined 
 
 describe('a new peer fetching a chain of blocks', () => {
   it.each([['never responds', silent], ['falsely claims to have every block', hasAll]] as const)(
-    'completes despite a peer that announces the head and %s',
+    'gets all blocks even if another peer announces the head and then %s',
     async (_what, respond) => {
       const network = createMemoryNetwork()
       const blocks = chain(300)
@@ -222,7 +222,7 @@ describe('a peer that announces nonexistent blocks', () => {
     expect(peer.fetching.most).toBeLessThanOrEqual(100)
   }, 30_000)
 
-  it('cannot delay a valid head by announcing it first, queued after many nonexistent heads', async () => {
+  it('cannot delay a valid head by announcing it behind many nonexistent heads', async () => {
     const peer = await openLonePeer()
     const [block] = chain(1)
     peer.provide(block)
@@ -257,7 +257,7 @@ describe('a peer that announces nonexistent blocks', () => {
 
 describe('a bulk sync sender', () => {
   it.each([['very slowly', 40], ['nothing', undefined]] as const)(
-    'that sends %s does not stop blocks from being fetched individually from other peers',
+    'that sends %s does not prevent fetching blocks one by one from other peers',
     async (_what, pause) => {
       const network = createMemoryNetwork()
       const blocks = chain(400)
@@ -283,7 +283,8 @@ describe('a bulk sync sender', () => {
       await waitFor(() => {
         expect(requested).toBe(1)
       })
-      // Add a peer without bulk sync. All of its blocks must arrive one by one while the slow sender is still sending.
+      // Add a peer that does not support bulk sync. The new peer must fetch all blocks from it individually before the
+      // slow sender has finished.
       await openMember(network, 3, blocks)
       await network.connectAll()
       await waitFor(() => {

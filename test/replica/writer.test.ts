@@ -18,7 +18,7 @@ describe('group commit', () => {
     await peer.consensus.log.put(testPin(100))
     await peer.consensus.log.delete(testCid(100))
     expect(peer.consensus.stats()).toMatchObject({ merged: 3, height: 3 })
-    await peer.consensus.log.delete(testCid(100)) // nothing to write
+    await peer.consensus.log.delete(testCid(100)) // The CID is already unpinned, so this call commits nothing.
     expect(peer.measures).toMatchObject({ commits: 3, committedChanges: 102 })
   })
 
@@ -48,7 +48,7 @@ describe('group commit', () => {
     expect([peer.consensus.stats().merged, peer.consensus.log.pinset.count()]).toEqual([2, 51])
   })
 
-  it('announces a block only once it can be served, and acknowledges a write only once it is announced', async () => {
+  it('announces a block only after it can serve it, and acknowledges the write only after that announcement', async () => {
     const served: Array<[string, boolean]> = []
     let acknowledged = false
     const { promise: published, resolve: finishPublish } = Promise.withResolvers<void>()
@@ -160,7 +160,7 @@ describe('batching', () => {
     await expect(peer.consensus.log.put(testPin(20))).rejects.toThrow()
   })
 
-  it('does not write a pin that is unpinned in the same batch, but tombstones an earlier pin', async () => {
+  it('omits a pin that is unpinned in the same batch, but writes a tombstone for an already committed pin', async () => {
     const store = new MemoryStore()
     const peer = await openLonePeer({ batching, store })
     await peer.consensus.log.put(testPin(0, { name: 'kept' }))
@@ -186,10 +186,10 @@ describe('batching', () => {
     await peer.consensus.log.delete(testCid(2))
     await peer.clock.advance(1001)
     await settle()
-    expect(peer.sent).toHaveLength(2) // the batch is empty, so nothing is announced
+    expect(peer.sent).toHaveLength(2) // The batch contains no changes, so the peer announces nothing.
   })
 
-  it('lets a concurrent pin win over a deletion that was queued before the pin arrived', async () => {
+  it("keeps another peer's pin that arrives while an unpin of the same CID is queued", async () => {
     const peer = await openLonePeer({ batching })
     const other = await openLonePeer()
     await peer.consensus.log.put(testPin(1, { name: 'old' }))
@@ -212,7 +212,7 @@ describe('batching', () => {
     expect(await namesOf(peer.consensus)).toEqual(['new'])
   })
 
-  it('removes a pin that was queued before the deletion but committed in an earlier batch', async () => {
+  it('applies an unpin that is requested while the batch with the pin is still being committed', async () => {
     const store = new MemoryStore()
     const peer = await openLonePeer({ store, batching: { ...batching, maxBatchSize: 2 } })
     const batch = store.batch.bind(store)
@@ -223,7 +223,7 @@ describe('batching', () => {
     }
     await peer.consensus.log.put(testPin(1, { name: 'removed' }))
     await peer.consensus.log.put(testPin(2, { name: 'kept' }))
-    await peer.consensus.log.delete(testCid(1)) // requested while the batch that adds this pin is being written
+    await peer.consensus.log.delete(testCid(1)) // Request the unpin while the batch that adds this pin is still being written.
     write()
     await vi.waitFor(() => {
       expect(peer.consensus.log.pinset.count()).toBe(2)

@@ -30,7 +30,7 @@ export interface MemberSettings {
   readonly payTo?: string
   /** How far the peer's clock is ahead, in ms. */
   readonly skew?: number
-  /** Simulates a Go peer: it runs no rewards service and announces the kubo with this name. */
+  /** If set, the peer acts like a Go peer: it runs no rewards service, and it announces the kubo that has this name. */
   readonly kubo?: string
   readonly connector?: MemoryConnector
   readonly store?: MemoryStore
@@ -172,7 +172,10 @@ export class MemoryCommunity {
     return this.member(name)
   }
 
-  /** Starts a peer and makes it eligible for rewards directly, without waiting for it to apply with a claim. */
+  /**
+   * Starts a peer and admits it to the rewards program directly. Normally a peer must first apply by submitting a
+   * claim.
+   */
   async admit (name: string, settings: MemberSettings = {}): Promise<Member> {
     const member = await this.join(name, settings)
     await this.payer.admit(member.id, settings.payTo ?? `test:${name.replaceAll(/\W/g, '')}`)
@@ -204,7 +207,7 @@ export class MemoryCommunity {
     await Promise.all(Array.from(this.#members.values(), async ({ stop }) => await stop()))
   }
 
-  /** A mock link to a kubo. As with bitswap, a request for a missing block never completes. */
+  /** Opens a mock connection to a kubo. As with Bitswap, a request for a missing block never completes. */
   readonly #openLink: OpenLink = async () => {
     let kubo: MemoryConnector | undefined
     return {

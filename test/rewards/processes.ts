@@ -1,4 +1,4 @@
-/** A rewards community of real processes, with epochs that last seconds or minutes. */
+/** Runs a cluster with storage rewards as real processes, with short epochs of seconds or minutes. */
 import { randomBytes } from 'node:crypto'
 import { readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -28,7 +28,10 @@ const shortTerms = {
   closeAfterMs: 2500
 } satisfies Partial<Terms>
 
-/** Adds 100 blocks of random data, pinned everywhere if `holders` is empty. Returns the size of the DAG. */
+/**
+ * Adds 100 blocks of random data and allocates them to `holders`, or to all peers if `holders` is empty. Returns the
+ * size of the DAG.
+ */
 export async function addFor (
   at: Pick<PeerProcess, 'host' | 'folder'>,
   holders: readonly string[],
@@ -64,8 +67,9 @@ export async function deleteBlocks ({ folder }: Pick<Member, 'folder'>, count: n
 }
 
 /**
- * Sets up and starts a paying peer and a storage peer (`owner`) with the commands in docs/rewards.md. Returns the
- * storage peer's ID once it is waiting for admission. Both peers must be stopped before the call.
+ * Sets up and starts a paying peer and a storage peer (`owner`), using the commands in docs/rewards.md. Both peers must
+ * be stopped before this call. Returns the storage peer's ID once that peer has applied for rewards and is waiting to
+ * be admitted.
  */
 export async function foundPair (payer: PeerProcess, owner: PeerProcess, payTo: string): Promise<string> {
   await output(
@@ -86,7 +90,8 @@ export async function foundPair (payer: PeerProcess, owner: PeerProcess, payTo: 
     owner.env
   )
   await owner.start()
-  // Wait for the peer name too. It arrives with a ping metric, which may come after the peer's claim for rewards.
+  // Also wait until the payer knows the storage peer's name. The name is sent in a ping metric, which may arrive after
+  // the peer's claim for rewards.
   return await eventually(async () => (await rewardsAt(payer).overview()).owners.find(({ name }) => name !== '')?.peer)
 }
 

@@ -21,7 +21,7 @@ import { clusterName, signedEpoch } from './values.ts'
 const { keys, community, sign, policy, claims, day, days, report, close, checks, records } = await signedEpoch(3)
 const bundle = bundleOf(community, 1, records)
 
-it.each(golden.vectors)('vector: $name', ({ input, expected }) => {
+it.each(golden.vectors)('matches the golden vector: $name', ({ input, expected }) => {
   expect(settle(input)).toEqual(expected)
 })
 
@@ -38,7 +38,7 @@ describe('epoch settlement', () => {
     )
   })
 
-  it('changes the report hash if a record changes, even if no amount does', async () => {
+  it('changes the report hash if a record changes, even if all amounts stay the same', async () => {
     const changed = days.with(1, await sign('day', { ...day, slots: 31 }, keys[1]))
     const other = makeReport(clusterName, 1, { policy, claims, days: changed })
     expect(other.operators).toEqual(report.operators)
@@ -52,7 +52,7 @@ describe('epoch settlement', () => {
     expect(judgeEpoch(community, 1, records.slice(0, -1))?.state).toBe('agreed')
   })
 
-  it('reports an auditor that signed two summaries for one epoch, and counts at most one summary', async () => {
+  it('reports an auditor that signed two summaries for one epoch, and counts at most one of them', async () => {
     const second = await sign('day', { ...day, rows: {} }, keys[1])
     expect(judgeEpoch(community, 1, [second, ...records])).toMatchObject({
       report,
@@ -64,7 +64,7 @@ describe('epoch settlement', () => {
     ])
   })
 
-  it('pays no one from an empty pool, and gives the reason', async () => {
+  it('pays no one if the reward pool is empty, and reports the reason', async () => {
     const { report: empty } = await signedEpoch(1, { poolMicro: 0 })
     expect(linesOf(empty)).toMatchObject([{ amountMicro: '0', why: 'the pool covers 0 % of the rate' }])
     expect(await verifyPayout(JSON.parse(adapters.merkle.plan(empty, bundle).text))).toBe(

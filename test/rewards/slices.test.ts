@@ -15,7 +15,7 @@ function treeHash (pieces: readonly Uint8Array[]): Uint8Array {
   return sha256(concat([Uint8Array.of(1), treeHash(pieces.slice(0, left)), treeHash(pieces.slice(left))]))
 }
 
-it('builds an RFC 6962 Merkle tree, and proves each piece by reading one block', async () => {
+it('builds an RFC 6962 Merkle tree, and reads only one block to create the proof for a piece', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(fc.integer({ min: 8, max: 9000 }), { minLength: 1, maxLength: 12 }), async (sizes) => {
       const leaves = sizes.flatMap((size, position) => leavesOf(String(position), 1, size))

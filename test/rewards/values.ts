@@ -41,7 +41,7 @@ export function contentOf (leaves: readonly Block[], times = 1): Content {
   return { root, leaves, size: [root, ...new Set(leaves)].reduce((total, { bytes }) => total + bytes.length, 0) }
 }
 
-/** Builds a fully signed epoch 1, in which three auditors saw each peer hold one TiB. */
+/** Builds the signed records of epoch 1, in which three auditors confirm that each peer stores one TiB. */
 export async function signedEpoch (count: number, terms: Partial<Terms> = {}) {
   const keys = await Promise.all([keyNamed('payer'), keyNamed('second'), keyNamed('third')])
   const community = { clusterName, payer: idOfKey(keys[0]) }

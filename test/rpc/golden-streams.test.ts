@@ -138,7 +138,7 @@ describe('RPC client against golden vectors', () => {
     ).map((stream) => ({ call: stream.call, request: stream.request_hex, response: stream.response_hex }))
   ]
   for (const { call, request, response } of unary) {
-    it(`${call}: sends the same request as Go, keeps the stream open until the reply, and decodes it`, async () => {
+    it(`${call}: sends the same request as Go, waits for the reply without closing the stream, and decodes it`, async () => {
       const method = call.split(' ')[0] as RpcMethodName
       const pair = await openPair({ chunkSize: 17 })
       const recorded = await replay(pair, response, request.length / 2)

@@ -1,6 +1,7 @@
 /**
- * Adjusts the hex of a golden vector (bytes recorded from Go) to what pinswarm encodes. Removes sub-millisecond times,
- * and the empty strings that Go encodes despite `omitempty` because they are behind a non-nil pointer.
+ * Converts the hex of a golden vector (bytes recorded from Go) to the bytes that pinswarm encodes for the same value.
+ * It removes the sub-millisecond part of times. It also removes empty strings that pinswarm omits; Go encodes them
+ * despite `omitempty`, because they are behind a non-nil pointer.
  */
 export const normalizeGolden = (hex: string): string =>
   hex

@@ -132,7 +132,7 @@ it('limits the concurrent listings of one caller', async () => {
   expect(isConnected()).toBe(true)
 })
 
-it('an unread listing does not block the same caller’s next listing', async () => {
+it("a listing that the caller does not read does not block that caller's next listing", async () => {
   const info: PinInfo = {
     cid: testCid(1),
     name: 'x'.repeat(10_000),
@@ -208,7 +208,7 @@ it('a stalled block upload does not block the same caller’s next call', async 
   expect(received).toHaveLength(2)
 })
 
-it('disconnects a caller that sends too many bytes of incomplete arguments', async () => {
+it('disconnects a caller whose unfinished arguments take up too many bytes', async () => {
   const { call, honestCall, isConnected } = await open(
     {
       'IPFSConnector.BlockStream': async function* (blocks) {
@@ -229,7 +229,8 @@ it('disconnects a caller that sends too many bytes of incomplete arguments', asy
   await vi.waitFor(() => {
     expect(isConnected()).toBe(false)
   })
-  // At least 15 incomplete arguments fit within the limit.
+  // The caller must not be disconnected before it has sent 15 incomplete arguments, because that many fit within the
+  // limit.
   expect(streams.length).toBeGreaterThanOrEqual(15)
   expect(await honestCall()).toBe('1')
 })
@@ -251,7 +252,7 @@ it.each([
       return stream
     }
   ]
-])('resets the stream after waiting a minute for the rest of %s', async (_, begin) => {
+])('resets the stream if the rest of %s does not arrive within a minute', async (_, begin) => {
   const { clock, evil, self, honestCall } = await open({
     'IPFSConnector.BlockStream': async function* (blocks) {
       for await (const block of blocks) expect(block).toBeDefined()

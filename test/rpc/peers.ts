@@ -35,7 +35,10 @@ export interface Served extends Pair {
   readonly stop: () => Promise<void>
 }
 
-/** Creates a caller, and a callee that serves `handlers`. With `patient`, the callee never penalizes the caller. */
+/**
+ * Creates two peers: a caller, and a callee that serves `handlers`. If `patient` is set, the callee never gives the
+ * caller penalty points.
+ */
 export async function openServed (
   handlers: RpcHandlers,
   { trusted = true, patient = false, network, ...options }: RpcServerOptions & {

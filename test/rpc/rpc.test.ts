@@ -44,7 +44,7 @@ describe('unary calls', () => {
     expect(info).toEqual(infoOf(served.caller.peerId, 3))
   })
 
-  it('bypass the network and preserve errors when addressed to the local peer', async () => {
+  it("bypass the network when addressed to the local peer, and throw the handler's original error", async () => {
     const failure = new TypeError('mine')
     const pair = await openPair(
       {},
@@ -380,7 +380,7 @@ describe('stream calls', () => {
     expect(received).toEqual(sizes)
   })
 
-  it('apply backpressure to the block source', async () => {
+  it('read blocks from their source only as fast as they can be sent', async () => {
     const size = 100_000
     const window = 300_000
     let [sent, stored, furthestAhead] = [0, 0, 0]
@@ -427,7 +427,7 @@ describe('stream calls', () => {
         closed.abort(reason)
       },
       write: async (part) => {
-        await clock.sleep(part.byteLength / 2, { signal: closed.signal }) // 2 kB/s
+        await clock.sleep(part.byteLength / 2, { signal: closed.signal }) // Simulate a link with a speed of 2 kB/s.
         sent += part.byteLength
       }
     }
@@ -444,7 +444,7 @@ describe('stream calls', () => {
     expect(sent).toBeGreaterThan(2_000_000)
   })
 
-  it('bypass the network for the local peer, and end the handler when the caller stops iterating', async () => {
+  it('bypass the network when addressed to the local peer, and stop the handler if the caller stops reading', async () => {
     let isClosed = false
     const pair = await openPair(
       {},

@@ -19,7 +19,7 @@ const numbered = fc.record({
 })
 const plain = fc.record({ kind: fc.constantFrom('break' as const, 'repair' as const, 'wait' as const) })
 
-/** Pins several CIDs in one call, but fails midway if the second one is test CID 3. */
+/** A mock connector that pins several CIDs in one call. The call fails partway if its second CID is `testCid(3)`. */
 class BatchConnector extends MemoryConnector {
   async pinLocal (cids: readonly CID[], options?: AbortOptions): Promise<void> {
     for (const [index, cid] of cids.entries()) {

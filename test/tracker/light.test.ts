@@ -1,6 +1,6 @@
 /**
- * Tests the tracker of a light peer (a peer in a browser tab). Of the content that is pinned on all peers, it stores as
- * much as fits, and reports the status `remote` for the remainder.
+ * Tests the pin tracker of a light peer (a peer in a browser tab). A light peer stores content that is pinned on all
+ * peers only as long as it has space. It reports the status `remote` for the content that does not fit.
  */
 import type { PeerId } from '@libp2p/interface'
 import fc from 'fast-check'
@@ -69,7 +69,7 @@ async function setup (
 const statuses = async (tracker: PinTracker, filter = ''): Promise<readonly string[]> =>
   (await collect(tracker.statusAll(parseStatusFilter(filter)))).map(({ status }) => status)
 
-describe('content pinned everywhere, on a light peer', () => {
+describe('a light peer with content that is pinned on all peers', () => {
   it('reports "remote" until the content is stored, and then "pinned"', async () => {
     const { tracker, connector, track, has, pinCalls } = await setup()
     const held = Promise.withResolvers<void>()
@@ -184,7 +184,7 @@ describe('content pinned everywhere, on a light peer', () => {
     expect(fetched).toBeLessThan(max)
   })
 
-  it('retries on schedule after a slow failed fetch, without needing another event', async () => {
+  it('retries a fetch that failed slowly when its delay ends, even if nothing else happens', async () => {
     const { connector, clock, track, has, pinCalls } = await setup()
     connector.before('pin', async () => {
       await clock.sleep(5000)
@@ -355,7 +355,7 @@ describe('content pinned everywhere, on a light peer', () => {
     expect((await tracker.status(testCid(1))).status).toBe('remote')
   })
 
-  it('pauses fetching while the store is full, and resumes when space is freed', async () => {
+  it('pauses fetching while the block store is full, and resumes when space is freed', async () => {
     const { connector, track, untrack, has, pinCalls } = await setup({ concurrency: 1 })
     const kept = track(everywhere(1))
     await has(1, 'pinned')
@@ -378,7 +378,7 @@ describe('content pinned everywhere, on a light peer', () => {
     await has(2, 'pinned')
   })
 
-  it('collects garbage after the store fills up, and then backs off exponentially', async () => {
+  it('collects garbage when the store is full, and doubles the pause between further collections', async () => {
     const { connector, clock, track } = await setup({ concurrency: 1, fullPause: 1000 })
     connector.fail('pin', full)
     for (let number = 1; number <= 50; number++) track(everywhere(number))
@@ -428,7 +428,7 @@ describe('content pinned everywhere, on a light peer', () => {
     expect(await collect(connector.pins())).toEqual([])
   })
 
-  it('handles a pin that changes between being pinned everywhere and having explicit allocations', async () => {
+  it('handles a pin that switches between being pinned on all peers and being allocated to some peers', async () => {
     const { connector, track, has } = await setup()
     track(allocated(1))
     await has(1, 'pinned')
@@ -467,7 +467,8 @@ describe('content pinned everywhere, on a light peer', () => {
     await vi.waitFor(async () => {
       expect((await statuses(tracker, 'pinned')).length).toBe(12_000)
     }, { timeout: 20_000, interval: 200 })
-    // Allow some extra calls, because a pin that arrived during the scan may have been attempted twice.
+    // Allow some extra pin calls, because the tracker may try a pin twice if the pin arrives during the initial scan of
+    // the pinset.
     expect(pinCalls()).toBeLessThan(12_100)
   }, 30_000)
 })
@@ -574,7 +575,7 @@ describe('FreshPins', () => {
 })
 
 describe('RetryLater', () => {
-  it('doubles the delay after each failure, and bounds the delay and the number of pins', () => {
+  it('doubles the retry delay after each failure up to a limit, and tracks a limited number of pins', () => {
     const clock = new ManualClock(0)
     const later = new RetryLater(clock, 3)
     expect(later.wait()).toBeUndefined()
@@ -593,7 +594,7 @@ describe('RetryLater', () => {
     ])
   })
 
-  it('returns a due pin only once, and schedules it again if it fails again', async () => {
+  it('returns a pin only once when its retry is due, and schedules another retry if the pin fails again', async () => {
     const clock = new ManualClock(0)
     const later = new RetryLater(clock)
     later.add(everywhere(1))
@@ -608,7 +609,7 @@ describe('RetryLater', () => {
     expect(later.wait()).toBeUndefined()
   })
 
-  it('brings forward the retry of pins that failed for lack of space when space is freed', () => {
+  it('retries pins that did not fit as soon as space is freed', () => {
     const later = new RetryLater(new ManualClock(0))
     later.add(everywhere(1))
     later.spaceFreed()
@@ -624,7 +625,7 @@ describe('RetryLater', () => {
 })
 
 it(
-  'a light peer converges after random events, and never reports an error for content that is pinned everywhere',
+  'a light peer converges after random events, and reports no errors for content pinned on all peers',
   async () => {
     const step = fc.record({
       kind: fc.constantFrom(

@@ -15,7 +15,7 @@ import { WaitingOperations } from '../../src/tracker/waiting.ts'
 import { ManualClock, testCid } from '../contract/values.ts'
 import { MemoryConnector } from '../doubles/memory-connector.ts'
 
-it('Leftovers caches the list of IPFS pins, and refreshes it even if the clock is set back', async () => {
+it('Leftovers caches the list of IPFS pins, and refreshes it on time even if the clock is set back', async () => {
   const [clock, connector] = [new ManualClock(), new MemoryConnector()]
   const leftovers = new Leftovers({ connector, clock, log: silentLogger.forComponent('test') })
   const listings = async (): Promise<number> => {
@@ -180,7 +180,7 @@ describe('operations', () => {
   }
   const never = new AbortController().signal
 
-  it('wakes an idle worker and limits the length of each queue', async () => {
+  it('wakes an idle worker when an operation is queued, and limits the length of each queue', async () => {
     const { operations, enqueue } = open(1)
     const waiting = operations.take('pin', never)
     expect([enqueue(1)?.phase, (await waiting)?.key]).toEqual(['queued', testCid(1).toString()])
@@ -202,7 +202,7 @@ describe('operations', () => {
     expect(await ending).toBeUndefined()
   })
 
-  it('keeps the error of a failed operation, and runs a replacement only after the cancelled operation ends', async () => {
+  it("keeps a failed operation's error, and starts a new operation only after the cancelled one has ended", async () => {
     const { operations, changes, enqueue } = open()
     enqueue(1)
     const operation = await operations.take('pin', never)

@@ -62,8 +62,8 @@ async function setup (count: number, change: (number: number) => Partial<Pin> = 
 }
 
 /**
- * Creates a tracker with a mock kubo that has no pins and handles `pin/add` with `respond`. Records the CIDs of each
- * call.
+ * Creates a tracker backed by a mock kubo that has no pins. The mock passes each `pin/add` call to `respond` and
+ * records the call's CIDs.
  */
 async function withKubo (
   respond: (cids: readonly string[], request: KuboRequest) => Promise<string>,
@@ -189,7 +189,7 @@ describe('pin batching against kubo', () => {
 })
 
 describe('pin batching', () => {
-  it('grows batches while they succeed, and does not batch a short queue', async () => {
+  it('increases the batch size while batches succeed, and does not batch if few pins are queued', async () => {
     const { connector, tracker, done, held } = await setup(500)
     const reported: string[] = []
     tracker.onChange(({ cid, status, attemptCount }) => {
@@ -232,7 +232,7 @@ describe('pin batching', () => {
     })
   })
 
-  it('batches less and less often while batches fail because their content is not local', async () => {
+  it('uses batches less often if they keep failing because their content is not local', async () => {
     const { connector, tracker, done, held } = await setup(2000)
     for (let number = 1; number <= 2000; number++) connector.missing.add(testCid(number).toString())
     await tracker.start()

@@ -1,6 +1,6 @@
 /**
- * Tests the storage budget. Each peer orders the pins by a hash of its peer ID and the CID, stores them in that order
- * while they fit, and reports all other pins as `remote`.
+ * Tests peers that have a storage budget. Each peer ranks the pins by a hash of its peer ID and the pin's CID. It
+ * stores the pins in that order as long as they fit, and reports all other pins as `remote`.
  */
 import type { PeerId } from '@libp2p/interface'
 import fc from 'fast-check'
@@ -49,7 +49,7 @@ interface Components {
   readonly blocks: readonly Block[]
 }
 
-/** Creates fetchable blocks that are pinned everywhere, of 100 bytes each by default. */
+/** Creates blocks that the peer can fetch, and pins each of them on all peers. By default, each block has 100 bytes. */
 async function network (count: number, sizeOf = (_number: number): number => 100): Promise<Components> {
   const blocks = await Promise.all(
     Array.from({ length: count }, async (_, number) => await blockOf(number, sizeOf(number)))
@@ -89,8 +89,8 @@ const first = (blocks: readonly Block[], count: number, peer = self): readonly C
 }
 
 /**
- * Creates `count` pins, sorted by this peer's order of preference. The most preferred pin, `newest`, is not in the
- * pinset yet.
+ * Creates `count` pins and sorts them in the order in which this peer prefers to store them. The most preferred pin is
+ * returned as `newest`, and is not added to the pinset.
  */
 async function withNewcomer (
   count: number
@@ -103,7 +103,7 @@ async function withNewcomer (
 }
 
 describe('a peer with a storage budget', () => {
-  it('stores the first pins in its hash order that fit, and reports the others as "remote"', async () => {
+  it('stores the highest-ranked pins that fit, and reports the others as "remote"', async () => {
     const parts = await network(20)
     const { tracker, holds } = await open(parts, 550)
     const kept = first(parts.blocks, 5)
@@ -153,7 +153,7 @@ describe('a peer with a storage budget', () => {
     await (await open(parts, 1500)).holds(first(parts.blocks, 15))
   })
 
-  it('evicts a pin for a new pin that comes earlier in its hash order, and refills the space after an unpin', async () => {
+  it('evicts a pin to make room for a higher-ranked pin, and stores it again when that pin is removed', async () => {
     const { parts, newest, others } = await withNewcomer(20)
     const { tracker, holds } = await open(parts, 500)
     await holds(others.slice(0, 5))
@@ -175,7 +175,7 @@ describe('a peer with a storage budget', () => {
     await holds(others)
   })
 
-  it('stores an allocated pin that arrives among many pins that do not fit', async () => {
+  it('stores a pin that is allocated to it, even if the pin arrives among many that do not fit', async () => {
     const parts = await network(60)
     const [kept, ...others] = first(parts.blocks, 60)
     if (kept === undefined) throw new Error('expected at least one pin')
@@ -207,7 +207,7 @@ describe('a peer with a storage budget', () => {
     expect(rootRequests()).toBeLessThan(40)
   })
 
-  it('retries all pins whose root blocks were unreachable, even if there are more than the retry list can hold', async () => {
+  it('retries every pin whose root block was unreachable, even if there are too many to track individually', async () => {
     const clock = new ManualClock()
     const count = 5003
     const parts = await network(count, () => 8)
@@ -244,7 +244,7 @@ describe('a peer with a storage budget', () => {
     expect((await collect(parts.store.keys({}))).flat()).toEqual([`/storage-share/${kept.toString()}`])
   })
 
-  it('prefers allocated pins over content that is pinned everywhere, including after a restart', async () => {
+  it('prefers pins allocated to it over pins meant for all peers, also after a restart', async () => {
     const parts = await network(20)
     const { tracker, holds } = await open(parts, 500)
     await holds(first(parts.blocks, 5))
@@ -259,7 +259,8 @@ describe('a peer with a storage budget', () => {
     expect(again.tracker.budgetLeft()).toBe(0)
     const [one, ...others] = behind
     if (one === undefined) throw new Error('expected three pins')
-    // When the allocated pin is changed to be pinned everywhere, it loses its precedence over other pins.
+    // Change the allocated pin so that it is pinned on all peers. It then no longer takes precedence over the other
+    // pins.
     again.tracker.track(parts.pinset.put(everywhere(one)))
     await again.holds([...first(parts.blocks, 1), ...others])
   })
@@ -276,7 +277,7 @@ describe('a peer with a storage budget', () => {
     expect(await held()).toEqual(others.map(String).sort())
   })
 
-  it('reports no remaining budget after an allocated pin did not fit, until space is freed', async () => {
+  it('reports zero free budget while an allocated pin does not fit', async () => {
     const parts = await network(6)
     for (const { cid } of parts.blocks) parts.pinset.put(allocated(cid))
     const { tracker, holds } = await open(parts, 350)
@@ -353,7 +354,7 @@ describe('a peer with a storage budget', () => {
     await holds(cids)
   })
 
-  it('unpins content that exceeds the budget if it was stored before the budget was set', async () => {
+  it('unpins previously stored content that does not fit in a newly set budget', async () => {
     const parts = await network(10)
     for (const { cid } of parts.blocks) await parts.connector.pin(everywhere(cid))
     const { holds } = await open(parts, 300)
@@ -374,7 +375,7 @@ describe('a peer with a storage budget', () => {
     })
   })
 
-  it('stores small pins even if many oversized pins precede them in the hash order', async () => {
+  it('stores small pins even if many higher-ranked pins are too large to fit', async () => {
     const parts = await network(200, (number) => number < 60 ? 1000 : 100)
     const ordered = first(parts.blocks, 200)
     const large = new Set(parts.blocks.slice(0, 60).map(({ cid }) => cid))
@@ -399,7 +400,7 @@ describe('a peer with a storage budget', () => {
     expect(parts.connector.calls.filter((call) => call.startsWith('pin '))).toEqual([])
   })
 
-  it('aborts a fetch that exceeds both the size stated in the root block and the budget', async () => {
+  it('aborts a fetch if the content is larger than its root block declares and exceeds the budget', async () => {
     const parts = await network(1)
     const [{ cid } = { cid: testCid(1) }] = parts.blocks
     parts.connector.before('pin', async (_cid, { onProgress, signal }) => {
@@ -416,7 +417,7 @@ describe('a peer with a storage budget', () => {
     expect(await held()).toEqual([])
   })
 
-  it('evicts lower-priority pins when a pin turns out larger than its root block states', async () => {
+  it('evicts lower-ranked pins when a pin is larger than its root block declares', async () => {
     const parts = await network(3)
     const [kept, last, larger] = first(parts.blocks, 3) as [CID, CID, CID]
     parts.connector.before('pin', async (cid, { onProgress }) => {
@@ -428,7 +429,7 @@ describe('a peer with a storage budget', () => {
     expect((await tracker.status(last)).status).toBe('remote')
   })
 
-  it('refetches a pin that turned out too large once there is space for it', async () => {
+  it('fetches a pin that was larger than declared again once there is space for it', async () => {
     const parts = await network(3)
     const [kept, gone, larger] = first(parts.blocks, 3) as [CID, CID, CID]
     parts.connector.before('pin', async (cid, { onProgress }) => {
@@ -484,7 +485,7 @@ describe('StorageShare', () => {
     )
   })
 
-  it('discards stale heap entries, and still evicts the least preferred pin first', async () => {
+  it('forgets removed pins, and still evicts the least preferred pin first', async () => {
     const share = new StorageShare({ peerId: self }, 3)
     const stays = testCid(0)
     await share.place(stays, 1)
@@ -500,7 +501,7 @@ describe('StorageShare', () => {
     )
   })
 
-  it('gives different peers independent orders of preference for the same CIDs', () => {
+  it('ranks the same CIDs independently on different peers', () => {
     const cids = Array.from({ length: 400 }, (_, number) => testCid(number))
     const top = (peer: number): Set<string> => {
       const rank = rankFor(testPeer(peer))

@@ -12,9 +12,9 @@ import { createMemoryNetwork } from '../doubles/memory-network.ts'
 import { silentNetwork } from '../doubles/silent-network.ts'
 import { testTracker } from './test-tracker.ts'
 
-it('a light peer on a slow link stores a block whose transfer takes longer than the stall timeout', async () => {
+it('a light peer stores a block even if a slow link makes the transfer take longer than the stall timeout', async () => {
   const block = await rawBlock('x'.repeat(80_000))
-  const link = createMemoryNetwork({ window: 1000, latency: 5 }) // 400 ms for the block
+  const link = createMemoryNetwork({ window: 1000, latency: 5 }) // Transferring the block over this link takes 400 ms.
   const [provider, self] = [link.join(testPeer(2)), link.join(testPeer(1))]
   const [serving, members] = [provider, self].map((transport) =>
     new ContentExchange({ transport, blocks: { get: async () => block.bytes }, logger: silentLogger })

@@ -1,4 +1,4 @@
-/** Tests that pins that wait for free space resume as soon as space is freed. */
+/** Tests that a pin that is waiting for free space resumes as soon as space is freed. */
 import type { CID } from 'multiformats/cid'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { silentLogger } from '../../src/component.ts'
@@ -119,7 +119,7 @@ it('a light peer fetches a pin that did not fit as soon as another pin is remove
   await has(other, 'pinned')
 })
 
-it('a regular peer reuses the space of unpinned content for a new pin', async () => {
+it('a peer that is not a light peer reuses the space of unpinned content for a new pin', async () => {
   const { one, other, has, track, untrack } = await fullStore()
   untrack(one)
   await has(one, 'unpinned')
@@ -127,7 +127,7 @@ it('a regular peer reuses the space of unpinned content for a new pin', async ()
   await has(other, 'pinned')
 })
 
-it('fetches pins one at a time after concurrent fetches filled the store, so that some pins complete', async () => {
+it('fetches one pin at a time if concurrent fetches filled the store, so that some pins can complete', async () => {
   const leaves = await Promise.all(
     [1, 2, 3, 4, 5].map(async (pin) =>
       await Promise.all(Array.from({ length: 40 }, async (_, leaf) => await rawBlock(`${pin} ${leaf}`.padEnd(500))))

@@ -18,7 +18,7 @@ trackerContract(
     statelessTracker({ peerId: testPeer(1), pinset, connector, clock, identity }, { maxPinQueueSize, concurrentPins })
 )
 
-// A light peer handles pins allocated to it like any other peer.
+// Run the contract tests on a light peer too, because it must handle its allocated pins as any other peer does.
 trackerContract(
   'stateless, on a light peer',
   ({ pinset, connector, clock, maxPinQueueSize, concurrentPins }) =>
@@ -46,7 +46,7 @@ describe('a tracker with many queued pins', { timeout: 30_000 }, () => {
   }
   const pinned = ({ calls }: MemoryConnector): number => calls.filter((call) => call.startsWith('pin ')).length
 
-  it('lists queued pins and unpins, and then pins the latest version of each pin', async () => {
+  it("lists queued pins and unpins, and uses a pin's latest options when it leaves the queue", async () => {
     const { pinset, connector, tracker, pin } = await waiting()
     for (const number of [2, 4000, many + 1]) tracker.untrack(testCid(number))
     for (const number of [2, 4000]) pinset.delete(testCid(number))

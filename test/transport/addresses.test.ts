@@ -61,7 +61,7 @@ it('distinguishes loopback, local network and public addresses', () => {
     .toEqual([true, true, false, false])
 })
 
-it('hides exact addresses and ranges', () => {
+it('matches the addresses to hide by exact address or by IP range', () => {
   const hidden = hiddenBy(
     ['/ip4/1.2.3.4/tcp/9096', '/ip4/10.0.0.0/ipcidr/8', '/ip6/fc00::/ipcidr/7', '/ip4/192.168.129.0/ipcidr/17'].map((
       text
@@ -109,7 +109,7 @@ it('orders the dual-stack webrtc-direct address before the IPv4 one, and drops Q
     '/ip4/0.0.0.0/tcp/9096'
   ]
   expect(order(tcp, four, '/ip4/0.0.0.0/udp/9096/quic-v1', six)).toEqual([tcp, six, four])
-  // Each of these addresses has its own socket, so their order is unchanged.
+  // The order of these addresses is unchanged, because loopback addresses do not share a dual-stack socket.
   const local = ['/ip4/127.0.0.1/udp/1/webrtc-direct', '/ip6/::1/udp/1/webrtc-direct']
   expect(order(...local)).toEqual(local)
 })

@@ -12,8 +12,8 @@ import { Intake } from '../../src/transport/libp2p/patches/gossip-intake.ts'
 const megabyte = 1_048_576
 
 /**
- * Creates a mock of gossipsub's message cache with the size limits applied. It keeps each message until `shift` is
- * called.
+ * Creates a mock of gossipsub's message cache and applies pinswarm's size limits to it. The mock keeps each message
+ * until `shift` is called.
  */
 function messageCache (): MessageCache & { readonly bytes: () => number } {
   const msgs: MessageCache['msgs'] = new Map()
@@ -58,7 +58,10 @@ it('limits the seen cache to the newest message IDs', () => {
   expect([entries.has(99), entries.has(100), entries.has(200_099)]).toEqual([false, true, true])
 })
 
-/** Mocks a stream that sends until it is paused, and a frame reader that buffers without limit like libp2p's reader. */
+/**
+ * Creates two mocks: a stream that sends data until it is paused, and a frame reader that, like libp2p's, buffers
+ * without limit.
+ */
 function flood (lengths: readonly number[]) {
   let listener: (event: { data: Uint8Array }) => void = () => {}
   const total = lengths.reduce(
@@ -102,7 +105,7 @@ function flood (lengths: readonly number[]) {
   return { stream, send, frames, state }
 }
 
-it('reads a flood of frames intact, in order and with bounded buffering, for any frame size and speed', async () => {
+it('reads many frames of any size and speed intact and in order, with bounded buffering', async () => {
   const length = fc.oneof(fc.nat(200), fc.nat(20_000), fc.nat(megabyte))
   await fc.assert(
     fc.asyncProperty(fc.array(length, { maxLength: 40 }), fc.nat(3), async (lengths, slow) => {

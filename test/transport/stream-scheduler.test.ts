@@ -112,7 +112,7 @@ it.each([
   { megabits: 10, latency: 20, connections: 2, streams: 1 },
   { megabits: 50, latency: 100, connections: 1, streams: 4 }
 ])(
-  'fills $megabits Mbit/s without delaying heartbeats (connections: $connections, uploads on each: $streams)',
+  'uses all $megabits Mbit/s without delaying heartbeats ($connections connections, $streams uploads each)',
   async ({ megabits, latency, connections, streams }) => {
     const uplink = new Link(megabits, latency)
     const peers = []
@@ -145,7 +145,7 @@ it('adapts when the link becomes slower and faster again', async () => {
   expect(bytes() - before).toBeGreaterThan(0.9 * 50 * 125 * 2000)
 })
 
-it('keeps serving the other streams when a waiting stream is aborted', async () => {
+it('keeps sending on other streams when a stream that is waiting to send is aborted', async () => {
   const { upload } = await connect(new Link(5, 5), 5)
   const [aborted, other] = [await upload(), await upload()]
   await clock.advance(1000)

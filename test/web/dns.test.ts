@@ -42,7 +42,7 @@ async function lookups (options: WebPeerOptions): Promise<readonly string[]> {
     await peer.stop()
   })
   await peer.start()
-  // The first dial round has finished once the peer responds to `id`.
+  // Wait for `id`, because the peer responds only after its first round of dials.
   await peer.client.id()
   await expect(peer.connected({ signal: AbortSignal.timeout(1500) })).rejects.toThrow()
   return hosts

@@ -143,16 +143,16 @@ const mockQuota = (room: Partial<QuotaEstimate>): () => Promise<QuotaEstimate> =
   ...room
 })
 
-it('defaults to half of the browser quota, capped by the remaining free space', async () => {
+it('limits its size to half of the browser quota by default, or less if little space is free', async () => {
   expect((await open(newName(), { room: mockQuota({}) })).storageMax).toBe(500n)
-  expect((await open(newName(), { room: mockQuota({ usage: 600 }) })).storageMax).toBe(300n) // A tenth of the quota is left free.
+  expect((await open(newName(), { room: mockQuota({ usage: 600 }) })).storageMax).toBe(300n) // The limit is 300 instead of 400, because a tenth of the quota is kept free.
   expect((await open(newName(), { room: mockQuota({ usage: 2000 }) })).storageMax).toBe(0n)
   expect((await open(newName(), { room: mockQuota({}), storageMax: 700n })).storageMax).toBe(700n)
   expect((await open(newName(), { room: mockQuota({ usage: 600 }), storageMax: 700n })).storageMax).toBe(300n)
   expect((await open(newName(), { room: async () => undefined })).storageMax).toBe(1024n ** 3n)
 })
 
-it('reports full before the quota is reached, and accepts more once space is available', async () => {
+it('rejects blocks before the browser quota is reached, and accepts them again once space is free', async () => {
   let usage = 600
   const storage = await open(newName(), { room: async () => ({ usage, quota: 1000, persisted: true }) })
   const blocks = await Promise.all([1, 2, 3, 4].map((number) => numberedBlock(number)))
@@ -265,7 +265,7 @@ function refuseWrites (): { readonly restore: () => void } {
   return { restore }
 }
 
-it('opens and deletes blocks when the quota is exhausted, and keeps the size correct', async () => {
+it('can be opened and can delete blocks when the quota is exhausted, and keeps its size correct', async () => {
   const name = newName()
   const [one, two, three] = [await numberedBlock(1), await numberedBlock(2), await numberedBlock(3)]
   const before = await open(name)
@@ -280,7 +280,7 @@ it('opens and deletes blocks when the quota is exhausted, and keeps the size cor
   expect([await full.size(), await (await open(name)).size()]).toEqual([200n, 200n])
 })
 
-it('reserves spare quota when content is first written, and releases it on freeReserve()', async () => {
+it('reserves part of the quota on the first write, and releases it when freeReserve() is called', async () => {
   const name = newName()
   const storage = await openIdbBlocks(name)
   onTestFinished(() => storage.close())
@@ -299,7 +299,7 @@ it('reserves spare quota when content is first written, and releases it on freeR
   expect([await reserve(), await storage.size()]).toEqual([4 * 1024 * 1024, 200n])
 })
 
-it('freeReserve() tells other writers to retry for a short time after a quota error', async () => {
+it('freeReserve() returns true shortly after a quota error, so that other writers retry', async () => {
   const storage = await openIdbBlocks(newName())
   onTestFinished(() => storage.close())
   const now = vi.spyOn(Date, 'now').mockReturnValue(1_000_000)
@@ -313,7 +313,7 @@ it('freeReserve() tells other writers to retry for a short time after a quota er
   expect(await storage.freeReserve()).toBe(false)
 })
 
-it('retries a put that does not fit as long as makeRoom frees space', async () => {
+it('keeps retrying a block that does not fit while the makeRoom callback frees space', async () => {
   let calls = 0
   const storage = await openIdbBlocks(newName(), {
     storageMax: 250n,

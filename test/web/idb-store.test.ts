@@ -29,7 +29,7 @@ it('keeps acknowledged writes when reopened without being closed', async () => {
   expect(await (await open(name)).get('/a')).toEqual(new Uint8Array(300_000).fill(7))
 })
 
-it('iterates over unchanged keys once and in order, despite writes between chunks', async () => {
+it('yields each unchanged key once and in order, even if the store is written to during iteration', async () => {
   const key = (number: number): string => `/k/${String(number).padStart(5, '0')}`
   const change = fc.record({
     number: fc.nat(3500),
@@ -48,7 +48,8 @@ it('iterates over unchanged keys once and in order, despite writes between chunk
         const pending: Array<Promise<void>> = []
         for await (const chunk of store.entries({ gte: key(100), lt: key(3200), reverse })) {
           seen.push(...chunk.map(([at]) => at))
-          // The first batch is awaited, and the second is still running when the next chunk is read.
+          // Write two batches between chunks. Wait for the first one, but leave the second one running while the next
+          // chunk is read.
           const operations = (writes.shift() ?? []).map(({ number, value, size }): StoreOperation =>
             value === null ? { type: 'del', key: key(number) } : put(key(number), new Uint8Array(size).fill(value))
           )
@@ -108,7 +109,7 @@ it('rejects all operations and calls onClosed once when its database is deleted'
   await expect(store.get('/a')).rejects.toMatchObject({ name: 'StoreError', reason: 'unavailable' })
   await expect(store.batch([put('/b')])).rejects.toMatchObject({ name: 'StoreError', reason: 'unavailable' })
   await expect((async () => {
-    for await (const _keys of store.keys({})) { /* none */ }
+    for await (const _keys of store.keys({})) { /* The iteration throws before it yields any keys. */ }
   })()).rejects.toMatchObject({ name: 'StoreError', reason: 'unavailable' })
   expect(lost.map(({ reason }) => reason)).toEqual(['unavailable'])
   expect(await (await open(name)).has('/a')).toBe(false)

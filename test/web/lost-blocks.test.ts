@@ -1,4 +1,4 @@
-/** Tests pin status and recovery in a tab that still has its pins but whose blocks the browser has evicted. */
+/** Tests pin status and recovery in a tab after the browser has evicted the blocks but kept the pins. */
 import { openDB } from 'idb'
 import type { CID } from 'multiformats/cid'
 import { expect, it, onTestFinished, vi } from 'vitest'

@@ -28,7 +28,7 @@ const stateOf = (databases: readonly StoredDatabase[]): StoredDatabase => {
   return found
 }
 
-/** Copies a version's state database under a unique name and returns that name. */
+/** Loads the dumped state database of a released version under a unique name, and returns that name. */
 async function copyOf (databases: readonly StoredDatabase[]): Promise<string> {
   const name = `test-stored-${crypto.randomUUID()}`
   await load(stateOf(databases), name)
@@ -110,7 +110,7 @@ it.each<Interruption['at']>(['change', 0, 2])('resumes a migration interrupted b
   expect(await entriesOf(store)).toEqual(rewritten(latest))
 })
 
-it('waits for an older page to close the database and migrates its pending writes', async () => {
+it("waits for a page of an older version to close the database, and also migrates that page's last writes", async () => {
   const name = `test-stored-${crypto.randomUUID()}`
   const onClosed = vi.fn()
   const older = await open(name, { onClosed })

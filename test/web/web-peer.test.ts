@@ -88,7 +88,7 @@ it('never mixes the pinsets of two clusters', async () => {
   expect(await pinsOf(back)).toEqual([cid])
 })
 
-it('shares one peer between two pages, and the second takes over without replacing its client', async () => {
+it('two pages share one peer, and the second page keeps the same client object when it becomes the leader', async () => {
   const store = newStore()
   const first = await create({ store, join: link() })
   const second = await create({ store })
@@ -141,7 +141,7 @@ it('can be stopped during startup and releases the leader lock', async () => {
   expect(next.role).toBe('leader')
 })
 
-it('can be stopped while discovering that another page is the leader', async () => {
+it('can be stopped while it is checking whether another page is the leader', async () => {
   const store = newStore()
   const first = await create({ store, join: link() })
   await first.start()
@@ -201,7 +201,7 @@ it('reports storage usage even if the browser has no storage estimate', async ()
   expect(await peer.client.storage()).toMatchObject({ kind: 'tab', repoSize: 0n, persisted: false })
 })
 
-it('fails with OtherClusterError if the store is running the peer of another cluster', async () => {
+it('fails with OtherClusterError if a peer of another cluster is already running on the same store', async () => {
   const store = newStore()
   const one = await create({ store, join: link() })
   await one.start()
@@ -254,7 +254,8 @@ it('closes the other databases if one of them fails to open', async () => {
   const peer = await create({ store: newStore(), join: link() })
   const open = indexedDB.open.bind(indexedDB)
   const opening: Array<Promise<IDBDatabase>> = []
-  // The failure is immediate, so the other two databases finish opening after it.
+  // Make the state database fail to open immediately, so that the other two databases finish opening only after the
+  // failure.
   const spy = vi.spyOn(indexedDB, 'open').mockImplementation((name, version) => {
     if (name.endsWith('-state')) throw new DOMException('simulated failure', 'UnknownError')
     const request = open(name, version)

@@ -64,8 +64,8 @@ export function chunkerNamed (name: string): Chunker {
 }
 
 /**
- * Returns the largest file size in bytes that yields a single chunk, or undefined if that depends on the content.
- * `name` must be a valid chunker name.
+ * Returns the size in bytes of the largest file that fits in one chunk. Returns undefined if the chunker splits by
+ * content. `name` must be a valid chunker name.
  */
 export function chunkSizeOf (name: string): number | undefined {
   if (name === '' || name === 'default') return defaultChunkSize

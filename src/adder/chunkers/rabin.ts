@@ -46,7 +46,7 @@ const outgoing = (): Table => tableOf((byte) => {
   return hash
 })
 
-/** Builds the table that reduces a shifted digest modulo the polynomial. */
+/** Builds the lookup table for reducing the digest modulo the Rabin polynomial after the digest is shifted. */
 const reducing = (): Table => tableOf((byte) => remainder(byte << BigInt(degree)) | (byte << BigInt(degree)))
 
 let tables: { readonly out: Table, readonly mod: Table } | undefined

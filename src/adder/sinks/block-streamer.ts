@@ -63,7 +63,7 @@ export class BlockStreamer {
       const signal = anySignal([outer, abort.signal])
       try {
         const replies = rpc.stream(peer, 'IPFSConnector.BlockStream', channel, { signal })[Symbol.asyncIterator]()
-        while ((await replies.next()).done !== true) { /* The stream carries no replies. */ }
+        while ((await replies.next()).done !== true) { /* Wait for the stream to end. The peer sends no replies. */ }
       } catch (error) {
         destination.failure = error ?? new Error('block stream failed')
         this.#logger.error('sending blocks to %s failed: %s', peer, error)
@@ -85,7 +85,7 @@ export class BlockStreamer {
     const working = this.#destinations.filter(({ failure }) => failure === undefined)
     if (working.length === 0) return this.#rejectAllFailed()
     const full = working.flatMap(({ channel }) => channel.add(node) ?? [])
-    // Most blocks fit in the buffers, so start the stall timer only when waiting.
+    // Start the stall timer only if a buffer is full, because most blocks can be queued without waiting.
     return full.length === 0 ? undefined : this.#whenDrained(working, full)
   }
 
@@ -105,8 +105,8 @@ export class BlockStreamer {
   }
 
   /**
-   * Drops stalled destinations until the signal aborts. A destination is stalled only if it accepts no block at all
-   * within the timeout, because a slow destination may have several blocks queued.
+   * Drops every destination that accepts no block within `stallTimeout`. A slow destination is kept as long as it
+   * accepts some of its queued blocks. Runs until the signal aborts.
    */
   async #dropStalled (working: readonly Destination[], signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {

@@ -1,6 +1,6 @@
 /**
- * Block sink for a sharded add operation. Each shard has its own allocations and pin. A node called the cluster DAG
- * links all shards. The content root gets a meta pin, which references the cluster DAG.
+ * Receives the blocks of a sharded add operation. Each shard is allocated and pinned separately. A node called the
+ * cluster DAG links all shards. The root of the content gets a pin of type `meta-pin`, which refers to the cluster DAG.
  */
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
@@ -31,18 +31,21 @@ interface Shard extends OpenStream {
   size: number
 }
 
-/** A shard, cluster DAG or root that was newly pinned by an add operation that is still running. */
+/**
+ * A pin that a running add operation has created for a shard, for the node that links the shards, or for the content
+ * root.
+ */
 interface PendingPart {
-  /** Number of unfinished adds that have pinned this part. */
+  /** Number of running add operations that have pinned this CID. */
   adds: number
   /** The most recently committed pin. */
   pin?: Pin | undefined
 }
 
 /**
- * The parts pinned by this peer's unfinished add operations, by CID. Several operations may pin the same shard, for
- * example when a client retries while its first connection still appears open. A part is unpinned only when all
- * operations that pinned it have aborted.
+ * The pins created by this peer's running add operations, by CID. Several operations may pin the same shard, for
+ * example when a client retries while its first connection still appears open. A CID is therefore unpinned only after
+ * all operations that pinned it have aborted.
  */
 export type PendingParts = Map<string, PendingPart>
 
@@ -134,8 +137,8 @@ export class ShardSink implements BlockSink {
   }
 
   /**
-   * Pins the last shard, the cluster DAG and the meta pin. Takes only one root, because each root needs its own cluster
-   * DAG.
+   * Pins the last shard, then the node that links all shards, and finally the content root. Only one root is supported,
+   * because each root would need its own linking node.
    */
   async finish ([root]: readonly CID[]): Promise<void> {
     if (root === undefined) return

@@ -1,6 +1,6 @@
 /**
- * Sink for an unsharded add, whose blocks all go to the same peers. Allocates on the first block and pins the roots at
- * the end.
+ * Receives the blocks of an unsharded add operation and sends them all to the same peers. The peers are allocated when
+ * the first block arrives. The roots are pinned after the last block.
  */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
@@ -70,7 +70,8 @@ export class SingleSink implements BlockSink {
       try {
         await this.#components.pin({ ...options, cid }, { signal: this.#signal, delivery })
       } catch (error) {
-        // The root is pinned despite a FewerCopiesError, so continue with the other roots.
+        // Continue with the other roots after a FewerCopiesError, because that error is thrown after the root was
+        // pinned.
         if (!(error instanceof Error && error.name === 'FewerCopiesError')) throw error
         copiesError ??= error
       }

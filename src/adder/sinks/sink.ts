@@ -8,7 +8,7 @@ import { BlockStreamer } from './block-streamer.ts'
 
 /** Accepts blocks in order, one at a time, and commits the pins. */
 export interface BlockSink {
-  /** Allocations of the blocks currently being stored. Empty before the first block. */
+  /** The peers allocated to the blocks that are currently being stored. Empty until the first block arrives. */
   readonly allocations: readonly PeerId[]
   /** Stores a block. Returns a promise only if the caller must wait for buffer space. */
   readonly put: PutBlock
@@ -29,7 +29,7 @@ export const noSink: BlockSink = {
   abort: async () => {}
 }
 
-/** Open block streams, together with the peers allocated to the blocks. */
+/** The peers allocated to some blocks, and the streamer that sends those blocks. */
 export interface OpenStream {
   readonly allocations: readonly PeerId[]
   readonly streamer: BlockStreamer
@@ -44,8 +44,9 @@ export function streamTo (
 }
 
 /**
- * Allocates peers and opens block streams to them. With `local`, blocks are streamed only to this peer. In that case,
- * this peer replaces the last allocated peer, unless it is already allocated or the user specified the allocations.
+ * Allocates peers and opens block streams to them. If `local` is set, the blocks are streamed only to this peer. This
+ * peer then also takes the place of the last allocated peer, unless it is already allocated or the user chose the
+ * allocations.
  */
 export async function openStream (
   components: AdderComponents,

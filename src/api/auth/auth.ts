@@ -66,8 +66,8 @@ export const loginWith = (given: Credentials | (() => Credentials)): Login => (p
   }
 
   /**
-   * Checks Basic credentials. Clients limited to Basic auth, such as ipfs-cluster-ctl, can send a scoped token as the
-   * user name or as any user's password.
+   * Checks HTTP Basic credentials. A scoped token is also accepted as the user name or as the password, because some
+   * clients, such as ipfs-cluster-ctl, support only Basic authentication.
    */
   const basic = async (encoded: string): Promise<Caller | undefined> => {
     let text: string

@@ -11,7 +11,10 @@ import { ownerKey } from './tokens.ts'
 interface Owned {
   /** The CIDs of the owner's pins that are in the pinset. */
   readonly pinned: Set<string>
-  /** Reservations for pins that are in progress or queued. */
+  /**
+   * The quota reserved for pins that are not in the pinset yet. Each value is the pin's CID, or undefined if that is
+   * not known yet.
+   */
   readonly reservations: Map<symbol, string | undefined>
 }
 
@@ -32,16 +35,16 @@ function fitsQuota (
   return more === 0 || pinned.size + named.size + unnamed + more <= max
 }
 
-/** The quota slots reserved by one request. */
+/** The part of an owner's pin quota that one request has reserved. */
 export interface QuotaReservation {
   /**
-   * Reserves a slot for each CID, replacing any slot that was reserved before its CID was known. Throws a 403 ApiError
-   * if the quota would be exceeded.
+   * Reserves quota for one pin per CID. This replaces any reservation that the request made before it knew its CIDs.
+   * Throws a 403 ApiError if the quota would be exceeded.
    */
   readonly take: (cids: readonly CID[]) => void
   /**
-   * Releases the reserved slots. Pass `made`, the CID of the created pin, to hold the slots until that pin has left the
-   * write queue and is in the pinset. Without `made`, they are released immediately.
+   * Releases the reservation. If the request created a pin, pass its CID as `made`. The reservation then lasts until
+   * that pin has been written to the pinset.
    */
   readonly release: (made?: CID) => void
 }

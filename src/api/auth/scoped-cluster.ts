@@ -47,8 +47,8 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
     metadata: { ...options.metadata, [ownerKey]: owner }
   })
   /**
-   * Returns the options to use for a pin update. An update keeps the owner of the source pin. If the source pin belongs
-   * to another owner, the returned options therefore create a new pin with the same settings instead.
+   * Returns the options for a request that copies an existing pin (`pinUpdate`). A copy would inherit the owner of that
+   * pin. So if the pin has another owner, the returned options describe an ordinary new pin with the same settings.
    */
   const updating = async (options: Partial<PinOptions>, { signal }: AbortOptions): Promise<Partial<PinOptions>> => {
     if (options.pinUpdate === undefined) return options
@@ -67,7 +67,7 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
       origins
     }
   }
-  /** Reserves a quota slot while the pin is being created. */
+  /** Runs `make`, which creates a pin, and counts that pin against the owner's quota in the meantime. */
   const reserved = async (cid: CID | undefined, make: () => Promise<Pin>): Promise<Pin> => {
     if (maxPins === undefined) return await make()
     const { release } = await quotaOf(cluster).reserve(owner, maxPins, cid)
@@ -82,8 +82,8 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
   }
   async function* add (...[entries, options]: Parameters<Cluster['add']>): AsyncGenerator<Added> {
     checkName(options.pin.name)
-    // The number of pins is known only after the upload. Reserve one slot first, so that a full quota fails before any
-    // data is sent.
+    // Reserve quota for one pin now, so that the request fails before the upload if the quota is full. The actual
+    // number of pins is known only after the upload.
     const reservation = maxPins === undefined || options.noPin === true
       ? undefined
       : await quotaOf(cluster).reserve(owner, maxPins, undefined)
@@ -103,7 +103,8 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
     pin: async (cid, options = {}, abort = {}) => {
       const { name = '', pinUpdate } = options
       const isUpdate = pinUpdate !== undefined && !pinUpdate.equals(cid)
-      // An update without a name keeps the name of the source pin.
+      // Skip the name check for a pin update without a name, because the new pin inherits the name of the pin that it
+      // copies.
       if (!isUpdate || name !== '') checkName(name)
       await checkExisting(cid, abort.signal)
       const wanted = isUpdate ? await updating(options, abort) : options

@@ -1,7 +1,10 @@
 /** The token scopes that each route requires. The type checker ensures that the table covers every route. */
 import type { OperationName } from '../openapi/operations.ts'
 
-/** Token scopes. `invite` allows join links that contain the cluster secret; `admin` allows everything. */
+/**
+ * The permissions that a token can have. `invite` allows creating join links that contain the cluster secret. `admin`
+ * allows everything.
+ */
 export const scopes = ['read', 'pin', 'unpin', 'invite', 'admin'] as const
 export type Scope = typeof scopes[number]
 export const isScope = (text: unknown): text is Scope => scopes.some((scope) => scope === text)

@@ -125,7 +125,10 @@ function recordFromJson (value: Json): TokenRecord {
 export const encodeTokens = (tokens: readonly TokenRecord[]): string =>
   `${encodeJson({ tokens: tokens.map(recordToJson) })}\n`
 
-/** Parses the token file. Throws if any part is invalid, because a partial list would misrepresent permissions. */
+/**
+ * Parses the token file. Throws if any entry is invalid, because skipping entries would give a wrong picture of who has
+ * access.
+ */
 export function decodeTokens (text: string): readonly TokenRecord[] {
   if (text.length > maxTokensLength) {
     throw new DecodeError(`tokens: the file exceeds the limit of ${maxTokensLength} characters`)

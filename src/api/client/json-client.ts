@@ -50,8 +50,8 @@ export interface ScopeOptions extends AbortOptions {
 
 export interface AddCallOptions extends AddRequest, AbortOptions {
   /**
-   * Called with the number of body bytes sent so far. Setting it makes the upload a stream, which browsers send only
-   * over HTTP/2.
+   * Called with the number of body bytes sent so far. If this callback is set, the request body is streamed, which
+   * browsers support only over HTTP/2.
    */
   readonly onUpload?: ((bytes: number) => void) | undefined
 }
@@ -92,7 +92,10 @@ async function* counted (
   }
 }
 
-/** Returns the error for a stream that ended early: the abort reason, the API's error, or the decoding error. */
+/**
+ * Chooses the error to throw when a response stream fails. An abort reason or an ApiError is returned unchanged. Any
+ * other error is wrapped in an ApiError.
+ */
 function unreadable (cause: unknown, path: string, signal: AbortSignal | undefined): unknown {
   if (signal?.aborted === true) return signal.reason
   return cause instanceof Error && cause.name === 'ApiError'
@@ -166,8 +169,8 @@ export class JsonClient {
       query,
       headers: { Accept: statusLineType, ...call.headers }
     })
-    // Go peers always return the full list, so filter and page it here. A response comes from a Go peer if its content
-    // type does not announce a final status line.
+    // Go peers ignore the filter and paging parameters, so the client applies them itself. Go peers are recognized by
+    // their content type, which lacks the `status=line` parameter.
     const isSelected = selecting.size === 0 || hasStatusLine(response.header('content-type'))
     try {
       const lines = isSelected ? linesOf(response) : selectLines(linesOf(response), selection)
@@ -233,7 +236,8 @@ export class JsonClient {
     })
   }
   /**
-   * Lists pin statuses. `filter` is a comma-separated list of statuses; `cids` selects those CIDs regardless of status.
+   * Lists pin statuses. `filter` is a comma-separated list of statuses. If `cids` is given, lists those CIDs whatever
+   * their status is.
    */
   statusAll (
     { local = false, filter = '', cids = [], signal, ...selection }: SelectionRequest & ScopeOptions & {

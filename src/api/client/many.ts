@@ -7,7 +7,7 @@ const concurrency = 64
 
 const codeOf = (error: unknown): number | undefined =>
   error instanceof Error && error.name === 'ApiError' && 'code' in error ? Number(error.code) : undefined
-/** Whether the error would affect every other call too: the server is unreachable or denies access. */
+/** Returns true if the server is unreachable or denies access, in which case all other calls would fail too. */
 const isFatal = (error: unknown): boolean => [0, 401, 403].includes(codeOf(error) ?? -1)
 
 /**

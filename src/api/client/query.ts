@@ -79,7 +79,10 @@ export interface SelectionRequest {
   readonly metadata?: Readonly<Record<string, string>> | undefined
   /** Match pins that were created with a scoped token belonging to this owner. */
   readonly owner?: string | undefined
-  /** Start after this CID, usually the last one of the previous page. The CID need not be pinned any more. */
+  /**
+   * The page starts after this CID, which is usually the last CID of the previous page. This works even if the CID has
+   * been unpinned since.
+   */
   readonly after?: Identifier | undefined
   /** Maximum number of pins per page. A page with fewer pins is the last page. @default unlimited */
   readonly limit?: number | undefined
@@ -112,8 +115,8 @@ export interface EventsRequest {
   /** Match only events about these CIDs. This excludes peer events, alerts and `sync:progressed`, which have no CID. */
   readonly cids?: readonly Identifier[] | undefined
   /**
-   * Match only events about these peers. This excludes `pin:added` and `pin:removed`, which have no peer. Status and
-   * progress events are about the peer that the client is connected to.
+   * Matches only events about these peers. Status and progress events count as events about the peer that serves the
+   * API. `pin:added` and `pin:removed` never match, because they refer to no peer.
    */
   readonly peers?: readonly Identifier[] | undefined
 }

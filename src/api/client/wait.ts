@@ -8,8 +8,8 @@ export interface WaitOptions extends AbortOptions {
   /** Number of peers that must reach the status; 0 means all allocated peers. @default 0 */
   readonly limit?: number | undefined
   /**
-   * Count only copies on servers, and ignore copies in browser tabs. The wait ends once `limit` servers (at least one)
-   * reach the status, regardless of the status of the other peers.
+   * If true, waits only for servers and ignores peers that run in browser tabs. The wait ends once `limit` servers, and
+   * at least one, report the status.
    * @default false
    */
   readonly durable?: boolean | undefined
@@ -19,7 +19,7 @@ export interface WaitOptions extends AbortOptions {
   readonly clock?: Clock | undefined
 }
 
-/** Thrown when a peer reports an error, so that the target status will not be reached. */
+/** Thrown when a peer reports an error for the CID that the caller is waiting for. */
 export class WaitFailedError extends Error {
   override name = 'WaitFailedError'
   readonly status: JsonObject
@@ -74,8 +74,8 @@ export function isReached (status: JsonObject, target: 'pinned' | 'unpinned', li
 }
 
 /**
- * Polls until the target status is reached, and returns the last response. To count only copies on servers, pass
- * `tabs`, which returns the peer IDs of the browser tabs to ignore.
+ * Polls the status of a CID until it reaches the target, and returns the last response. If `tabs` is given, only
+ * servers count: `tabs` returns the IDs of the peers that run in browser tabs.
  */
 export async function waitForStatus (
   poll: () => Promise<JsonObject>,

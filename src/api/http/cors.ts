@@ -38,7 +38,8 @@ const safeMethods = new Set(['GET', 'HEAD', 'OPTIONS'])
 function isSameOrigin ({ headers }: ApiRequest): boolean {
   const site = headers.get('sec-fetch-site')
   if (site !== null) return site === 'same-origin' || site === 'none'
-  // Fall back to the Origin header, because over plain HTTP browsers send Sec-Fetch-Site only to localhost.
+  // Without Sec-Fetch-Site, compare Origin with Host. Browsers omit Sec-Fetch-Site over plain HTTP, except to
+  // localhost.
   const origin = headers.get('origin')
   return origin === null || origin.replace(/^https?:\/\//, '') === headers.get('host')
 }

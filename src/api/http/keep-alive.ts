@@ -1,4 +1,4 @@
-/** Keep-alive for slow responses, because proxies close connections that are idle for a minute. */
+/** Keeps the connection of a slow response active, because proxies close connections that are idle for a minute. */
 import type { Clock } from '../../component.ts'
 import { timeSince } from '../../component.ts'
 
@@ -6,8 +6,8 @@ const encoder = new TextEncoder()
 const lineEnd = encoder.encode('\n')
 
 /**
- * Encodes JSON fragments (each made of whole tokens) as bytes, and inserts a newline after every `interval` ms without
- * data.
+ * Encodes fragments of JSON text as bytes, and sends a newline whenever no data has arrived for `interval` ms.
+ * Fragments must end between JSON tokens, where a newline is harmless.
  */
 export async function* withKeepAlive (
   pieces: AsyncIterable<string>,

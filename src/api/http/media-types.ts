@@ -1,4 +1,4 @@
-/** Content types of responses that are not regular files. */
+/** Content types for responses with a directory, a symlink, a raw block or a CAR file. */
 export const directoryType = 'application/x-ndjson; kind=directory'
 export const symlinkType = 'inode/symlink'
 export const rawType = 'application/vnd.ipld.raw'

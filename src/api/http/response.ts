@@ -24,8 +24,8 @@ export interface ApiRequest {
   /** The client's IP address, for requests received over a network. */
   readonly remoteAddress?: string | undefined
   /**
-   * The client is in the same process (`localTransport`), so it has full access to the peer anyway. A network server
-   * must never set this.
+   * True if the client runs in the same process (see `localTransport`) and therefore already has full access to the
+   * peer. A network server must never set this.
    * @default false
    */
   readonly isInProcess?: boolean | undefined

@@ -15,7 +15,10 @@ import type { ApiRequest, HeaderList } from './response.ts'
 import { ApiResponse, failure, noContent } from './response.ts'
 
 export const statusLineType = 'application/x-ndjson; status=line'
-/** Checks whether an Accept or Content-Type header specifies the format with a closing status line. */
+/**
+ * Returns true if an Accept or Content-Type header has `status=line`, which means that the stream's last line reports
+ * success or failure.
+ */
 export const hasStatusLine = (header: string | null): boolean =>
   header !== null && /application\/x-ndjson\s*;(?:[^,]*;)?\s*status=line/i.test(header)
 
@@ -42,7 +45,7 @@ export function joinLines (lines: readonly Uint8Array[]): Uint8Array {
 
 export interface StreamSettings {
   readonly headers?: HeaderList
-  /** Whether to send an empty trailer on success. @default true */
+  /** Whether a successful response ends with an empty `X-Stream-Error` trailer. @default true */
   readonly emptyTrailer?: boolean
 }
 
@@ -58,7 +61,10 @@ const closingLine = (failed: unknown): Uint8Array =>
       }
   )
 
-/** Creates a 200 response from chunks of whole lines. An error during streaming is reported at the end. */
+/**
+ * Creates a 200 response that streams `source`, whose chunks must be whole lines. If the source fails, the error is
+ * reported after the last chunk.
+ */
 export function streamed (
   request: Pick<ApiRequest, 'headers'>,
   source: AsyncIterable<Uint8Array>,

@@ -7,11 +7,11 @@ import { ApiResponse } from './response.ts'
 
 export interface UploadResponseInit {
   readonly response: ApiResponse
-  /** Start the response while the upload is still in progress. */
+  /** If true, the response starts while the upload is still in progress. */
   readonly isEarly: boolean
   /**
-   * Returns the error response to send instead of this one, if the upload failed before this response started. Pass
-   * `error` for a failure that occurred outside the response body.
+   * If the upload failed before this response started, returns an error response to send instead. Pass `error` if the
+   * failure was not thrown by the response body.
    */
   readonly errorResponse: (error?: unknown) => ApiResponse | undefined
 }

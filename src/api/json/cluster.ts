@@ -85,7 +85,7 @@ export const repoGcFromJson = (value: Json): ReadonlyMap<string, RepoGc> =>
 
 const readinessConditions: readonly Lacking[] = ['consensus', 'ipfs', 'sync']
 
-/** Decodes the unmet readiness conditions. Unknown values from newer versions are ignored. */
+/** Decodes the reasons why a peer is not ready. Ignores unknown reasons, which newer versions may send. */
 export const readinessFromJson = (value: Json): readonly Lacking[] =>
   asList(asObject(value, 'readiness')['missing'], 'missing').flatMap((word) =>
     readinessConditions.filter((known) => known === word)

@@ -89,7 +89,7 @@ export function syncFromJson (value: Json): SyncState {
   }
 }
 
-/** Encodes the storage state. `persisted` is omitted for storage that is not subject to eviction. */
+/** Encodes the storage state. `persisted` is omitted unless the storage is of a kind that a browser can evict. */
 export const storageToJson = (state: StorageState): JsonObject => ({
   kind: state.kind,
   repo_size: state.repoSize,

@@ -10,7 +10,10 @@ import { addressesOf } from './ids.ts'
 export interface Invite {
   /** The URL fragment of the link: `<dashboard URL>#<fragment>`. */
   readonly fragment: string
-  /** False if the secret was not requested or the client may not have it. The joining user is then prompted for it. */
+  /**
+   * Whether the link contains the cluster secret. It does not if the client did not ask for the secret or is not
+   * allowed to have it. The user who opens the link must then enter the secret.
+   */
   readonly hasSecret: boolean
   readonly role: JoinRole
   readonly clusterName: string

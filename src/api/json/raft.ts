@@ -4,17 +4,17 @@ import type { RaftStatus } from '../../consensus/consensus.ts'
 export type RaftVoterJson = {
   readonly id: string,
   readonly peername: string,
-  /** `term` and the fields below are null if the voter does not respond. */
+  /** The voter's current Raft term. This field and the following ones are null if the voter does not respond. */
   readonly term: number | null,
   readonly last_index: number | null,
   /**
-   * The term of the voter's last log entry. Null if the voter does not respond, or if it runs the Go implementation or
-   * pinswarm 0.2.0. The field is absent in responses from a pinswarm 0.2.0 peer.
+   * The term of the voter's last log entry. Null if the voter does not respond or does not report this term (Go peers
+   * and pinswarm 0.2.0). Absent if the peer that serves the API runs pinswarm 0.2.0.
    */
   readonly last_term?: number | null,
   /**
-   * Number of log entries by which the voter is behind the leader. If no leader responds, the voter with the newest log
-   * is the reference.
+   * Number of log entries by which the voter is behind the leader. If no leader responds, the voter is compared with
+   * the voter that has the newest log.
    */
   readonly lag: number | null
 }
@@ -53,8 +53,8 @@ export function raftToJson (status: RaftStatus, names: ReadonlyMap<string, strin
 }
 
 /**
- * Returns the responding voter with the most up-to-date log by Raft's rule: the highest term of the last entry, then
- * the highest index. Returns undefined if any voter with a non-empty log does not report the term of its last entry.
+ * Returns the voter with the newest log among those that responded. As in Raft, logs are compared by the term of their
+ * last entry, and then by its index. Returns undefined if a voter has log entries but does not report that term.
  */
 function newestLog<T extends Omit<RaftVoterJson, 'lag'>> (voters: readonly T[]): T | undefined {
   const logs = voters.filter(({ last_index: last }) => (last ?? 0) > 0)

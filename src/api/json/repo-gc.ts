@@ -5,8 +5,8 @@ import type { RepoGcKey } from '../../ipfs/ipfs.ts'
 import type { RepoGc } from '../../rpc/methods.ts'
 
 /**
- * A batch of keys that garbage collection removed on one peer. The batches of a peer are consecutive, and its last
- * batch carries the peer's error, if any.
+ * A batch of CIDs that garbage collection removed on one peer. All batches of one peer arrive before those of the next.
+ * If the peer failed, its last batch carries the error.
  */
 export interface GcPart {
   readonly peer: string
@@ -26,7 +26,7 @@ export async function* gcPartsToJson (parts: AsyncIterable<RepoGc>): AsyncGenera
   }
 }
 
-/** Yields the JSON in fragments of whole tokens. `indent` works as in `encodeJson`. */
+/** Yields the JSON text in fragments that never split a token. `indent` has the same meaning as in `encodeJson`. */
 export async function* repoGcText (parts: AsyncIterable<GcPart>, indent = ''): AsyncGenerator<string> {
   const line = (depth: number): string => indent === '' ? '' : `\n${indent.repeat(depth)}`
   const colon = indent === '' ? ':' : ': '

@@ -38,7 +38,7 @@ export const globalPinInfoToJson = (info: GlobalPinInfo): JsonObject => ({
   peer_map: mapToJson(info.peerMap, shortToJson)
 })
 
-/** Decodes a tracker status. Unknown values become the status `undefined`, which every caller must handle. */
+/** Decodes a tracker status. An unknown value becomes the string `'undefined'`, which is itself a tracker status. */
 export const statusOf = (value: Json | undefined): TrackerStatus => {
   const text = asText(value, 'status')
   return Object.hasOwn(trackerStatusBits, text) ? statusFromBits(trackerStatusBits[text as TrackerStatus]) : 'undefined'

@@ -42,8 +42,8 @@ async function targetOf (body: AsyncIterable<Uint8Array>): Promise<string> {
 }
 
 /**
- * Converts a part to an entry, synchronously except for symlinks. The entry's content must be read before the next
- * part.
+ * Converts a multipart part to an entry to add. Returns a promise only for a symlink. The caller must read the entry's
+ * content before it reads the next part.
  */
 export function entryOf ({ headers, body, whole }: Part): AddEntry | Promise<AddEntry> {
   const path = cleanPath(unescape(fileNameIn(headers.get('content-disposition') ?? '')))

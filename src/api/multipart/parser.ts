@@ -91,7 +91,8 @@ class MultipartReader {
   readonly #source: AsyncIterator<Uint8Array>
   readonly #delimiter: Uint8Array
   readonly #skips: Uint8Array
-  // The first delimiter may be at the very start of the body, so prepend the CRLF that is part of a delimiter.
+  // Start with a CRLF, because the parser expects one before every delimiter, and the first delimiter may be at the
+  // very start of the body.
   #buffer: Uint8Array = new Uint8Array([cr, 10])
 
   constructor (source: AsyncIterator<Uint8Array>, boundary: string) {
@@ -133,7 +134,8 @@ class MultipartReader {
       if (byte !== 32 && byte !== 9) throw new DecodeError('multipart: malformed boundary')
     }
     const block = this.#buffer.subarray(line, at)
-    // Keep the last CRLF: if the body is empty, it is the start of the delimiter.
+    // Leave the CRLF that ends the headers in the buffer, because it also starts the next delimiter if the part is
+    // empty.
     this.#buffer = this.#buffer.subarray(at + 2)
     return parseHeaders(block)
   }
@@ -148,8 +150,8 @@ class MultipartReader {
   }
 
   /**
-   * Skips the preamble, then yields the parts. Consecutive parts that are fully buffered are yielded as one group. A
-   * part that is still arriving is yielded as a group of its own.
+   * Skips the multipart preamble, then yields the parts in arrays. Consecutive parts that have fully arrived share one
+   * array. A part that is still arriving is yielded alone.
    */
   async *groups (): AsyncGenerator<readonly Part[]> {
     let skipped = 0
@@ -179,7 +181,8 @@ class MultipartReader {
         continue
       }
       const body = withoutFirst(this.#untilDelimiter(), 2)
-      // The iterator has no `return`, so a caller that abandons a part cannot stop the reader in the middle of it.
+      // Expose only `next`. If the iterator had a `return` method, a caller that stops reading this part would also
+      // stop the parser.
       const next = async (): Promise<IteratorResult<Uint8Array>> => await body.next()
       yield [{ headers, body: { [Symbol.asyncIterator]: () => ({ next }) } }]
       while ((await body.next()).done !== true);

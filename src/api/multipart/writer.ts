@@ -69,7 +69,7 @@ export async function* multipartChunks (
       add(entry.content)
     } else if (entry.kind === 'file') {
       const { content } = entry
-      // Flush first, because the content stream may be slow.
+      // Send the buffered bytes now, so that they do not have to wait for a slow content stream.
       yield take()
       if (content instanceof Uint8Array) yield content
       else yield* content instanceof Blob ? content.stream() as unknown as AsyncIterable<Uint8Array> : content

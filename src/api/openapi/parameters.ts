@@ -6,7 +6,7 @@ import { inQuery } from './operation.ts'
 import { choice, integer, text } from './schema.ts'
 import { ref } from './values.ts'
 
-/** Also allows an empty string, which clients send to mean that the parameter is absent. */
+/** Extends a schema to accept an empty string, which clients send in place of an absent parameter. */
 const orEmpty = (schema: Parameter['schema']): Parameter['schema'] => ({
   anyOf: [schema, { type: 'string', maxLength: 0 }]
 })

@@ -14,7 +14,10 @@ import type { ApiRequest } from '../http/response.ts'
 import { metadataOf } from '../json/status.ts'
 import { isLongName, maxNameLength } from './query.ts'
 
-/** Maximum size of a request body. It fits a thousand `meta` entries and is well below the size limit of the pinset. */
+/**
+ * Maximum size of a request body, in bytes. This is enough for a thousand `meta` entries, and well below the size that
+ * the pinset accepts.
+ */
 const maxBodyBytes = 256 * 1024
 
 export interface PinBody {

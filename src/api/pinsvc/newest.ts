@@ -34,10 +34,10 @@ export class Newest<T extends Created> {
   }
 
   /**
-   * Returns the page, newest first. A client requests the next page with `before` set to the last entry's timestamp,
-   * which would skip other entries with that timestamp. The page is therefore shortened so that it never splits entries
-   * with the same timestamp. Where possible, timestamps are compared in milliseconds, because some clients have no
-   * finer precision.
+   * Returns the page, newest first. The page never ends in the middle of a run of entries with the same timestamp, even
+   * if that makes it shorter. Otherwise the rest of the run would be skipped, because clients request the next page
+   * with `before` set to the last timestamp. Timestamps are compared in milliseconds where possible, because some
+   * clients have no finer precision.
    */
   page (): readonly T[] {
     this.#trim()
@@ -49,7 +49,7 @@ export class Newest<T extends Created> {
     ).find(({ length }) => length > 0) ?? page
   }
 
-  /** Trims to the page size plus one. The extra item shows where the next page starts. */
+  /** Keeps one more item than fits on the page, and drops the rest. The extra item shows where the next page starts. */
   #trim (): void {
     this.#kept = this.#kept.sort(newestFirst).slice(0, this.#limit + 1)
     if (this.#kept.length > this.#limit) this.#oldest = this.#kept.at(-1)?.created ?? ''

@@ -32,9 +32,9 @@ const listFilter = /^(cid|status)(?:\[\d*\])?$/
 const metaEntry = /^meta\[([^[\]]+)\]$/
 
 /**
- * Returns the filter parameters under their standard names. Some client libraries send lists as `cid[]=…` and objects
- * as `meta[key]=…`. Throws for a parameter that looks like a filter but is not recognized: ignoring it would list
- * unrelated pins, and some programs delete every pin that is listed.
+ * Returns the filter parameters under their standard names, since some client libraries send `cid[]=…` or
+ * `meta[key]=…`. Throws for an unrecognized parameter that looks like a filter. Ignoring it would list unrelated pins,
+ * which is dangerous because some programs delete every pin in the result.
  */
 function filtersOf (query: URLSearchParams): URLSearchParams {
   const filters = new URLSearchParams()

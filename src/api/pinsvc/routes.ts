@@ -92,8 +92,8 @@ const add: Handler = async (context) => {
 }
 
 /**
- * Handles a replace request for an unchanged CID. Pins the CID again with the options from the request, and keeps the
- * old pin's other options.
+ * Handles a request to replace a pin with a pin of the same CID. Options in the request override those of the old pin,
+ * and its other options are kept.
  */
 async function renew ({ cluster, request }: PinsvcContext, old: Pin, { cid, options }: PinBody): Promise<Pin> {
   const { replicationFactorMin, replicationFactorMax, mode, expireAt } = old
@@ -115,7 +115,7 @@ const replace: Handler = async (context) => {
   const old = await cluster.pinGet(from, request)
   if (body.cid.equals(from)) return accepted(context, await renew(context, old, body))
   const pin = await cluster.pin(body.cid, { ...body.options, pinUpdate: from }, request)
-  // Unpin the old CID without the request's abort signal, so that a client disconnect cannot leave both pins in place.
+  // Do not pass the request's abort signal, because the old CID must be unpinned even if the client disconnects now.
   await cluster.unpin(from)
   return accepted(context, pin)
 }

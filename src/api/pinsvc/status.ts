@@ -25,8 +25,9 @@ const bits: ReadonlyMap<Status, StatusFilter> = new Map(
 )
 
 /**
- * Returns the tracker status filter for finding pins with the `wanted` API statuses. The filter also includes every
- * status that takes precedence over a wanted one, because such a status changes how a pin is reported.
+ * Returns the tracker filter that finds the pins with the `wanted` Pinning Service API statuses. The filter also
+ * includes all statuses of higher precedence (such as `failed`), because one peer with such a status decides the status
+ * of the whole pin.
  */
 export function trackerFilter (wanted: ReadonlySet<Status>): StatusFilter {
   const last = statuses.findLastIndex((status) => wanted.has(status))

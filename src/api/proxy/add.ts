@@ -30,7 +30,7 @@ async function* drained (source: AsyncIterable<Added>, log: Logger): AsyncGenera
   }
   try {
     for (;;) {
-      // If `next` throws, the source has ended and must not be drained.
+      // Set `ended` before calling `next`, so that the `finally` block does not drain a source that has thrown.
       ended = true
       const next = await iterator.next()
       if (next.done === true) return

@@ -20,8 +20,8 @@ export function target (text: string, message = 'Error parsing IPFS Path'): Targ
 }
 
 /**
- * Reads the arguments in the request body. When the client takes arguments from stdin, it sends all lines after the
- * first as a multipart file with one argument per line.
+ * Reads the command arguments from the request body. A client that takes arguments from stdin sends all but the first
+ * in the body, as a multipart file with one argument per line.
  */
 async function bodyArguments ({ request: { headers, body } }: ProxyContext): Promise<readonly string[]> {
   const boundary = boundaryOf(headers.get('content-type'))

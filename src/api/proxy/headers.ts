@@ -1,4 +1,7 @@
-/** Copies headers from kubo to the proxy's own responses, so that browsers and clients see one consistent API. */
+/**
+ * Adds kubo's response headers to the responses that the proxy generates itself, so that all responses look the same to
+ * clients.
+ */
 import { withTimeout } from '../../async/signals.ts'
 import type { Clock, Logger } from '../../component.ts'
 import { errorText, timeSince } from '../../component.ts'

@@ -28,9 +28,9 @@ const isSet = (value: string): boolean => value !== ''
 const useKubo = 'add the content directly to kubo on a cluster peer, then `pin add` the CID here'
 
 /**
- * The options of kubo's `add` that are rejected. Each entry has the option name, a test for whether a value enables the
- * option, and an alternative to suggest to the user. The remaining unsupported options (`silent`, `fscache`,
- * `fast-provide-root`…) are ignored, because they affect neither the CID nor the pin.
+ * The options of kubo's `add` that the proxy rejects. Each entry has the option's name, a function that tests whether a
+ * value enables it, and an alternative to suggest to the user. Unsupported options that affect neither the CID nor the
+ * pin, such as `silent`, are not listed and are ignored.
  */
 const unsupported: ReadonlyArray<readonly [option: string, isUsed: (value: string) => boolean, alternative: string]> = [
   ['inline', isTrue, useKubo],
@@ -89,8 +89,8 @@ export function kuboAddOptions (
 }
 
 /**
- * Filters empty directories out of depth-first entries (`empty-dirs=false`). As in kubo, the root is kept, and so is a
- * directory that contains only empty directories.
+ * Removes empty directories from a depth-first stream of entries, for `empty-dirs=false`. As in kubo, the root is
+ * always kept. A directory whose children are all empty directories is kept too.
  */
 export async function* withoutEmptyFolders (entries: AsyncIterable<AddEntry>, wrap: boolean): AsyncGenerator<AddEntry> {
   let folder: AddEntry | undefined

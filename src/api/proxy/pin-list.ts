@@ -49,7 +49,7 @@ const entryOf = ({ mode, name }: Pin, { withNames }: Listing): JsonObject => ({
 /** Size of each response chunk, in characters. */
 const pieceLength = 16_384
 
-/** Coalesces short strings into larger chunks. */
+/** Joins short strings into larger chunks. */
 async function* pieces (texts: AsyncIterable<string>): AsyncGenerator<string> {
   let piece = ''
   for await (const text of texts) {
@@ -81,8 +81,8 @@ async function* allListed ({ cluster, request }: ProxyContext, { isListed }: Lis
 }
 
 /**
- * Looks up the pins given as arguments, without duplicates. Like kubo, throws if an argument is not pinned with the
- * requested type, and ignores the name filter.
+ * Returns the pin for each argument, without duplicates. Throws if an argument is not pinned with the requested type.
+ * As in kubo, the name filter does not apply to arguments.
  */
 async function named (context: ProxyContext, args: readonly string[], { mode }: Listing): Promise<readonly Pin[]> {
   const pins = new Map<string, Pin>()
@@ -101,8 +101,8 @@ const notPinned = (arg: string, cause?: unknown): KuboApiError =>
   new KuboApiError(500, `Error: path '${arg}' is not pinned`, { cause })
 
 /**
- * Streams a list of any length. A failure before the first chunk produces an error response. A failure after the first
- * chunk closes the connection.
+ * Builds a response that streams the given text. If producing the first chunk fails, the client gets an error response.
+ * If a later chunk fails, the connection is closed.
  */
 async function whole (texts: AsyncGenerator<string>): Promise<ApiResponse> {
   const encoder = new TextEncoder()

@@ -8,7 +8,10 @@ import { nameIn } from './options.ts'
 import { KuboApiError, kuboError, kuboJson } from './responses.ts'
 import type { Target } from './target.ts'
 
-/** Number of concurrent pinset changes. Concurrent changes share a commit. */
+/**
+ * Maximum number of pins or unpins to run concurrently. Changes that run at the same time are written to the pinset in
+ * one commit.
+ */
 const concurrency = 64
 
 /** Applies `change` to the items in concurrent batches, and returns the pins in input order. */
@@ -63,12 +66,12 @@ export const pinUpdate: ProxyHandler = async (context) => {
     target(second, 'error parsing "to-path" argument')
   ]
   const [old, cid] = [await resolved(context, from), await resolved(context, to)]
-  // Updating a pin to the same CID is a no-op, because pinning it again would lose its options.
+  // If the old and new CID are the same, only check that the pin exists. Pinning the CID again would discard the pin's
+  // options.
   if (cid.equals(old)) await cluster.pinGet(old, request)
   else {
     await cluster.pin(cid, { pinUpdate: old }, request)
-    // Unpin the old CID without the request's abort signal, so that a client disconnect cannot leave both pins in
-    // place.
+    // Do not pass the request's abort signal, because the old CID must be unpinned even if the client disconnects now.
     if (query.get('unpin') !== 'false') await cluster.unpin(old)
   }
   return kuboJson({ Pins: [old.toString(), cid.toString()] })

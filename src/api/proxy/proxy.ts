@@ -37,7 +37,10 @@ const commands = new Map<string, ProxyHandler>([
   ['dag/put', dagPut]
 ])
 const methods = new Set(['POST', 'GET', 'PUT'])
-/** Read-only commands. They skip the origin check, because cross-origin pages cannot read their responses. */
+/**
+ * Commands that change nothing. The proxy does not check the origin of these requests, because browsers already hide
+ * the responses from pages of other origins.
+ */
 const readOnly = new Set([pinList, repoStat])
 
 interface Hijacked {
@@ -55,9 +58,9 @@ const decoded = (text: string): string => {
 }
 
 /**
- * Returns the handler for a command that the cluster intercepts, or undefined for any other command. Also recognizes
- * `pin/add/<arg>`, which old clients send, and `pin%2Fadd`, which kubo accepts. If these forms were forwarded, kubo
- * would pin without the cluster.
+ * Returns the handler for a command that the cluster intercepts, or undefined for any other command. The spellings
+ * `pin/add/<arg>` (sent by old clients) and `pin%2Fadd` are intercepted too, because kubo would otherwise pin the
+ * content without the cluster knowing.
  */
 function hijacked (method: string, escaped: string): Hijacked | undefined {
   const path = decoded(escaped)

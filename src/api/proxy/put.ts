@@ -58,7 +58,9 @@ const putting =
     return kuboLines(lines(), { failures: () => failures })
   }
 
-/** Returns the request URL with `pin=false`, so that the cluster pins instead of kubo. */
+/**
+ * Returns the request URL with `pin=false`, so that kubo only stores the blocks and leaves the pinning to the cluster.
+ */
 function withoutPin ({ request, query }: ProxyContext): string {
   const changed = new URLSearchParams(query)
   changed.set('pin', 'false')

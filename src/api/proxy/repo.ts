@@ -24,8 +24,8 @@ export const repoGc: ProxyHandler = ({ cluster, request, query }) => {
   const errors: string[] = []
   const pieces = async function* (): AsyncGenerator<string> {
     for await (const { peer, keys, error } of gcPartsOf(cluster, { signal: request.signal, force })) {
-      // If garbage collection fails on a peer as a whole, always send the error as a trailer, so that the client does
-      // not report success.
+      // Report a peer whose garbage collection failed in a trailer, even with `stream-errors`. Otherwise the client
+      // would report success.
       if (error !== '') errors.push(`${peer.toString()}: ${error}; `)
       if (!withErrors) { for (const { error } of keys) if (error !== '') errors.push(`${error}; `) }
       if (keys.length > 0) yield keys.map((key) => lineOf(key, withErrors)).join('')

@@ -25,9 +25,11 @@ export const kuboFailure = (error: unknown): ApiResponse =>
 
 export interface LineSettings {
   readonly headers?: HeaderList
-  /** Returns non-fatal errors. Called after the last line; each error becomes a trailer. */
+  /**
+   * Called after the last line, to get the errors that did not stop the stream. Each error is sent as an HTTP trailer.
+   */
   readonly failures?: () => readonly string[]
-  /** Start the response while the upload is still in progress. @default false */
+  /** If true, the response starts while the upload is still in progress. @default false */
   readonly isEarly?: boolean
 }
 

@@ -87,7 +87,10 @@ function entriesOf (first: readonly Part[], parts: AsyncIterable<readonly Part[]
   }
 }
 
-/** Closes the upload when adding ends. The close is not awaited, because the client may never send more data. */
+/**
+ * Yields the results of an add operation, then closes the upload stream. It does not wait for the stream to close,
+ * because that could take forever if the client stops sending.
+ */
 async function* closingUpload (added: AsyncIterable<Added>, parts: AsyncGenerator<unknown>): AsyncGenerator<Added> {
   try {
     yield* added
@@ -124,8 +127,8 @@ export async function addUpload (
 const maxBatch = 256
 
 /**
- * Yields the entries from both `added` and the `reported` channel in batches, so that the response for thousands of
- * small files needs few writes.
+ * Merges the results from `added` and `reported`, and yields them in batches. Batching reduces the number of response
+ * writes when there are thousands of small files.
  */
 async function* inBatches (added: AsyncIterable<Added>, reported: Channel<Added>): AsyncGenerator<readonly Added[]> {
   const passOn = async (): Promise<void> => {

@@ -1,4 +1,4 @@
-/** The verifiable formats of `GET /ipfs/…`, as in the trustless gateway specification: one block, or a CAR file. */
+/** Serves `GET /ipfs/…` as a raw block or a CAR file, following the trustless gateway specification. */
 import * as dagCbor from '@ipld/dag-cbor'
 import { varint } from 'multiformats'
 import type { CID } from 'multiformats/cid'
@@ -112,7 +112,7 @@ async function* blocksBelow (
     for (const next of stack.slice(-readAhead)) {
       if (next.bytes !== undefined || seen.has(next.cid.toString())) continue
       next.bytes = blockGet(next.cid, options)
-      // A prefetch error is thrown later, when that block is awaited.
+      // Prevent an unhandled rejection. A prefetch error is still thrown later, when the block is awaited.
       next.bytes.catch(() => {})
     }
   }

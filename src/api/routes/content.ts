@@ -30,15 +30,15 @@ import { carOf, formatOf } from './content-formats.ts'
 import type { Handler, RestRoute, RouteContext } from './route.ts'
 
 /**
- * Returns the content type for a file name, except that JavaScript is served as plain text. This matters because the
- * dashboard, and content opened from it, are allowed to load scripts from this origin.
+ * Returns the content type for a file name. JavaScript is served as plain text so that browsers do not run it, because
+ * the dashboard and the content opened from it may load scripts from this origin.
  */
 const typeOf = (name: string): string => contentTypeOf(name).replace('javascript', 'plain')
 
 /**
- * Returns the headers that every content response has. `type` is the file's content type. PDFs get no sandbox header,
- * because it makes PDF viewers show a blank page. This is safe because type sniffing is disabled, so a PDF never runs
- * as a web page.
+ * Returns the headers that every content response has. `type` is the file's content type. The sandbox header is omitted
+ * for PDFs, because it makes PDF viewers show a blank page. That is safe, since type sniffing is disabled and a PDF
+ * therefore never runs as a web page.
  */
 const commonHeaders = (type?: string): HeaderList => [
   ['Vary', 'Accept'],
@@ -72,8 +72,7 @@ const etagOf = ({ cid }: ContentNode, suffix = ''): string => `"${cid.toString()
 const isCached = (etag: string, { headers }: ApiRequest): boolean => headers.get('if-none-match') === etag
 
 /**
- * Builds the response for a file. Set `isBlock` if `node` holds the raw block (`format=raw`) instead of the file
- * content for its CID.
+ * Builds the response that serves a file. With `isBlock`, the bytes in `node` are served as a raw block (`format=raw`).
  */
 function fileResponse (
   node: Extract<ContentNode, { kind: 'file' }>,
@@ -187,8 +186,8 @@ async function unixFsResponse (path: string, context: RouteContext, signal: Abor
 }
 
 /**
- * Reads the first chunk of the body before the status is sent. This way, a file whose root block is available but whose
- * data blocks are not is reported as missing.
+ * Waits for the first chunk of the body before the HTTP status is sent, so that a file can still be reported as missing
+ * if only its root block is available.
  */
 async function withFirstChunk (response: ApiResponse): Promise<ApiResponse> {
   const { status, headers, body } = response
@@ -234,8 +233,8 @@ async function* followedBy<T> (items: AsyncIterable<T>, end: () => void): AsyncG
 }
 
 /**
- * Serves content. The timeout applies only until the headers are sent; after that, only the connector's timeout limits
- * a slow transfer.
+ * Handles `GET /ipfs/…`. The request's timeout ends when the response headers are sent. From then on, only the IPFS
+ * connector's timeout applies.
  */
 const content: Handler = async (context) => {
   const { request, query, clock } = context

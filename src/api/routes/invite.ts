@@ -6,12 +6,12 @@ import { json } from '../http/response.ts'
 import type { RestRoute, RouteContext } from './route.ts'
 
 /**
- * Checks whether the caller may receive the cluster secret. A local remote address is not enough, because a reverse
- * proxy on this machine makes external requests appear local.
+ * Returns true if the caller may receive the cluster secret. Connecting from a loopback address is not enough, because
+ * external requests also come from there if a reverse proxy runs on this machine.
  */
 async function mayHaveSecret ({ request, isAuthenticated, grant, tokens, clock }: RouteContext): Promise<boolean> {
   if (isAuthenticated || request.isInProcess === true) return true
-  // If the API has no authentication, the bearer token has not been checked yet, so check it here.
+  // An API without authentication does not look at bearer tokens, so check the token here.
   const [, token = ''] = /^bearer\s+(\S+)\s*$/i.exec(request.headers.get('authorization') ?? '') ?? []
   const found = grant ?? await tokens?.check(token, clock.now())
   return found?.scopes.some((scope) => scope === 'invite' || scope === 'admin') === true

@@ -10,7 +10,9 @@ import type { Grant } from '../auth/tokens.ts'
 import type { ApiRequest, ApiResponse } from '../http/response.ts'
 import type { OperationName } from '../openapi/operations.ts'
 
-/** The data for a join link, with the peer's current addresses. An empty secret means that the cluster has none. */
+/**
+ * The data for a join link, including the peer's current addresses. The secret is empty if the cluster has no secret.
+ */
 export interface Invitation extends Omit<JoinLink, 'role' | 'secret'> {
   readonly secret: string
 }
@@ -34,8 +36,8 @@ export interface RequestParts {
 }
 
 /**
- * A method, a path pattern and its handler. The first matching route wins. A scoped token needs all of `scopes`, which
- * defaults to `['admin']`.
+ * An HTTP method, a path pattern, a handler, and the scopes that a token needs for the route (`['admin']` by default).
+ * A request goes to the first route that matches.
  */
 export type Route<C> = readonly [
   method: 'GET' | 'HEAD' | 'POST' | 'DELETE' | 'PUT',

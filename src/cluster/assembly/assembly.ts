@@ -1,6 +1,6 @@
 /**
- * Builds the services that every peer has (tracker, pin pipeline, RPC, background tasks), and defines their start
- * order. The platform-specific components come from `node/compose.ts` or `web/compose.ts`.
+ * Creates the services that every peer has, such as the pin tracker, RPC and background tasks, and defines the order in
+ * which they start. Platform-specific components are passed in by `node/compose.ts` or `web/compose.ts`.
  */
 import type { Adder } from '../../adder/adder.ts'
 import { balancedAllocator } from '../../allocator/balanced.ts'
@@ -58,8 +58,8 @@ export interface PeerServices {
 export function assemblePeer (components: PeerComponents, chosen: PeerOptions): PeerServices {
   if (components.informers.length === 0) throw new InvalidConfigError('informer', 'no informers are passed')
   const { transport, bootstrap, addressBook, services = [], tracing, logger = silentLogger } = components
-  // The hooks and the RPC handlers refer to services that are created further down. This is safe, because they are not
-  // called before the peer starts.
+  // These hooks and the RPC handlers use services that are declared later in this function. That is safe, because no
+  // hook or handler runs before the peer starts.
   const hooks: PinsetHooks = {
     pinned: (pin) => {
       tracing?.changed(pin.cid)
@@ -136,8 +136,8 @@ export function assemblePeer (components: PeerComponents, chosen: PeerOptions): 
       monitor,
       rpcService({ context, handlers, logger, tracer: tracing?.tracer }),
       connector,
-      // Only the tracker's stop is registered here. The tracker is started later, once IPFS has responded, and queues
-      // pins until then.
+      // This entry only stops the tracker. The tracker is started separately once the IPFS node has responded, and it
+      // queues pins until then.
       onStop(async () => await tracker.stop()),
       consensus,
       peerEvents({ context, background, events }),
@@ -216,8 +216,8 @@ const adderComponents = (
   isPinned: async (cid, options) => await log.pinset.has(cid, options),
   unpinPart: async (part) => {
     if (!('cid' in part)) return await log.delete(part)
-    // Skip the unpin if the pin has changed since it was committed. An uncommitted pin has no timestamp to compare, so
-    // it is unpinned unconditionally.
+    // Unpin only if the stored pin still equals `part`. If `part` has no timestamp, it was not committed and cannot be
+    // compared, so unpin unconditionally.
     await log.delete(part.cid, { unlessChanged: part.timestamp === undefined ? undefined : part })
   }
 })

@@ -9,7 +9,7 @@ export interface Libp2pCrdtComponents
   extends Pick<CrdtConsensusComponents, 'store' | 'exchange' | 'monitor' | 'hooks' | 'logger' | 'measures' | 'tracer'>
 {
   readonly transport: Libp2pTransport
-  /** The set of blocks that `exchange` serves to other peers. The CRDT's blocks are added to this set. */
+  /** The blocks that `exchange` serves to other peers. The CRDT consensus adds its own blocks to them. */
   readonly stateBlocks: ServedBlocks
 }
 

@@ -1,4 +1,7 @@
-/** Hides the metrics and alerts of non-members if the consensus has explicit membership, as Raft does. */
+/**
+ * Filters the monitor's metrics and alerts to those of cluster members. This applies only to a consensus that keeps a
+ * member list, such as Raft.
+ */
 import { replacing } from '../../collections/override-methods.ts'
 import type { Peerset } from '../../consensus/consensus.ts'
 import type { Monitor } from '../../monitor/monitor.ts'

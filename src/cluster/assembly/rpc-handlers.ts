@@ -19,7 +19,8 @@ export interface ServedComponents extends RemovalComponents {
 }
 
 /**
- * Returns the handlers of all RPC methods that other peers may call, whether open to any peer or only to trusted peers.
+ * Returns the handlers for all RPC methods that other peers can call, including the methods that only trusted peers may
+ * call.
  */
 export function rpcHandlers (components: ServedComponents): RpcHandlers {
   const { context: { connector, consensus, monitor, tracker }, peers, status } = components

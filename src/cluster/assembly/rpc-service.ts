@@ -12,7 +12,7 @@ export interface RpcServiceComponents {
   readonly tracer: Tracer | undefined
 }
 
-/** Creates the RPC service. Followers reject remote garbage collection requests. */
+/** Creates the RPC service. In follower mode, it rejects garbage collection requests from other peers. */
 export function rpcService ({ context, handlers, logger, tracer }: RpcServiceComponents): Startable {
   const { transport, consensus, clock, options, log } = context
   let end: (() => Promise<void>) | undefined

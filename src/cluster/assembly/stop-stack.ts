@@ -16,7 +16,7 @@ export class StopStack {
     this.#parts.push(onStop(stop))
   }
 
-  /** Starts a component. It is registered first, so that it is also stopped if its start fails. */
+  /** Starts a component and registers it to be stopped later. The component is stopped even if its start fails. */
   async start (part: Startable, options?: AbortOptions): Promise<void> {
     this.#parts.push(part)
     await part.start(options)

@@ -19,7 +19,7 @@ export class BlockRepair {
     this.#signal = signal
   }
 
-  /** Queues the intact copy of a corrupt block. */
+  /** Queues a valid block that will replace the corrupt block with the same CID. */
   async add (block: Block): Promise<void> {
     this.#batch.push(block)
     this.#bytes += block.bytes.length
@@ -40,7 +40,10 @@ export class BlockRepair {
     }))
   }
 
-  /** Returns the error of the first of `cids` that could not be replaced, or undefined if none failed. */
+  /**
+   * Finds the first of `cids` whose block could not be replaced, and returns its error message. Returns undefined if no
+   * replacement failed.
+   */
   failure (cids: readonly CID[]): string | undefined {
     return cids.map((cid) => this.#failures.get(cid.toString())).find((reason) => reason !== undefined)
   }

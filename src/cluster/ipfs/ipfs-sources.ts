@@ -1,4 +1,4 @@
-/** Content sources outside the cluster network: the IPFS addresses that peers announce in their pings. */
+/** Reads the addresses of other peers' IPFS nodes from their pings, so that content can be fetched from those nodes. */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Metric } from '../../monitor/metric.ts'

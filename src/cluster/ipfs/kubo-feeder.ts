@@ -1,7 +1,7 @@
 /**
- * Lets the kubo nodes of Go peers fetch content from this peer's embedded store, which kubo cannot discover by itself
- * (docs/contributors/design.md). Once a pin is allocated to a Go peer, the feeder connects to that peer's kubo, stays connected and
- * serves blocks. pinswarm peers do not need this, because they request content themselves.
+ * Connects to the kubo nodes of Go peers, so that they can fetch content from this peer's embedded store. Kubo cannot
+ * discover that store by itself (docs/contributors/design.md). The connection is opened once a pin is allocated to the
+ * Go peer, and is then kept open. Pinswarm peers need no such help, because they request content themselves.
  */
 import type { PeerId } from '@libp2p/interface'
 import { within } from '../../async/signals.ts'
@@ -26,14 +26,17 @@ const maxAddresses = 32
 
 interface Member {
   readonly peer: PeerId
-  /** The peer's ping value at the time of the ID request. */
+  /** The contents of the peer's ping when its identity was last requested. */
   readonly ping: string
   readonly queriedAt: number
   /** The kubo node of a Go peer. `none` for a pinswarm peer, and `unknown` if the peer or its kubo did not respond. */
   readonly kubo: IpfsId | 'none' | 'unknown'
   /** True if a pin is allocated to this peer. */
   isHolder: boolean
-  /** True once the pinset was scanned for pins allocated to this peer. Later pins are reported to `pinned()`. */
+  /**
+   * True once the pinset has been scanned for pins allocated to this peer. One scan is enough, because `pinned()` is
+   * called for all later pins.
+   */
   isSearched: boolean
 }
 
@@ -99,9 +102,9 @@ export class KuboFeeder {
   }
 
   /**
-   * Returns the kubo node of a peer. Sends an ID request, because pings omit loopback addresses, which are usable when
-   * both peers run on one machine. Skips the request if the ping shows that the peer runs pinswarm, so that browser
-   * tabs do not connect to every peer.
+   * Returns the identity of a peer's kubo node. It is requested from the peer, because pings omit loopback addresses,
+   * and those are usable if both peers run on one machine. No request is sent if the ping shows a pinswarm peer, so
+   * that browser tabs do not connect to every peer.
    */
   async #kuboOf (peer: PeerId, ping: string, options: AbortOptions): Promise<Member['kubo']> {
     const { monitor, rpc, clock, log } = this.#components
@@ -129,8 +132,8 @@ export class KuboFeeder {
   }
 
   /**
-   * Scans the pinset for existing pins allocated to newly discovered Go peers. Stops once it has found a pin for each
-   * peer.
+   * Finds out which of the newly discovered Go peers have pins allocated to them. Scans the pinset until it has found
+   * one pin for each of these peers.
    */
   async #search ({ signal }: AbortOptions): Promise<void> {
     const { consensus: { log: { pinset } } } = this.#components

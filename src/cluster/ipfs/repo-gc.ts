@@ -20,8 +20,8 @@ const partKeys = 1000
 type Waiting = Channel<readonly RepoGcKey[] | Uint8Array>
 
 /**
- * Moves all keys into the queue in batches. If the reader has fallen behind, a batch is packed into bytes to save
- * memory.
+ * Reads all garbage collection results from `keys`, and queues them in batches. If earlier batches are still waiting to
+ * be read, new batches are packed into bytes to save memory.
  */
 async function takeAll (keys: AsyncIterable<RepoGcKey>, waiting: Waiting): Promise<void> {
   let pushed = 0
@@ -44,8 +44,9 @@ async function takeAll (keys: AsyncIterable<RepoGcKey>, waiting: Waiting): Promi
 }
 
 /**
- * Runs local garbage collection and yields the report in parts. The last part carries any error. Kubo blocks pins and
- * adds until all keys have been read, so they are read eagerly, however slow the caller is.
+ * Runs garbage collection on the local IPFS node, and yields the report in parts. The last part carries the error, if
+ * any. Kubo's response is read at full speed even if the caller is slow, because kubo suspends pins and adds until it
+ * has been read.
  */
 export async function* repoGcHere (
   { self, options: { peername }, connector }: Pick<Components, 'self' | 'options' | 'connector'>,

@@ -1,6 +1,6 @@
 /**
- * Checks that the local IPFS node holds every pin allocated to this peer, and that the blocks match their CIDs. The
- * check alone fetches nothing. With `repair`, it also pins unpinned content, fetches missing blocks and replaces
+ * Checks that the local IPFS node holds every pin allocated to this peer, and that the blocks match their CIDs. Nothing
+ * is fetched unless `repair` is set. A repair pins content that is not pinned, fetches missing blocks and replaces
  * corrupt blocks. It never removes a pin.
  */
 import type { CID } from 'multiformats/cid'
@@ -55,7 +55,10 @@ export type VerifyStep = { readonly pin: PinCheck } | { readonly progress: Verif
 
 /** The result of reading the blocks of a pin. */
 interface Damage extends Pick<PinCheck, 'missing' | 'corrupt' | 'error'> {
-  /** One of the missing or corrupt blocks, if any. A block that may have links is preferred over a raw block. */
+  /**
+   * An example of a missing or corrupt block. If there are several, a block that can have links is chosen over a raw
+   * block.
+   */
   readonly block?: CID | undefined
 }
 
@@ -73,14 +76,14 @@ interface Repair {
 const pinConcurrency = 8
 const blockConcurrency = 8
 /**
- * Number of repairs awaited concurrently. Higher than the pinning concurrency, so that pins with unavailable content do
- * not delay reports of successful repairs.
+ * Maximum number of repairs to wait for at the same time. It is higher than the number of concurrent pins, so that a
+ * few repairs that wait for unavailable content do not hold up the results of the others.
  */
 const repairConcurrency = 64
 /** Timeout in ms for fetching a missing block. */
 const blockTimeout = 120_000
 const tick = 1000
-/** Statuses of pins that this peer does not need to hold. */
+/** Statuses that mean this peer does not need to store the pin's content. */
 const settled: ReadonlySet<TrackerStatus> = new Set([
   'remote',
   'sharded',
@@ -185,9 +188,11 @@ class Verification {
       return
     }
     const isRecovering = repair && found.status !== 'pinned'
-    // Recover immediately: until the content is pinned, garbage collection may remove the remaining blocks.
+    // Pin the content again right away, because garbage collection may remove its remaining blocks while it is
+    // unpinned.
     if (isRecovering) await tracker.recover(pin.cid, { signal: this.#signal })
-    // Skip reading the blocks of a pin that is being recovered, if the IPFS node checks blocks itself while pinning.
+    // If the content is being pinned again, its blocks need not be read here, provided that the IPFS node checks them
+    // while pinning. Connectors for such nodes have no `markDamaged`.
     const damage: Damage = isRecovering && connector.markDamaged === undefined ? { error: '' } : await this.#read(pin)
     if (found.status === 'pinned' && damage.block === undefined) return
     this.#damaged++
@@ -209,8 +214,8 @@ class Verification {
   }
 
   /**
-   * Marks the pin as damaged in a connector that cannot detect damage by itself. Returns true if this changes the pin's
-   * status to `pin_error`.
+   * Tells the IPFS connector that a pin is damaged, if the connector cannot detect that by itself. Returns true if the
+   * pin's status changes to `pin_error` as a result.
    */
   async #mark (pin: Pin, { block, corrupt }: Damage): Promise<boolean> {
     const { connector, tracker, consensus: { log: { pinset } } } = this.#components
@@ -299,7 +304,8 @@ class Verification {
     await walkDag(root, async (cid, options) => {
       const local = await this.#local(cid, options)
       if (local instanceof Uint8Array) return local
-      // Fail on an unreadable block, because a block put would not overwrite it, and the stored block may be intact.
+      // Give up if the block exists but cannot be read. It may be intact, and storing a fetched copy would not
+      // overwrite it anyway.
       if (local !== undefined && !isCorrupt(local)) throw local
       const bytes = await within(clock, blockTimeout, options, async (abort) => await connector.blockGet(cid, abort))
         .catch((cause: unknown) => {
@@ -316,7 +322,7 @@ class Verification {
             yield { cid, bytes }
           })(),
           options
-        )) { /* drain */ }
+        )) { /* Read the stream to its end. */ }
       } else {
         replaced.push(cid)
         await this.#blocks.add({ cid, bytes })

@@ -6,7 +6,9 @@ import type { PeerContext } from '../components.ts'
 
 type Components = Pick<PeerContext, 'self' | 'consensus' | 'monitor' | 'log'>
 
-/** Tolerated clock skew in ms. A smaller apparent skew can be caused by ping latency or by an unknown ping TTL. */
+/**
+ * Clock differences up to this many ms are ignored, because they may only reflect ping latency or an unknown ping TTL.
+ */
 const tolerance = 60_000
 const kind = 'clock'
 
@@ -33,7 +35,10 @@ export function clockLead (components: Components): number | undefined {
   return -known.median > tolerance ? -known.median : 0
 }
 
-/** Reports each peer with a skewed clock once. A peer is reported again only if its clock was correct in between. */
+/**
+ * Reports peers whose clocks are wrong. Each peer is reported only once, unless its clock is corrected and later goes
+ * wrong again.
+ */
 export class ClockSkewReporter {
   readonly #components: Components
   #reported: ReadonlySet<string> = new Set()

@@ -1,6 +1,6 @@
 /**
- * Detects when two machines use the same peer identity. The two cannot connect to each other, and gossip reaches only
- * one of them, so each machine asks other peers whether they have seen a second instance.
+ * Detects when two machines use the same peer identity. Neither can see the other: they cannot connect, and gossip
+ * reaches only one of them. Each machine therefore asks other peers whether they see its identity twice.
  */
 import { shuffled } from '../../collections/shuffle.ts'
 import type { AbortOptions } from '../../component.ts'
@@ -21,7 +21,7 @@ const remedy = 'Stop the peer on one of the two machines, and run `ipfs-cluster-
 export class DuplicateIdentityDetector {
   readonly #components: Components
   readonly #versions: MemberVersions
-  /** Peers that have been reported and are still duplicated. */
+  /** Peer IDs that have already been reported as duplicates and are still in use on two machines. */
   #reported: ReadonlySet<string> = new Set()
 
   constructor (components: Components) {

@@ -25,8 +25,8 @@ interface View {
 }
 
 /**
- * Timeout in ms for requesting a peer's view. It is twice the RPC timeout, because the queried peer may itself wait
- * that long for a hung peer.
+ * Timeout in ms for asking a peer which peers it can reach. It is twice the RPC timeout, because that peer may spend a
+ * full RPC timeout waiting for an unresponsive peer.
  */
 const viewTimeout = 2 * responseTimeout
 

@@ -1,4 +1,4 @@
-/** The stored record of a full peer, which keeps the peer known across restarts. */
+/** Encodes the record that is stored for each known full peer, so that the list of members survives a restart. */
 import { maxTime } from '../../encoding/go/time.ts'
 
 export interface MemberRecord {

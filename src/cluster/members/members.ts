@@ -23,7 +23,7 @@ interface KnownMember extends Member {
   readonly since: number
   /** True if pins are known to be allocated to the peer. */
   readonly isHolder: boolean
-  /** The stored value of `lastSeen`, or 0 if there is none. */
+  /** The value of `lastSeen` that was last written to the store, or 0 if none was written. */
   readonly savedSeen: number
 }
 
@@ -45,7 +45,9 @@ const reconnectGrace = 2_000
 const retention = 7 * 24 * 3_600_000
 /** Interval in ms at which a live peer's `lastSeen` is written to the store. */
 const saveInterval = 3_600_000
-/** Interval in ms between pinset scans that check whether a lost peer still has pins. */
+/**
+ * Minimum time in ms between scans of the pinset that check whether pins are still allocated to an unresponsive peer.
+ */
 const searchInterval = 24 * 3_600_000
 /** Maximum number of tracked peers. The limit is needed because any peer can send pings under new peer IDs. */
 const maxMembers = 4096
@@ -92,8 +94,8 @@ export class Members {
   }
 
   /**
-   * Handles a closed connection. Probes the peer with an RPC call, because the last ping of a peer stays valid for a
-   * while after the peer has gone.
+   * Called when the connection to a peer closes. Checks with an RPC call whether the peer is still alive, because its
+   * last ping stays valid for a while even if it is gone.
    */
   async left (peer: PeerId, options: AbortOptions = {}): Promise<void> {
     const { clock, transport } = this.#components
@@ -112,7 +114,10 @@ export class Members {
     }
   }
 
-  /** Forgets an absent peer until its next ping. Returns false if the peer is present or unknown. */
+  /**
+   * Removes an offline peer from the member list. The peer is listed again if it sends another ping. Returns false if
+   * the peer is online or unknown.
+   */
   async forget (peer: PeerId, options: AbortOptions = {}): Promise<boolean> {
     const key = peer.toString()
     const member = this.#known.get(key)
@@ -134,7 +139,7 @@ export class Members {
       const key = peer.toString()
       const at = Number(receivedAt / 1_000_000n)
       const before = this.#known.get(key)
-      // Skip a stale ping: the peer disconnected after sending it, and failed the probe.
+      // Skip this peer's own ping, and any ping that arrived before its sender was found to be unresponsive.
       if (peer.equals(self) || (before?.state === 'silent' && before.since >= at && before.since <= now)) continue
       pinged.add(key)
       this.#removed.delete(key)
@@ -167,7 +172,7 @@ export class Members {
       }
       return
     }
-    // A Raft voter stays a member until it is removed.
+    // With Raft, never drop an unresponsive peer, because a voter remains a member until it is explicitly removed.
     if (has !== undefined || clock.now() - (member.lastSeen ?? -Infinity) < retention) return
     if (member.isHolder && timeSince(clock, this.#searchedAt) >= searchInterval) await this.#search(options)
     if (this.#known.get(key)?.isHolder === false) this.#drop(key, member)
@@ -178,7 +183,7 @@ export class Members {
     else this.#put(key, { ...member, state: 'silent' })
   }
 
-  /** Marks a peer as holding pins. It is then listed even if no ping from it was ever received. */
+  /** Records that pins are allocated to a peer. Such a peer is listed as a member even if it has never sent a ping. */
   #holds (peer: PeerId): void {
     const key = peer.toString()
     const member = this.#known.get(key)
@@ -199,7 +204,10 @@ export class Members {
     )
   }
 
-  /** Scans the whole pinset for allocations, because `pinned` only sees pins that change. */
+  /**
+   * Scans the whole pinset for the peers that pins are allocated to. The scan is needed because `pinned()` is called
+   * only for new and changed pins.
+   */
   async #search ({ signal }: AbortOptions): Promise<void> {
     const { clock, consensus: { log: { pinset } } } = this.#components
     this.#searchedAt = clock.now()
@@ -269,12 +277,12 @@ export class Members {
         }
       }
     }
-    // Scan the pinset for peers with allocations only if the store has no member records, as after an upgrade from an
-    // older version.
+    // If the store has no member records, as after an upgrade from an older version, find the members by scanning the
+    // allocations in the pinset.
     if (!isFirst) return
     await this.#search(options)
-    // Write a marker record even if there are no other peers, so that a lone peer does not scan all pins at every
-    // start.
+    // Write an empty record to show that the scan is done. Otherwise a peer that has no other members to store would
+    // scan all pins at every start.
     this.#unsaved.set('', { type: 'put', key: prefix, value: new Uint8Array(0) })
   }
 }

@@ -1,7 +1,8 @@
 /**
- * Connects a light peer to the full peers that its join link does not list. Full peers cannot dial a tab, and a light
- * peer has no DHT. So when the light peer receives a ping from an unconnected peer, it asks its connected peers for
- * that peer's addresses and dials them. Discovery between tabs is done by the transport.
+ * Lets a light peer (a browser tab) find the full peers that its join link does not list. Full peers cannot dial a tab,
+ * and a tab has no DHT in which to look them up. So when a tab receives a ping from a peer that it is not connected to,
+ * it asks its connected peers for that peer's addresses and dials them. Tabs find other tabs through the transport
+ * instead.
  */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'

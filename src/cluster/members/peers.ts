@@ -56,8 +56,8 @@ export class PeersService {
   }
 
   /**
-   * Yields each peer as soon as it responds. Peers that deny the call are left out. If this peer is alone, also yields
-   * the peers that rejected its cluster secret.
+   * Yields information about each peer as soon as that peer responds. Peers that deny the call are left out. If this
+   * peer is alone in its cluster, the peers that rejected its cluster secret are listed too.
    */
   async *all (options: AbortOptions = {}): AsyncGenerator<PeerInfo> {
     const members = await this.#components.consensus.peerset.peers()
@@ -147,8 +147,8 @@ export class PeersService {
 }
 
 /**
- * The error for a peer with a different cluster secret. It includes the remedy, because the user may see only the
- * output of `peers ls`.
+ * The error message for a peer that has a different cluster secret. It explains how to fix the problem, because users
+ * may see nothing but this message in `peers ls`.
  */
 const otherSecret =
   'the peer uses a different cluster secret. To join its cluster, run `ipfs-cluster-service invite` on that peer, then stop this peer and pass the output to `ipfs-cluster-service join`'

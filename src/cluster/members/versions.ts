@@ -1,6 +1,6 @@
 /**
- * Detects which peers run pinswarm. Unlike Go peers, pinswarm peers list statuses in key order and accept several pins
- * in one call.
+ * Detects which peers run pinswarm rather than the Go implementation. This matters because only pinswarm peers return
+ * sorted status lists and accept several pins in one call.
  */
 import type { PeerId } from '@libp2p/interface'
 import { LruMap } from '../../collections/bounded-map.ts'
@@ -31,7 +31,10 @@ export class MemberVersions {
     return isOwnVersion(version)
   }
 
-  /** Drops the cached version after a failure, because the peer may come back as another implementation. */
+  /**
+   * Drops a peer's cached version after a call to it has failed, because the peer may restart with a different
+   * implementation.
+   */
   forget (peer: PeerId): void {
     this.#versions.delete(peer.toString())
   }

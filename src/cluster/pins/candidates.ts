@@ -13,8 +13,8 @@ interface Components {
 const maxNamed = 20
 
 /**
- * Groups peers by the reason why they can or cannot hold the pin. Covers all known peers and the peers named in the
- * request. `unfit` returns the reason why the settings exclude a peer, if they do.
+ * Groups peers by the reason why they can or cannot hold the pin. The result covers all known peers and any peers that
+ * the request names. `unfit` returns why this peer's settings rule out a given peer, or undefined if they do not.
  */
 export function candidatesFor (
   { monitor, allocator }: Components,

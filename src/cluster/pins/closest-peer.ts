@@ -1,12 +1,16 @@
-/** Selects the one peer that handles a CID: the closest trusted peer, or the Raft leader. */
+/**
+ * Decides which peer is responsible for a CID, so that only one peer expires or reallocates its pin. That is the Raft
+ * leader, or the trusted peer that is closest to the CID.
+ */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { closestAmong } from '../../pin/distance.ts'
 import type { PeerContext } from '../components.ts'
 
 /**
- * Returns a predicate that tests whether this peer is the trusted peer closest to a CID. Peers in `except` are ignored.
- * Light peers are ignored too, because they may be asleep or read-only. With Raft, a pinswarm leader handles every CID.
+ * Returns a function that tests whether this peer is responsible for a CID, which it is if no other trusted peer is
+ * closer to that CID. Peers in `except` are not considered, nor are browser tabs, which may be asleep or read-only.
+ * With Raft, a leader that runs pinswarm is responsible for every CID.
  */
 export async function closestFor (
   { self, consensus, monitor }: Pick<PeerContext, 'self' | 'consensus' | 'monitor'>,

@@ -14,11 +14,9 @@ export class NoDestinationsError extends Error {
 }
 
 /**
- * Throws FewerCopiesError if fewer peers have the content than the pin's minimum replication factor.
- *
- * Content that is pinned everywhere needs only two copies, so that one broken peer does not block adds. A single copy
- * is accepted if all other peers are offline, as for a browser tab without a network. Offline peers fetch the content
- * when they return.
+ * Throws FewerCopiesError if fewer peers have the content than the pin's minimum replication factor. For content that
+ * is pinned everywhere, two copies are enough, so that one broken peer cannot make every add fail. One copy is enough
+ * if all other peers are offline, because they fetch the content when they return.
  */
 export function requireCopies (pin: Pin, { delivered, failed }: Delivery, nameOf: (peer: PeerId) => string): void {
   const needed = isEverywhere(pin)

@@ -51,7 +51,7 @@ export class PinPipeline {
     return await this.pin(await this.#resolve(path, abort), options, abort)
   }
 
-  /** Checks, allocates (unless allocations are preset) and commits a pin of any type. */
+  /** Validates a pin of any type, allocates it to peers unless it already has allocations, and commits it. */
   async submit (requested: Pin, { delivery, onCommitted, ...abort }: AddedPinOptions = {}): Promise<Pin> {
     this.#refuseFollower()
     const existing = await this.#components.consensus.log.pinset.get(requested.cid, abort)
@@ -67,8 +67,8 @@ export class PinPipeline {
   }
 
   /**
-   * Returns a copy of the pin that is reallocated away from the `lost` peers, without committing it. Returns undefined
-   * if the allocations do not need to change.
+   * Returns a copy of the pin with new allocations that replace the `lost` peers, or undefined if no change is needed.
+   * Does not commit the copy.
    */
   reallocate (existing: Pin, lost: readonly PeerId[]): Pin | undefined {
     this.#refuseFollower()
@@ -99,8 +99,8 @@ export class PinPipeline {
       case 'pin':
         break
       case 'meta-pin':
-        // Ignore the abort signal from here on. Stopping halfway would leave a root that looks pinned but has lost its
-        // shards.
+        // Do not pass the abort signal to these deletions. If they stopped halfway, the root would look pinned although
+        // some of its shards are gone.
         for (const part of await this.#partsOf(pin, abort)) await log.delete(part)
         await log.delete(cid, { unlessChanged })
         return pin
@@ -120,8 +120,8 @@ export class PinPipeline {
   }
 
   /**
-   * Returns the pin, or throws PinNotFoundError. With Raft, a missing pin is looked up again after waiting for the
-   * writes that other members have already acknowledged.
+   * Returns the pin, or throws PinNotFoundError. With Raft, the local pinset may lag behind, so if the pin is missing,
+   * this peer catches up with the leader and looks again.
    */
   async #existing (cid: CID, abort: AbortOptions): Promise<Pin> {
     const { log } = this.#components.consensus
@@ -171,21 +171,25 @@ export class PinPipeline {
 
   #destinations (pin: Pin, existing: Pin | undefined): readonly PeerId[] {
     if (!isEverywhere(pin)) return this.#allocateOrLog(pin, existing)
-    // Do not send the blocks to other browser tabs, which fetch content themselves. A tab that adds content does store
-    // the blocks itself.
+    // Send the blocks to this peer and to all live peers that are not browser tabs. Other tabs fetch the content
+    // themselves.
     const { monitor, options, self } = this.#components
     const alive = monitor.latestValid('ping').map(({ peer }) => peer).filter((peer) =>
       peer.equals(self) || !this.#isLight(peer)
     )
     if (alive.length === 0) {
-      // A tab that has just become the leader has not published a ping yet, but its store is already open.
+      // A browser tab can store the blocks itself before it has published its first ping, as happens just after it
+      // becomes the leader tab.
       if (options.lightPeer !== undefined) return [self]
       throw new NoDestinationsError(`${this.#nameOf(self)}: not ready, because its IPFS node has not responded`)
     }
     return alive
   }
 
-  /** Allocates a user's pin. Logs the candidates on failure, because the error refers the user to the log. */
+  /**
+   * Allocates a pin that a user requested. If that fails, logs the peers that were considered, because the error
+   * message tells the user to check the log.
+   */
   #allocateOrLog (pin: Pin, existing: Pin | undefined): readonly PeerId[] {
     try {
       return this.#allocate(pin, existing, [])
@@ -243,7 +247,10 @@ export class PinPipeline {
     return pinOnlyOnUntrustedPeers && trust.isTrusted(peer) ? 'trusted' : undefined
   }
 
-  /** Unpins the old shards when a root is added again with different shards, because nothing else would remove them. */
+  /**
+   * Unpins the shards that are no longer needed when the same root is added again with different shards. Nothing else
+   * would ever unpin them.
+   */
   async #dropParts (before: Pin, now: Pin, abort: AbortOptions): Promise<void> {
     if (before.reference === undefined || now.reference?.equals(before.reference) === true) return
     try {
@@ -256,7 +263,10 @@ export class PinPipeline {
     }
   }
 
-  /** Returns the CIDs of a meta pin's shards and cluster DAG, in the order in which to unpin them. */
+  /**
+   * Returns the CIDs of the pins that belong to sharded content: the shards and the node that links them. They are
+   * listed in the order in which to unpin them.
+   */
   async #partsOf (meta: Pin, abort: AbortOptions): Promise<readonly CID[]> {
     if (meta.reference === undefined) throw new PinRefusedError('metaPin.Reference is unset')
     const clusterDag = await this.#components.consensus.log.pinset.get(meta.reference, abort)

@@ -19,7 +19,10 @@ const concurrency = 64
 const progressInterval = 10_000
 /** Maximum number of lost peers to track. The oldest are evicted first. */
 const maxGone = 4096
-/** Maximum number of peers tracked as holding pins. Once this limit is reached, every peer is assumed to hold pins. */
+/**
+ * Maximum size of the set of peers that have pins allocated to them. Once the set is full, every peer is assumed to
+ * have pins.
+ */
 const maxHolders = 4096
 /** Initial and maximum backoff, in ms, for retrying failed re-allocations. */
 const firstRetry = 60_000
@@ -46,16 +49,19 @@ interface Round {
 export class Repinner {
   readonly #components: Components
   /**
-   * The most recently scheduled pass over the pinset. Passes run one at a time. Resolves to true if some pins still
-   * need to be re-allocated.
+   * The most recently scheduled scan of the pinset, which the next scan must wait for. Resolves to true if some pins
+   * still need to be re-allocated.
    */
   #working: Promise<boolean> = Promise.resolve(false)
-  /** The pass that is scheduled but has not started. It also covers peers that go offline before it starts. */
+  /**
+   * The pinset scan that is waiting to start, if any. Peers that go offline in the meantime are handled by this scan
+   * too.
+   */
   #next: Promise<boolean> | undefined
   #isRetrying = false
   /**
-   * Peers that went offline and have not returned. They are remembered because the loss of a further peer can make the
-   * local peer responsible for their pins.
+   * Peers that went offline and have not returned. Another peer may be responsible for moving their pins now, but if
+   * that peer also goes offline, this peer may have to take over.
    */
   readonly #gone = new LruMap<string, PeerId>(maxGone)
   /** Peers that have or had allocations. Complete only after the first full scan of the pinset. */
@@ -72,9 +78,9 @@ export class Repinner {
   }
 
   /**
-   * Re-allocates the pins of a peer whose ping has expired. Only pins for which the local peer is the closest peer are
-   * handled. All lost peers share one pass over the pinset. Pins that no peer can take are retried with backoff.
-   * Resolves when done.
+   * Moves the pins of a peer whose ping has expired to other peers. This peer moves only the pins that it is
+   * responsible for (see `closestFor`). One scan of the pinset handles all offline peers. Pins that no peer can take
+   * are retried with backoff.
    */
   async peerLost (peer: PeerId, options: AbortOptions): Promise<void> {
     const { self, options: { disableRepinning, followerMode }, clock, monitor } = this.#components
@@ -105,7 +111,8 @@ export class Repinner {
       }
       const lost = this.#stillGone()
       if (!lost.some((peer) => this.#mayHold(peer))) return false
-      // A Raft follower does not repin. It returns true to retry later, because it may have become the leader by then.
+      // Only the Raft leader moves pins. A follower returns true so that it tries again later, when it may have become
+      // the leader.
       return this.#components.consensus.isInCharge?.() === false
         || await this.#repinFrom(() => this.#stillGone(), await closestFor(this.#components, lost), options)
     }).catch((error: unknown) => {
@@ -191,8 +198,8 @@ export class Repinner {
       if (pin === undefined || !pin.allocations.some((holder) => lost.some((peer) => peer.equals(holder)))) return
       const moved = pipeline.reallocate(pin, lost)
       if (moved === undefined) return
-      // Leave the pin as it is if no copy is reachable. New holders could not fetch the content, and the old holder, if
-      // it is a Go peer, would unpin the only copy when it returns.
+      // Do not move the pin if no peer with the content is reachable. The new peers could not fetch the content, and if
+      // the offline peer is a Go peer, it would unpin the only copy when it returns.
       if (!await replicas.canReallocate(pin, options)) {
         throw new Error('no reachable peer has confirmed that it stores the content')
       }

@@ -16,8 +16,8 @@ type Components = Pick<PeerContext, 'monitor' | 'rpc' | 'clock' | 'log'>
 type Replica = { readonly pinned: boolean } | { readonly unknown: string }
 
 /**
- * Time in ms before a peer is queried again after a failed request. This avoids one failing request for each of the
- * possibly thousands of pins that moved to that peer.
+ * How long to stop querying a peer after a request to it has failed, in ms. Thousands of pins may have moved to that
+ * peer, and each would otherwise cause another failing request.
  */
 const failureBackoff = 60_000
 const maxPeers = 4096
@@ -33,8 +33,9 @@ export class ReplicaCheck {
   }
 
   /**
-   * Returns why a former holder must keep its copy, or undefined once the minimum number of holders report `pinned`.
-   * A holder that is offline, fails or refuses the request does not count.
+   * Returns the reason why this peer must keep content whose pin has moved to other peers. Returns undefined once
+   * enough of those peers report `pinned` to meet the minimum replication factor. Peers that are offline, fail or deny
+   * the request are not counted.
    */
   async reasonToRetain ({ cid, allocations, replicationFactorMin }: Pin, options: AbortOptions): Promise<
     string | undefined

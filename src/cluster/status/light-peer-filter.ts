@@ -1,18 +1,19 @@
 /**
- * Omits unresponsive browser tabs from a pin's status, provided that a full peer reports on the pin. Tabs close without
- * notice, and the cluster does not rely on them. If they were listed, clients that wait for a pin (including the Go
- * clients) would treat their missing response as a failure.
+ * Leaves unresponsive browser tabs out of a pin's status, because clients that wait for a pin would treat them as
+ * failures. Tabs close without notice, and the cluster does not rely on them. They are left out only if a full peer
+ * reports a status for the pin.
  */
 import type { PeerId } from '@libp2p/interface'
 import type { PeerContext } from '../components.ts'
 
 type Monitor = Pick<PeerContext['monitor'], 'latestPing'>
 
-/** Statuses that do not say whether the reporting peer stores the content. */
+/** Statuses that do not count as a peer's report on its own copy of the content. */
 const elsewhere: ReadonlySet<string | undefined> = new Set([undefined, 'remote', 'unpinned', 'cluster_error'])
 
 /**
- * Returns the entries of `failed` that should be reported. `responses` returns the status on each peer that responded.
+ * Returns the entries of `failed`, without those of browser tabs if a full peer has reported on its copy of the pin.
+ * `responses` returns the status from each peer that responded.
  */
 export function reportedFailures<T> (
   monitor: Monitor,

@@ -1,4 +1,7 @@
-/** Merges the listings of all peers by CID. The listings are sorted by key, so they need not be held in memory. */
+/**
+ * Merges the status lists of all peers into one list with one result per CID. Lists that arrive sorted are merged as
+ * streams, without holding them in memory.
+ */
 import type { PeerId } from '@libp2p/interface'
 import { isAuthorizationError } from '../errors.ts'
 
@@ -20,7 +23,10 @@ export interface Listing<T extends Keyed> {
 export type PeerEntries<T> = ReadonlyArray<readonly [peer: PeerId, item: T]>
 
 export interface MergeOptions<T extends Keyed, R> {
-  /** Builds one result from the peers' entries for a CID (at least one) and from the peers whose listings failed. */
+  /**
+   * Builds the result for one CID. It receives the peers' entries for that CID, of which there is at least one, and the
+   * errors of the peers whose lists failed.
+   */
   readonly join: (entries: PeerEntries<T>, failures: ReadonlyMap<PeerId, unknown>) => R
   /** Called when a peer's listing fails, unless the peer denied authorization. */
   readonly onFailure: (peer: PeerId, error: unknown) => void

@@ -7,7 +7,8 @@ import type { Pin } from '../../pin/pin.ts'
 import type { TrackerStatus } from '../../pin/status.ts'
 
 /**
- * Collects the peers' statuses for one CID. The pin's details come from the last status that is not `cluster_error`.
+ * Collects the statuses that the peers report for one CID. The pin's details are taken from the last status that is not
+ * `cluster_error`.
  */
 export class GlobalInfoBuilder {
   readonly #peers = new Map<string, PinInfoShort>()

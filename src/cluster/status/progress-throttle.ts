@@ -4,7 +4,10 @@ import type { Clock } from '../../component.ts'
 /** Minimum time between two events, in ms. */
 const interval = 250
 
-/** Calls `emit` shortly after `changed`, once for all changes within the interval. */
+/**
+ * Calls `emit` shortly after `changed()` is called. All `changed()` calls within one interval result in a single
+ * `emit`.
+ */
 export class ProgressThrottle {
   readonly #clock: Clock
   readonly #emit: () => void

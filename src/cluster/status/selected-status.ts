@@ -1,6 +1,6 @@
 /**
- * Gets the status of selected pins. A small selection is queried pin by pin, because a full listing makes every peer
- * list and send all its pins.
+ * Gets the status of a subset of the pins. If the subset is small, its pins are queried individually, because a status
+ * listing makes every peer send all of its pins.
  */
 import { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../component.ts'
@@ -15,7 +15,7 @@ export interface SelectedComponents {
   readonly pinset: Pick<PinsetReader, 'count' | 'listed'>
   /** Queries the status of each of these pins. */
   readonly query: (cids: readonly CID[]) => Promise<readonly GlobalPinInfo[]>
-  /** Lists the status of all pins in the range, as lines in key order. */
+  /** Lists the status of all pins in the range as JSON lines, sorted by their key in the pinset. */
   readonly list: (range: PinRange) => AsyncIterable<readonly string[]>
 }
 
@@ -33,11 +33,11 @@ export async function* selectedLines (
   let left = limit
   let queried = 0
   const maxQueries = Math.floor(pinset.count() / listedPerQuery)
-  // If the filter selects only queued, running or failed operations, use a listing instead of individual queries.
-  // Operations are few, and listing them does not involve IPFS.
+  // Query pins individually, unless the filter matches only queued, running or failed operations. For those, a full
+  // listing is cheap, because there are few of them and IPFS is not involved.
   while (!isOfOperations(filter)) {
-    // Query at least as many pins as in all previous rounds together. When few pins match the filter, many must be
-    // queried, and doubling keeps the number of rounds small.
+    // Double the total number of queried pins in each round, so that few rounds are needed even if most pins do not
+    // match the filter.
     const wanted = Math.min(Math.max(left, queried), maxQueries - queried + 1)
     const cids: CID[] = []
     for await (const pins of pinset.listed({ ...range, after, limit: wanted, signal })) {
@@ -64,8 +64,8 @@ export async function* selectedLines (
 }
 
 /**
- * Formats a status as a listing line. The line includes the peers that match the filter and the peers that did not
- * respond. Returns no line if the pin was removed in the meantime.
+ * Formats one pin's status as a JSON line. The line lists the peers whose status matches the filter, and those that did
+ * not respond. Returns an empty array if the pin has been removed in the meantime.
  */
 function lineOf (info: GlobalPinInfo, filter: StatusFilter): readonly string[] {
   const peers = [...info.peerMap]

@@ -22,7 +22,7 @@ interface Query {
   readonly cid: CID
   readonly pin: Pin | undefined
 }
-/** A peer's statuses for the pins it should hold, by CID, or the error of the request. */
+/** One peer's response: the statuses by CID of the pins that it should hold, or the error if the request failed. */
 type PeerResponse = { readonly infos: ReadonlyMap<CID, PinInfo> } | { readonly error: unknown }
 /** The errors of peers that did not respond, by peer ID. These peers are not queried again in the same listing. */
 export type LostPeers = Map<string, unknown>
@@ -66,13 +66,17 @@ export class StatusQueries {
   }
 
   #isHeldBy (pin: Pin, peer: PeerId, members: readonly PeerId[]): boolean {
-    // A meta pin has no allocations, and every peer reports it as sharded.
+    // The root of sharded content (a meta pin) has no allocations, so treat it as held by all peers. Each of them
+    // reports it as `sharded`.
     return isEverywhere(pin) || pin.type === 'meta-pin' || this.#components.options.followerMode
       ? has(members, peer)
       : has(pin.allocations, peer)
   }
 
-  /** Queries each peer about the pins allocated to it. A peer's status for all other pins is derived locally. */
+  /**
+   * Asks each peer for the status of the pins that are allocated to it. For all other pins, the peer's status is filled
+   * in without asking it.
+   */
   async #queryAll (
     method: Method,
     all: readonly Query[],

@@ -25,7 +25,10 @@ import { StatusQueries } from './status-queries.ts'
 
 type Components = Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'tracker' | 'rpc' | 'clock' | 'log'>
 
-/** A remote peer's listing may always have this many entries. The limit is higher if the local pinset is large. */
+/**
+ * Lower bound for the number of entries accepted in another peer's status list. The actual limit is higher if the local
+ * pinset is large.
+ */
 const minListed = 100_000
 
 /** Queries the local tracker and the trackers of other peers. */
@@ -70,7 +73,7 @@ export class StatusService {
     )
   }
 
-  /** Yields the status of all or selected pins as chunks of JSON lines, without newlines. */
+  /** Yields the status of all or selected pins in batches. Each status is a JSON string without a trailing newline. */
   async *statusLines (
     filter: StatusFilter,
     { local = false, signal, name, namePrefix, metadata, after, limit }: PinSelection & LocalOptions = {}
@@ -165,8 +168,8 @@ export class StatusService {
       signals.push(signal)
       try {
         const sorted = await this.#versions.isPinswarm(peer, { signal })
-        // Do not limit a sorted listing while the local pinset is still syncing, because the local pin count is then
-        // too low. This is safe because sorted listings are not buffered.
+        // The size limit is based on the local pin count, which is too low while the pinset is still syncing. Lift the
+        // limit in that case, but only for sorted lists, which are not held in memory.
         return { peer, items: listRemote(peer, { signal }), sorted, limit: sorted && synced < known ? Infinity : limit }
       } catch (error) {
         return { peer, items: failed(error), sorted: true, limit }

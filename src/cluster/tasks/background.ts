@@ -26,7 +26,10 @@ export interface BackgroundComponents {
   /** Only set on a light peer. */
   readonly discovery: PeerDiscovery | undefined
   readonly informers: readonly Informer[]
-  /** Only set if kubo nodes cannot discover this peer's IPFS by themselves. */
+  /**
+   * Connects to the kubo nodes of Go peers. Set only if those nodes cannot discover this peer's IPFS node by
+   * themselves.
+   */
   readonly kuboFeeder: KuboFeeder | undefined
   readonly members: Members
   readonly metrics: MetricsPublisher
@@ -75,8 +78,8 @@ export class Background implements Startable {
     const { bootstrap, members, metrics, context: { monitor, transport, tracker, options } } = this.#components
     this.#undo.push(
       monitor.onAlert(({ name, peer, value }) => {
-        // Ignore the expiry of a placeholder ping (see `logFakePing`), which has an empty value. The peer's real ping
-        // may not have arrived yet.
+        // Start repinning only when a real ping expires. A ping with an empty value is a placeholder from
+        // `logFakePing`, and the peer's first real ping may still be on its way.
         if (name === 'ping' && value !== '') {
           this.spawn('repinning', async (abort) => {
             await this.#components.repinner.peerLost(peer, abort)
@@ -133,7 +136,10 @@ export class Background implements Startable {
     this.#tasks.add(task)
   }
 
-  /** Counts pins, unpins and block puts, and publishes informer metrics when the count reaches the trigger interval. */
+  /**
+   * Adds `count` to the number of pins, unpins and block puts. Once that number reaches `informerTriggerInterval`,
+   * publishes the informer metrics.
+   */
   trigger (count: number): void {
     const { context: { options: { informerTriggerInterval } } } = this.#components
     if (informerTriggerInterval === 0 || !this.#isReady) return
@@ -141,8 +147,8 @@ export class Background implements Startable {
     if (this.#triggers < informerTriggerInterval || this.#isPublishing) return
     this.#isPublishing = true
     this.spawn('metrics', async (abort) => {
-      // Publish in a loop, because a slow IPFS node may take a long time to report its free space. Changes made
-      // meanwhile are published together in the next iteration.
+      // Publishing can be slow, because it asks IPFS for its free space. If enough further changes happen in the
+      // meantime, publish again.
       while (this.#triggers >= informerTriggerInterval && !abort.signal.aborted) {
         this.#triggers = 0
         await this.publishInformers(abort)
@@ -167,9 +173,13 @@ export class Background implements Startable {
     await this.#components.metrics.publishPing(options)
   }
 
-  /** Announces this peer after it has joined a cluster, then connects its IPFS and recovers pins. */
+  /**
+   * Called after this peer has joined a cluster. Publishes its metrics, connects its IPFS node to those of the other
+   * peers, and retries failed pins.
+   */
   async joined (options: AbortOptions): Promise<void> {
-    // A peer that is not ready yet performs these steps when it becomes ready.
+    // If the peer is not ready, there is nothing to do yet: it publishes, connects and recovers pins when it becomes
+    // ready.
     if (!this.#isReady) return
     const { maintenance, peers, context: { clock, options: { monitorPingInterval } } } = this.#components
     await this.announce(options)
@@ -183,11 +193,12 @@ export class Background implements Startable {
   }
 
   /**
-   * Recovers pins and reconnects the swarm after an IPFS restart. The restart closed the node's connections, and pins
-   * attempted during the downtime have failed.
+   * Called when the IPFS node responds again after a restart. Retries the pins that failed during the downtime, and
+   * reconnects the node to the IPFS nodes of other peers.
    */
   #onIpfsRestored (): void {
-    // A peer that is not ready yet performs these steps when it becomes ready.
+    // If the peer is not ready, there is nothing to do yet: it recovers pins and connects the IPFS nodes when it
+    // becomes ready.
     if (!this.#isReady) return
     const { context: { log, options }, peers, maintenance } = this.#components
     log.info('IPFS is responding again')
@@ -213,8 +224,8 @@ export class Background implements Startable {
   async #becomeReady (signal: AbortSignal): Promise<void> {
     const { context, metrics } = this.#components
     const { consensus, tracker, log } = context
-    // Wait for the consensus and for IPFS in parallel, so that the state of IPFS is known even while the consensus is
-    // not ready.
+    // Wait for the consensus and for the IPFS node in parallel, so that the peer can report whether IPFS is up while
+    // the consensus is still starting.
     const consensusReady = consensus.ready({ signal }).then(() => this.#isConsensusReady = true)
     await Promise.all([consensusReady, waitForIpfs(context, metrics, signal)])
     await tracker.start()
@@ -282,7 +293,8 @@ export class Background implements Startable {
     })
     if (options.connectSwarmsDelay > 0) {
       this.spawn('swarm connect', async (abort) => {
-        // Wait for other peers, because the machine may start before its network is up.
+        // Keep waiting while this peer is alone in the peerset, as it is if it started before the machine's network was
+        // up.
         do await clock.sleep(options.connectSwarmsDelay, abort)
         while ((await consensus.peerset.peers()).length === 1)
         await peers.connectSwarms(abort)

@@ -12,15 +12,18 @@ type Components = Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor'
 }
 
 export interface MaintenanceOptions {
-  /** Number of pins that a recovery queues before it waits for the queue to drain. @default 50_000 */
+  /**
+   * Maximum number of failed pins to re-queue at once. The next batch waits until the pin queue has drained.
+   * @default 50_000
+   */
   readonly recoveredAtOnce?: number | undefined
 }
 
 /** Interval in ms between checks of the pin queue length. */
 const pollInterval = 5000
 /**
- * Timeout in ms for unpinning one expired pin. Unpinning sharded content reads the block that lists the shards, which
- * may be unavailable. If that block becomes available later, the shards are removed then.
+ * Timeout in ms for unpinning one expired pin. It is needed for sharded content, where unpinning reads the block that
+ * lists the shards, and that block may be unavailable. The shards are then removed when the block becomes available.
  */
 const unpinTimeout = 15_000
 
@@ -43,8 +46,8 @@ export class Maintenance {
   }
 
   /**
-   * Re-queues all local pins that failed or went missing, in batches if there are many. If a recovery is already
-   * waiting to start, the call waits for that recovery instead of scheduling another.
+   * Retries all local pins that have failed or are missing from IPFS. Large numbers of pins are queued in batches. If
+   * an earlier call is still waiting to start, this call shares its run.
    */
   async recover (options: AbortOptions = {}): Promise<void> {
     if (this.#nextRecovery === undefined) {
@@ -74,8 +77,8 @@ export class Maintenance {
   }
 
   /**
-   * Recovers one batch of pins, and returns true if more may remain. Pins that failed at or after `failedBefore` are
-   * left for the next recovery.
+   * Retries one batch of failed pins, and returns true if more may remain. Only pins that failed before the time
+   * `failedBefore` are retried.
    */
   async #recoverSome (failedBefore: number, options: AbortOptions): Promise<boolean> {
     const { tracker, consensus: { log: { pinset } } } = this.#components
@@ -88,8 +91,8 @@ export class Maintenance {
   }
 
   /**
-   * Unpins the expired pins for which this peer is the closest peer. If the local clock is ahead, a pin is unpinned
-   * only once it has also expired by the clocks of the other peers.
+   * Unpins the expired pins that this peer is responsible for (see `closestFor`). If the local clock is ahead, waits
+   * until a pin has also expired by the clocks of the other peers.
    */
   async syncState (options: AbortOptions = {}): Promise<void> {
     const { options: { followerMode }, consensus, clock, pipeline, log } = this.#components
@@ -126,7 +129,7 @@ export class Maintenance {
       signal?.throwIfAborted()
       return await work()
     })
-    // The caller receives the error below. The next task must run regardless.
+    // Ignore the error in this chain, so that the next task still runs. The caller gets the error from `task`.
     this.#lastTask = task.catch(() => {})
     return await task
   }

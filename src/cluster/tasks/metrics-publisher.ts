@@ -9,11 +9,14 @@ import { encodePingValue } from '../../monitor/ping-value.ts'
 import { isReachable } from '../../transport/addresses.ts'
 import type { PeerContext } from '../components.ts'
 
-/** TTL in ms that is assumed when scheduling an informer that has no metric TTL. */
+/**
+ * Fallback TTL in ms for an informer that has no metric TTL. It determines how often the informer's metrics are
+ * published.
+ */
 const defaultInformerInterval = 30_000
 /**
- * TTL in ms of the last ping before shutdown. It is long enough for the ping to arrive unexpired despite a small clock
- * skew.
+ * TTL in ms of the ping that a peer sends when it shuts down. It must be long enough that a receiver whose clock is
+ * slightly off does not see the ping as expired.
  */
 const finalPingTtl = 10_000
 /** Timeout in ms of the ID request to the local IPFS node. On timeout, the last known IPFS identity is used. */
@@ -34,7 +37,10 @@ export class MetricsPublisher {
     this.#identity = { ...this.#self(), ipfsAddresses: [] }
   }
 
-  /** The value of this peer's pings. Keeps the last known IPFS identity while IPFS is down. */
+  /**
+   * The identity that this peer sends in its pings. While the IPFS node is down, it contains the node's last known
+   * identity.
+   */
   get identity (): PingValue {
     return this.#identity
   }
@@ -78,8 +84,8 @@ export class MetricsPublisher {
   }
 
   /**
-   * Publishes a ping with a short TTL, so that other peers soon notice the departure. Skips the IPFS ID request,
-   * because a closing page has no time for it.
+   * Publishes a ping with a short TTL, so that other peers soon notice that this peer has left. The IPFS identity is
+   * not refreshed first, because a browser tab that is closing has no time for that.
    */
   async publishFinalPing (options: AbortOptions = {}): Promise<void> {
     await this.#publishPing(finalPingTtl, options)

@@ -7,9 +7,9 @@ import { InvalidConfigError } from '../../errors.ts'
 import type { Json } from '../json.ts'
 
 export interface Finding {
-  /** An error prevents the peer from starting. */
+  /** Only errors prevent the peer from starting. */
   readonly level: 'error' | 'warning'
-  /** The dotted key, environment variable or file concerned. */
+  /** What the message is about: a dotted configuration key, an environment variable or a file. */
   readonly key: string
   /** The message text, which is printed directly after the key. */
   readonly text: string
@@ -41,14 +41,17 @@ export class Findings {
     return this.all.filter(({ level }) => level === 'error')
   }
 
-  /** Attributes later findings about `key` to an environment variable. */
+  /**
+   * Records that an environment variable set `key`, so that later errors and warnings about the key can name the
+   * variable.
+   */
   fromVariable (key: string, name: string, isEmpty: boolean): void {
     this.#variables.set(key, { name, isEmpty })
   }
 
   /**
-   * Records an error. `value` is displayed, so it must not be secret. Pass `name` to attribute the error to an
-   * environment variable whose own value is invalid.
+   * Records an error. `value` is shown to the user, so it must not be a secret. If the invalid value is that of an
+   * environment variable, pass the variable's `name`.
    */
   error (key: string, reason: string, value?: Json, name?: string): void {
     const variable = name === undefined ? this.#variables.get(key) : { name, isEmpty: false }

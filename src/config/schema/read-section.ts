@@ -64,7 +64,8 @@ export function readSection<F extends Fields> (
       ]
     })
   ) as Values<F>
-  // Skip cross-field checks after an error, since they would see substituted defaults.
+  // Skip the checks that compare fields if any field was invalid, because they would see its default instead of the
+  // user's value.
   const problem = findings.errors.length > before ? undefined : section.check?.(values)
   if (problem !== undefined) {
     findings.error(`${at}.${problem.key}`, problem.reason, nonSecretValue(section.fields, found, problem.key))

@@ -12,7 +12,7 @@ export interface Kind<T> {
   fromEnvironment(text: string): Json
   /** Returns true for the type's zero value, as defined in Go. */
   isZero(value: T): boolean
-  /** Effect of an environment variable that is set but empty. @default 'refused' */
+  /** What happens if an environment variable of this type is set but empty. @default 'refused' */
   readonly emptyVariable?: EmptyVariable
 }
 
@@ -24,36 +24,39 @@ export type EmptyVariable = 'refused' | 'kept' | 'taken'
 
 export interface FieldOptions<T> {
   /**
-   * Treat a zero value as absent: in the file it selects the default, and an empty environment variable keeps the
-   * file's value.
+   * If true, a zero value counts as not set. A zero value in the file then selects the default, and an empty
+   * environment variable leaves the file's value in place.
    * @default false
    */
   readonly zeroIsDefault?: boolean
   /**
-   * Overrides the effect of an empty environment variable. Needed for keys that the Go implementation treats
-   * differently from other keys of the same type. By default, the effect is derived from `required`, `zeroIsDefault`
-   * and the type.
+   * What happens if the key's environment variable is set but empty. By default, this follows from `required`,
+   * `zeroIsDefault` and the type. Set it for keys that the Go implementation treats differently from others of their
+   * type.
    */
   readonly emptyVariable?: EmptyVariable
   /**
-   * Describes what happens if an empty environment variable clears the file's value. The text is appended to the
-   * warning.
+   * Extra text for the warning that is shown when an empty environment variable clears the file's value. It explains
+   * the consequence.
    */
   readonly whenEmptied?: string
-  /** Never display the value in messages. @default false */
+  /** If true, the value is never shown in messages. @default false */
   readonly secret?: boolean
   /** When to omit the key from the written file. By default, it is always written. */
   readonly hide?: 'at default' | 'when zero'
   /** The value to use if the section exists but lacks the key. Only needed if that value differs from the default. */
   readonly whenMissing?: T
-  /** Reject a section that lacks the key. @default false */
+  /** If true, a section without this key is an error. @default false */
   readonly required?: boolean
   /**
-   * Marks a key that is parsed and preserved but has no effect. The string gives the reason, which is shown in a
-   * warning if the key is set.
+   * If set, the key is parsed and preserved but has no effect. This string explains why, and is shown in a warning if
+   * the user sets the key.
    */
   readonly unused?: string
-  /** The Go implementation does not have this key, so `config export --for go` removes it. @default false */
+  /**
+   * True for a key that the Go implementation does not have. `config export --for go` removes such keys.
+   * @default false
+   */
   readonly extension?: boolean
   /** Returns the reason why a value is invalid, or undefined if it is valid. */
   check?(value: T): string | undefined
@@ -75,7 +78,10 @@ export type Fields = { readonly [property: string]: Field<unknown> | Schema<Fiel
 
 export interface Schema<F extends Fields> {
   readonly fields: F
-  /** Cross-field validation. The returned `key` is relative to the section. */
+  /**
+   * Checks that the section's fields are consistent with each other. Returns the offending key, relative to the
+   * section, if they are not.
+   */
   check?(values: Values<F>): { readonly key: string, readonly reason: string } | undefined
 }
 

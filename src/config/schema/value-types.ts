@@ -25,7 +25,7 @@ const asList = (value: Json): readonly Json[] => {
 }
 const commaList = (text: string): Json => text.split(',').map((part) => part.trim()).filter((part) => part !== '')
 
-/** The members that all list types share. */
+/** Properties and methods shared by all list-valued configuration types. */
 const listBehavior = {
   fromEnvironment: commaList,
   isZero: (value: readonly unknown[]) => value.length === 0,
@@ -116,7 +116,7 @@ export const multiaddrText = (address: Multiaddr): string => {
   return text.startsWith('/unix/') ? `/unix${decodeURIComponent(text.slice('/unix/'.length))}` : text
 }
 const multiaddrOf = (text: string): Multiaddr => {
-  // The multiaddr library would accept an empty string as an empty address.
+  // Reject an empty string here, because the multiaddr library would accept it.
   if (text === '') throw new Error('expected a multiaddress, found an empty string')
   try {
     const address = multiaddr(escapedUnix(text))

@@ -56,8 +56,8 @@ export interface CrdtConsensusComponents {
   /** Called for each explicitly trusted peer, so that its connections and addresses are kept. */
   readonly onTrusted?: ((peer: PeerId) => void) | undefined
   /**
-   * Registers a listener that is called for each connected peer that subscribes to the topic. Only subscribers can
-   * receive this peer's heads. Returns a function that removes the listener.
+   * Registers a listener that is called whenever a connected peer subscribes to the pubsub topic, and so can receive
+   * this peer's CRDT heads. Returns a function that removes the listener.
    */
   readonly onConnect?: ((listener: (peer: PeerId) => void, topic: string) => () => void) | undefined
   /**
@@ -76,20 +76,25 @@ export interface CrdtConsensusOptions {
   readonly trustedPeers?: TrustedPeers | undefined
   readonly batching?: BatchingOptions | undefined
   /**
-   * Interval in ms between repairs of a replica that may be missing blocks. With 0, it is repaired only at startup.
+   * Interval in ms between attempts to fetch CRDT blocks that may be missing. With 0, this is done only at startup.
    * @default 3_600_000
    */
   readonly repairInterval?: number | undefined
   /**
-   * Interval in ms, ± 30 %, between rebroadcasts of heads that no other peer has announced.
+   * Interval in ms at which this peer rebroadcasts its heads, varied by up to 30 %. Heads that another peer has
+   * announced are left out.
    * @default 60_000
    */
   readonly rebroadcastInterval?: number | undefined
-  /** The metric whose senders form the peerset. @default 'ping' */
+  /** Name of the metric that determines the peerset: every peer that publishes it is a member. @default 'ping' */
   readonly peersetMetric?: string | undefined
   /** Prefix of every key in the store. @default '/c' */
   readonly namespace?: string | undefined
-  /** Whether commits of this peer must survive a power loss, and not only a killed process. @default false */
+  /**
+   * If true, this peer's commits survive a power loss. If false, they are only guaranteed to survive the process being
+   * killed.
+   * @default false
+   */
   readonly sync?: boolean | undefined
   readonly fetching?: DagSyncOptions | undefined
   readonly bulk?: BulkSyncOptions | undefined

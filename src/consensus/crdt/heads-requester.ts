@@ -1,7 +1,7 @@
 /**
- * Prompts Go peers to announce their heads. A Go peer announces its heads on each write, and without writes only every
- * 84 to 156 s. A new peer connected only to Go peers would see an empty pinset for that long, so it asks a Go peer to
- * add and remove a dummy pin. The heads announced for that write lead to the whole DAG.
+ * Makes a Go peer announce its CRDT heads, from which a new peer can fetch the whole pinset. Go peers announce their
+ * heads after each write, but otherwise only every 84 to 156 s. To avoid seeing an empty pinset for that long, the new
+ * peer triggers a write: it asks a Go peer to add and remove a dummy pin.
  */
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
@@ -18,21 +18,21 @@ import { isOwnVersion } from '../../version.ts'
 import type { ConsensusPeer } from '../consensus.ts'
 
 /**
- * Minimum time in ms to wait for an announcement before prompting a Go peer. The actual wait is random, up to twice as
- * long, so that only the first of many new peers sends a request. Pinswarm peers announce their heads to a new peer
- * after one second.
+ * Minimum time in ms to wait for another peer to announce its heads before requesting them from a Go peer. Pinswarm
+ * peers announce theirs after one second. The actual wait is random and up to twice as long, so that only the first of
+ * many new peers sends a request.
  */
 const minWait = 2_500
-/** Number of peers that may refuse or time out before this peer gives up. */
+/** This peer stops asking for heads after this many peers have refused or timed out. */
 const maxRefusals = 3
 /**
- * Rate limit for prompts: a burst of three, then one every ten minutes, so that a flapping connection causes few
- * writes.
+ * Limits how often this peer asks Go peers for their heads: three times at once, then once every ten minutes. Each
+ * request causes pinset writes, so an unstable connection must not trigger many.
  */
 const rateLimit = { burst: 3, perSecond: 1 / 600 }
 /**
- * Milliseconds after which a Go peer's gossipsub has certainly added this peer to its mesh. That happens on its
- * heartbeat, every 10 s by default. Messages published earlier may not reach this peer.
+ * Time in ms after which messages from a newly connected Go peer are sure to reach this peer. Go's gossipsub adds new
+ * peers to its mesh only on its heartbeat, which is every 10 s by default.
  */
 const heartbeat = 11_000
 /** Interval in ms for checking whether an announcement has arrived. */
@@ -46,8 +46,8 @@ const lifetime = 60_000
  */
 const dummyCid = CID.parse('bafyqaefbnbygs3tto5qxe3lfnbswy3dp')
 /**
- * Builds the dummy pin as a meta pin, which trackers ignore. Go can only remove a meta pin that references a cluster
- * DAG, so this one references itself, as a DAG without shards.
+ * Builds the dummy pin. Its type is `meta-pin`, so that no peer tries to pin it in IPFS. Go can remove a meta pin only
+ * if it references a list of shards, so the pin references its own CID, which lists none.
  */
 const dummyPin = (now: number): Pin => ({
   ...pinWith(dummyCid, {
@@ -99,7 +99,10 @@ export class HeadsRequester implements Startable {
     await Promise.all(this.#tasks)
   }
 
-  /** Checks in the background whether a Go peer must be prompted. Called whenever a peer may have connected. */
+  /**
+   * Called whenever a peer may have connected. Starts a background task that asks a Go peer for its CRDT heads if no
+   * peer announces any.
+   */
   #listen (): void {
     const { signal } = this.#stopped
     const task = this.#onConnected({ signal }).catch((error: unknown) => {
@@ -109,8 +112,8 @@ export class HeadsRequester implements Startable {
   }
 
   /**
-   * Handles the first connection after a period without any: waits for an announcement of heads, and prompts a peer if
-   * none arrives.
+   * If this peer had no connections until now, waits briefly for another peer to announce its CRDT heads. If none does,
+   * asks a Go peer to announce them.
    */
   async #onConnected (options: AbortOptions): Promise<void> {
     const { transport, heardAt, clock, random } = this.#components
@@ -124,7 +127,7 @@ export class HeadsRequester implements Startable {
 
   async #prompt (isQuiet: () => boolean, options: AbortOptions): Promise<void> {
     const { transport, isTrusted, random, log } = this.#components
-    // Prompt only trusted peers, because announcements from untrusted peers are ignored.
+    // Ask only trusted peers to announce their heads, because heads from untrusted peers are ignored.
     const candidates = shuffled(transport.connectedPeers().filter(isTrusted), random)
     let refusals = 0
     for (const peer of candidates) {
@@ -140,16 +143,16 @@ export class HeadsRequester implements Startable {
   }
 
   /**
-   * Makes a Go peer add and remove the dummy pin. Returns false for a pinswarm peer, which announces its heads on
-   * connect.
+   * Asks a Go peer to add and remove a dummy pin, which makes it announce its heads. Returns false without asking if
+   * the peer runs pinswarm, because such peers announce their heads on connect.
    */
   async #makeWrite (peer: PeerId, isQuiet: () => boolean, options: AbortOptions): Promise<boolean> {
     const { rpc, clock, log } = this.#components
     const pin = dummyPin(clock.now())
     const isGo = await within(clock, responseTimeout, options, async (limited) => {
       if (isOwnVersion(await rpc.call(peer, 'Cluster.Version', {}, limited))) return false
-      // This call returns only after the Go peer has opened its state. According to the Go source, a write before that
-      // would make it panic.
+      // Make sure that the Go peer has loaded its pinset, which this status call waits for. Judging by the Go source, a
+      // write before then would make it panic.
       const { status } = await rpc.call(peer, 'PinTracker.Status', dummyCid, limited)
       if (status === 'cluster_error') throw new Error('the peer has not loaded its pinset yet')
       log.info('no peer has announced the pinset, requesting it from %s', peer)
@@ -157,8 +160,8 @@ export class HeadsRequester implements Startable {
       return true
     })
     if (!isGo) return false
-    // The removal triggers a second announcement. Delay it until the first one arrives, or until the Go peer's gossip
-    // is certain to reach this peer.
+    // Removing the dummy pin makes the Go peer announce its heads a second time. Wait until the first announcement has
+    // arrived, or long enough that the second one is sure to reach this peer.
     const since = clock.now()
     while (isQuiet() && timeSince(clock, since) < heartbeat) await clock.sleep(pollInterval, options)
     await timedCall(this.#components, peer, 'Consensus.LogUnpin', pin, options)

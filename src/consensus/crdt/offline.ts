@@ -50,7 +50,8 @@ export interface OfflineCrdtOptions {
   /** `crdt.datastore_namespace`. @default '/c' */
   readonly namespace?: string | undefined
   /**
-   * Delete everything except the blocks, and rebuild the state from them. By default, only a damaged state is rebuilt.
+   * If true, deletes everything except the CRDT blocks, and rebuilds the state from them. By default, the state is
+   * rebuilt only if it is damaged.
    */
   readonly rebuild?: boolean | undefined
 }
@@ -113,7 +114,8 @@ async function importPins (
   let count = 0
   const commit = async (): Promise<void> => {
     const { done } = await replica.commit(() => queue)
-    // Subtract only the committed operations. Those that did not fit into this delta still count towards the next one.
+    // Remove only the committed operations from the queue. Any that did not fit into this delta stay queued for the
+    // next one.
     for (const operation of queue.splice(0, done)) bytes -= sizeOf(operation)
   }
   for await (const pin of pins) {

@@ -1,4 +1,7 @@
-/** Tracks the trusted peers, which may sign heads and call trusted RPC methods, and thus change the pinset. */
+/**
+ * Tracks which peers are trusted. Only trusted peers can change the pinset, by announcing CRDT heads or by calling
+ * restricted RPC methods.
+ */
 import type { PeerId } from '@libp2p/interface'
 import type { Trust, TrustedPeers } from '../consensus.ts'
 

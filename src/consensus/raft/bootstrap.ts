@@ -1,4 +1,7 @@
-/** Makes a starting peer a voter: it resumes from its log, joins a cluster, or founds a new one. */
+/**
+ * Makes a peer a Raft voter at startup. The peer resumes from its stored log, joins an existing cluster, or creates a
+ * new one.
+ */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { within } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
@@ -21,16 +24,16 @@ export class RaftBootstrap {
   /** True if there is existing data that must be backed up before joining. */
   #hasData: boolean
   /**
-   * True if the stored data may hold acknowledged pins. A join may replace such data only after this peer has been
-   * removed from its current cluster.
+   * True if the stored Raft data may contain pins that were acknowledged to clients. Joining a cluster must not replace
+   * such data until this peer has been removed from its current cluster.
    */
   #isProtected: boolean
   /** The readable part of a damaged log. */
   readonly #damaged: RaftLog | undefined
 
   /**
-   * Starts Raft from the stored state immediately, unless that state is unused and `--bootstrap` is given. Throws if
-   * the log is damaged and `--bootstrap` is not given.
+   * Starts Raft right away if there is a stored state. The exception is a peer started with `--bootstrap` whose log has
+   * never been used. Throws if the log is damaged, unless `--bootstrap` is given.
    */
   constructor (components: BootstrapComponents, { state, damage }: LoadedLog) {
     const shouldJoin = components.options.joinThrough.length > 0
@@ -47,8 +50,8 @@ export class RaftBootstrap {
   }
 
   /**
-   * Makes this peer a voter, and rejects if that keeps failing for `waitForLeaderTimeout`. There is no timeout while
-   * waiting for the other founding peers.
+   * Joins or creates a cluster, so that this peer becomes a voter. Retries for `waitForLeaderTimeout`, and then
+   * rejects. Time spent waiting for the other initial peers of a new cluster does not count.
    */
   async enter (abort: AbortOptions): Promise<void> {
     const { clock, options, voter, limitedLog } = this.#components
@@ -70,9 +73,9 @@ export class RaftBootstrap {
   }
 
   /**
-   * Decides whether a peer that has a log stays in its cluster despite `--bootstrap` (the flag may have been left in a
-   * systemd unit). Returns false only if the voters confirm that the peer was removed. The Go implementation clears the
-   * log on every such start.
+   * Returns true if a peer that already has a log should stay in its cluster although it was started with
+   * `--bootstrap`. It stays unless the voters confirm that it was removed, because the flag may simply have been left
+   * in a systemd unit. The Go implementation clears the log on every such start.
    */
   async #staysMember (abort: AbortOptions): Promise<boolean> {
     const { self, clock, options, voter, limitedLog } = this.#components
@@ -120,8 +123,8 @@ export class RaftBootstrap {
   }
 
   /**
-   * Joins or founds a cluster. A missing log may have been lost, so the peer founds a cluster only if no existing
-   * cluster lists it as a voter.
+   * Joins a cluster or creates a new one. A new cluster is created only if no existing cluster lists this peer as a
+   * voter, because the peer may merely have lost its log.
    */
   async #joinOrFound (abort: AbortOptions): Promise<void> {
     const { self, transport, storage, options, voter, log } = this.#components
@@ -154,8 +157,8 @@ export class RaftBootstrap {
         }: consensus.raft.init_peerset must be the same on all peers. To join that cluster instead, ${rejoinAdvice}`
       )
     }
-    // Wait until a majority of the founders responds. Without a majority, no leader can be elected, and this peer
-    // cannot determine whether it has voted in that cluster before.
+    // Do not create the cluster until a majority of its initial voters responds. With fewer, no leader can be elected,
+    // and this peer cannot tell whether it has already voted in that cluster.
     const unresponsive = founders.filter((id) => id !== self && !others.some(({ peer }) => peer.toString() === id))
     if (founders.length - unresponsive.length < majorityOf(founders)) throw new FoundersMissingError(unresponsive)
     log.info(`creating a Raft cluster with the voters ${founders.join(', ')}`)
@@ -179,7 +182,7 @@ export class RaftBootstrap {
         abort,
         async (limited) => await rpc.call(peer, method, transport.peerId, limited)
       )
-    // Connect to all members: the leader must be able to reach this peer, and may not be the member that was contacted.
+    // Connect to all members, because the leader must be able to reach this peer and any of them may be the leader.
     await this.#connectTo(addresses, abort)
     if (this.#isProtected && !voters.includes(self)) {
       const poll = this.#damaged && await pollVoters(this.#components, this.#damaged, abort)

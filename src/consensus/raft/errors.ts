@@ -10,8 +10,8 @@ export class NoLeaderError extends Error {
 }
 
 /**
- * Signals that the change may already be in a log. Such a change is not retried, because a retry could undo a later
- * change.
+ * Thrown if a change failed but may already be in a member's log. Such a change is not retried, because the retry could
+ * undo a later change.
  */
 export class OutcomeUnknownError extends Error {
   override name = 'OutcomeUnknownError'
@@ -25,7 +25,7 @@ export class OutcomeUnknownError extends Error {
 }
 const unknown = 'the outcome is unknown'
 
-/** The change is not in any log, so it is safe to retry. */
+/** Thrown if a change failed without reaching any member's log, so that it is safe to retry. */
 export class NotAcceptedError extends Error {
   override name = 'NotAcceptedError'
 }
@@ -50,7 +50,10 @@ export class RemovedError extends Error {
   }
 }
 
-/** A voter lost its data and founded an empty cluster before the other voters reached it. */
+/**
+ * Thrown if this peer lost its Raft data and created a new, empty cluster before the voters of its real cluster reached
+ * it.
+ */
 export class LostLogError extends MembershipError {
   constructor (member: string) {
     super(
@@ -63,11 +66,14 @@ export const rejoinAdvice = 'start it with `daemon --bootstrap <address of a mem
 
 export const pinsText = (count: number): string => `${count} ${count === 1 ? 'pin' : 'pins'}`
 
-/** Returns the advice to export the pins, which precedes every recommendation to discard a peer's log. */
+/**
+ * Returns a message that tells the user to export the pins. Errors include it before they advise discarding the Raft
+ * log.
+ */
 export const exportFirst = (pinCount: number): string =>
   `This peer has ${pinsText(pinCount)}: stop it and run \`state export -f pins.json\` first`
 
-/** Explains how a peer that has its own log becomes a member of another cluster. */
+/** Returns instructions for moving a peer that already has a Raft log to another cluster. */
 export const moveAdvice = (pinCount: number): string =>
   `${exportFirst(pinCount)}. Then run \`state cleanup\`, and ${rejoinAdvice}`
 

@@ -17,7 +17,10 @@ const entryKey = (index: number): string => entryPrefix + index.toString(16).pad
 const entryHeader = 13
 
 export interface LoadedLog {
-  /** Undefined if there is no stored log. For a damaged log, holds the entries before the damage. */
+  /**
+   * The stored state, or undefined if there is no log. If the log is damaged, this includes only the entries before the
+   * damage.
+   */
   readonly state: DurableState | undefined
   /** Describes the damage if the log has lost data that other members may rely on. */
   readonly damage: string | undefined
@@ -25,7 +28,7 @@ export interface LoadedLog {
 
 export class LogStore {
   readonly #store: Store
-  /** The range of indexes that currently have a key in the store. */
+  /** The range of log indexes whose entries are currently in the store. */
   #kept = { after: 0, last: 0 }
 
   constructor (store: Store) {

@@ -18,7 +18,8 @@ import type { RaftClient } from './wire/client.ts'
 import { decodeSnapshot, encodeSnapshot } from './wire/commands.ts'
 
 /**
- * Number of new entries that triggers a snapshot before the interval has elapsed, because the log is held in memory.
+ * A snapshot is taken early once this many entries have been added since the last one, because the whole log is held in
+ * memory.
  */
 const maxNewEntries = 250_000
 
@@ -50,7 +51,7 @@ export class RaftNode {
   readonly #tasks = new Set<Promise<void>>()
   #isWoken = false
   #keptSnapshot = 0
-  /** When a snapshot was last considered, and at which index. */
+  /** The time and the log index of the last check for whether to take a snapshot. */
   #lastCheck: { readonly at: number, readonly index: number }
   #isSnapshotDamaged = false
   #isCheckWanted = false
@@ -117,8 +118,8 @@ export class RaftNode {
   }
 
   /**
-   * Stores a snapshot, but only from the current leader, as known from its heartbeats. Decodes the items, so that
-   * malformed data is never stored.
+   * Stores a snapshot sent by the current leader, and rejects one from any other peer. The snapshot is decoded while it
+   * is stored, so that malformed data is rejected too.
    */
   async storeSnapshot (
     from: string,
@@ -135,7 +136,10 @@ export class RaftNode {
     else await this.#components.snapshots.write(snapshot, encodeSnapshot(decodeSnapshot(chunks)))
   }
 
-  /** Takes a snapshot without waiting for the snapshot interval. The snapshot threshold still applies. */
+  /**
+   * Takes a snapshot now instead of at the next snapshot interval, provided that the log has enough new entries to meet
+   * the snapshot threshold.
+   */
   async shortenLog (options: AbortOptions): Promise<void> {
     this.#isCheckWanted = true
     this.wake()

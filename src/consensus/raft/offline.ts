@@ -26,7 +26,8 @@ export async function withRaftPinset<T> (
     if (damage !== undefined) logger.warn(`the Raft log is damaged (${damage}): the newest changes may be missing`)
     if (state !== undefined && machine.applied < state.lastIndex) {
       const log = new RaftLog(state, 0)
-      // Mark the pinset to be rebuilt, because a leader may still overwrite the entries applied here.
+      // The entries applied below may be uncommitted, and a leader may still overwrite them. So mark the pinset to be
+      // rebuilt later.
       await machine.markForRedo()
       while (machine.applied < state.lastIndex) await machine.advance(log, state.lastIndex)
     }

@@ -5,7 +5,7 @@ import type { RaftSettings } from './core/settings.ts'
 
 /** Times are in ms. */
 export interface RaftOptions extends RaftSettings {
-  /** The peers that found the cluster together with this peer. */
+  /** The other initial voters of a new cluster. */
   readonly initPeerset: readonly PeerId[]
   readonly waitForLeaderTimeout: number
   readonly networkTimeout: number
@@ -19,6 +19,9 @@ export interface RaftOptions extends RaftSettings {
   readonly leaveOnShutdown: boolean
   /** Addresses of members of the cluster to join. */
   readonly joinThrough: readonly Multiaddr[]
-  /** Addresses of previously known peers, which are queried before a new cluster is founded. */
+  /**
+   * Addresses of previously known peers. Before this peer creates a new cluster, it asks them whether one already
+   * exists.
+   */
   readonly knownAddresses: readonly Multiaddr[]
 }

@@ -10,8 +10,8 @@ import { exportFirst, LostLogError, MembershipError, recoveryGuide, rejoinAdvice
 import { pollVoters, survey } from './survey.ts'
 
 /**
- * Connects to all voters, getting their addresses from the leader if needed. Followers exchange no messages until an
- * election, and by then the leader, which may be the only peer that knows their addresses, is gone. Never rejects.
+ * Connects to all voters, and asks the leader for their addresses if needed. This is done in advance, because followers
+ * first need each other in an election, when the leader is gone and can no longer supply the addresses. Never rejects.
  */
 export async function connectToVoters (components: BootstrapComponents, abort: AbortOptions): Promise<void> {
   const { self, voter, transport, addressBook, rpc, clock, options, log } = components
@@ -20,14 +20,16 @@ export async function connectToVoters (components: BootstrapComponents, abort: A
   if (missing.length === 0) return
   const leader = voter.running?.node.raft.leader
   const sources = voter.voters.filter((each) => connected.includes(each) && (leader ?? each) === each)
-  // Ignore a timeout here: the voters are then dialed at their already known addresses.
+  // Ask for the addresses of the unconnected voters. If that times out, they are dialed at the addresses that are
+  // already known.
   await within(clock, options.networkTimeout, abort, async (limited) => {
     await Promise.allSettled(sources.map(async (source) => {
       const { clusterPeersAddresses } = await rpc.call(peerIdOfText(source), 'Cluster.ID', {}, limited)
       await addressBook?.remember(clusterPeersAddresses.filter((each) => missing.includes(String(peerOf(each)))))
     }))
   }).catch((error: unknown) => log.debug('failed to get the addresses of the voters:', errorText(error)))
-  // A voter that is down must not delay readiness for long, so a slow dial goes on in the background.
+  // Wait only briefly for the dials, so that an offline voter does not delay startup. Slower dials continue in the
+  // background.
   const dials = Promise.allSettled(missing.map(async (each) => await transport.connect(peerIdOfText(each), abort)))
   await within(clock, options.heartbeatTimeout, abort, async () => await dials).catch(() => {})
 }
@@ -46,8 +48,8 @@ export async function watchPeers (components: BootstrapComponents, abort: AbortO
     const isListed = voter.voters.includes(self)
     if (raft === undefined || raft.isJoining || (isListed && leaderless < options.waitForLeaderTimeout)) continue
     if (!isListed && leaderless > 0 && raft.log.configuration.index <= raft.log.commit) return new RemovedError()
-    // Ask the voters whether this peer was removed. A Go leader does not tell a removed peer that the removal is
-    // committed, and no leader tells a peer that was offline.
+    // Ask the voters whether this peer was removed, because it may not have been told. A Go leader does not tell a peer
+    // that its removal is committed, and a peer that was offline is never told.
     const { isRemoved, missing } = await pollVoters(components, raft.log, abort)
     if (isRemoved && !isListed) return new RemovedError()
     const advice = exportFirst(voter.machine.count())
@@ -68,8 +70,8 @@ export async function watchPeers (components: BootstrapComponents, abort: AbortO
 }
 
 /**
- * Detects that this peer has founded an empty cluster although it is a voter in another cluster. In that case, halts
- * the peer and returns a member of the other cluster.
+ * Checks whether this peer has created a new, empty cluster although another cluster still lists it as a voter. If so,
+ * halts this peer and returns a member of the other cluster.
  */
 async function formerCluster (components: BootstrapComponents, abort: AbortOptions): Promise<string | undefined> {
   const { self, voter, transport } = components

@@ -24,7 +24,10 @@ export class Proposer {
     this.#node = node
   }
 
-  /** Commits the changes. Resolves with a committed position that includes them. */
+  /**
+   * Commits the changes, and resolves with the log position up to which a member must apply entries in order to see
+   * them.
+   */
   async commit (changes: readonly Change[]): Promise<Position> {
     if (this.#next === undefined) {
       const group: Change[] = []
@@ -38,7 +41,10 @@ export class Proposer {
     return await this.#next.committed
   }
 
-  /** Resolves with a position that includes everything committed before the call. */
+  /**
+   * Resolves with a log position for a consistent read: every change committed before this call is at or before that
+   * position.
+   */
   async read (): Promise<Position> {
     const leader = this.#leader()
     const read = leader.read()
@@ -54,7 +60,8 @@ export class Proposer {
       await this.#whileLeading(leader, () => leader.mayChangeVoters)
       this.#requireOpen(leader)
       const { voters } = this.#node.raft.log.configuration
-      // Confirm leadership, because a deposed leader may have an outdated list of voters.
+      // No change seems necessary. Confirm with a read that this member is still the leader, because otherwise its list
+      // of voters may be outdated.
       if (voters.includes(peer) === isVoter) return await this.read()
       if (!isVoter && voters.length === 1) throw new MembershipError('cannot remove ourselves from a 1-peer cluster')
       if (isVoter && voters.length >= maxVoters) {
@@ -111,7 +118,8 @@ export class Proposer {
 }
 
 /**
- * Returns the changes whose conditions hold. Each condition is evaluated as if the preceding changes had been applied.
+ * Filters out the conditional changes whose pin no longer has the expected value (`ifStill`). Earlier changes in the
+ * list count as already applied.
  */
 export async function stillWanted (machine: StateMachine, changes: readonly Change[]): Promise<readonly Change[]> {
   const keys = changes.flatMap(({ command, ifStill }) => ifStill === undefined ? [] : command.key)

@@ -45,7 +45,10 @@ export interface RaftConsensusComponents {
 /** Any peer with the cluster secret may become a voter, so all peers are trusted. */
 const trustAll: Trust = { isTrusted: () => true, configure: () => {}, trust: () => {}, distrust: () => {} }
 
-/** Milliseconds that `stop` waits for a final snapshot. Without one, the next start merely reads a longer log. */
+/**
+ * How long `stop` waits for a final snapshot, in ms. Giving up is harmless, because it only means that the next start
+ * reads a longer log.
+ */
 const lastSnapshotTime = 3000
 
 export class RaftConsensus implements Consensus {
@@ -76,7 +79,7 @@ export class RaftConsensus implements Consensus {
       options,
       random,
       log,
-      // Raft can hit the same error ten times a second.
+      // Rate-limit this logger, because Raft can hit the same error ten times a second.
       limitedLog: limitedLog(log, clock.now, { perSecond: 1 / 60, burst: 1, perMessage: true }),
       snapshots: storage.snapshots,
       conditions: new Conditions(),
@@ -151,8 +154,9 @@ export class RaftConsensus implements Consensus {
   }
 
   /**
-   * Returns true if this peer is the leader. Returns undefined if the leader is a Go peer: a Go leader handles only the
-   * pins closest to it, so every peer must handle its own closest pins.
+   * Returns true if this peer is the leader, and therefore expires and reallocates all pins. Returns undefined if the
+   * leader is a Go peer. A Go leader handles only the CIDs closest to it, so every other peer must handle its own
+   * share.
    */
   isInCharge (): boolean | undefined {
     return this.#redirect.isLedByGo ? undefined : this.#components.voter.running?.node.raft.role === 'leader'
@@ -190,8 +194,8 @@ export class RaftConsensus implements Consensus {
   }
 
   /**
-   * If the leader is a Go peer, waits until its whole log is applied locally. A Go leader may acknowledge a change
-   * before this peer has it, but its log includes every acknowledged change.
+   * If the leader is a Go peer, waits until this peer has applied the leader's whole log. This is needed because a Go
+   * leader may acknowledge a change before this peer has received it.
    */
   async #settled (): Promise<void> {
     const { voter: { running }, client, clock, options } = this.#components
@@ -213,8 +217,8 @@ export class RaftConsensus implements Consensus {
   }
 
   /**
-   * Signals readiness once the pinset is current. With a stale pinset, the tracker would unpin content that has since
-   * been pinned again.
+   * Marks the consensus as ready once the pinset has caught up. If it were ready earlier, the tracker could act on an
+   * old unpin and remove content that has since been pinned again.
    */
   async #becomeReady (): Promise<void> {
     const { self, voter, conditions, clock, options } = this.#components
@@ -290,7 +294,8 @@ export class RaftConsensus implements Consensus {
   }
 
   /**
-   * Transfers leadership, which saves the other voters an election timeout, and leaves the cluster if configured to.
+   * Prepares for shutdown. Hands leadership to another voter, so that the cluster need not wait for an election
+   * timeout. Also leaves the cluster if the configuration says so.
    */
   async #handOverAndLeave (): Promise<void> {
     const { self, voter, transport, clock, options, log } = this.#components

@@ -13,7 +13,10 @@ import type { Running, Voter } from './voter.ts'
 import { isUnsupported } from './wire/client.ts'
 import { type Change, maxForwarded } from './wire/forward-frames.ts'
 
-/** A group of forwarded changes is closed once it reaches this many bytes. */
+/**
+ * Size limit in bytes for a batch of changes that is forwarded to the leader. Once a batch reaches it, further changes
+ * go into the next batch.
+ */
 const maxGroupBytes = 1 << 20
 
 export interface RedirectComponents extends NodeComponents {
@@ -37,7 +40,7 @@ interface Group {
 
 export class Redirect {
   readonly #components: RedirectComponents
-  /** The last term whose leader turned out to be a Go peer. */
+  /** The most recent Raft term in which the leader was found to be a Go peer. */
   #goTerm = -1
   #group: Group | undefined
 
@@ -50,12 +53,16 @@ export class Redirect {
     return this.#components.voter.running?.node.raft.term === this.#goTerm
   }
 
-  /** Resolves when the change is committed. Unless the leader is a Go peer, the local pinset reflects it by then. */
+  /**
+   * Submits a change to the leader, and resolves when it is committed. By then the change is also in the local pinset,
+   * unless the leader is a Go peer.
+   */
   async change (change: Change, options: AbortOptions): Promise<void> {
     await this.#withLeader(options, async (target) => {
       if (target.leader === this.#components.self) {
         const { index } = await target.proposer.commit([change])
-        // Ignore errors while waiting: the change is committed even if this node stops before applying it.
+        // Wait for the change to be applied locally. A failure to do so is ignored, because the change is already
+        // committed.
         await target.node.until(() => target.node.machine.applied >= index).catch(() => {})
       } else if (target.term === this.#goTerm || !await this.#forwardInGroup(target, change)) {
         await this.#sendToGo(target, change)
@@ -92,7 +99,10 @@ export class Redirect {
     })
   }
 
-  /** Runs `attempt` against the leader. Retries only if the change is certainly not in any log. */
+  /**
+   * Calls `attempt` with the current leader. A failed attempt is retried only if its change certainly did not reach any
+   * member's log.
+   */
   async #withLeader<T> (options: AbortOptions, attempt: (target: Target) => Promise<T>): Promise<T> {
     const { clock, options: { commitRetries, commitRetryDelay, heartbeatTimeout, waitForLeaderTimeout } } =
       this.#components
@@ -150,7 +160,8 @@ export class Redirect {
     await this.#components.clock.sleep(0)
     if (this.#group?.changes === changes) this.#group = undefined
     const position = await this.#forward(target, changes).catch(asUnknown)
-    // Ignore errors while waiting: the changes are committed even if this peer is too far behind to apply them in time.
+    // Wait for the changes to be applied locally. A timeout or other failure is ignored, because the changes are
+    // already committed.
     if (position !== undefined) await this.#applied(target.node, position).catch(() => {})
     return position !== undefined
   }

@@ -19,7 +19,10 @@ import { decodeSnapshot, encodeSnapshot, readCommand, type SnapshotItem } from '
 
 export const raftLayout = recordLayout('/r')
 const progressKey = '/r/progress'
-/** While this key exists, the records are invalid and must be rebuilt. It holds an index known to be committed. */
+/**
+ * Store key that marks the stored pinset as invalid, so that it is rebuilt. Its value is a log index that is known to
+ * be committed.
+ */
 const redoKey = '/redo'
 /**
  * Maximum size of the entries applied in one batch, in bytes as estimated by `weightOf`. Heartbeats can be handled
@@ -96,7 +99,8 @@ export class StateMachine implements Records {
   }
 
   /**
-   * Rebuilds the records if `markForRedo` was called, the store may have lost writes, or the view version has changed.
+   * Rebuilds the stored pinset if it cannot be trusted: after `markForRedo`, if the store may have lost writes, or if
+   * the version of its format has changed.
    */
   async repair (log: RaftLog): Promise<void> {
     const mark = await this.store.get(redoKey)
@@ -114,7 +118,10 @@ export class StateMachine implements Records {
     await this.store.batch([{ type: 'del', key: redoKey }], { sync: true })
   }
 
-  /** Advances one step towards the log index, by applying a batch of entries or restoring the snapshot. */
+  /**
+   * Applies the next batch of log entries, up to `index` at most. If the log no longer has those entries, restores the
+   * snapshot instead.
+   */
   async advance (log: RaftLog, index: number, hooks?: PinsetHooks, options: AbortOptions = {}): Promise<void> {
     if (this.applied < log.base.index) return await this.#restore(log.snapshot, hooks, options)
     const entries = log.slice(this.applied + 1, index, batchWeight)
@@ -141,7 +148,10 @@ export class StateMachine implements Records {
     return count === this.count()
   }
 
-  /** Writes a snapshot. Range reads are not isolated from writes, so nothing may be applied meanwhile. */
+  /**
+   * Writes a snapshot of the pinset. No entries may be applied until it finishes, because the store's range reads would
+   * see those writes.
+   */
   async saveSnapshot (position: Position, options: AbortOptions = {}): Promise<void> {
     await this.#components.snapshots.write(position, encodeSnapshot(this.#items(options)))
   }
@@ -163,7 +173,7 @@ export class StateMachine implements Records {
       const effects = recordEffects({ ...pinView, read }, raftLayout, { key, before, after })
       operations.push(...effects.operations)
       count += effects.count
-      // Also notify for an unchanged pin, because pinning it again is a request to retry.
+      // Call the hooks even if the pin is unchanged, because users pin a CID again to make the tracker retry it.
       if (effects.change !== undefined || item !== undefined) notifications.push([key, effects.change?.item ?? item])
     }
     const progress = { view: pinView.version, applied, count }

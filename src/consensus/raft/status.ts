@@ -13,7 +13,8 @@ export function progressOf (voter: Voter): LogProgress {
   const synced = voter.isOpen ? voter.machine.applied : 0
   const known = Math.max(synced, raft?.log.commit ?? 0, raft?.leaderCommit ?? 0)
   const height = raft?.log.last.index ?? synced
-  // Without a leader, this peer cannot know which entries it is missing, so the log is reported as dirty.
+  // Report the log as `dirty` (possibly incomplete) if there is no leader, because this peer cannot then know which
+  // entries it is missing.
   return {
     heads: Math.min(height, 1),
     height,
@@ -46,7 +47,10 @@ export async function statusOf (
   }
 }
 
-/** Throws unless a majority of the voters that would remain after this removal is responding. */
+/**
+ * Checks that the cluster keeps its quorum after a peer is removed. Throws if no majority of the remaining voters
+ * responds.
+ */
 export async function requireMajorityWithout (
   components: BootstrapComponents,
   removed: string,

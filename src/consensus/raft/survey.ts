@@ -68,7 +68,10 @@ export async function survey (
 export interface VoterPoll {
   /** True if a majority of the voters in this peer's own log no longer lists this peer. */
   readonly isRemoved: boolean
-  /** The other voters that do not respond, have no log, or are in a cluster without this peer. */
+  /**
+   * The other voters that do not confirm this peer's membership, because they do not respond, have no log, or do not
+   * list this peer.
+   */
   readonly missing: readonly string[]
 }
 
@@ -78,8 +81,8 @@ export async function pollVoters (components: SurveyComponents, log: RaftLog, ab
   const { voters } = log.configuration
   const reports = await survey(components, voters.map(peerIdOfText), abort)
   const present = reports.filter((report) => report.voters.includes(self)).map(({ peer }) => peer.toString())
-  // Count only voters whose log is up to date. A voter that lost its data and started over would not list this peer
-  // either.
+  // Trust a report that this peer was removed only if the voter's log is up to date. A voter that lost its data and
+  // started over would also not list this peer.
   const confirming = reports.filter((report) =>
     report.voters.length > 0 && !report.voters.includes(self) && report.term >= log.last.term
     && report.lastIndex >= log.commit
@@ -91,8 +94,8 @@ export async function pollVoters (components: SurveyComponents, log: RaftLog, ab
 }
 
 /**
- * Rejects a peer that belongs to another cluster. Separately founded clusters have different entries at the same log
- * positions, and Go peers do not detect that.
+ * Throws if a peer that wants to join already belongs to another Raft cluster. Its log would have different entries at
+ * the same positions, and Go peers do not detect that.
  */
 export async function checkNewcomer (components: SurveyComponents, peer: PeerId, abort: AbortOptions): Promise<void> {
   const { voters } = await queryPeer(components, peer, abort)

@@ -1,4 +1,4 @@
-/** This peer's participation in a Raft cluster: its stored data and the node that runs on it. */
+/** Manages this peer's role as a Raft voter: it holds the stored Raft data and runs the Raft node. */
 import { backoffTime } from '../../async/backoff.ts'
 import { pauseFor } from '../../async/signals.ts'
 import { errorText } from '../../component.ts'

@@ -38,7 +38,7 @@ export function encodeJson (value: Json, indent = '', margin = '\n'): string {
 }
 
 const longInteger = /\d{16}/
-/** Integers beyond 2^53 become bigints. */
+/** A `JSON.parse` reviver that turns integers beyond 2^53 into bigints. */
 const exactIntegers = (_key: string, value: unknown, context?: { readonly source?: string }): unknown =>
   typeof value === 'number' && !Number.isSafeInteger(value) && context?.source !== undefined
     && /^-?\d+$/.test(context.source)

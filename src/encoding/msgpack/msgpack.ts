@@ -15,7 +15,7 @@ import { Writer } from './writer.ts'
 export interface Schema<T> {
   readonly write: (writer: Writer, value: T) => void
   readonly read: (reader: Reader) => T
-  /** The value to return when decoding nil or an absent field. A schema without `zero` describes a required value. */
+  /** The value to use if the input is nil or the field is absent. If `zero` is not set, the value is required. */
   readonly zero?: { readonly value: T }
   /**
    * Checks whether the value is Go's zero value for this type. Struct fields with a zero value are omitted, as with
@@ -100,7 +100,10 @@ export const bytes: Schema<Uint8Array> = {
   isZero: (value) => value.length === 0
 }
 
-/** A time in Unix ms; Go's zero time is `zeroTime`. Fractions of a millisecond are encoded but dropped on decoding. */
+/**
+ * A time in Unix ms. Go's zero time is represented by `zeroTime`. Encoding keeps fractions of a millisecond, but
+ * decoding drops them.
+ */
 export const time: Schema<number> = {
   zero: { value: zeroTime },
   isZero: (value) => value === zeroTime,

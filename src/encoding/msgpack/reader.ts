@@ -120,7 +120,10 @@ export class Reader {
     return tag === 0xc3
   }
 
-  /** Reads the length of a string or binary with this tag. Returns undefined for other types. */
+  /**
+   * Reads the length of the string or binary value that starts with the type byte `tag`. Returns undefined if `tag`
+   * denotes another type.
+   */
   #rawLength (tag: number): number | undefined {
     if (tag >= 0xa0 && tag <= 0xbf) return tag & 31
     switch (tag) {
@@ -163,7 +166,9 @@ export class Reader {
     return text
   }
 
-  /** Reads a time: 4, 8 or 12 bytes in a string, a binary or the timestamp extension. */
+  /**
+   * Reads a timestamp. Its 4, 8 or 12 bytes may be encoded as a msgpack string, binary value or timestamp extension.
+   */
   time (): Instant {
     const tag = this.#tag()
     const length = this.#timestampLength(tag) ?? this.#rawLength(tag)

@@ -37,9 +37,9 @@ const fixedSizes: Readonly<Record<number, number>> = {
   0xd8: 17
 }
 
-/** The fixed payload size for each tag byte. */
+/** The payload size in bytes of each fixed-size msgpack type, indexed by the value's first byte. */
 const payload = new Uint8Array(256)
-/** The size of the length field for each tag byte. */
+/** The size in bytes of each msgpack type's length field, indexed by the value's first byte. */
 const lengths = new Uint8Array(256)
 for (let tag = 0; tag < 256; tag++) {
   if (tag >= 0xa0 && tag <= 0xbf) payload[tag] = tag & 31

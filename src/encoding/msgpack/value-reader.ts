@@ -10,7 +10,10 @@ export class ValueReader {
   #at = 0
   readonly #onHeld: (bytes: number) => void
 
-  /** `onHeld` is called with each change in the number of bytes buffered for an incomplete value. It may throw. */
+  /**
+   * `onHeld` lets the caller track memory use: it is called whenever the number of bytes buffered for an incomplete
+   * value changes, with the difference. It may throw.
+   */
   constructor (source: AsyncIterable<Uint8Array>, onHeld: (bytes: number) => void = () => {}) {
     this.#source = source[Symbol.asyncIterator]()
     this.#onHeld = onHeld

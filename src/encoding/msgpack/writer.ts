@@ -16,7 +16,7 @@ export class Writer {
   #bytes = new Uint8Array(keptBytes)
   #view = new DataView(this.#bytes.buffer)
   #length = 0
-  /** The output that precedes the current buffer: earlier buffers and the large byte arrays between them. */
+  /** Finished pieces of the current message, in order: earlier buffers, and large byte arrays that were not copied. */
   #parts: Uint8Array[] = []
 
   /** Discards any partial output from a failed write. */

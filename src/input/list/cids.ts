@@ -30,8 +30,8 @@ const kindByCodec: ReadonlyMap<number, FoundCid['kind']> = new Map([
 const filecoinPieceHash = 0x1011
 
 /**
- * These two patterns match the most common valid CIDs, which then need no decoding: base32 CIDv1 with SHA-256 and the
- * dag-pb, raw or dag-cbor codec, and CIDv0.
+ * These two patterns match the most common forms of valid CIDs, so that such CIDs need not be decoded. The first
+ * matches a base32 CIDv1 with SHA-256 and the dag-pb, raw or dag-cbor codec. The second matches a CIDv0.
  */
 const commonV1 = /^baf(?:ybei|krei|yrei)[a-h][a-z2-7]{50}[aeimquy4]$/
 const commonV0 = /^Qm[P-Za-e][1-9A-HJ-NP-Za-km-z]{43}$/
@@ -98,7 +98,7 @@ function inContext (found: FoundCid, text: string, end: number): FoundCid {
 export function* cidsIn (text: string): Generator<FoundCid> {
   if (text.length < 8) return
   if (isCommonCid(text)) return yield { cid: text, start: 0, kind: 'content' }
-  // Recognize bases such as base64, whose alphabets can include punctuation, only if the CID is the entire text.
+  // Some CID encodings, such as base64, can contain punctuation. Recognize such a CID only if it is the entire text.
   if (/^[um]A[\w+/=-]{40,200}$|^[079hv][a-z\d]{40,400}$/i.test(text)) {
     const whole = decodeWord(text, 0)
     if (whole.kind !== 'damaged') return yield whole
@@ -107,7 +107,8 @@ export function* cidsIn (text: string): Generator<FoundCid> {
     if (word.length < 24 && !word.startsWith('bafkq')) continue
     const found = prefix.test(word) ? decodeWord(word, index) : undefined
     if (found !== undefined && found.kind !== 'damaged') yield inContext(found, text, index + word.length)
-    // Report a word that starts like a CID as damaged, unless it is hexadecimal: a checksum can also begin with "baf".
+    // If an undecodable word starts like a CID, report it as a damaged CID. Hexadecimal words are excluded, because a
+    // checksum can also begin with "baf".
     else if (found !== undefined && /^(?:qm|baf)/i.test(word) && /[g-z]/i.test(word)) yield found
     else if (word.length > 46) {
       for (const part of word.matchAll(embedded)) {

@@ -1,6 +1,6 @@
 /**
- * Splits a pin list into JSON values and non-JSON text, which may be mixed in any order, and yields the entries of
- * each.
+ * Yields the entries of a pin list. A list may mix JSON values and other text in any order, so it is first split into
+ * these parts.
  */
 import { isObject } from '../../encoding/object-fields.ts'
 import { locateJsonError } from '../json-error-position.ts'
@@ -14,8 +14,8 @@ const jsonHere = new RegExp(String.raw`[\s,]*(?=${opener})`, 'y')
 const jsonOnLaterLine = new RegExp(String.raw`\n(?=${opener})`, 'g')
 
 /**
- * Returns the offset just after the JSON value that begins at `start`. For a malformed value, returns the offset at
- * which it clearly cannot continue.
+ * Returns the offset just after the JSON value that begins at `start`. If the value is malformed, returns the offset at
+ * which it is clearly no longer JSON.
  */
 function valueEnd (text: string, start: number): number {
   let depth = 0

@@ -5,7 +5,10 @@
 import type { PinRequest } from '../../pin/pin.ts'
 
 export interface Value {
-  /** Identifies the field in the whole list: `column 2 (cid)` or `rows.pin.cid`. */
+  /**
+   * The full name of the field, which identifies it across the whole list. Examples are `column 2 (cid)` and
+   * `rows.pin.cid`.
+   */
   readonly field: string
   /** The name of the field within its entry: `cid` or `pin.cid`. Empty for a column without a title. */
   readonly key: string
@@ -13,8 +16,8 @@ export interface Value {
   /** True if this value is used as the pin's name even though its key is not a recognized name field. */
   readonly isLabel?: boolean
   /**
-   * Restricts how this value's CIDs are used if the user did not select its field explicitly. `add`: used for pinning,
-   * but not for unpinning. `never`: ignored.
+   * Restricts the use of this value's CIDs, unless the user selected the field explicitly. With `add`, the CIDs may be
+   * pinned but not unpinned. With `never`, they are ignored.
    */
   readonly byDefault?: 'add' | 'never'
 }
@@ -51,8 +54,8 @@ export const isCidKey = (key: string): boolean => mainCidKey.test(key) || otherC
 export const isNameKey = (key: string): boolean => nameKey.test(key)
 
 /**
- * Returns true if the value only describes a pin: it is the pin's name or part of a metadata object. A field that is
- * itself called `metadata` counts only if its text starts with `{`.
+ * Returns true if the value is the pin's name or part of its metadata. The value of a field named `metadata` counts as
+ * metadata only if it starts with `{`.
  */
 export const isDescriptive = ({ key, text, isLabel }: Value): boolean =>
   nameKey.test(key) || metadataKey.test(key) || (isLabel === true && /[ .]/.test(text) && !/\n|:\/\//.test(text))

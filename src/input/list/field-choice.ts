@@ -3,10 +3,7 @@ import { cidsIn } from './cids.ts'
 import type { Entry, Value } from './entry.ts'
 import { isCidKey, isDescriptive, isMainCidKey, isPeerKey, storageKindOf } from './entry.ts'
 
-/**
- * Scores for how clearly a field's name marks it as holding the CID to pin. The field with the lowest score is
- * preferred.
- */
+/** Ranks the kinds of field name by how likely the field is to hold the CID to pin. A lower rank is preferred. */
 const ranks = { main: 0, cid: 1, other: 2, descriptive: 3, none: 4 } as const
 
 function rankOf (value: Value): number {
@@ -20,8 +17,8 @@ interface Field {
   /** The number of values in this field that contain a CID. */
   count: number
   /**
-   * True if some entry has a CID in both this field and a preferred field. A secondary field is never used as a
-   * fallback for a missing CID.
+   * True if some entry has a CID both in this field and in a higher-priority field. This field is then not used as a
+   * fallback when an entry lacks its main CID.
    */
   isSecondary: boolean
 }

@@ -8,8 +8,8 @@ const cidValue = (text: string): Value => ({ field: 'text', key: 'cid', text })
 const nameValue = (text: string): Value => ({ field: 'name', key: 'name', text })
 
 /**
- * Matches the columns after the name in a line of `ipfs-cluster-ctl pin ls`. The name itself can contain anything,
- * including `|` and CIDs.
+ * Matches the columns that follow the pin name in a line of `ipfs-cluster-ctl pin ls`. The pin name cannot be matched
+ * directly, because it can contain anything, including `|` and CIDs.
  */
 const clusterTail =
   /^ \| ([A-Z-]+?)(-DIRECT)? \| Repl\. Factor: [-\d]+ \| Allocations: \[([^\]|]*)\] \| [\w-]+(?: \| (?:Metadata|Exp|Added): [^|]*)*$/
@@ -45,8 +45,8 @@ function clusterValues (text: string): Pick<Entry, 'values'> | undefined {
 export function listingEntry (text: string, line: number): Entry | undefined {
   if (isClusterLine(text)) {
     const read = clusterValues(text)
-    // If the line has no name column, it is the continuation of a pin name that contained a line break, so its CIDs are
-    // not used by default.
+    // A line without a name column is the rest of a pin name that contained a line break. CIDs in such a line are
+    // ignored by default, because they are part of the name.
     return { line, group, isClusterPin: true, values: [{ ...cidValue(text), byDefault: 'never' }], ...read }
   }
   if (statusLine.test(text)) return { line, group: 'status', values: [{ field: 'peer', key: 'peer', text }] }
@@ -73,8 +73,8 @@ function labelOf (words: readonly string[]): string {
 const markdownLink = /\[([^[\]]{0,1000})\]\(([^()\s]{1,2000})\)/g
 
 /**
- * Yields an entry for each CID in a line of free text. Set `isOnlyLine` if no other line has CIDs: several CIDs on this
- * line are then treated as a list instead of as table columns.
+ * Yields an entry for each CID in a line of free text. `isOnlyLine` means that no other line of the input has CIDs. In
+ * that case, several CIDs on this line are treated as a list and not as table columns.
  */
 export function* textEntries (text: string, line: number, isOnlyLine: boolean): Generator<Entry> {
   const links: Array<readonly [target: string, name: string]> = []

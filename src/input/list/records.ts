@@ -118,8 +118,8 @@ function* objectEntries (object: Fields, path: string, line: number, depth: numb
   const hasName = scalars.some(([key, text]) => isNameKey(key) && !isCid(text))
   const hasList = nested.some(([, value]) => Array.isArray(value) && value.some(isObject))
   if (cids > 0 && !isItem && hasList) {
-    // A CID in a field next to an array of objects is probably a page cursor or a summary, so it is not used by
-    // default.
+    // Ignore these CIDs by default. If an object also holds an array of records, a CID in its own fields is probably a
+    // page cursor or a summary.
     const values = scalars.map(([key, text]) => ({ field: join(path, key), key, text, byDefault: 'never' as const }))
     yield { line, group: join(path, '*'), values }
   } else if (cids > 1 && !isItem && !hasName && cids * 2 >= scalars.length) {

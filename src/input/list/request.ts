@@ -6,7 +6,8 @@ const isSet = (value: unknown): boolean =>
 
 /** Returns the request for one pin. The user's options take precedence, and metadata is merged. */
 export function listedRequest (listed: PinRequest, given: PinRequest): PinRequest {
-  // Take the minimum and maximum replication factors from the same source, so that they stay consistent.
+  // Take both replication factors from either the user's options or the list entry. Mixing the two could give an
+  // inconsistent minimum and maximum.
   const { replicationFactorMin, replicationFactorMax } =
     isSet(given.replicationFactorMin) || isSet(given.replicationFactorMax) ? given : listed
   return {

@@ -56,8 +56,8 @@ function splitRow (text: string, start: number, delimiter: string): { cells: str
 }
 
 /**
- * Detects the table delimiter: the one that puts a CID in a cell of its own in the most lines. Returns undefined if
- * that happens in fewer than half of the lines.
+ * Detects the table's delimiter. Each candidate is scored by the number of lines in which it separates a CID into its
+ * own cell. Returns undefined if the best candidate works for fewer than half of the lines.
  */
 function delimiterOf (lines: readonly string[]): string | undefined {
   const scores = delimiters.map((delimiter) =>
@@ -70,7 +70,7 @@ function delimiterOf (lines: readonly string[]): string | undefined {
   return best > 0 && best * 2 >= lines.length ? delimiters[scores.indexOf(best)] : undefined
 }
 
-/** Shortens a line for the sample, without leaving half a CID at its end. */
+/** Truncates a line for use in layout detection, without cutting a CID in half. */
 const clipped = (line: string): string =>
   line.length > sampleWidth ? line.slice(0, sampleWidth).replace(/[,;|\t ][^,;|\t ]{0,200}$/, '') : line
 
@@ -141,8 +141,8 @@ class Columns {
       const title = this.#header[column] ?? ''
       if (text === '' && title === '' && column !== this.cid) continue
       const field = `column ${column + 1}${title === '' ? '' : ` (${title})`}`
-      // If the row and the header have different widths, the row may belong to another table. Ignore a "name" column
-      // title in that case, so that a CID is not mistaken for a name.
+      // A row whose width differs from the header's may belong to another table. If such a row has a CID in the "name"
+      // column, ignore the column title, so that the CID is not mistaken for a name.
       const key = cells.length !== this.#header.length && isNameKey(title) && isCid(text) ? '' : title
       // Two stray quotation marks can turn several rows into one multi-line cell. Never treat such a cell as a name,
       // because that would hide its CIDs.

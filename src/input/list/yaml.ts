@@ -34,7 +34,7 @@ const newMapping = (): Record<string, unknown> => Object.create(null) as Record<
 export function* yamlEntries (text: string, firstLine: number): Generator<Entry> {
   let stack: Level[] = []
   let start = firstLine
-  /** Stores a nested block in the key or item that precedes it. */
+  /** A callback that stores a nested block as the value of the preceding key or list item. */
   let attach: ((value: unknown) => void) | undefined
   const documents: Array<readonly [line: number, value: unknown]> = []
   const levelAt = (indent: number, isSequence: boolean, line: number): Level['value'] => {

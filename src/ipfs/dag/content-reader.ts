@@ -55,7 +55,7 @@ async function* entriesOf (
   const waiting: Array<Promise<DirectoryEntry>> = []
   for await (const link of linksOf(node, blockGet, options)) {
     const entry = entryOf(link, blockGet, options)
-    // A failure is reported later, when this entry is awaited.
+    // Prevent an unhandled rejection. The error is still thrown later, when this entry is awaited.
     entry.catch(() => {})
     waiting.push(entry)
     if (waiting.length < lookAhead) continue

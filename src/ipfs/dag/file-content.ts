@@ -38,7 +38,7 @@ export async function* fileContent (
       for (const step of stack.slice(-readAhead)) {
         if (step.block !== undefined) continue
         step.block = blockGet(step.cid, { signal: abort.signal })
-        // A failure is reported later, when this block is awaited.
+        // Prevent an unhandled rejection. The error is still thrown later, when this block is awaited.
         step.block.catch(() => {})
       }
       const step = stack.pop()

@@ -13,7 +13,7 @@ export type BlockGet = (cid: CID, options: AbortOptions) => Promise<Uint8Array>
 
 /** The path does not exist. The REST API responds with 404. */
 export class PathNotFoundError extends Error {
-  /** Matches the error name that UnixFS exporters use. */
+  /** The error has the same name as the corresponding error of the UnixFS exporter. */
   override name = 'NotFoundError'
   constructor (path: string, options?: ErrorOptions) {
     super(`${path} was not found`, options)
@@ -35,7 +35,10 @@ export function parsePath (path: string): { readonly root: CID, readonly segment
 /** Sharded directories use the first 64 bits of a name's hash. */
 const hashBits = 64
 
-/** Finds a name in a plain or sharded directory by its exact bytes, which the exporter's `walkPath` cannot do. */
+/**
+ * Finds an entry in a plain or sharded directory by comparing the exact bytes of its name. `walkPath` from
+ * ipfs-unixfs-exporter is not used, because it cannot compare names this way.
+ */
 async function findEntry (
   directory: UnixFsNode,
   name: string,

@@ -12,7 +12,7 @@ export interface FilePart {
   readonly size: bigint
 }
 export interface FolderLink {
-  /** Bytes that are not UTF-8 are preserved as described in `encoding/file-names.ts`. */
+  /** The entry's name. Bytes that are not valid UTF-8 are preserved as described in `encoding/file-names.ts`. */
   readonly name: string
   readonly cid: CID
   /** Cumulative size of the linked DAG. */

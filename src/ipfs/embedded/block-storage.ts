@@ -8,7 +8,10 @@ import { blockKey, inlineBlock, mayHaveLinks } from '../block.ts'
 import { BlockNotFoundError, StorageFullError } from '../errors.ts'
 import type { Block } from '../ipfs.ts'
 
-/** Handles a corrupt or unreadable block. It must call `remove`, after which `has` is false for that block. */
+/**
+ * Called when a stored block is corrupt or unreadable. The handler must call `remove`, which removes that block from
+ * the storage.
+ */
 export type DamageHandler = (remove: () => Promise<void>) => Promise<void>
 
 export interface BlockStorage {
@@ -17,13 +20,13 @@ export interface BlockStorage {
   /** Returns true if the block appears to be stored. Only `get` verifies it. */
   has: (cid: CID) => Promise<boolean>
   /**
-   * Stores a block. Once resolved, the block survives a killed process. Throws StorageFullError if the limit is
-   * exceeded; a block that is already stored needs no space.
+   * Stores a block. After the promise resolves, the block is kept even if the process is killed. Throws
+   * StorageFullError if a new block would exceed the storage limit.
    */
   put: (block: Block) => Promise<void>
   /**
-   * Resolves when all earlier puts are on disk and would survive a power loss. This method is optional: a storage does
-   * not need it if every `put` is already durable, or if it cannot provide durability.
+   * Resolves when all blocks stored so far are on disk and would survive a power loss. A storage can omit this method
+   * if every `put` is already durable, or if it cannot provide durability.
    */
   readonly sync?: (() => Promise<void>) | undefined
   /** Deletes a block. Returns true if it existed. */
@@ -91,7 +94,10 @@ export class MemoryBlockStorage implements BlockStorage {
 export const localBlock = async (storage: Pick<BlockStorage, 'get'>, cid: CID): Promise<Uint8Array | undefined> =>
   inlineBlock(cid) ?? await storage.get(cid)
 
-/** Throws BlockNotFoundError unless the block is stored. Reads and returns it only if its links are needed. */
+/**
+ * Checks that a block is stored, and throws BlockNotFoundError if it is not. The block is read and returned only if the
+ * caller needs its links.
+ */
 export async function requireBlock (
   storage: BlockStorage,
   cid: CID,

@@ -36,7 +36,7 @@ export class GcGuard {
     }
   }
 
-  /** Protects a block from the sweeps that are currently running. */
+  /** Prevents the garbage collections that are currently running from deleting this block. */
   visited (key: string): void {
     for (const kept of this.#sweeps) kept.add(key)
   }

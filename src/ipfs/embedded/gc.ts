@@ -21,8 +21,8 @@ export interface GcComponents {
   /** Returns the roots that are waiting to be pinned. */
   readonly awaited: () => Iterable<CID>
   /**
-   * Fetches a missing block of a pin without storing it. Storing could block until this garbage collection frees space.
-   * The block is stored later, when the pin is repaired.
+   * Fetches a missing block of a pin. The block is not stored, because a write could wait for this garbage collection
+   * to free space. It is stored later, when the pin is repaired.
    */
   readonly fetch: (cid: CID, options: AbortOptions) => Promise<Uint8Array>
   readonly markIncomplete: (cid: CID, reason: string) => Promise<void>
@@ -55,7 +55,10 @@ export async function* collectGarbage (components: GcComponents, options: AbortO
   }
 }
 
-/** Keeps a DAG only if it is stored completely. A partial DAG is left over from a failed fetch and may be removed. */
+/**
+ * Marks the blocks of a DAG to be kept, but only if all of them are stored. A partial DAG is left over from a failed
+ * fetch and may be removed.
+ */
 async function markIfWhole (storage: BlockStorage, root: CID, sweep: Sweep, { signal }: AbortOptions): Promise<void> {
   const keys: string[] = []
   try {
@@ -71,7 +74,7 @@ async function markIfWhole (storage: BlockStorage, root: CID, sweep: Sweep, { si
   for (const key of keys) sweep.keep(key)
 }
 
-/** Keeps all blocks of a pin. Only blocks whose links are needed are read. */
+/** Marks all blocks of a pin to be kept. Reads a block only if its links must be followed. */
 async function markPin (
   { storage, records, fetch, markIncomplete }: GcComponents,
   { cid: root, maxDepth }: PinRecord,

@@ -38,7 +38,7 @@ import { type ContentNetwork, fetchRemote, type MemberBlocks } from './remote-bl
 
 export interface HeliaComponents {
   readonly storage: BlockStorage
-  /** Stores the pins. Closed on stop, like the block storage. */
+  /** The database that holds the pins. It is closed when the connector stops, as is the block storage. */
   readonly store: Store
   readonly network: ContentNetwork
   readonly logger: ComponentLogger
@@ -208,8 +208,8 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
       // protected.
       await this.#pins.put(pin.cid, maxDepth, unsupported?.message ?? (fault === undefined ? undefined : null))
       if (held === undefined) this.#measures.ipfsPins++
-      // If an integrity check was requested during the walk, request another. A block may have been lost after the walk
-      // read it, and the earlier check skipped this unfinished pin.
+      // Request another integrity check if one was requested while this DAG was being fetched. The earlier check
+      // skipped this pin because it had no record yet, so it could have missed a lost block.
       if (this.#check.requests !== checks) await this.#check.request()
       if (unsupported !== undefined) throw unsupported
     } catch (error) {
@@ -336,8 +336,8 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
       }
       throw error
     } finally {
-      // Keep protecting the blocks for a grace period, because the caller may still pin them even if it stopped
-      // iterating.
+      // Keep protecting the uploaded blocks for a grace period. The caller may still pin them, even if it did not
+      // consume the whole stream.
       if (this.#uploading.delete(keys)) {
         this.#recent.add(keys)
         void this.#clock.sleep(putGrace, { signal: this.#stopped.signal }).catch(() => {}).finally(() => {

@@ -20,11 +20,14 @@ import { PinRecords } from './pin-records.ts'
 
 export interface LostPinSearchComponents {
   readonly storage: Pick<BlockStorage, 'get' | 'has'>
-  /** The embedded IPFS node's store. The search also saves its position there. */
+  /** The database of the embedded IPFS node. The search for lost pins also saves its progress there. */
   readonly store: Store
   /** Called for a pin that lacks a block, after it has been marked as incomplete. */
   readonly onLost: (cid: CID) => Promise<unknown>
-  /** Returns false for a CID that is no longer in the pinset; its record is then deleted. @default all pins are kept */
+  /**
+   * Returns false if the CID is no longer in the cluster's pinset. The local pin record of that CID is then deleted.
+   * @default all pins are kept
+   */
   readonly isWanted?: ((cid: CID) => Promise<boolean>) | undefined
   readonly logger: ComponentLogger
   readonly clock?: Clock | undefined
@@ -33,7 +36,10 @@ export interface LostPinSearchComponents {
 export interface LostPinSearchOptions {
   /** Read rate in bytes per second. @default 20 MiB */
   readonly rate?: number | undefined
-  /** Delay between checking the roots and reading back the pins, in ms. @default 30_000 */
+  /**
+   * Delay in ms between the two phases of the search: checking the root blocks, and reading all blocks of each pin.
+   * @default 30_000
+   */
   readonly delay?: number | undefined
 }
 
@@ -49,7 +55,10 @@ export interface LostPinSearch extends Startable {
 export const lostPinSearch = (components: LostPinSearchComponents, options: LostPinSearchOptions = {}): LostPinSearch =>
   new Search(components, options)
 
-/** Store key for the last pin that was read back. Do not rename: existing stores use it. */
+/**
+ * Store key under which the search saves the last pin that it verified. Do not rename it, because existing stores use
+ * it.
+ */
 const cursorKey = 'audit/after'
 /** Number of roots checked concurrently, and number of blocks of one pin read concurrently. */
 const rootBatchSize = 64
@@ -136,7 +145,7 @@ class Search implements LostPinSearch {
     return false
   }
 
-  /** Reads back each pin at the configured rate. Returns the number of complete pins. */
+  /** Reads all blocks of each pin, at the configured rate, to verify them. Returns the number of complete pins. */
   async #readBack (signal: AbortSignal): Promise<number> {
     const { store } = this.#components
     const cursor = await store.get(cursorKey, { signal })
@@ -187,7 +196,10 @@ class Search implements LostPinSearch {
     return { bytes, missing }
   }
 
-  /** Marks the pin as incomplete. Returns false if it was removed, or the block was fetched, in the meantime. */
+  /**
+   * Marks the pin as incomplete. Does nothing and returns false if the pin has since been removed or the missing block
+   * has since been fetched.
+   */
   async #markLost (cid: CID, missing: CID): Promise<boolean> {
     if ((await this.#records.get(cid)).maxDepth === undefined || await this.#components.storage.has(missing)) {
       return false

@@ -1,8 +1,8 @@
 /**
- * Walks all pins of the embedded store in the background, and marks each pin that lacks a block as incomplete. There is
- * no index from blocks to pins, so the full check runs whenever the storage finds a damaged block. It also runs once on
- * a store written by an earlier version, which did not follow the links of all codecs. An interrupted check resumes
- * after a restart.
+ * Checks all pins of the embedded store in the background, and marks each pin that lacks a block as incomplete. The
+ * check runs whenever the storage finds a damaged block. It covers all pins, because there is no index from blocks to
+ * pins. It also runs once on a store from an earlier version, because that version did not follow the links of all
+ * codecs. An interrupted check resumes after a restart.
  */
 import type { CID } from 'multiformats/cid'
 import type { Logger } from '../../component.ts'
@@ -64,8 +64,8 @@ export class PinCheck {
   }
 
   /**
-   * Starts a check of all pins in the background. `remove` deletes the damaged block. The request is stored first, so
-   * that a crash cannot leave a missing block unnoticed.
+   * Starts a check of all pins in the background. `remove` is a callback that deletes the damaged block. The need for a
+   * check is saved before the block is deleted, so that the check still runs after a crash.
    */
   async request (remove?: () => Promise<unknown>): Promise<void> {
     await this.#invalidate()
@@ -90,7 +90,7 @@ export class PinCheck {
     await this.#save('', true)
   }
 
-  /** Saves the progress of the check. Never rejects, because the check must also run on a full disk. */
+  /** Saves the progress of the check. Write errors are ignored, so that the check can run even if the disk is full. */
   async #save (progress: string, sync = false): Promise<void> {
     const { store, log } = this.#components
     try {

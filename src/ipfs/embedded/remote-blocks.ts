@@ -22,7 +22,10 @@ export interface ContentNetwork {
   readonly fetch: (cid: CID, options: AbortOptions & { readonly origins: readonly Multiaddr[] }) => Promise<Uint8Array>
   readonly connect: (addresses: readonly Multiaddr[], options?: AbortOptions) => Promise<void>
   readonly peers: () => readonly PeerId[]
-  /** See `IpfsConnector.feed`. This method is optional: a node that serves all peers, or no peers, does not need it. */
+  /**
+   * Sets the IPFS nodes that may fetch local content (see `IpfsConnector.feed`). A node that serves either everyone or
+   * no one can omit this method.
+   */
   readonly feed?: ((nodes: readonly IpfsId[]) => void) | undefined
   /**
    * Sends a newly stored block to the nodes that are waiting for it. This method is optional: without it, those nodes
@@ -54,8 +57,8 @@ export async function fetchRemote (
   if (now !== undefined) return now
   const either = new AbortController()
   const detach = abortWith(either, signal)
-  // The network fetch stores the block, so it fails if the store is full. In that case, also abort the search among
-  // cluster peers.
+  // Fetching from the IPFS network also stores the block, so it fails if the store is full. If that happens, stop the
+  // search among cluster peers too.
   let full: unknown
   const fromNetwork = network.fetch(cid, { signal: either.signal, origins }).catch((error: unknown) => {
     if (error instanceof StorageFullError) either.abort(full = error)

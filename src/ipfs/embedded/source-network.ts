@@ -1,7 +1,7 @@
 /**
- * A second libp2p node, outside the private network, that carries only content (docs/contributors/design.md). It starts on first use
- * and queries nodes with known addresses, such as the IPFS nodes of cluster peers and the origins of pins. It serves
- * only the nodes passed to `feed`.
+ * A second libp2p node that transfers only content and runs outside the private network (docs/contributors/design.md).
+ * It starts on first use. It requests blocks from nodes whose addresses are known, such as the IPFS nodes of cluster
+ * peers and the origins of pins. It serves blocks only to the nodes passed to `feed`.
  */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
@@ -13,7 +13,7 @@ import { errorText, systemClock, timeSince } from '../../component.ts'
 import type { IpfsId } from '../ipfs.ts'
 import type { ContentNetwork } from './remote-blocks.ts'
 
-/** The running content node. */
+/** The running libp2p node that transfers content outside the private network. */
 export interface ContentLink {
   readonly addresses: () => readonly Multiaddr[]
   readonly peers: () => readonly PeerId[]
@@ -27,8 +27,8 @@ export interface ContentLink {
    */
   readonly offer?: ((cid: CID) => void) | undefined
   /**
-   * Notifies the node that `peer` is now allowed to fetch blocks. This method is optional: a node that serves all
-   * peers, or no peers, does not need it.
+   * Tells the node that `peer` is now allowed to fetch blocks. A node that serves either everyone or no one can omit
+   * this method.
    */
   readonly reconsider?: ((peer: PeerId) => void) | undefined
   readonly stop: () => Promise<void>
@@ -108,8 +108,8 @@ export class SourceNetwork implements ContentNetwork {
     const dialling = this.#keepDialling(origins, either.signal)
     try {
       await this.#waitForSource(origins, either.signal)
-      // Stop waiting for the node if the signal aborts. In a browser its code is downloaded on demand, and the download
-      // may never finish.
+      // Stop waiting for the libp2p node to start if the signal aborts. In a browser, the node's code is downloaded on
+      // demand, and that download may never finish.
       const link = await raceSignal(this.#link(), either.signal)
       return await link.get(cid, { signal: either.signal })
     } catch (error) {
@@ -198,7 +198,10 @@ export class SourceNetwork implements ContentNetwork {
     }
   }
 
-  /** Warns once that a node passed to `feed` is unreachable. That node may need content that only this peer has. */
+  /**
+   * Logs one warning if a node passed to `feed` is unreachable, because that node then cannot fetch content that only
+   * this peer has.
+   */
   #warnUnreachable (name: string, reason: unknown): void {
     if (!this.#fed.has(name) || this.#unreachable.has(name) || this.#stopped.signal.aborted) return
     this.#unreachable.add(name)

@@ -22,8 +22,8 @@ interface Components {
   /** Adds the request timeout to the options. */
   readonly call: (options?: AbortOptions) => KuboCall
   /**
-   * Returns true while a pin is in progress. CAR imports are avoided then, because kubo notifies a pin that is waiting
-   * for a block only on `block/put`.
+   * Returns true while a pin is in progress. CAR imports are avoided during that time, because they do not wake a pin
+   * that is waiting for a block. Only `block/put` does.
    */
   readonly isPinning: () => boolean
 }
@@ -60,8 +60,8 @@ export class KuboBlockWriter {
       )
     } catch (error) {
       if (!(error instanceof IpfsError)) throw error
-      // Stop using CAR imports if the failure would repeat: the credentials may not allow the call, a proxy may not
-      // know it, or a kubo from 2022 may require roots.
+      // Stop using CAR imports if the error is permanent. For example, the credentials may not allow `dag/import`, a
+      // proxy may not support it, or a kubo from 2022 may reject a CAR without roots.
       this.#canImport = error.code === 500 && !error.reason.includes('root')
       log.debug('CAR import failed, falling back to block/put: %s', error.reason)
       return false

@@ -20,10 +20,10 @@ const codecNames: Readonly<Record<number, string>> = {
 const hex = (code: number): string => `0x${code.toString(16)}`
 
 /**
- * Returns the `block/put` path for blocks with the same CID version, codec and hash function as this block. CIDv0 uses
- * the legacy `format=v0`: with `cid-codec=dag-pb`, kubo would store a CIDv1, and a pin waiting for the `Qm…` CID would
- * not notice it. The hash function is passed by name, because kubo rejects numbers. If kubo lacks the function, its
- * error message names it.
+ * Returns the `block/put` request path for this block's CID version, codec and hash function. A CIDv0 needs the legacy
+ * `format=v0`. With `cid-codec=dag-pb`, kubo would store a CIDv1, and a pin that is waiting for the CIDv0 would not
+ * notice the block. The hash function is passed by name, because kubo rejects numeric codes. If kubo does not support
+ * the function, its error message includes that name.
  */
 export const blockPutPath = ({ cid }: Block): string =>
   `block/put?allow-big-block=true&${
@@ -53,16 +53,16 @@ export function multipartOf (
 }
 
 /**
- * Request path for CAR uploads. kubo writes the blocks of a CAR in batches, at half the cost of `block/put`, which
- * writes each block before it reads the next.
+ * Request path for CAR uploads. A CAR upload costs half as much as `block/put`, because kubo writes its blocks in
+ * batches and not one at a time.
  */
 export const importPath = 'dag/import?pin-roots=false'
 const smallBlock = 16_384
 
 /**
- * Returns true for a small block without links. Only such blocks are uploaded in a CAR, because a CAR import does not
- * notify pins that are waiting for a block. A waiting pin is notified when the parent block arrives, and then finds the
- * leaf.
+ * Returns true for a small block without links. Only such leaves are uploaded in a CAR, because a CAR import does not
+ * wake pins that are waiting for a block. This is safe for a leaf, because the pin is woken when the parent block
+ * arrives and then finds the leaf already stored.
  */
 export const isSmallLeaf = ({ cid, bytes }: Block): boolean =>
   bytes.length <= smallBlock && (cid.code === raw.code || cid.code === dagPb.code && !hasPbLinks({ cid, bytes }))

@@ -47,8 +47,8 @@ export class DamagedPins {
   }
 
   /**
-   * Returns the roots of pins whose corrupt or missing block may have links. kubo's garbage collection could delete the
-   * descendants of such a block.
+   * Returns the roots of damaged pins in which the corrupt or missing block may have children. kubo's garbage
+   * collection could delete those children.
    */
   withBadLinks (): readonly string[] {
     return [...this.#marks].flatMap(([root, { block }]) => block.code === raw.code ? [] : [root])
@@ -71,7 +71,7 @@ export class DamagedPins {
       await read(mark.block, { signal })
       await walkDag(root, read, { maxDepth, signal, concurrency: 8, ignoreBroken: true })
     } catch (error) {
-      // A repair may have finished in the meantime.
+      // Ignore the error if a repair has removed the damage mark in the meantime.
       if (!this.has(root)) return
       throw error instanceof BlockNotFoundError
         ? new Error(`${errorText(error)} in kubo's repository: run ipfs-cluster-ctl ipfs verify --repair`)
@@ -106,8 +106,8 @@ export async function deleteCorruptBlocks (http: KuboHttp, call: KuboCall, log: 
     }
   }
   try {
-    // Use a short timeout, because kubo searches its network for the deleted blocks, which this peer is about to upload
-    // anyway.
+    // Use a short timeout for kubo's attempt to refetch the deleted blocks from its network. This peer is about to
+    // upload those blocks anyway.
     await deleteWith('?heal=true&heal-timeout=1s')
   } catch (error) {
     if (!(error instanceof IpfsError && error.reason.includes('online mode'))) throw error

@@ -28,8 +28,8 @@ const isNear = (one: bigint, other: bigint): boolean => one - other < tolerance 
 const normalize = (folder: string): string => folder.split(/[/\\]/).filter((name) => !/^\.?$/.test(name)).join('/')
 
 /**
- * Returns true if two paths name the same folder. `other` may start with `~`, which matches any prefix because the home
- * directory of kubo's user is unknown.
+ * Returns true if two paths name the same folder. A leading `~` in `other` matches any directory, because kubo's home
+ * directory is unknown.
  */
 const isSameFolder = (folder: string, other: string): boolean =>
   other.startsWith('~')
@@ -39,8 +39,8 @@ const isSameFolder = (folder: string, other: string): boolean =>
 const absentFile = 'pinswarm-no-such-file'
 
 /**
- * Returns the repository folder in use. `diag/sys` and the `RepoPath` of `repo/stat` both ignore `--repo-dir`. Kubo
- * reveals the folder only in the error for a configuration file that does not exist.
+ * Returns the repository folder that kubo is using. The folder is read from the error message for a nonexistent
+ * configuration file. `diag/sys` and `repo/stat` cannot be used, because they ignore `--repo-dir`.
  */
 async function repositoryFolder (getJson: GetJson): Promise<string | undefined> {
   const error = await getJson(`config/show?config-file=${absentFile}`).catch((error: unknown) => error)

@@ -54,11 +54,11 @@ const lookupSize = 256
 export class KuboGcGuard {
   readonly #components: KuboGcGuardComponents
   readonly #open = new Set<Upload>()
-  /** Finished uploads whose pin has not been made, with the time at which they ended. The oldest is first. */
+  /** Maps each finished upload that is not pinned yet to the time at which it ended, oldest first. */
   readonly #unpinned = new Map<Upload, number>()
   /** Finished uploads, indexed by each CID that may be the upload's root. */
   readonly #roots = new LruMap<string, readonly Upload[]>(maxRoots)
-  /** Collections that are waiting or running. */
+  /** Garbage collections that are waiting or running. */
   readonly #collections = new Set<Promise<void>>()
   #awaited: () => Iterable<CID> = () => []
 
@@ -78,7 +78,10 @@ export class KuboGcGuard {
     this.#roots.delete(key)
   }
 
-  /** Stops waiting for the pin of one upload of this root. Other uploads of the same content stay protected. */
+  /**
+   * Records that one upload of this root will not be pinned, so that garbage collection does not wait for it. Other
+   * uploads of the same content stay protected.
+   */
   expectNoPin (root: CID): void {
     const upload = this.#roots.get(root.toString())?.findLast((each) => this.#unpinned.has(each))
     if (upload !== undefined) this.#unpinned.delete(upload)
@@ -155,8 +158,8 @@ export class KuboGcGuard {
     const examined = new Map<string, boolean>()
     for (let attempt = 1;; attempt++) {
       const isLast = timeSince(clock, startedAt) >= maxWait
-      // Check the uploads before the pending pins, so that none is missed: an upload that has just left the list is
-      // either pinned or pending.
+      // Check the uploads first and the pending pins second. In this order, an upload that becomes a pending pin
+      // between the two checks is not missed.
       const adds = [...this.#uploads(), ...await this.#pins(examined, options)]
       if (adds.length === 0) return
       if (isLast) {
@@ -200,9 +203,9 @@ export class KuboGcGuard {
   }
 
   /**
-   * Returns true if the CID is content that was added on this peer and is not pinned yet. A partial download does not
-   * count, because it can be fetched again. Any complete DAG counts, because it may have been uploaded before a
-   * restart. A shard is not a complete DAG, so it counts only if its upload was recorded.
+   * Returns true if the CID is unpinned content that may have been added on this peer. This is the case if its upload
+   * was recorded, which is the only way to recognize a shard. It is also the case if its DAG is complete, because it
+   * may have been uploaded before a restart. A partial download does not count, because it can be fetched again.
    */
   async #isAdded (cid: CID, options: AbortOptions): Promise<boolean> {
     const { isPinned, isWhole } = this.#components

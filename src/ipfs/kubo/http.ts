@@ -279,14 +279,14 @@ export class KuboHttp {
   }
 
   /**
-   * After repeated connection failures, waits until the next request may be sent. Send times are not reserved in
-   * advance, because a caller that aborts would waste its reservation.
+   * Throttles requests after repeated connection failures, by waiting until the next request may be sent. Waiting
+   * callers do not reserve a send time, because that time would go unused if the caller aborted.
    */
   async #throttle (signal: AbortSignal): Promise<void> {
     while (this.#failures > this.#failuresBeforeBrake) {
       const now = this.#clock.now()
-      // Send now if the wait is over. A wait longer than one interval means that the clock was set back, so send in
-      // that case too.
+      // Send now if the next send time has been reached. Also send if that time is more than one interval away, which
+      // means that the clock was set back.
       if (now >= this.#nextSlot || this.#nextSlot - now > throttleInterval) {
         this.#nextSlot = now + throttleInterval
         return

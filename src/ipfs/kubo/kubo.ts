@@ -298,7 +298,7 @@ export class KuboConnector implements IpfsConnector {
         this.#call(options, this.#options.repoGcTimeout ?? 24 * 60 * minute)
       )) yield decodeGcLine(line)
     } catch (error) {
-      // The individual errors have already been yielded.
+      // Ignore kubo's final summary error, because the individual errors have already been yielded.
       if (!(error instanceof IpfsError && error.reason === 'encountered errors during gc run')) throw error
     }
   }
@@ -321,8 +321,8 @@ export class KuboConnector implements IpfsConnector {
 
   async *blockPutStream (blocks: AsyncIterable<Block>, options: BlockPutOptions = {}): AsyncGenerator<CID> {
     const source = batches(blocks, ({ bytes }) => bytes.length, putBatch)
-    // Bypass the garbage collection guard for blocks that are fetched for a pin. kubo makes garbage collection wait for
-    // that pin, so waiting here would deadlock.
+    // Write blocks that were fetched for a pin directly, without waiting for garbage collection. Waiting would
+    // deadlock, because kubo's garbage collection itself waits for that pin.
     if (options.caller === undefined) { for await (const batch of source) yield* this.#writer.write(batch, options) }
     else yield* this.#guard.upload(source, (batch) => this.#writer.write(batch, options), options)
   }
@@ -330,8 +330,8 @@ export class KuboConnector implements IpfsConnector {
   async replaceBlocks (blocks: readonly Block[], options: AbortOptions = {}): Promise<void> {
     await deleteCorruptBlocks(this.#http, this.#call(options), this.#log)
     for (const block of blocks) {
-      // Read the block first to refresh kubo's cache. The cache lists a deleted block until a read fails, and kubo
-      // ignores a put of a listed block.
+      // Try to read the block before writing it. kubo caches that it has a block even after the block is deleted, and
+      // then ignores writes of that block. A failed read clears this cache entry.
       if (await this.blockGetLocal(block.cid, options) !== undefined) continue
       for await (const _ of this.#writer.write([block], options));
       if (await this.blockGetLocal(block.cid, options) === undefined) throw new BlockNotFoundError(block.cid)

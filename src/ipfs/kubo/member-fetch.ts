@@ -23,7 +23,7 @@ export interface WithMembersComponents {
 }
 
 export interface WithMembersOptions {
-  /** How long IPFS may work on a pin before cluster peers are queried, in ms. @default 200 */
+  /** How long to let IPFS fetch a pin on its own before cluster peers are asked for the blocks, in ms. @default 200 */
   readonly patience?: number | undefined
   /** If the root is stored locally, how long a pin may stall before cluster peers are queried, in ms. @default 1_500 */
   readonly quiet?: number | undefined
@@ -104,8 +104,8 @@ class Feeder {
   }
 
   /**
-   * Waits for as long as IPFS has the root block and the pin makes progress. Walking the DAG earlier would needlessly
-   * read every stored block.
+   * Waits until the pin stops making progress. Returns immediately if IPFS lacks the root block. The caller waits
+   * before it walks the DAG, because the walk reads every stored block.
    */
   async #waitForStall (pin: Pin, progressAt: () => number, signal: AbortSignal): Promise<void> {
     if (await this.#read(pin.cid, { signal }) === undefined) return

@@ -40,11 +40,14 @@ const localPinTimeout = 10_000
 export class KuboPins {
   readonly #components: KuboPinsComponents
   readonly #options: KuboPinsOptions
-  /** CIDs from failed batch pins. kubo may have pinned some of them, but the pin metrics do not include them yet. */
+  /**
+   * CIDs of batch pin requests that failed. kubo may have pinned some of these CIDs before the failure, and the pin
+   * metrics do not count them yet.
+   */
   readonly #uncounted = new Set<string>()
   /**
-   * True if kubo had already pinned every CID of the previous batch. It has then probably pinned the CIDs of the next
-   * batch too.
+   * True if every CID of the previous batch was already pinned in kubo. If so, the CIDs of the next batch are probably
+   * already pinned too.
    */
   #hadAll = false
 
@@ -61,7 +64,8 @@ export class KuboPins {
       measures.ipfsPins++
       return
     }
-    // Check again after a failed `pin/update`. It can take hours, and the CID may have been pinned in the meantime.
+    // Check again whether the CID is pinned. The failed `pin/update` may have taken hours, and the CID may have been
+    // pinned during that time.
     if (pin.pinUpdate !== undefined && await this.#isPinned(pin, options)) return
     measures.pinRequests++
     try {

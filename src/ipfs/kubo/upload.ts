@@ -1,4 +1,4 @@
-/** Summarizes the block stream of one add in constant memory. */
+/** Tracks the blocks uploaded by one add operation, using constant memory. */
 import * as dagCbor from '@ipld/dag-cbor'
 import type { CID } from 'multiformats/cid'
 import { hasPbLinks, linksOf } from '../block.ts'
@@ -45,10 +45,10 @@ export class Upload {
   }
 
   /**
-   * Returns the CIDs that may be the root of the upload, because the protocol does not name the root. The root is the
-   * first block of most CARs, the first DAG-CBOR block of a shard, and the last block in other cases. After a single
-   * file, the Go implementation sends an unpinned directory, so the second-to-last block may also be the root. Call
-   * this method once, at the end of the upload, because it releases the stored blocks.
+   * Returns the CIDs that may be the root of the upload. The root has to be guessed, because the protocol does not
+   * identify it. It is the first block of most CARs, the first DAG-CBOR block of a shard, and otherwise the last block.
+   * It can also be the second-to-last block, because the Go implementation sends an unpinned directory after a single
+   * file. Call this method only once, at the end of the upload, because it discards the remembered blocks.
    */
   roots (): readonly string[] {
     const [last, previous] = this.#tail.toReversed()

@@ -41,14 +41,17 @@ export interface BulkSyncComponents {
   readonly logger: Logger
 }
 
-/** Minimum transfer rate in bytes per second. Received bytes extend the timeout by their transfer time at this rate. */
+/**
+ * Minimum transfer rate in bytes per second. Each received chunk extends the timeout by the time that the chunk would
+ * take to transfer at this rate.
+ */
 const minRate = 16 * 1024
 /** Maximum number of streams served concurrently. Further requesters are refused and try another peer. */
 const maxServed = 16
 const maxInboundStreams = 4
 /**
- * Rate limit per peer: at most `times` requests within `time` ms. Each response requires reading the whole block order
- * index.
+ * Each peer may send at most `times` requests within `time` ms. Requests are limited because each response reads the
+ * whole index of blocks.
  */
 const quota = { times: 12, time: 60_000 }
 
@@ -56,12 +59,15 @@ export class BulkSync {
   readonly #components: BulkSyncComponents
   readonly #protocol: string
   readonly #options: Required<{ [K in keyof BulkSyncOptions]: number }>
-  /** Peers that are skipped for `time` ms, starting at `since`. */
+  /** The peers that are temporarily skipped. Each is skipped for `time` ms, starting at the timestamp `since`. */
   readonly #refused = new Map<string, { readonly since: number, readonly time: number }>()
   readonly #serving = new Map<ByteStream, Promise<void>>()
-  /** Number of requests from each peer since `since`. */
+  /** Counts each peer's requests in the current rate limit window, which started at the timestamp `since`. */
   #requests = { since: -Infinity, times: new Map<string, number>() }
-  /** Peers already tried in this run, and the stream of the current sender. */
+  /**
+   * `#tried` holds the peers already tried in the current sync. `#sending` is the stream from the peer that is sending
+   * now.
+   */
   readonly #tried = new Set<string>()
   #sending: ByteStream | undefined
   #stopped = new AbortController()
@@ -240,9 +246,9 @@ export class BulkSync {
 }
 
 /**
- * Yields a stream's chunks, and aborts the stream if it is too slow. Waiting uses up a time budget of `idleTimeout` ms,
- * and received bytes refill the budget. Progress is measured per chunk, because one large frame may take longer than
- * the whole budget.
+ * Yields a stream's chunks, and aborts the stream if it is too slow. The stream has a time budget of `idleTimeout` ms,
+ * which shrinks while waiting and is refilled as bytes arrive. The budget is refilled per chunk and not per frame,
+ * because one large frame may take longer than the whole budget.
  */
 async function* timed (stream: ByteStream, idleTimeout: number, clock: Clock): AsyncGenerator<Uint8Array> {
   const tooSlow = new Error('the remote peer is sending too slowly')

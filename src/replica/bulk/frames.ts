@@ -22,14 +22,15 @@ export interface RangeSummary {
 
 export type SyncResponse =
   /**
-   * The number of blocks that follow, excluding heads. A few more may follow if the sender receives new ones meanwhile.
+   * Announces how many blocks follow, not counting heads. The actual number can be slightly higher if the sender
+   * receives new blocks during the sync.
    */
   | { readonly kind: 'plan', readonly blocks: number }
-  /** Blocks that the requester may merge before their ancestors. */
+  /** The sender's head blocks. The requester may merge them before their ancestors arrive. */
   | { readonly kind: 'heads', readonly blocks: readonly Uint8Array[] }
   | { readonly kind: 'blocks', readonly blocks: readonly Uint8Array[] }
   | { readonly kind: 'end' }
-  /** The sender is missing blocks itself, or is serving too many peers. */
+  /** The sender refuses the request, because it is missing blocks itself or is serving too many peers. */
   | { readonly kind: 'refusal' }
 
 const kinds = ['plan', 'heads', 'blocks', 'end', 'refusal'] as const

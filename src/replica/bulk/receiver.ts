@@ -1,7 +1,7 @@
 /**
- * Merges the blocks of a bulk sync in large batches as they arrive. Blocks arrive oldest first, so a block is not yet
- * known to be reachable from a head when it arrives. It is therefore held back until a later block links to it, or the
- * stream ends.
+ * Merges the blocks of a bulk sync in large batches as they arrive. Blocks arrive oldest first, so the receiver cannot
+ * yet tell whether a new block belongs to the DAG. Each block is therefore held back until a later block links to it,
+ * or until the stream ends.
  */
 import type { DeltaBlock } from '../../crdt/block.ts'
 import { readBlock } from '../../crdt/block.ts'
@@ -14,14 +14,14 @@ import type { SyncResponse } from './frames.ts'
 /** A batch is merged once its blocks total this many bytes. */
 const maxGroupBytes = 4 * 1024 * 1024
 /**
- * Maximum number of received blocks that no later block links to yet. A legitimate stream has one per concurrent
- * writer.
+ * Maximum number of received blocks that are held back because no later block links to them yet. An honest sender
+ * causes one such block for each peer that wrote concurrently.
  */
 const maxUnlinked = 512
 const maxUnlinkedBytes = 16 * 1024 * 1024
 /**
- * Maximum number of blocks, besides the heads sent first, that nothing links to when the stream ends. Such blocks occur
- * when the sender receives new blocks during the sync.
+ * Maximum number of non-head blocks that may still be unreferenced when the stream ends. A few are expected, because
+ * the sender may receive new blocks during the sync.
  */
 const maxUnlinkedAtEnd = 64
 /**
@@ -33,7 +33,8 @@ const maxPlan = 20_000_000
 /** Maximum number of heads that may precede the other blocks. */
 const maxHeads = 1024
 /**
- * Maximum number of links to blocks that were not sent earlier. These occur if an author gave a block a wrong priority.
+ * Maximum number of links that point to a block that has not been sent yet. Parents are normally sent first, so such
+ * links occur only if a writer gave a block the wrong priority.
  */
 const maxOpenLinks = 64
 
@@ -86,8 +87,8 @@ export class BulkReceiver {
   }
 
   /**
-   * Merges the heads first, so that local writes build on them from the start, and the replica knows after a restart
-   * that blocks are missing.
+   * Merges the sender's heads before any other block. Local writes can then build on these heads immediately. It also
+   * records that their ancestors are missing, so that the replica still knows this after a restart.
    */
   async #takeHeads (blocks: readonly DeltaBlock[]): Promise<void> {
     if (this.#received > 0) throw new DecodeError('received heads after other blocks')
@@ -95,8 +96,8 @@ export class BulkReceiver {
     this.#headLinks += blocks.reduce((sum, { links }) => sum + links.length, 0)
     if (this.#heads > maxHeads || this.#headLinks > maxLinks) throw new DecodeError('too many heads')
     await this.#replica.merge(blocks)
-    // Require only the blocks that these heads link to. The replica may also be missing blocks that this sender does
-    // not have.
+    // Expect the stream to deliver only the missing blocks that these heads link to. The sender may not have the other
+    // blocks that the replica is missing.
     this.#promised.push(
       ...blocks.flatMap(({ links }) => links.map(multihashKey)).filter((id) => this.#replica.wanted.has(id))
     )
@@ -116,8 +117,8 @@ export class BulkReceiver {
   }
 
   /**
-   * Queues a block for merging once another block links to it. It is then part of the DAG, and all of its ancestors are
-   * in this batch or an earlier one.
+   * Queues a held-back block for merging. Called when a later block links to it, which shows that it belongs to the
+   * DAG. All of its ancestors are already in this batch or an earlier one.
    */
   #accept (id: string): void {
     const block = this.#unlinked.get(id)

@@ -1,6 +1,6 @@
 /**
- * Runs at most one bulk sync at a time, and monitors its speed. While a bulk sync is fast, no blocks other than heads
- * are fetched individually.
+ * Runs at most one bulk sync at a time, and monitors its speed. While a bulk sync is fast, block-by-block fetching is
+ * paused for all blocks except heads.
  */
 import type { PeerId } from '@libp2p/interface'
 import { pauseFor, withAnySignal } from '../../async/signals.ts'

@@ -54,7 +54,8 @@ export async function serveSync (
   }
   try {
     const request = await within(readRequest(stream))
-    // Refuse if this peer is busy, or is missing blocks itself and so could not send parents before children.
+    // Refuse the request if this peer is busy. Also refuse if this peer is missing blocks, because it then cannot send
+    // all parents before their children.
     if (isBusy || replica.wanted.size > 0) await send({ kind: 'refusal' })
     else await respond(replica, request, stream.closed, send)
     await stream.closeWrite()
@@ -91,8 +92,8 @@ async function respond (
 }
 
 /**
- * Limits the ranges to the height of the heads that were sent. Higher blocks arrived later, and are announced over
- * pubsub as usual.
+ * Caps the priority ranges at the height of the heads that were sent. Blocks above that height were added after the
+ * sync began, and are announced over pubsub as usual.
  */
 const upToHeads = (ranges: readonly PriorityRange[], height: number): readonly PriorityRange[] =>
   ranges.map(({ from, upTo }) => ({ from, upTo: Math.min(upTo, height) }))

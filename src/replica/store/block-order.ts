@@ -1,7 +1,7 @@
 /**
- * An index of the merged blocks, sorted by priority and then by hash, so that parents come before children. Each merge
- * stores its blocks' sort keys in sorted arrays ("runs"), one store entry per run, so that a block does not need its
- * own store key.
+ * An index of the merged blocks, sorted by priority and then by hash, so that parents come before children. The index
+ * consists of sorted arrays of sort keys, called runs. Each merge adds its blocks as new runs. Each run takes one store
+ * entry, which avoids one entry per block.
  */
 import { base16 } from 'multiformats/bases/base16'
 import { base32upper } from 'multiformats/bases/base32'
@@ -13,14 +13,17 @@ import type { Store, StoreOperation } from '../../store/store.ts'
 import { prefixRange } from '../../store/store.ts'
 import type { Layout } from './layout.ts'
 
-/** A block's sort key: its priority (big-endian uint64) followed by its SHA-256. Sorts bytewise in block order. */
+/**
+ * A block's sort key: its priority (big-endian uint64) followed by its SHA-256. Comparing sort keys bytewise orders
+ * blocks by priority and then by hash.
+ */
 export type SortKey = Uint8Array
 
 const priorityLength = 8
 const sortKeyLength = priorityLength + 32
 /**
- * Maximum number of sort keys per run, which makes a run at most 40 KB. Chromium stores values above 64 KiB in separate
- * files.
+ * Maximum number of sort keys in one stored array (a run). This keeps a run within 40 KB, because Chromium stores
+ * values above 64 KiB in separate files.
  */
 const maxRun = 1000
 
@@ -87,8 +90,8 @@ export async function* blockOrder (
   for await (const chunk of store.values({ ...prefixRange(layout.order), signal: options.signal })) {
     const sortKeys: SortKey[] = []
     for (const run of chunk) {
-      // Emit every sort key below this run's first key. Runs are ordered by their first key, so no later run has a
-      // smaller one.
+      // Emit all pending sort keys that are smaller than this run's first key. This is safe because runs are ordered by
+      // their first key, so later runs contain only larger keys.
       merger.take(sortKeys, run.subarray(0, sortKeyLength))
       merger.add(run)
     }

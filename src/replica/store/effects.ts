@@ -13,7 +13,10 @@ export interface Effects<T> {
   readonly changes: Array<ItemChange<T>>
   /** Change in the number of listed items. */
   items: number
-  /** Change in the number of tombstones that arrived before the block whose element they remove. */
+  /**
+   * Change in the number of early tombstones. A tombstone is early if it arrives before the block that adds the element
+   * that it removes.
+   */
   early: number
 }
 
@@ -21,7 +24,10 @@ export interface ChangeContext<T extends object> {
   readonly view: View<T>
   readonly layout: Layout
   readonly records: ReadonlyMap<string, KeyRecord>
-  /** IDs of the blocks being merged. Their values are reported as changes even if they equal the old ones. */
+  /**
+   * IDs of the blocks being merged. A value from one of these blocks is reported as a change even if it equals the
+   * key's previous value.
+   */
   readonly merged: ReadonlySet<string>
 }
 

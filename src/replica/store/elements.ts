@@ -1,4 +1,7 @@
-/** The storage format of a live element that is not its key's winner. */
+/**
+ * The storage format of a CRDT element that has not been removed, but lost the conflict resolution to another value of
+ * the same key.
+ */
 import type { LiveElement } from '../../crdt/set.ts'
 import { concat } from '../../encoding/bytes.ts'
 import { readVarint, varintBytes } from '../../encoding/varint.ts'

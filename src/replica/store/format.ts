@@ -61,7 +61,10 @@ export class RulesChangedError extends Error {
 interface Format {
   readonly store: number
   readonly view: number
-  /** The rules version. Defaults to 1, also for stores written before rules existed. */
+  /**
+   * Version of the validation rules with which the state was built. If absent, it is 1. This includes stores written
+   * before rules existed.
+   */
   readonly rules?: number | undefined
   readonly clearing?: boolean
   /** True while the stored blocks are being merged again. */
@@ -157,8 +160,8 @@ async function hasAny (store: Store, prefix: string): Promise<boolean> {
 }
 
 /**
- * Detects a lost batch by comparing the stored block counter with the number of blocks in the order index. Every batch
- * updates both.
+ * Detects a lost write batch by comparing the stored block counter with the number of blocks in the block index. The
+ * two must match, because every batch updates both.
  */
 async function checkCount (store: Store, layout: Layout, state: ReplicaState): Promise<void> {
   if (!await isOrdered(store, layout)) throw new DecodeError('the block order index is missing after a crash')
@@ -170,8 +173,9 @@ async function checkCount (store: Store, layout: Layout, state: ReplicaState): P
 }
 
 /**
- * Marks the namespace as being rebuilt until `endRebuild`, even across a crash. Throws StoreError if the namespace was
- * not written by pinswarm. If the format record is damaged, pinswarm is assumed to have written it.
+ * Marks the namespace as being rebuilt. The mark survives a crash, and stays until `endRebuild` is called. Throws
+ * StoreError if the namespace was not written by pinswarm. A namespace with a damaged format record is assumed to be
+ * pinswarm's.
  */
 export async function beginRebuild<T extends object> (storage: ReplicaStorage<T>): Promise<void> {
   const { store, layout } = storage
@@ -200,7 +204,7 @@ export async function clearReplica<T extends object> (storage: ReplicaStorage<T>
   await store.batch([formatOperation(layout, current(storage))])
 }
 
-/** Rebuilds the listing parts, index entries and item count from the stored values. */
+/** Rebuilds the precomputed listing data, the index entries and the item count from the stored values. */
 async function renewView<T extends object> (storage: ReplicaStorage<T>, state: ReplicaState): Promise<ReplicaState> {
   const { store, layout, view } = storage
   for await (const keys of store.keys(prefixRange(layout.indexes))) {

@@ -22,8 +22,8 @@ export interface KnownBlocks {
 }
 
 /**
- * Returns the blocks that these blocks link to and that are newly found missing: not merged, not already known to be
- * missing, and not in `blocks`.
+ * Returns the links of `blocks` that are newly found to be missing. A link is left out if its target is merged, is
+ * already known to be missing, or is itself in `blocks`.
  */
 export async function newlyMissing (
   { reads, layout, state, wanted }: KnownBlocks,
@@ -45,8 +45,8 @@ export async function newlyMissing (
 }
 
 /**
- * Returns the CIDs to fetch for these stored blocks: damaged blocks, and missing blocks that intact ones link to. Omits
- * CIDs already known to be missing.
+ * Checks these stored blocks and returns the CIDs that must be fetched. These are the blocks that are damaged, and the
+ * missing blocks that the intact blocks link to. CIDs that are already known to be missing are omitted.
  */
 export async function missingOrDamaged (
   known: KnownBlocks,

@@ -19,8 +19,8 @@ export interface Change<T> {
 /** A change for a commit. */
 export interface Operation<T> extends Change<T> {
   /**
-   * For a queued deletion: the elements that were live when it was requested. By default, a deletion removes all
-   * elements that are live at commit time.
+   * For a queued deletion, the IDs of the elements that existed when the deletion was requested. If omitted, a deletion
+   * removes all elements that exist at commit time.
    */
   readonly ids?: readonly string[] | undefined
 }
@@ -33,8 +33,8 @@ type Read<T> = (key: string, value: Uint8Array) => T | undefined
 const maxReplaced = 100
 
 /**
- * Builds a delta of up to about 1 MiB from the first operations in the list, and returns it with the number of
- * operations used. If `replaces` returns true for a key, a new value also removes that key's live elements.
+ * Builds a delta of up to about 1 MiB from as many leading operations as fit. Returns the delta and the number of
+ * operations used. If `replaces` returns true for a key, setting that key also removes its existing elements.
  */
 export function draftOf<T> (
   operations: ReadonlyArray<Operation<T>>,

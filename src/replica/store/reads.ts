@@ -25,15 +25,15 @@ export class DamagedRecordsError extends DecodeError {
 export interface KeyReads {
   readonly records: ReadonlyMap<string, KeyRecord>
   /**
-   * The state of each key. Non-winning live elements are loaded only for keys that are about to lose elements, and
-   * merely counted for other keys.
+   * The state of each key. All of a key's live CRDT elements are loaded only if some are about to be removed. For other
+   * keys, the winning element is loaded and the others are only counted.
    */
   readonly states: Map<string, KeyState>
 }
 
 /**
- * Reads the records and states of these keys. For keys in `losing`, which are about to lose elements, also reads their
- * other live elements. Throws DamagedRecordsError.
+ * Reads the records and states of these keys. `losing` lists the keys from which elements are about to be removed. For
+ * those keys, all live elements are read, and not just the winning one. Throws DamagedRecordsError.
  */
 export async function readKeys (
   store: Reads,
@@ -71,7 +71,9 @@ async function readRecords (store: Reads, layout: Layout, keys: readonly string[
   return { records, states }
 }
 
-/** Adds the non-winning live elements to the states of keys that are about to lose elements. */
+/**
+ * Loads the remaining live elements, besides the winning one, for the keys from which elements are about to be removed.
+ */
 async function readOthers (
   store: Reads,
   layout: Layout,
@@ -94,7 +96,10 @@ async function readOthers (
   }
 }
 
-/** Adds to `states` the stored tombstones that arrived before the blocks of these elements. */
+/**
+ * Looks up whether a tombstone for any of these elements arrived before the element itself, and adds such tombstones to
+ * `states`.
+ */
 export async function earlyTombstones (
   store: Reads,
   layout: Layout,
@@ -108,7 +113,10 @@ export async function earlyTombstones (
   }
 }
 
-/** Returns the IDs whose blocks are merged. Queries the store only if `isKnown` returns false. */
+/**
+ * Returns the subset of `ids` whose blocks are already merged. `isKnown` identifies IDs that are known to be merged, so
+ * that the store need not be queried for them.
+ */
 export async function mergedAmong (
   store: Reads,
   layout: Layout,

@@ -1,8 +1,7 @@
 /**
- * Repairs inconsistent records by deleting everything except the blocks and merging the blocks again.
- *
- * The blocks are first moved to temporary keys in block order, so that only merged blocks are under the regular keys.
- * If the rebuild is interrupted, the next start repeats it and nothing is lost.
+ * Repairs inconsistent records by deleting everything except the blocks and merging the blocks again. A block stored
+ * under its normal key counts as merged, so the blocks are first moved to temporary keys, which sort parents first. If
+ * the rebuild is interrupted, the next start repeats it and nothing is lost.
  */
 import { base16 } from 'multiformats/bases/base16'
 import type { Logger } from '../../component.ts'

@@ -60,7 +60,8 @@ export async function repairKeys<T extends object> (
   const effects = noEffects<T>()
   for (const key of keys) {
     effects.early -= await forget(store, layout, key, effects.operations)
-    // Assumes that the damaged record was counted as an item, since only faulty writers store undecodable values.
+    // Assume that the damaged record was included in the item count. Only records with undecodable values are not
+    // counted, and only faulty writers store those.
     if (await store.has(layout.record(key))) effects.items--
     effects.operations.push({ type: 'del', key: layout.record(key) })
     const change = changes.get(key)
@@ -85,7 +86,10 @@ async function among (
   return (_, at) => found[at] === true
 }
 
-/** Returns the blocks that change any of the keys, parents first, reduced to those changes. */
+/**
+ * Returns the blocks that change any of these keys, parents first. Changes to other keys are removed from the returned
+ * blocks.
+ */
 async function blocksOf (
   store: Store,
   layout: Layout,
@@ -121,8 +125,8 @@ function blockIn (bytes: Uint8Array): DeltaBlock | undefined {
 }
 
 /**
- * Queues the deletion of a key's non-winning elements and of its tombstones for unmerged blocks. Returns the number of
- * those tombstones.
+ * Adds operations that delete a key's losing CRDT elements and its early tombstones, which are tombstones for blocks
+ * that are not merged yet. Returns the number of tombstones deleted.
  */
 async function forget (store: Store, layout: Layout, key: string, operations: StoreOperation[]): Promise<number> {
   let early = 0

@@ -14,7 +14,7 @@ export interface ReplicaState {
   readonly heads: Heads
   /** Number of listed items in the set. */
   readonly items: number
-  /** Number of tombstones whose block has not arrived yet. */
+  /** Number of tombstones that remove an element whose block has not arrived yet. */
   readonly early: number
   /** Number of merged blocks. */
   readonly blocks: number
@@ -59,8 +59,8 @@ export async function readState (store: Store, layout: Layout): Promise<ReplicaS
 }
 
 /**
- * Returns true if the block order index covers all blocks. Older versions that do not maintain the index do not write
- * the `ordered` field.
+ * Returns true if the index of blocks by priority (block-order.ts) is complete. An older version that does not maintain
+ * the index can be detected because it omits the `ordered` field.
  */
 export async function isOrdered (store: Store, layout: Layout): Promise<boolean> {
   const fields = await readJson(store, layout.state)

@@ -116,7 +116,7 @@ export class StoredReplica<T extends object> {
   get blocks (): number {
     return this.#state.blocks
   }
-  /** Missing blocks that merged ones link to, by ID. */
+  /** The blocks that are missing although a merged block links to them, by ID. */
   get wanted (): ReadonlyMap<string, CID> {
     return this.#wanted
   }
@@ -270,7 +270,10 @@ export class StoredReplica<T extends object> {
     this.#reads = this.#store
   }
 
-  /** Writes one delta of up to about 1 MiB. Gets the operations by calling `take` once it holds the lock. */
+  /**
+   * Writes one delta of up to about 1 MiB. `take` supplies the operations, and is called only after the lock is
+   * acquired.
+   */
   async commit (take: () => ReadonlyArray<Operation<T>>): Promise<Commit> {
     return await this.#mutex.run(async () => {
       await this.#refresh()
@@ -280,7 +283,8 @@ export class StoredReplica<T extends object> {
         if (value !== undefined && item !== undefined) view.remember(value, item)
       }
       const priority = nextPriority(this.#state.heads)
-      // At the maximum priority, a new value cannot win by priority, so it must remove the old elements.
+      // Once the maximum priority is reached, a new value cannot outrank the old ones. The delta must therefore remove
+      // the old values explicitly.
       const replaces = (key: string): boolean => priority === maxPriority && rules.refusal(key) === undefined
       const losing = operations.filter(({ key, value }) => value === undefined || replaces(key)).map(({ key }) => key)
       const reads = await this.#withRepair(async () =>
@@ -416,7 +420,9 @@ export class StoredReplica<T extends object> {
     }
   }
 
-  /** Reads the state again after a failed batch, which may have been written nevertheless. */
+  /**
+   * Reloads the state from the store after a failed batch, because the batch may have been written despite the error.
+   */
   async #refresh (): Promise<void> {
     if (!this.#stale) return
     await this.#store.mend?.()

@@ -1,9 +1,9 @@
 /**
- * Fetches announced blocks and merges them into the replica. Heads are walked in parallel (jobs.ts).
- *
- * A block is merged as soon as all of its ancestors are (waiting.ts). If blocks wait too long, or too many wait, they
- * are merged newest first. The store then records which blocks are missing, and they are fetched later, even after a
- * restart. If many are missing, another pinswarm peer may send them in bulk (../bulk/bulk-sync.ts).
+ * Fetches announced blocks and merges them into the replica. The DAGs below several heads are walked in parallel
+ * (jobs.ts). A fetched block normally waits until all of its ancestors are merged (waiting.ts). If blocks wait too
+ * long, or too many are waiting, they are merged without their ancestors, newest first. The store then records the
+ * missing ancestors, so that they are fetched later, even after a restart. If many blocks are missing, another pinswarm
+ * peer may send them in bulk (../bulk/bulk-sync.ts).
  */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
@@ -32,8 +32,8 @@ export interface DagSyncOptions {
    */
   readonly fetchTimeout?: number | undefined
   /**
-   * Number of attempts to fetch a block. After the last attempt, a head is dropped until it is announced again. Any
-   * other block is dropped until missing blocks are next retried.
+   * Number of attempts to fetch a block. If all attempts fail, a head is not fetched until it is announced again. Any
+   * other block is fetched again at the next retry of missing blocks.
    * @default 3
    */
   readonly fetchAttempts?: number | undefined
@@ -53,7 +53,10 @@ const headBackoff = 1_000
 const warningLimit = { perSecond: 1 / 10, burst: 1 }
 /** Interval in ms at which deadlines are checked. */
 const tick = 500
-/** Milliseconds after which waiting blocks are merged without their ancestors. A crash loses unmerged blocks. */
+/**
+ * Maximum time in ms that fetched blocks wait for their ancestors before they are merged without them. The wait is
+ * limited because unmerged blocks are lost in a crash.
+ */
 const longestWait = 5_000
 /**
  * Bulk sync is used if more than this many blocks are missing below a head. For fewer blocks, fetching them one by one
@@ -62,8 +65,8 @@ const longestWait = 5_000
 const bulkGap = 32
 /**
  * Thresholds for using a Bloom filter instead of one store lookup per new block. The filter is used if more than
- * `missing` blocks are missing below a head and the store has at most `here` blocks (building the filter reads every
- * stored key). It is sized for at most `most` new blocks.
+ * `missing` blocks are missing below a head. It is not used if the store has more than `here` blocks, because building
+ * it reads every stored key. It is sized for at most `most` new blocks.
  */
 const manyBlocks = { missing: 1_000, most: 1_000_000, here: 20_000 }
 
@@ -213,9 +216,10 @@ export class DagSync {
     const scheduler = this.#scheduler
     if (scheduler === undefined || this.#abort.signal.aborted || !scheduler.mayRun(first)) return
     this.#run(scheduler.run(first, () => {
-      // A bulk sync drops the Bloom filter (`expectFew`) when it ends, so only the flag needs to be reset.
+      // When the bulk sync ends, record that the Bloom filter is no longer in use. The bulk sync has already dropped
+      // the filter by calling `expectFew`.
       if (!scheduler.isRunning) this.#expectsMany = false
-      // Resume the queued jobs. Those whose blocks arrived in bulk will find them merged.
+      // Resume the queued fetch jobs. A job whose block arrived through the bulk sync ends without fetching it.
       this.#pump()
     }, this.#abort.signal))
   }
@@ -256,7 +260,10 @@ export class DagSync {
     this.#running.add(run)
   }
 
-  /** Enforces the deadlines of fetches and of waiting blocks, as long as there are any. */
+  /**
+   * Periodically checks for fetches that have timed out and for blocks that have waited too long. Runs while any block
+   * is being fetched or is waiting.
+   */
   async #watch (): Promise<void> {
     const { signal } = this.#abort
     this.#watching = true
@@ -367,13 +374,14 @@ export class DagSync {
         await this.#replica.merge(jobs.flatMap(({ block }) => block ?? []))
       } catch (error) {
         settle()
-        // Wanted blocks that could not be merged are not fetched again before the next retry.
+        // The merge failed, so do not fetch these missing blocks again until the next retry.
         for (const { id } of wereWanted) this.#givenUp.add(id)
         this.#planRetry()
         throw error
       }
       settle()
-      // Reset the backoff when a block known to be missing arrives. Other peers cannot trigger this reset at will.
+      // Reset the backoff only when a block arrives that was known to be missing, so that other peers cannot force a
+      // reset by sending arbitrary blocks.
       if (wereWanted.length > 0) this.#retry.reset()
       this.#logger.debug('merged blocks', jobs.length, 'missing', wanted.size)
       if (wanted.size > 0) this.#planRetry()
@@ -386,8 +394,8 @@ export class DagSync {
     if (this.#waiting.isNeeded(job.id)) this.#waiting.releaseAll()
     const isHead = job.isHead && !this.#replica.wanted.has(job.id)
     const isNotFound = isNamed(error, 'BlockNotFoundError')
-    // Do not retry after a DecodeError: the bytes match the CID, so every peer has the same bytes. A head that is not
-    // found gets two extra attempts, because the peer that relayed the announcement may still be fetching the block.
+    // A head that was not found gets two extra attempts, because the peer that relayed its announcement may still be
+    // fetching it. A block that cannot be decoded is never retried, because every peer has the same bytes for its CID.
     const attempts = this.#options.fetchAttempts + (isNotFound ? 2 : 0)
     if (job.attempts < attempts && !isNamed(error, 'DecodeError') && (isHead || !isNotFound)) {
       if (isNotFound) this.#run(this.#retryLater(job))

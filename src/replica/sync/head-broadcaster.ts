@@ -28,8 +28,8 @@ const afterBurst = [2_000, 6_000, 18_000] as const
 const greetingDelay = 1_000
 
 /**
- * Minimum interval in ms between announcements of new heads, because Go peers drop heads that arrive too fast. The
- * newest head leads to everything written meanwhile, so nothing is lost.
+ * Minimum interval in ms between announcements of new heads, because Go peers drop heads that arrive too fast. Skipping
+ * a head loses nothing, because it is an ancestor of the next head that is announced.
  */
 const betweenHeads = 20
 

@@ -9,7 +9,10 @@ import { decodeBroadcast } from '../../crdt/broadcast.ts'
 
 /** Maximum number of peers remembered. The peer with the oldest announcement is evicted first. */
 const maxPeers = 256
-/** Number of newest heads kept per peer. Each head leads to everything that its author knew before. */
+/**
+ * Number of recent heads kept per peer. Older heads can be dropped, because a head's ancestors include everything that
+ * its author knew at the time.
+ */
 const maxHeads = 16
 /** Maximum size in bytes of an announcement that is decoded, enough for a hundred heads. */
 const maxLength = 4096

@@ -19,7 +19,10 @@ export interface Job {
    * links to it.
    */
   readonly isHead: boolean
-  /** The number of bulk sync runs that had started when the block was found to be missing. */
+  /**
+   * How many bulk syncs had started when the block was found to be missing. If another has started since, it may
+   * already have delivered the block.
+   */
   readonly foundIn: number
   attempts: number
   /** The start time of the current fetch, and the controller that aborts it. */
@@ -103,8 +106,8 @@ export class SyncJobs {
   }
 
   /**
-   * Frees capacity for one more head announced by `owner`. If necessary, drops its oldest queued head that no fetched
-   * block is waiting for. Returns false if no head can be dropped.
+   * Makes room for one more head from the peer `owner`. If necessary, drops that peer's oldest queued head, skipping
+   * heads that a fetched block is waiting for. Returns false if no head can be dropped.
    */
   freeSlot (owner: string, isNeeded: (id: string) => boolean): boolean {
     if (this.#heads.of(owner) < maxHeadsOfOwner && this.#all.size < maxJobs) return true

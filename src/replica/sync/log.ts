@@ -5,7 +5,10 @@ import type { LogProgress } from '../../records/progress.ts'
 
 /** Interval in ms between progress checks. */
 const interval = 5_000
-/** Progress is not logged while fewer than this many blocks are missing, unless no blocks are arriving. */
+/**
+ * Minimum number of missing blocks for which progress is logged. A stalled sync is logged even if fewer blocks are
+ * missing.
+ */
 const few = 32
 /** Number of consecutive checks after which a stall is logged again. */
 const stallLogPeriod = 12

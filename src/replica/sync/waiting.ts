@@ -10,13 +10,16 @@ export class WaitingBlocks {
   readonly #maxBlocks: number
   readonly #onReady: (job: Job) => void
   readonly #jobs = new Map<string, Job>()
-  /** Waiting jobs by the id of a block that they wait for. */
+  /** Maps the ID of an unmerged block to the jobs that are waiting for it. */
   readonly #waiters = new Map<string, Set<Job>>()
   /** Total bytes of the blocks that are waiting or being merged. */
   #bytes = 0
   #since = 0
 
-  /** `onReady` is called for each block that is to be merged now: parents first, unless a block waited too long. */
+  /**
+   * `onReady` is called when a block should be merged. It is called for parents before their children, unless a block
+   * has waited too long.
+   */
   constructor (maxBlocks: number, onReady: (job: Job) => void) {
     this.#maxBlocks = maxBlocks
     this.#onReady = onReady
@@ -26,8 +29,8 @@ export class WaitingBlocks {
     return this.#jobs.size
   }
   /**
-   * The time at which the set of waiting blocks last went from empty to non-empty. The block added at that time may
-   * have been released since.
+   * The time since which at least one block has been waiting without interruption. It need not have been the same block
+   * throughout.
    */
   get since (): number {
     return this.#since

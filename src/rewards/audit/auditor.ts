@@ -25,7 +25,10 @@ export class Auditor {
   readonly #catalog: Catalog
   readonly #examiner: Examiner
   readonly #scans = new Mutex()
-  /** Maps the promise of each slot whose audits or retries are still running to the slot's epoch. */
+  /**
+   * Tracks the time slots whose audits or retries are still running. Maps the promise for a slot's work to the slot's
+   * epoch.
+   */
   readonly #running = new Map<Promise<void>, number>()
   /** Start time of the most recently started slot. */
   #begun = NaN
@@ -98,8 +101,8 @@ export class Auditor {
     const policy = (await ledger.roster()).policyOf(epoch)?.body
     this.#round = undefined
     if (policy?.auditors.includes(self) !== true) {
-      // If this peer becomes an auditor in a later epoch, scan the pinset now, so that the pins have reached the
-      // minimum age for rewards by then.
+      // If this peer will be an auditor in a later epoch, scan the pinset now. A pin's age counts from when the auditor
+      // first sees it, and a pin earns rewards only after a minimum age.
       if (newest.auditors.includes(self)) await this.#prepare(newest, epoch, options)
       return
     }
@@ -139,8 +142,8 @@ export class Auditor {
   }
 
   /**
-   * Reports the largest new pins to the payer for review. A trusted peer could create pins only to increase a friend's
-   * rewards.
+   * Reports the largest new pins to the payer for review, because a trusted peer could create pins just to increase a
+   * friend's rewards.
    */
   async #noteNewPins ({ policy, holdings, siblings, onFinding }: Round, epoch: number): Promise<void> {
     const isNew = ({ seenAt, size }: PaidPin): boolean =>

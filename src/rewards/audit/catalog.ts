@@ -16,14 +16,17 @@ const prefix = '/rewards/pin/'
 interface Facts {
   /** When this auditor first saw the pin. The pin's own timestamp is set by its author and is not trusted. */
   readonly seenAt: number
-  /** DAG size in bytes. Null until a holder provides the root block; 0 if the root declares a false size or none. */
+  /**
+   * DAG size in bytes. It is null until a peer provides the root block. It is 0 if the root block declares no size or a
+   * false size.
+   */
   size: number | null
   isRootFalse: boolean
 }
 
 export interface PaidPin extends Facts {
   readonly cid: string
-  /** Content key, shared by CIDs with the same multihash. */
+  /** Identifies the pin's content. CIDs with the same multihash have the same value. */
   readonly content: string
 }
 
@@ -68,8 +71,8 @@ export class Catalog {
         if (depth >= 0) continue
         gone.delete(cid)
         let pin = known.get(cid)
-        // Record the current time for a new pin. Also reset a first-seen time in the future, which means that the clock
-        // has been corrected.
+        // Set the first-seen time of a new pin. Also reset that time if it lies in the future, which happens after the
+        // clock is set back.
         if (pin === undefined || pin.seenAt > now) {
           const parsed = CID.parse(cid)
           pin = {

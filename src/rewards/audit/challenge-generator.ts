@@ -16,7 +16,7 @@ import type { PaidPin } from './catalog.ts'
 import type { Prover } from './provers.ts'
 import { type Reached, walkTo } from './walk.ts'
 
-/** Interval between spot checks that a block is included in a Merkle tree, in ms. */
+/** Interval in ms between spot checks, which verify that a pin's Merkle tree includes one of the pin's real blocks. */
 const spotInterval = 3_600_000
 
 export interface Challenge {
@@ -51,8 +51,8 @@ export class ChallengeGenerator {
     const { clock, random } = this.#context
     const tree = await this.#treeOf(subject, options)
     if (tree === undefined) return this.#forBlock(subject, undefined)
-    // Use a block challenge for the part of the declared size that the tree does not cover. These bytes are either
-    // duplicated or nonexistent, and only a block challenge can tell which.
+    // The Merkle tree may cover fewer bytes than the pin declares. If the random offset lies beyond the tree, challenge
+    // a whole block. Only that can tell whether the extra bytes are duplicated content or do not exist.
     if (random() * (subject.pin.size ?? 0) >= tree.bytes) return this.#forBlock(subject, undefined)
     if (timeSince(clock, this.#spottedAt) < spotInterval) return this.#forPiece(subject, tree)
     this.#spottedAt = clock.now()
@@ -60,8 +60,8 @@ export class ChallengeGenerator {
   }
 
   /**
-   * Returns the pin's signed Merkle tree if the peer confirms that it has the tree. The peer is asked before a piece is
-   * chosen, so that it cannot avoid a piece it lacks by denying that it has the tree.
+   * Returns the pin's signed Merkle tree if the audited peer confirms that it has the tree. The peer must answer before
+   * a piece is chosen. Otherwise it could dodge a challenge for a lost piece by claiming not to have the tree.
    */
   async #treeOf ({ peer, prover, pin, policy }: Subject, options: AbortOptions): Promise<SignedTree | undefined> {
     const { client, clock } = this.#context
@@ -114,8 +114,8 @@ export class ChallengeGenerator {
             await prover.withBlocks(limited, async (fetch) => await walkTo(CID.parse(cid), bytes, offset, fetch))
         )
         if (reached === undefined) return { kind: 'false size', cid, bytes, peers: [] }
-        // Request the inclusion proof from the tree's signers too, so that the audited peer cannot discredit them by
-        // withholding it.
+        // Also ask the peers that signed the Merkle root for the inclusion proof. Otherwise the audited peer could make
+        // their root look false by withholding the proof.
         if (
           tree !== undefined
           && !await isProvenInTree(

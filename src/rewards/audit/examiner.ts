@@ -29,7 +29,7 @@ const rootsAtOnce = 8
 export interface Round {
   readonly policy: Policy
   readonly holdings: Holdings
-  /** Maps each admitted peer to the sorted list of its operator's peers. */
+  /** Maps each admitted peer to a sorted list of all peers that have the same operator. */
   readonly siblings: ReadonlyMap<string, readonly string[]>
   readonly onFinding: (finding: Finding) => Promise<void>
 }
@@ -46,8 +46,9 @@ export class Examiner {
   readonly #provers: Pick<Provers, 'reach'>
   readonly #challenges: ChallengeGenerator
   /**
-   * The pins that each peer last reported as missing, kept only for operators with several peers. A peer that is
-   * `absent` is not paid, so another peer of the same operator may be paid for the same content.
+   * Maps each peer to the pins that it last reported as missing, or to `absent`. Content that a peer lacks may be
+   * credited to another peer of the same operator. An absent peer counts as lacking everything. Only operators with
+   * several peers are tracked.
    */
   readonly #reported = new Map<string, Holder[1] | 'absent'>()
 
@@ -88,8 +89,8 @@ export class Examiner {
   }
 
   /**
-   * Contacts a peer. Returns a prover for challenging it (or the reason why it is absent), and the bytes of each pin
-   * that it is paid for.
+   * Contacts a peer. Returns a prover through which the peer can be challenged, or the reason why the peer counts as
+   * absent. Also returns how many bytes of each pin the peer is paid for.
    */
   async #contact (
     peer: string,

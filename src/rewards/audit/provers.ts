@@ -38,7 +38,7 @@ const maxAddresses = 32
 export class Provers {
   readonly #context: RewardsContext
   readonly #openLink: OpenLink
-  /** The kubo node that each Go peer has proven to control, and when it did so. */
+  /** Maps each Go peer to the kubo node that it has proven to control, and to the time of that proof. */
   readonly #kubos = new Map<string, { readonly id: string, readonly at: number }>()
 
   constructor (context: RewardsContext, openLink: OpenLink) {
@@ -120,8 +120,8 @@ export class Provers {
   }
 
   /**
-   * Sends the peer a random block that no other node has. The block is not pinned, so the next garbage collection
-   * removes it.
+   * Uploads a random block to the peer, which no other node can have. Fetching that block from a kubo node then proves
+   * that the node belongs to the peer. The block is not pinned, so the next garbage collection removes it.
    */
   async #plant (peer: string, options: AbortOptions): Promise<CID> {
     const bytes = crypto.getRandomValues(new Uint8Array(32))

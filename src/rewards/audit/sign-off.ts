@@ -17,8 +17,8 @@ export async function writeDay ({ self, ledger, log }: RewardsContext, journal: 
 }
 
 /**
- * Recomputes each Close record (the payer's result) of an epoch, and signs whether it is correct. An auditor approves
- * at most one Close record per epoch.
+ * Recomputes each Close record (the payer's result) of an epoch, and signs a verdict on whether it is correct. An
+ * auditor approves at most one Close record per epoch.
  */
 export async function checkCloses ({ self, ledger, community, log }: RewardsContext, epoch: number): Promise<void> {
   const own = (await ledger.list('check', epoch)).filter(({ signer }) => signer === self)
@@ -37,9 +37,9 @@ export async function checkCloses ({ self, ledger, community, log }: RewardsCont
 }
 
 /**
- * Checks that a Close record references the epoch's policy, all admitted peers and this auditor's Day record.
- * Recomputing the result does not detect wrong references. Returns a description of the discrepancy, or an empty
- * string.
+ * Checks that a Close record references the epoch's policy, all admitted peers and this auditor's epoch summary. This
+ * check is needed because recomputing the result uses the same references, and so cannot show that they are wrong.
+ * Returns a description of the discrepancy, or an empty string.
  */
 function omissionOf (
   { body }: LedgerRecord<'close'>,

@@ -15,7 +15,7 @@ export interface Reached {
   readonly block: Block
   /** The offset at which the block starts. */
   readonly start: number
-  /** Whether a node on the path links more than once to the child that was followed. */
+  /** True if some node on the path from the root has more than one link to the next block on the path. */
   readonly isRepeated: boolean
 }
 

@@ -56,7 +56,9 @@ const bodies = {
   day: v.strictObject({
     epoch: whole(),
     slots: count,
-    /** Each row is [byteSlots, asked, missed, late, absent]. */
+    /**
+     * Maps each audited peer to its totals: [bytes summed over passed audits, challenges sent, missed, late, absent].
+     */
     rows: v.record(
       peerText,
       v.pipe(

@@ -3,8 +3,8 @@ import { sameCalendar } from '../policy.ts'
 import type { LedgerRecord } from './records.ts'
 
 /**
- * Returns each peer's record with the highest `seq`. On a tie, the first record in the list wins, which is the record
- * with the lowest CID.
+ * Returns each peer's record with the highest `seq`. A tie goes to the record that comes first in the list, which has
+ * the lowest CID.
  */
 export function newestByPeer<R extends LedgerRecord<'claim' | 'admission'>> (
   records: readonly R[]

@@ -13,7 +13,7 @@ export interface Outcome {
   readonly state: EpochState
   /** The recomputed report. Present only if its hash matches the hash in the payer's Close record. */
   readonly report: Report | undefined
-  /** The payer and the auditors that agree. */
+  /** The peers that signed this result: the payer, and the auditors that agree with it. */
   readonly signers: readonly string[]
   /** Problems and notices about the epoch. */
   readonly remarks: readonly string[]
@@ -104,8 +104,8 @@ function remarksOn (
 }
 
 /**
- * Returns an epoch's outcome. An epoch has two Close records if the first got too few signatures. A Close record with
- * enough signatures takes precedence.
+ * Returns an epoch's outcome. The payer may have written a second result (Close record) because the first got too few
+ * signatures. In that case, the one with enough signatures is used.
  */
 export function judgeEpoch (
   community: Community,

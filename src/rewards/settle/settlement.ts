@@ -56,7 +56,10 @@ export const peersByOperator = (claims: SettlementInput['claims']): ReadonlyMap<
     )
   )
 
-/** Assigns an operator's auditors by hash, so that operators can neither choose their auditors nor audit themselves. */
+/**
+ * Selects the auditors for an operator. The selection is based on a hash, so that operators cannot choose their
+ * auditors. An operator never audits itself.
+ */
 export const auditorsOf = (
   policy: SettlementInput['policy'],
   epoch: number,

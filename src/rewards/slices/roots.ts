@@ -1,6 +1,7 @@
 /**
- * Decides which Merkle roots audits can rely on. A Merkle root is not cryptographically tied to its pin's CID, so it is
- * trusted based on its signers. Auditors also spot-check that the tree includes real blocks.
+ * Decides which Merkle roots audits can rely on. A Merkle root cannot be verified against its pin's CID, so it is
+ * trusted only because of the peers that signed it. Auditors also spot-check that the tree includes the pin's real
+ * blocks.
  */
 import { equals } from 'multiformats/bytes'
 import { within } from '../../async/signals.ts'
@@ -11,9 +12,9 @@ import { callTimeout, type RewardsContext } from '../context.ts'
 import { isInTree, pieceCount, pieceOf, pieceSize, type Tree } from './tree.ts'
 
 /**
- * Returns true if a tree's byte and piece counts are plausible for a pin of `size` bytes. Limiting the pieces prevents
- * padding a tree with made-up pieces, which would weaken the challenges. A pin of very small blocks also exceeds the
- * limit, and is audited by whole blocks instead.
+ * Returns true if a Merkle tree's byte and piece counts are plausible for a pin of `size` bytes. The number of pieces
+ * is limited, because padding a tree with fake pieces would weaken the challenges. An honest tree over very small
+ * blocks also exceeds the limit, so such a pin is audited by whole blocks instead.
  */
 export const isPlausible = ({ pieces, bytes }: Tree, size: number): boolean =>
   bytes <= size && pieces <= 1.1 * size / pieceSize + 1

@@ -20,9 +20,12 @@ export interface SlicerComponents extends RewardsContext {
 
 export class Slicer {
   readonly #components: SlicerComponents
-  /** Backoff for failed builds. Without it, a pin that lacks its last block would be reread in every round. */
+  /**
+   * Backoff for pins whose Merkle tree could not be built. Without it, a pin that lacks only its last block would be
+   * read in full again on every pass.
+   */
   readonly #failed: Backoff
-  /** Sizes of the pins that were held in the last round. */
+  /** Sizes of the pins that this peer held during the last pass over its pins. */
   #sizes = new Map<string, number>()
 
   constructor (components: SlicerComponents) {

@@ -27,13 +27,16 @@ type Node = readonly [...Span, hash: Uint8Array]
 interface StoredBlock {
   readonly cid: CID
   readonly first: number
-  /** The complete subtrees that end in this block and whose parent extends beyond it. */
+  /**
+   * The Merkle tree nodes that are stored with this block. Each is the root of a complete subtree that ends in this
+   * block, and its parent also covers pieces of other blocks.
+   */
   readonly nodes: readonly Node[]
 }
 
 /**
- * Hashes the pieces of a block into `open`, the subtrees that have no parent yet. Returns the nodes to store with the
- * block.
+ * Adds the pieces of a block to the Merkle tree that is being built. `open` holds the subtrees that have no parent yet,
+ * and is updated in place. Returns the nodes to store with the block.
  */
 function grow (open: Node[], first: number, block: Uint8Array): readonly Node[] {
   const end = first + pieceCount(block)
@@ -120,7 +123,8 @@ export class TreeStore {
     const hashOf = async ([from, to]: Span): Promise<Uint8Array> => {
       if (from >= first && to <= first + pieceCount(block)) return inBlock([from, to])
       const [left, right] = halves([from, to])
-      // Only nodes on the right edge of the tree can be incomplete.
+      // An incomplete subtree is not stored, so compute its hash from its halves. Such subtrees occur only on the right
+      // edge of the tree.
       if (to - from > 1 && right[1] - right[0] < left[1] - left[0]) {
         return nodeHash(...await Promise.all([hashOf(left), hashOf(right)]))
       }

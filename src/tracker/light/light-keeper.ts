@@ -1,6 +1,7 @@
 /**
- * The keeper of a light peer. It stores as much of the content that is pinned everywhere as fits, a few pins at a time.
- * The cluster does not rely on light peers, so failing to store a pin is not an error.
+ * Decides which pins a light peer stores, and fetches them a few at a time. A light peer stores pins that are
+ * replicated on every peer, as far as its space allows. Failing to store a pin is not an error, because the cluster
+ * does not rely on light peers.
  */
 import { CID } from 'multiformats/cid'
 import { abortWith, pauseFor } from '../../async/signals.ts'
@@ -20,20 +21,21 @@ import { Reservations, TooLargeError } from './reservations.ts'
 
 /** Options of a light peer, which other peers do not rely on. Times are in ms. */
 export interface LightOptions {
-  /** If true, stores content that is pinned everywhere as far as space allows. If false, stores none of it. */
+  /** Whether to store the pins that are replicated on every peer, as far as space allows. */
   readonly keepEverywhere: boolean
   /** Pins fetched at the same time. @default 4 */
   readonly concurrency?: number | undefined
   /** Time in ms without a new block after which a pin attempt is abandoned. @default 20_000 */
   readonly patience?: number | undefined
   /**
-   * Called before each block is fetched, to throttle fetching. The function should wait while the machine is needed for
-   * other work, and throw StorageFullError once enough copies are stored. If omitted, fetching is not throttled.
+   * Called before each block is fetched, to throttle fetching. The function should wait while the machine is busy with
+   * other work. It should throw StorageFullError if no more content should be stored. If omitted, fetching is not
+   * throttled.
    */
   readonly pace?: PinProgressOptions['pace']
   /**
-   * Returns the bytes available for more copies, so that the peer does not start to fetch a DAG that cannot fit.
-   * Requires `pace`. If omitted, a lack of space is detected only during the download.
+   * Returns the number of bytes available for more content, so that the peer does not start to fetch a DAG that cannot
+   * fit. It is used only if `pace` is also set. If omitted, a lack of space is detected only during the download.
    */
   readonly room?: (() => Promise<number>) | undefined
   /**
@@ -44,14 +46,14 @@ export interface LightOptions {
 }
 
 /**
- * Up to `maxQuickChecks` new pins at a time are tried immediately, in case their content is already local. If such an
- * attempt gets no block for `quickTimeout` ms, the pin joins the normal queue.
+ * A new pin whose content is already stored locally skips the queue. At most `maxQuickChecks` new pins are checked for
+ * this at a time. If pinning one of them stalls for `quickTimeout` ms, it joins the normal queue.
  */
 const maxQuickChecks = 16
 const quickTimeout = 1000
 /**
- * Maximum delay in ms between checks for local content. The delay grows with the duration of the last check, which can
- * be very long if the machine slept during it.
+ * Maximum delay in ms between checks for locally stored content. The delay is proportional to the duration of the last
+ * check. It needs a cap because a check seems to take very long if the machine slept during it.
  */
 const maxDelay = 10_000
 /** Number of consecutive oversized pins after which storage counts as full. */
@@ -179,7 +181,7 @@ export class LightKeeper implements Keeper {
       if (next.done === true || signal.aborted) return
       const { pin: candidate, found } = next.value
       const pin = found ? await this.#missing.current(candidate.cid) : candidate
-      // Another worker may have tried the pin since the scan found it.
+      // Check that a pin found by a pinset scan is still missing, because another worker may have tried it since.
       if (pin !== undefined && (!found || this.#missing.isMissing(pin))) {
         await this.#try(pin, this.#options.patience, signal)
       }
@@ -278,7 +280,10 @@ export class LightKeeper implements Keeper {
     if (root !== undefined) await this.#reservations.begin(cid, root)
   }
 
-  /** Unpins all content that this peer stored only because it is pinned everywhere. Never rejects. */
+  /**
+   * Unpins all content that this peer stored voluntarily, meaning the pins that are replicated on every peer. Never
+   * rejects.
+   */
   async #release (signal: AbortSignal): Promise<void> {
     const { connector, pinset, log } = this.#components
     try {

@@ -17,8 +17,8 @@ import { RetryLater } from '../retry-later.ts'
 export const isVoluntary = (pin: Pin): boolean => isEverywhere(pin) && pin.type !== 'meta-pin'
 
 /**
- * Delay in ms before the next full pinset scan: `rescanInterval` after the retry list overflowed, and `failedInterval`
- * after a failed scan.
+ * Delays in ms before the pinset is scanned again. `rescanInterval` applies if there were too many failed pins to
+ * remember, and `failedInterval` applies if the scan itself failed.
  */
 const rescanInterval = 3_600_000
 const failedInterval = 60_000
@@ -62,7 +62,7 @@ export class MissingPins {
   /** Schedules a retry. */
   failed (pin: Pin, lacksSpace: boolean): void {
     this.#later.add(pin, lacksSpace)
-    // Wake the candidate loop, which may be sleeping past the new retry time.
+    // Wake the loop in `candidates`, because it may otherwise sleep past the time of this retry.
     this.#waiting.wake()
   }
 

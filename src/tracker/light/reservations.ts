@@ -18,7 +18,7 @@ export class Reservations {
   /** The total and remaining bytes of each download, by CID string. */
   readonly #downloads = new Map<string, { readonly size: number, left: number }>()
 
-  /** `freeSpace` returns the bytes available for more copies. */
+  /** `freeSpace` returns the number of bytes available for more content. */
   constructor (freeSpace: () => Promise<number>) {
     this.#freeSpace = freeSpace
   }
@@ -27,7 +27,10 @@ export class Reservations {
     return this.#downloads.has(key)
   }
 
-  /** Reserves space for a DAG. Throws TooLargeError if it does not fit beside the downloads in progress. */
+  /**
+   * Reserves space for a DAG. Throws TooLargeError if the DAG does not fit in the space that the downloads in progress
+   * leave free.
+   */
   async begin (cid: CID, root: Uint8Array): Promise<void> {
     const size = dagSize(cid, root) ?? root.length
     let free = await this.#freeSpace()

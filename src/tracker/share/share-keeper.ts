@@ -39,7 +39,8 @@ const batchDelay = 500
 /** Minimum time in ms between two full pinset scans. */
 const scanDelay = 1000
 /**
- * Interval in ms between pinset scans when the retry list has overflowed with pins whose root blocks are unreachable.
+ * Interval in ms between pinset scans after the retry list has overflowed. The list overflows when too many pins have
+ * root blocks that cannot be fetched.
  */
 const overflowDelay = 3_600_000
 const never = 2 ** 31 - 1
@@ -67,11 +68,14 @@ class ShareKeeper implements Keeper {
   readonly #later: RetryLater
   readonly #waiting: Wakeable
   /**
-   * CIDs whose size is being determined. Fetching a root block can take a long time, so a CID is deleted from this set
-   * if its pin is removed meanwhile.
+   * The CIDs whose root blocks are being fetched to determine their size. If a pin is removed during the fetch, its CID
+   * is deleted from this set so that the result is ignored.
    */
   readonly #considered = new Set<string>()
-  /** Minimum size in bytes, by CID, of pins that turned out larger than their root blocks state. */
+  /**
+   * The pins that turned out to be larger than their root blocks claim. Maps each CID to the pin's known minimum size
+   * in bytes.
+   */
   readonly #larger = new Map<string, number>()
   /** The rank (see `rankFor`) at which the budget is used up. Pins with this rank or a higher one do not fit. */
   #closedAt = Infinity
@@ -148,7 +152,8 @@ class ShareKeeper implements Keeper {
     }
     const key = cid.toString()
     if (this.#share.has(key)) {
-      // The pin is no longer explicitly allocated to this peer, so pins that did not fit may now take its space.
+      // If the pin is no longer explicitly allocated to this peer, other pins may take its space, so reconsider the
+      // pins that did not fit.
       if (this.#share.owes(key) && !isOwed(pin)) this.#reopen()
       this.#write(this.#share.owe(cid, isOwed(pin)))
       return 'pin'
@@ -249,14 +254,14 @@ class ShareKeeper implements Keeper {
       ...this.#fresh.take().toSorted((a, b) => rank(a) - rank(b)),
       ...this.#later.due().map(({ cid }) => cid)
     ], signal)
-    // `#consider` stopped early, so scan the pinset again: a skipped pin may be allocated to this peer, and would take
-    // precedence.
+    // If `#consider` stopped early, scan the pinset again. One of the skipped pins may be allocated to this peer, and
+    // such a pin takes precedence over the others.
     if (missed >= maxOversized) this.#rescan = true
   }
 
   /**
-   * Determines the size of each pin in order, and adds the pins that fit to this peer's share. Returns the number of
-   * consecutive pins that did not fit, counted on from `before`.
+   * Determines the size of each pin in order, and stores the pins that fit in the budget. Returns how many pins in a
+   * row did not fit. That count starts at `before`.
    */
   async #consider (cids: readonly CID[], signal: AbortSignal, before = 0): Promise<number> {
     let missed = before
@@ -284,7 +289,7 @@ class ShareKeeper implements Keeper {
         if (gone.length > 0 && this.#share.budget - this.#share.used > this.#share.budget * rescanThreshold) {
           this.#rescan = true
         }
-        // The pin may have been evicted again during the store write.
+        // Check again, because the pin may have been removed or evicted while `place` was writing to the store.
         if (this.#considered.has(found.pin.cid.toString()) && this.#share.has(found.pin.cid.toString())) {
           this.#components.enqueue('pin', found.pin)
         }
@@ -325,8 +330,8 @@ class ShareKeeper implements Keeper {
   }
 
   /**
-   * Tries to add the pins that are not yet in this peer's share, best rank first, until the budget is used up. Then
-   * unpins local content that is not in the share.
+   * Scans the pinset for pins that this peer does not store yet, and adds them in order of preference until the budget
+   * is used up. Then unpins the local content that was not selected.
    */
   async #scan (signal: AbortSignal): Promise<void> {
     const held = await listIpfs(this.#components.connector, { signal })
@@ -353,7 +358,7 @@ class ShareKeeper implements Keeper {
       const key = pin.cid.toString()
       if (this.#share.has(key) || !this.#isWanted(pin)) continue
       if (isOwed(pin)) {
-        // Report the pin as refused, because the budget was used up before the scan reached it.
+        // If the budget was used up before the scan reached this pin, report that the pin does not fit.
         if (missed >= maxOversized && this.#owesMore && !this.#fresh.has(key)) this.#components.refuse(pin)
       } else if (held.includes(cidKey(pin.cid))) this.#queueUnpin(pin.cid)
     }

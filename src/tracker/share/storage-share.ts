@@ -18,7 +18,7 @@ const prefix = '/storage-share/'
 const encoder = new TextEncoder()
 const decoder = new TextDecoder()
 
-/** The heap is compacted when its size exceeds twice the number of stored pins plus this number. */
+/** The eviction heap is compacted when it has more than `2 * storedPins + spareEntries` entries. */
 const spareEntries = 1024
 
 /**
@@ -156,9 +156,9 @@ export class StorageShare {
   }
 
   /**
-   * Pops pins with a worse rank than `rank` off the heap, worst first, until `size` bytes would be free, and returns
-   * their CIDs. Returns undefined if that cannot free enough space. Pins that are explicitly allocated to this peer are
-   * never evicted, because this peer may have the only copy.
+   * Removes pins that rank worse than `rank` from the eviction heap until `size` bytes would be free, starting with the
+   * worst. Returns their CIDs, or undefined if they would not free enough space. Pins that are explicitly allocated to
+   * this peer are never evicted, because this peer may have the only copy.
    */
   #after (rank: number, size: number): readonly string[] | undefined {
     if (size > this.#budget) return undefined
@@ -219,7 +219,8 @@ export class StorageShare {
     this.#worst.push({ key, rank })
     this.#used += size
     if (isOwed({ rank })) this.#owed += size
-    // Compact the heap. Entries of unpinned CIDs are dropped only when they reach the top, so they would accumulate.
+    // Compact the heap, because the entry of an unpinned CID is otherwise removed only when it reaches the top, and
+    // such entries would pile up.
     if (this.#worst.size > 2 * this.#kept.size + spareEntries) {
       this.#worst.keep([...this.#kept].map(([each, kept]) => ({ key: each, rank: kept.rank })))
     }

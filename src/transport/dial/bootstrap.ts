@@ -23,7 +23,10 @@ export interface BootstrapOptions {
   readonly dialTimeout?: number | undefined
   /** Interval between discovery rounds while fewer than `lowWater` peers are connected, in ms. @default 30_000 */
   readonly interval?: number | undefined
-  /** Interval at which one of `peerAddresses` is dialed regardless of the peer count, in ms. @default 300_000 */
+  /**
+   * Interval in ms at which one of `peerAddresses` is dialed, no matter how many peers are connected.
+   * @default 300_000
+   */
   readonly priorityInterval?: number | undefined
 }
 
@@ -51,7 +54,7 @@ export class Bootstrap implements Startable {
   readonly #resolve: NameResolver | undefined
   readonly #options: Required<{ [K in keyof BootstrapOptions]: NonNullable<BootstrapOptions[K]> }>
   readonly #abort = new AbortController()
-  /** Peers from the resolved permanent addresses. */
+  /** The peers that have permanent addresses. They are dialed first. */
   readonly #priority = new Map<string, PeerId>()
   readonly #addresses = new Map<string, readonly Multiaddr[]>()
   /** All permanent `/dnsaddr` addresses. `#unresolved` lists the ones that have not been resolved yet. */
@@ -205,7 +208,8 @@ export class Bootstrap implements Startable {
       { signal },
       async (limited) => await resolveNames(addresses, this.#resolve, { ...limited, onFailure })
     )
-    // Also store the unresolved names, so that the peerstore file and later dials use them.
+    // Store the `/dnsaddr` addresses as well as the addresses they resolved to, so that the names are saved in the
+    // peerstore file and used for later dials.
     await this.#transport.remember([...addresses.filter(isDnsaddr), ...resolved])
     return resolved
   }

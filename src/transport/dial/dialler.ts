@@ -19,13 +19,13 @@ import { dialTime, longestDial } from './dial-timeout.ts'
 import { isDnsaddr } from './dns-addresses.ts'
 
 /**
- * Timeouts of the successive WebRTC attempts, in ms. Retries are needed because about one in eight first attempts fails
- * regardless of the timeout, while the second attempt then succeeds.
+ * Timeouts of the successive WebRTC attempts, in ms. About one in eight first attempts fails however long the timeout
+ * is, and a second attempt then succeeds.
  */
 const webRtcAttempts = [4_000, 5_000, 8_000] as const
 /**
- * Delays before attempts to upgrade a relayed or WebRTC connection to a direct one, in ms. `firstUpgrade` lets the
- * remote peer try first. Later delays start at `secondUpgrade` and grow up to `lastUpgrade`.
+ * Delays between attempts to upgrade a relayed or WebRTC connection to a direct one, in ms. The first attempt waits for
+ * `firstUpgrade`, so that the remote peer can try first. Later delays grow from `secondUpgrade` to `lastUpgrade`.
  */
 const firstUpgrade = 5_000
 const secondUpgrade = 120_000
@@ -108,7 +108,10 @@ export class Dialler {
     )
   }
 
-  /** Dials a peer. Resolves as soon as any connection to it is usable, while a better one may still be attempted. */
+  /**
+   * Dials a peer, and resolves as soon as any connection to it is usable. Attempts to open a better connection may
+   * continue in the background.
+   */
   async #firstConnection (peer: PeerId, signal: AbortSignal | undefined): Promise<Connection> {
     const { connections } = this.#components
     const { promise, resolve, reject } = Promise.withResolvers<Connection>()
@@ -165,7 +168,8 @@ export class Dialler {
       if (found !== undefined) return found
       // Stop if no relayed connection exists: no relay knows the peer, so further attempts would fail too.
       if (fallback === undefined || this.#stop.signal.aborted) break
-      // Use the relayed connection while WebRTC is retried, because between two NATs every attempt fails.
+      // Start using the relayed connection while WebRTC is retried, because WebRTC never succeeds if both peers are
+      // behind NAT.
       connections.useRelayed(fallback)
     }
     const last = relayed()
@@ -179,15 +183,16 @@ export class Dialler {
     }
     if (last.limits !== undefined) {
       connections.useRelayed(last)
-      // Restart the upgrade attempts, which stop whenever a direct connection exists, even briefly.
+      // Restart the attempts to upgrade this connection, because they have stopped if a direct connection existed in
+      // the meantime, however briefly.
       this.#startUpgrade(last)
     }
     return last
   }
 
   /**
-   * Looks up the peer's addresses in the cluster's DHT, if there is one. Bypasses the cache, because the DHT refreshes
-   * only every five minutes and would treat an empty address book entry as a result.
+   * Looks up the peer's addresses in the cluster's DHT, if there is one. The lookup bypasses cached addresses, because
+   * the DHT refreshes them only every five minutes and would return an empty address book entry as its result.
    */
   async #lookUp (peer: PeerId): Promise<readonly Multiaddr[]> {
     try {
@@ -233,7 +238,7 @@ export class Dialler {
     if (this.#upgrading.has(connection)) return
     this.#upgrading.set(
       connection,
-      // `#upgrade` logs failed dials itself, and rejects when the dialer stops.
+      // Ignore the rejection, which only means that the dialer has stopped. `#upgrade` logs failed dials itself.
       this.#upgrade(connection).catch(() => {}).finally(() => {
         this.#upgrading.delete(connection)
       })

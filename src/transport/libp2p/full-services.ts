@@ -18,7 +18,7 @@ export interface FullServicesOptions {
   readonly relayHop?: boolean | undefined
   /** Whether to look up peer addresses in a DHT. @default true */
   readonly dht?: boolean | undefined
-  /** Behind NAT, make a relay reservation and upgrade relayed connections to direct ones. @default true */
+  /** Whether a peer behind NAT reserves a relay slot and upgrades relayed connections to direct ones. @default true */
   readonly nat?: boolean | undefined
 }
 

@@ -96,7 +96,10 @@ class NodeTransport implements Libp2pTransport {
   readonly #autoDialer: AutoDialer
   readonly #retained: RetainedAddresses
   readonly #expiry = new PeerExpiry()
-  /** Peers that were connected or explicitly added, as opposed to only discovered on the local network. */
+  /**
+   * The peers that have connected or were added explicitly. Peers that were only discovered on the local network are
+   * not included.
+   */
   readonly #named = new LruMap<string, true>(1000)
   /**
    * Peers that were removed from the cluster. They are tracked because the DHT may put their addresses back into the
@@ -356,7 +359,7 @@ class NodeTransport implements Libp2pTransport {
     for (const peer of this.#connections.peers()) {
       const connection = identified.has(peer.toString()) ? undefined : this.#connections.to(peer)
       if (connection === undefined || connection.limits !== undefined) continue
-      // After a failure, the next gossipsub heartbeat tries again.
+      // A failure is only logged, because the next gossipsub heartbeat tries again.
       identify.identify(connection).catch((error: unknown) =>
         this.#log.debug('failed to identify %s: %s', peer, errorText(error))
       )

@@ -98,7 +98,10 @@ export interface GossipPolicy {
 
 interface Internals {
   readonly streamsOutbound: ReadonlyMap<string, unknown>
-  /** No-op until identify has reported the peer's protocols. Never rejects. */
+  /**
+   * Opens the outbound stream to a peer. Does nothing until the identify protocol has reported which protocols the peer
+   * supports. Never rejects.
+   */
   createOutboundStream: (peer: PeerId, connection: Connection) => Promise<void>
 }
 
@@ -214,7 +217,8 @@ export class GossipPubSub implements PubSub {
 
   #check (message: Message): TopicValidatorResult {
     if (message.type !== 'signed') return TopicValidatorResult.Reject
-    // Ignore rather than reject: bans and rate limits are local decisions, so the forwarding peer is not at fault.
+    // Ignore the message instead of rejecting it, because the peer that forwarded it is not at fault: it cannot know
+    // this peer's bans and rate limits.
     if (this.#policy.isRefused(message.from) || !this.#guard.allows(message.from)) return TopicValidatorResult.Ignore
     try {
       return [...this.#subscriptions.get(message.topic) ?? []].every(({ validate }) =>

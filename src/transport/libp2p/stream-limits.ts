@@ -40,7 +40,10 @@ export class StreamWatch {
     this.#now = components.now ?? (() => performance.now())
   }
 
-  /** Runs a check if one is due. Call it when data arrives. No timer is needed, since usage only grows with traffic. */
+  /**
+   * Checks the limits if enough time has passed since the last check. Call this whenever data arrives. No timer is
+   * needed, because usage grows only when there is traffic.
+   */
   touch (): void {
     const now = this.#now()
     if (now - this.#checkedAt < interval) return

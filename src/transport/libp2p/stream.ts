@@ -130,8 +130,9 @@ export class Libp2pByteStream implements ByteStream {
   }
 
   /**
-   * Resumes the stream, and defers any new pause until `resume` has returned. libp2p first emits the buffered data and
-   * then tells the remote peer to continue, which would cancel a pause made in between.
+   * Resumes the stream. If the stream needs to be paused again meanwhile, that is postponed until `resume` has
+   * returned. libp2p emits the buffered data before it tells the remote peer to continue, so an earlier pause would be
+   * undone.
    */
   #resume (): void {
     this.#isResuming = true

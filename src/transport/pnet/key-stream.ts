@@ -21,7 +21,10 @@ export class KeyStream {
   /** Bytes of keystream already used. */
   #position: number
 
-  /** `salsa` defaults to WebAssembly if available. Null selects the JavaScript library, which is four times slower. */
+  /**
+   * `salsa` is the cipher implementation, and defaults to WebAssembly if that is available. Pass null to use the
+   * JavaScript library, which is four times slower.
+   */
   constructor (key: Uint8Array, nonce: Uint8Array, position = 0, salsa: Salsa | null = wasmSalsa() ?? null) {
     this.#key = key
     this.#nonce = nonce

@@ -81,8 +81,9 @@ class ProtectedConnection extends AbstractMultiaddrConnection {
   #outgoing: KeyStream
   #incoming: KeyStream
   /**
-   * Detects which secret the remote peer uses, and is cleared once the first received bytes identify it. Until then,
-   * received data is buffered; this is less than the multistream header plus one message.
+   * Detects which secret the remote peer uses from the first bytes that it sends. This field is cleared once the secret
+   * is known. Until then, received data is buffered, which takes less space than the multistream header plus one
+   * message.
    */
   #choice: SecretChoice | undefined
   #held: readonly Uint8Array[] = []
@@ -114,8 +115,8 @@ class ProtectedConnection extends AbstractMultiaddrConnection {
       this.onMuxerDrain()
     })
     raw.addEventListener('close', (event) => {
-      // Treat a close before the header as a refused secret: a peer that cannot decrypt the data may close the
-      // connection without sending anything.
+      // If the connection closes before the multistream header has arrived, assume that the remote peer has a different
+      // secret. A peer that cannot decrypt the data may close the connection without sending anything.
       if (attempt !== undefined && this.#opened < opening.byteLength) attempt.refused = true
       if (event.error === undefined) this.onTransportClosed()
       else if (event.local === true) this.abort(event.error)
@@ -133,7 +134,8 @@ class ProtectedConnection extends AbstractMultiaddrConnection {
 
   sendReset (error: Error): void {
     this.#raw.abort(error)
-    // Also close explicitly: a WebSocket rejects the close code used for a reset, and would stay open.
+    // Close the connection as well as aborting it, because a WebSocket rejects the close code that an abort uses and
+    // would stay open.
     if (this.#raw instanceof AbstractMultiaddrConnection) {
       const raw = this.#raw
       withTimeout(systemClock, closeTimeout, {}, async (options) => {

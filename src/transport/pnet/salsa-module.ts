@@ -134,7 +134,7 @@ const xorAt = (offset: number, one: number, other: number, ...lanes: number[]): 
   ...wide(simd.store, 0, ...unsigned(offset))
 ]
 
-/** Transposes four words of four blocks, and XORs them into each block. */
+/** Transposes four keystream words from each of the four blocks, and XORs them into the data of those blocks. */
 const putWords = (first: number): number[] => {
   const [a, b, c, d] = [word(first), word(first + 1), word(first + 2), word(first + 3)]
   return [

@@ -12,7 +12,10 @@ export interface Salsa {
 
 const pages = 2
 const pageSize = 65_536
-/** Bytes per call into the module. This fits in the CPU cache and leaves space for partial blocks at both ends. */
+/**
+ * Number of bytes processed per WebAssembly call. This amount fits in the CPU cache, and leaves room in the module's
+ * memory for a partial block at each end.
+ */
 const windowSize = pageSize
 const blockSize = 64
 

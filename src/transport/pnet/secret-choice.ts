@@ -19,8 +19,8 @@ export type Choice = { readonly state: 'open' } | { readonly state: 'none' } | {
 }
 
 /**
- * Finds the secret that decrypts the remote peer's first bytes to the multistream header. No more bytes than the
- * header's length are decrypted with each candidate secret.
+ * Finds out which secret the remote peer uses, by checking which one decrypts its first bytes to the multistream
+ * header. Each candidate secret decrypts only as many bytes as the header has.
  */
 export class SecretChoice {
   readonly #candidates: readonly Candidate[]

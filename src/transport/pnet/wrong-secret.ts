@@ -11,7 +11,7 @@ const logInterval = 600_000
 /** Dial backoff: starts at 1 minute and doubles up to 30 minutes. */
 const minBackoff = 60_000
 const maxBackoff = 1_800_000
-/** Maximum number of hosts, and of addresses, to track. */
+/** Maximum number of hosts to track. The same limit applies to addresses. */
 const maxRemembered = 1000
 
 /** Records the secret mismatches reported by the protector, for the dialer to query. */
@@ -20,7 +20,7 @@ export class SecretWatch {
   readonly #log: Logger
   readonly #logged = new LruMap<string, number>(maxRemembered)
   readonly #backoff: Backoff
-  /** Addresses that refused the secret. An entry is removed after a successful connection. */
+  /** The addresses whose peers rejected this peer's secret. An address is removed after a successful connection. */
   readonly #refused = new LruMap<string, true>(maxRemembered)
 
   constructor (clock: Clock, log: Logger) {

@@ -44,7 +44,7 @@ export class ChannelConnection extends AbstractMultiaddrConnection {
     try {
       this.#channel.send(new Uint8Array(data.subarray()))
     } catch {
-      // The channel has just closed and its event is still pending, so treat this as a normal close.
+      // The channel has just closed, but its close event has not fired yet. Treat this as a normal close.
       queueMicrotask(() => {
         this.#ended()
       })

@@ -65,7 +65,9 @@ export class MemberProof {
     this.#components = components
   }
 
-  /** Whether the remote proof is verified and the local proof has been returned for sending. */
+  /**
+   * True once the remote peer's proof has been verified and this peer's proof has been handed to the caller to send.
+   */
   get done (): boolean {
     return this.#done
   }

@@ -48,8 +48,8 @@ export async function openProven<T> (
       adopt
     ).run(signal)
     if (adopted !== closed) return adopted
-    // Retry on a new channel, because the remote end was not open yet. Browsers just drop data that arrives too early,
-    // but libdatachannel closes the channel.
+    // The channel closed because the remote end was not open yet, so retry on a new channel. Browsers just drop data
+    // that arrives too early, but libdatachannel closes the channel.
     await systemClock.sleep(repeatInterval, { signal }).catch(() => {
       throw unproven(signal)
     })
@@ -74,7 +74,7 @@ class Exchange<T> {
     channel.binaryType = 'arraybuffer'
   }
 
-  /** Runs the exchange. Resolves with `closed` if the channel closes first. */
+  /** Runs the membership proof. Resolves with `closed` if the data channel closes before the proof completes. */
   async run (signal: AbortSignal): Promise<T | typeof closed> {
     const repeat = setInterval(() => {
       this.#open()

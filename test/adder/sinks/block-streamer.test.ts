@@ -8,8 +8,8 @@ import { ManualClock, testCid } from '../../contract/values.ts'
 import { alpha, beta } from '../fake-cluster.ts'
 
 /**
- * Puts ten 2 MiB blocks concurrently, as the importer does. `delays` maps each destination peer to the time it takes to
- * accept one block, in ms.
+ * Writes ten 2 MiB blocks concurrently, as the importer does. `delays` gives the time in ms that each destination peer
+ * takes to accept one block.
  */
 function stream (delays: ReadonlyMap<PeerId, number>) {
   const clock = new ManualClock()

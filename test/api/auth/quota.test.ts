@@ -1,6 +1,6 @@
 /**
- * Tests that pin quotas are enforced both when pins are committed one by one and when they are acknowledged first and
- * committed later in batches.
+ * Tests that pin quotas are enforced in both commit modes: when each pin is committed immediately, and when pins are
+ * queued and committed in batches.
  */
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
@@ -78,7 +78,7 @@ it('counts uploads against the quota while their pins are still queued', async (
   })
 })
 
-it("a pin update based on another owner's pin creates a pin that belongs to the caller and counts against the caller's quota", async () => {
+it("updating from another owner's pin creates a pin that the caller owns and that counts against their quota", async () => {
   const cluster = new TestCluster()
   const { peer } = cluster.create()
   await cluster.start()

@@ -75,7 +75,7 @@ async function setup (grant: Partial<Grant> = {}, expiresAt?: number) {
   }
 }
 
-test('a token without scopes gets a 403 that names the missing scope, on every endpoint except the health checks', async () => {
+test('responds to a token without scopes with a 403 naming the missing scope, except on health checks', async () => {
   const { rest, cluster, token } = await setup({ scopes: [] })
   for (const [method, pattern, operation] of endpoints) {
     const needed = restScopes[operation]
@@ -170,7 +170,7 @@ test('accepts a scoped token as the Basic auth password or user name', async () 
   expect([await statusOf(`any:${token}`), await statusOf('root:password')]).toEqual([401, 200])
 })
 
-test('does not restrict tokens issued for Basic credentials', async () => {
+test('gives full access to tokens that were issued in exchange for Basic credentials', async () => {
   const { rest } = await setup({ scopes: [] })
   const basic = await rest.fetch(
     new Request('http://x/token', {

@@ -1,6 +1,6 @@
 /**
- * Measures content transfer into a tab's IndexedDB: from a Node peer, and from another tab over WebRTC after the relay
- * peer is gone.
+ * Measures how fast content is transferred into a browser tab's IndexedDB. The source is first a Node.js peer, and then
+ * another tab over WebRTC, with the relay peer stopped.
  */
 import type { Page } from 'playwright'
 import { freshBytes } from './bytes.ts'

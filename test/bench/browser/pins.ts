@@ -1,6 +1,6 @@
 /**
- * Measures how long a tab takes to sync a pinset (one delta per pin) from a Node.js peer, and to list the pinset after
- * a reload while that peer is suspended.
+ * Measures how long a browser tab takes to sync a pinset from a Node.js peer, with one CRDT delta per pin. Also
+ * measures how long the tab takes to list the pinset after a reload, while the Node.js peer is suspended.
  */
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
@@ -31,7 +31,7 @@ export async function benchPins (
 ): Promise<void> {
   for (const { pins, rounds } of cases) {
     const label = `${pins.toLocaleString('en')} pins`
-    // Allocate each pin to an absent peer, so that fetching content is not part of the measurement.
+    // Allocate each pin to a peer that does not exist, so that the measurement does not include fetching content.
     const holder = peerIdFromPrivateKey(await generateKeyPair('Ed25519'))
     const peer = await stage.peer({ name: 'pins' }, async (folder) => {
       await fillStore(join(folder, 'leveldb'), pins, 1, holder)

@@ -1,4 +1,4 @@
-/** Measures gzipped download sizes: the packaged browser peer, and the dashboard on top of it. */
+/** Measures the gzipped download size of the packaged browser peer, and how much the dashboard adds to it. */
 import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -102,7 +102,10 @@ export async function withHarness (minify: boolean, bench: (stage: BrowserHarnes
   }
 }
 
-/** Opens the lab page in a separate profile. With a join link in the URL, it joins automatically (see `lab.times`). */
+/**
+ * Opens the test page in a separate browser profile. If the URL contains a join link, the page joins the cluster
+ * automatically (see `lab.times`).
+ */
 export async function openTab (browser: Browser, url: string): Promise<Page> {
   const context = await browser.newContext()
   const page = await context.newPage()
@@ -122,8 +125,8 @@ export interface Memory {
 }
 
 /**
- * Returns the memory use of the largest renderer, which is the tab if only one is open. Resident memory includes
- * Chromium's own code.
+ * Returns the memory use of Chromium's largest renderer process. If only one tab is open, that process is the tab's.
+ * Resident memory includes Chromium's own code.
  */
 export async function rendererMemory (browser: Browser, page: Page): Promise<Memory> {
   const root = await browser.newBrowserCDPSession()

@@ -4,7 +4,7 @@ import { costText, withCosts } from '../proc.ts'
 import type { Server } from '../server.ts'
 import type { RowContext } from './row.ts'
 
-/** Fills the round's server with pins, and returns one of their CIDs. */
+/** Fills the server with pins, and returns one of their CIDs. */
 export async function accept (
   { record: note, pins, clients, log: say }: RowContext,
   { base, control, pid }: Server
@@ -20,7 +20,7 @@ export async function accept (
   note('p99', result.p99)
   const spent = seconds.get('server')
   if (spent !== undefined) note('processor', spent / pins * 1000)
-  // Shows whether the server or the benchmark itself was the bottleneck.
+  // The CPU times show whether the bottleneck was the server or the benchmark itself.
   say(`CPU time per pin, ms: ${costText(seconds, pins)}`)
   return result.sample
 }

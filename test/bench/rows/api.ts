@@ -1,6 +1,6 @@
 /**
- * Measures a dedicated peer under many concurrent clients: pinning, then single pin and status reads, then full
- * listings.
+ * Measures a separately started peer under load from many concurrent clients. The clients first add pins, then read
+ * single pins and statuses, and finally read full listings.
  */
 import { onConnections } from '../connection.ts'
 import type { FigureName } from '../figures.ts'
@@ -9,7 +9,7 @@ import { withServer } from '../server.ts'
 import type { OwnRow } from './row.ts'
 
 const clients = 64
-/** Duration in ms of each run of single reads. */
+/** How long the clients keep requesting single pins or statuses, in ms. */
 const span = 3000
 /** Maximum pinset size, kept small because all clients read the full listing at once. */
 const maxPins = 5000

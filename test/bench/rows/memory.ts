@@ -1,4 +1,4 @@
-/** Measures resident memory after the load and the listings, and its peak. */
+/** Measures the server's resident memory after the pinning and listing benchmarks, and its peak resident memory. */
 import { peakMemory, residentMemory } from '../proc.ts'
 import type { ServerRow } from './row.ts'
 

@@ -1,6 +1,6 @@
 /**
- * Joins a fresh peer to a server whose pinset has one delta per pin. Measures the time until the new peer has the first
- * pin, until it has all pins, and until its kubo has pinned them.
+ * Measures how long a new peer takes to sync from a server whose pinset has one CRDT delta per pin. It records when the
+ * new peer has the first pin, when it has all pins, and when its kubo has pinned them.
  */
 import { sleep } from '../../contract/waiting.ts'
 import { newSecret } from '../../interop/programs.ts'
@@ -17,8 +17,8 @@ const names = {
 const listed = async (base: string): Promise<number> => (await call(base, 'GET', '/allocations?filter=all')).lines
 
 /**
- * Returns a function that counts the new peer's pins. Pinswarm has a cheap counter. Other servers need a full listing,
- * so polls are spaced out to use at most a tenth of the elapsed time.
+ * Returns a function that counts the new peer's pins. A pinswarm peer can report the count cheaply. Other servers must
+ * list all pins, so they are polled rarely enough that polling takes at most a tenth of the time.
  */
 function counter (base: string, isPinswarm: boolean): () => Promise<number> {
   let [has, next] = [0, 0]
@@ -100,9 +100,9 @@ export const newcomer: OwnRow = {
       ),
       async (source) => {
         const standIn = source.control?.mock
-        // Wait until the source's kubo holds all pins. The source must have one delta per pin. A Go peer writes deltas
-        // that way, so it is filled through its API. A pinswarm peer would batch the pins, so its store was prefilled
-        // and only needs a recover request.
+        // Wait until the source server's kubo holds all pins. The benchmark needs one CRDT delta per pin. A Go peer
+        // writes its deltas that way, so it is filled through its API. A pinswarm peer would batch the pins, so they
+        // were written directly to its store, and a recover request makes it pin them.
         if (kind.isPinswarm) await call(source.base, 'POST', '/pins/recover?local=true')
         else await pinRun(source.base, settings.newcomerPins, clients, { standIn, progress: say })
         while (standIn !== undefined && await standIn.pins() < settings.newcomerPins) await sleep(100)

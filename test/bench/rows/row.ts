@@ -1,9 +1,12 @@
-/** Types for benchmark rows. A row exercises a server and produces one or more measurements. */
+/**
+ * Types for the individual benchmarks, which are called "rows" after the rows of the results table. Each one exercises
+ * a server and produces one or more measurements.
+ */
 import type { FigureName } from '../figures.ts'
 import type { RowName } from '../options.ts'
 import type { OpenOptions, Server, ServerKind } from '../server.ts'
 
-/** The context passed to a row. */
+/** The settings and helpers that are passed to each benchmark. */
 export interface RowContext {
   readonly kind: ServerKind
   readonly pins: number
@@ -22,29 +25,29 @@ export interface RowSettings {
   /** Number of pins on the peer that a new peer syncs from. */
   readonly newcomerPins: number
   /**
-   * If true, the new peer joins the round's main server, which holds the pins accepted earlier. If false, it joins a
-   * separate, prefilled server.
+   * Whether the new peer joins the main server, which holds the pins from the earlier benchmarks. If false, the new
+   * peer joins a separate, prefilled server.
    */
   readonly joinRound: boolean
   /** Time limit for a new peer's sync, in seconds. */
   readonly newcomerLimit: number
   /**
-   * Output folder for pinswarm CPU profiles. If set, the server restarts before each row, and listings are read ten
-   * times.
+   * Output folder for pinswarm CPU profiles. If it is set, the server restarts before each benchmark, and listings are
+   * read ten times.
    */
   readonly profile?: string | undefined
   /** The kinds of server that join as new peers. */
   readonly newcomers: readonly ServerKind[]
 }
 
-/** A row that is measured on the round's shared server, in table order. */
+/** A benchmark that runs against the server that all such benchmarks in a round share. */
 export interface ServerRow {
   readonly name: RowName
   /** `sample` is the CID of one of the server's pins. */
   readonly measure: (stage: RowContext, server: Server, sample: string) => Promise<void>
 }
 
-/** A row that starts separate servers, after the round's shared server has stopped. */
+/** A benchmark that starts its own servers. It runs after the round's shared server has stopped. */
 export interface OwnRow {
   readonly name: RowName
   readonly measureOwn: (stage: RowContext) => Promise<void>

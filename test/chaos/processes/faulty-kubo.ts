@@ -30,8 +30,8 @@ export async function startFaultyKubo (random: () => number): Promise<FaultyKubo
   }
 
   async function before (call: string, query: URLSearchParams): Promise<KuboResponse | undefined> {
-    // For `pin/add`, only the `lies` fault (a false success) is injected here. The `walk` hook injects the other faults
-    // during the DAG walk, after the mock has removed any existing pin.
+    // For `pin/add`, this hook only injects the `lies` fault, which reports success without pinning. The `walk` hook
+    // injects the other faults later, after the mock has removed any existing pin.
     if (call === 'pin/add') {
       return fault === 'lies' && random() < 0.5 ? okResponse({ Pins: query.getAll('arg') }) : undefined
     }

@@ -1,4 +1,6 @@
-/** One peer of the process suite: its process, kubo, disk, clock and links to other peers. */
+/**
+ * One peer in the chaos tests with real processes. It has its own process, kubo, disk, clock and links to other peers.
+ */
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -120,7 +122,10 @@ export class ProcMember {
     return this.#program.log()
   }
 
-  /** Creates links to the other peers, effective at the next start. Go peers do not dial; pinswarm peers dial them. */
+  /**
+   * Creates the proxy links through which this peer dials the others after its next start. A Go peer gets no links,
+   * because the pinswarm peers dial it instead.
+   */
   async linkTo (others: readonly ProcMember[]): Promise<void> {
     const addresses: string[] = []
     for (const other of others) {

@@ -16,11 +16,14 @@ import type { LinkState } from './link.ts'
 import { ProcMember } from './proc-member.ts'
 import { type Listed, nameOf, pin, pinset, unpin } from './rest.ts'
 
-/** Time in ms after all faults are removed within which the peers must converge and every kubo must hold its pins. */
+/**
+ * How long the peers have to converge and every kubo has to fetch its pins, in ms. The time starts when all faults are
+ * removed.
+ */
 const convergeTimeout = 240_000
 /**
- * The ledger's write position for a Go peer's operations. Infinity means never durable, because a Go peer may lose
- * acknowledged writes when it is killed.
+ * Marks a Go peer's operations in the ledger as never durable, because a Go peer may lose acknowledged writes when it
+ * is killed.
  */
 const neverDurable = Infinity
 

@@ -1,4 +1,6 @@
-/** Runs one seed of the suite that `npm run test:chaos -- --only processes` runs in full. */
+/**
+ * Runs the chaos test with real processes for a single seed. `npm run test:chaos -- --only processes` runs more seeds.
+ */
 import { expect, test } from 'vitest'
 import { runProcesses } from './process-run.ts'
 

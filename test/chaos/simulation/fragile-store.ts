@@ -41,8 +41,8 @@ export class Disk {
     return this.#writes
   }
   /**
-   * True if a power loss dropped completed writes. The deltas of other peers may then link to blocks that no longer
-   * exist.
+   * True if a power loss dropped completed writes. In that case, other peers may hold CRDT deltas that link to blocks
+   * that no longer exist.
    */
   get hasLostWrites (): boolean {
     return this.#hasLostWrites
@@ -110,7 +110,7 @@ export class Disk {
   }
 }
 
-/** A Store on top of the simulated disk, valid from one start of its peer until the peer stops or crashes. */
+/** A Store that writes to the simulated disk. Each instance is usable only until its peer stops or crashes. */
 export class FragileStore implements Store {
   readonly #disk: Disk
   readonly #life: ProcessState

@@ -1,6 +1,6 @@
 /**
- * The transport of a simulated peer, from one start until it stops. It stalls while the peer is paused, and delivers
- * nothing once the peer is killed.
+ * The transport of a simulated peer. Each start of the peer creates a new one. It stalls while the peer is paused, and
+ * delivers nothing once the peer is killed.
  */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
@@ -133,8 +133,8 @@ export class FragileTransport implements Transport, AddressBook {
   }
 
   /**
-   * Calls `deliver` immediately, or when a paused peer resumes, keeping the order of calls. Does nothing if the peer is
-   * dead.
+   * Calls `deliver` immediately if the peer is running. If the peer is paused, queues the call until it resumes. Does
+   * nothing if the peer is dead.
    */
   #whenRunning (deliver: () => void): void {
     if (this.#life.isPaused) this.#life.pass().then(deliver, () => {})

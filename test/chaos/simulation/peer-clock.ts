@@ -18,7 +18,7 @@ export class PeerClock implements Clock {
   sleep = async (ms: number, options?: AbortOptions): Promise<void> => {
     const life = this.#life()
     await this.#base.sleep(ms, options)
-    await life.pass().catch(() => {}) // a dead peer is already being stopped
+    await life.pass().catch(() => {}) // ignore the error from a dead peer, because that peer is already being stopped
     options?.signal?.throwIfAborted()
   }
 }

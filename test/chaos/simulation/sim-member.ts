@@ -82,7 +82,7 @@ export class SimMember {
     return this.#consensus
   }
 
-  /** The number of disk writes that must survive for all changes acknowledged so far to be preserved. */
+  /** How many of the disk's writes must survive a crash so that no acknowledged change is lost. */
   get durableMark (): number {
     return this.isBatching ? Infinity : this.isSyncing ? this.disk.syncedMark : this.disk.mark
   }

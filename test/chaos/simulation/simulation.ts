@@ -20,8 +20,8 @@ import { SimMember } from './sim-member.ts'
 /** Names of the errors that guarantee that a request changed nothing. */
 const refusals = new Set(['PinNotFoundError', 'PinRefusedError', 'InsufficientAllocationsError'])
 /**
- * Time limit, in simulated ms, for the peers to converge and for their IPFS nodes to hold all pins after the faults
- * end.
+ * How long the peers have to converge and their IPFS nodes have to fetch all pins, in simulated ms. The time starts
+ * when the faults end.
  */
 const timeout = 30 * 60_000
 /** Upper bound, in ms, on the time until a batch of changes is written. */
@@ -343,7 +343,8 @@ class Simulation {
       const values = new Map<string, string>()
       for await (const pin of member.peer.pins()) {
         values.set(pin.cid.toString(), pin.name)
-        // Skip pins made by an update, which keep the metadata of the source pin.
+        // Do not check the metadata of pins that were created by a pin update, because they inherit it from the source
+        // pin.
         if (pin.pinUpdate === undefined && pin.metadata['value'] !== pin.name) {
           this.#fail(
             `${member.name} has a pin with options from different writes: ${pin.name}, ${JSON.stringify(pin.metadata)}`

@@ -18,7 +18,7 @@ import { TestCluster } from '../test-cluster.ts'
 
 const pinOf = (number: number): Pin => pinWith(testCid(number), { replicationFactorMin: 1, replicationFactorMax: 1 })
 
-/** A peer, and the addresses of the kubo nodes to which its store currently serves blocks. */
+/** A peer, and the addresses of the kubo nodes that its embedded store is currently connected to. */
 interface Feeding {
   readonly member: Member
   readonly fed: () => string[]
@@ -97,7 +97,7 @@ async function goMember (
   return { address: address.toString(), idRequests: () => idRequests, ping }
 }
 
-it("serves blocks to a Go peer's kubo once a pin is allocated to that peer, and stops when the peer leaves", async () => {
+it("serves blocks to a Go peer's kubo from the first allocation to that peer until the peer leaves", async () => {
   const cluster = new TestCluster()
   const { member, fed } = await feeding(cluster)
   const [one, other] = [await goMember(cluster, 101), await goMember(cluster, 102, { announces: false })]
@@ -132,7 +132,7 @@ it("serves blocks to a Go peer's kubo if the pin was allocated before that peer 
   expect(fed()).toHaveLength(2)
 })
 
-it('does not connect to the kubo of a pinswarm peer, and skips the ID request if the ping identifies it as pinswarm', async () => {
+it('does not connect to the kubo of a pinswarm peer', async () => {
   const cluster = new TestCluster()
   const { member, fed } = await feeding(cluster)
   const version = '1.1.6+pinswarm.0.1.0'

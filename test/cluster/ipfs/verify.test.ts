@@ -124,7 +124,7 @@ it('lists lost pins and their missing blocks without fetching or pinning', async
   expect([callCount(peer, 'pin'), callCount(peer, 'unpin'), peer.fetched.length]).toEqual([0, 0, 0])
 })
 
-it('repairs available content, reports unavailable content and does not re-pin existing pins', async () => {
+it('repairs pins whose content can be fetched, reports the others, and does not re-pin existing pins', async () => {
   const peer = await damaged((name) => name !== 'gone')
   const { found, last } = await peer.verify({ full: true, repair: true })
   expect(found).toMatchObject([

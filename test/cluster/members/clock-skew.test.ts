@@ -52,7 +52,7 @@ it('a peer whose clock is ahead removes no pin early and reports its own skew', 
   }, 20 * minute)
 })
 
-it('a pin that has not expired is still removed when another peer unpins it', async () => {
+it('an explicit unpin removes a pin on every peer even though the pin has not expired yet', async () => {
   const cluster = await clusterWith(0, 0, 0)
   const [one, two] = [cluster.at(0), cluster.at(1)]
   await one.peer.pin(testCid(1), { expireAt: cluster.clock.now() + 60 * minute })
@@ -65,7 +65,7 @@ it('a pin that has not expired is still removed when another peer unpins it', as
   })
 })
 
-it('a forward clock jump neither removes nor re-allocates pins, although other peers appear offline', async () => {
+it("when a peer's clock jumps forward and the others appear offline, no pins are removed or re-allocated", async () => {
   const cluster = new TestCluster()
   const factors = { replicationFactorMin: 1, replicationFactorMax: 1, disableRepinning: false }
   let lead = 0

@@ -57,7 +57,7 @@ describe('a light peer', () => {
     expect(allocations.map(String)).toContain(cluster.at(2).id.toString())
   })
 
-  it("is omitted from a pin's status after it closes unexpectedly, if a full peer also holds the pin", async () => {
+  it("disappears from a pin's status after closing unexpectedly, provided that a full peer holds the pin", async () => {
     const cluster = await clusterWithTab({ monitorPingInterval: 600_000, allowLightPeers: true })
     const [{ peer }, tab] = [cluster.at(0), cluster.at(2)]
     await peer.pin(testCid(1))
@@ -116,7 +116,7 @@ describe('a light peer', () => {
   })
 })
 
-it('a peer that announces its departure is dropped before its regular ping would expire', async () => {
+it('a peer that announces that it is leaving is dropped without waiting for its last ping to expire', async () => {
   const cluster = await clusterWithTab({ monitorPingInterval: 600_000 })
   const [{ peer }, tab] = [cluster.at(0), cluster.at(2)]
   await tab.peer.announce({ isLeaving: true })

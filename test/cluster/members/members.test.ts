@@ -47,7 +47,7 @@ it('marks a disconnected full peer as "silent" with its last-seen time, and as "
   expect(lastSeen).toBeGreaterThan(left - 16_000)
   expect(lastSeen).toBeLessThanOrEqual(left)
   await cluster.clock.advance(40_000)
-  // The Go-compatible peerset has dropped the peer by now, but the member list still includes it.
+  // By now the peer is no longer in the peerset, which behaves as in Go, but it is still in the member list.
   expect((await one.peer.consensus.peerset.peers()).map(String)).not.toContain(lost.id.toString())
   expect(seenBy(one)).toContainEqual(['peer-3', 'silent', 'server'])
   cluster.network.heal()
@@ -93,7 +93,7 @@ it('lists known peers as "awaited" after a restart, and as "silent" if no ping a
   }, 50_000)
 })
 
-it('a lone peer scans the pinset only at its first start', async () => {
+it('a peer without other members scans the pinset on its first start, but not after a restart', async () => {
   const store = new MemoryStore()
   const reads = async (): Promise<number> => {
     const cluster = new TestCluster()

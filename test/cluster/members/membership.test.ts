@@ -50,7 +50,8 @@ describe('cluster peers', () => {
     const [address] = cluster.at(0).transport.addresses()
     if (address === undefined) throw new Error('no address')
     await newcomer.peer.join(address)
-    // `join` records a placeholder ping metric, so the contacted peer is known immediately.
+    // The new peer knows the peer that it joined through immediately, because `join` stores a placeholder ping metric
+    // for that peer.
     expect(texts(newcomer.peer.metrics('ping').map(({ peer }) => peer))).toContain(cluster.at(0).id.toString())
     await cluster.until(async () => {
       for (const { peer } of cluster.members) expect(await collect(peer.peers())).toHaveLength(3)
@@ -188,7 +189,7 @@ describe('a peer', () => {
     })
   })
 
-  it('keeps announcing its last known IPFS identity while IPFS is down, but stops publishing free space', async () => {
+  it('keeps announcing its last known IPFS identity while IPFS is down, but not its free space', async () => {
     const cluster = await runningCluster(1)
     const { peer, connector, ipfsId } = cluster.at(0)
     connector.fail('id', new Error('gone'))
@@ -234,12 +235,12 @@ describe('a peer', () => {
       }, 20_000)
     }
 
-    it('recovers when the next regular ping finds that IPFS responds again', async () => {
+    it('recovers pins when a periodic ping detects that IPFS is back', async () => {
       const cluster = await runningCluster(1)
       await expectRecovery(cluster, cluster.at(0))
     })
 
-    it('recovers when the extra ping for a new connection finds that IPFS responds again', async () => {
+    it('recovers pins when a ping triggered by a new connection detects that IPFS is back', async () => {
       const cluster = await runningCluster(1)
       const newcomer = cluster.create()
       await newcomer.peer.start()
@@ -457,7 +458,7 @@ describe('a peer', () => {
     }, 2_000)
   })
 
-  it('republishes its free space after the configured number of pins, with at most one IPFS request in flight', async () => {
+  it('republishes its free space after a configured number of pins, with one IPFS request at a time', async () => {
     const cluster = await runningCluster(1, { informerTriggerInterval: 3 })
     const { peer, connector } = cluster.at(0)
     const repoStatCalls = (): number => connector.calls.filter((call) => call === 'repoStat').length

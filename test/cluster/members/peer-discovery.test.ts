@@ -63,7 +63,7 @@ function setUp (
 }
 
 describe('peer discovery', () => {
-  it('requests addresses from a connected peer, then stores and dials only those of peers that sent a ping', async () => {
+  it('asks a connected peer for addresses, and stores and dials only those of peers that have sent a ping', async () => {
     const { discovery, dialled, remembered, queried, hub } = setUp({ members: [testPeer(2), testPeer(3)] })
     await discovery.round()
     expect(queried).toEqual([hub.toString()])

@@ -147,7 +147,7 @@ describe('adding content to a cluster', () => {
     }
   })
 
-  it('unpins the shards of an aborted add, unless another peer has added the same content in the meantime', async () => {
+  it('unpins the shards of an aborted add, unless another peer has since added the same content', async () => {
     const cluster = await runningCluster(2, { replicationFactorMin: 1, replicationFactorMax: 1 })
     const [one, other] = [cluster.at(0).peer, cluster.at(1).peer]
     const options: AddOptions = { shard: true, pin: { ...defaultPinOptions, shardSize: 600_000 } }

@@ -50,7 +50,7 @@ it.each([[false], [true]])(
   }
 )
 
-it('a light peer with keepEverywhere off still stores the pins allocated to it', async () => {
+it('a light peer that skips content pinned everywhere still stores the pins allocated to it', async () => {
   const { cluster, full, light } = await withLight(false)
   await full.peer.pin(testCid(1))
   await full.peer.pin(testCid(2), { replicationFactorMin: 2, replicationFactorMax: 2 })

@@ -80,7 +80,7 @@ describe('a follower whose pin was re-allocated to other peers', () => {
     expect([...(await client.status(cid)).peerMap.values()]).toMatchObject([{ status: 'remote', error: '' }])
   })
 
-  it('stops retaining the copy when the pin is allocated back to the follower or is unpinned', async () => {
+  it('stops retaining its copy when the pin is unpinned or allocated to it again', async () => {
     const { cluster, follower } = await movedFromFollower()
     const { log } = cluster.at(0).peer.consensus
     const expectState = async (held: boolean, retained: number): Promise<void> => {
@@ -165,7 +165,7 @@ describe('a pin holder that does not support the PinTracker.Holds RPC method', (
 describe('repinning', () => {
   const options = { replicationFactorMin: 2, replicationFactorMax: 2, disableRepinning: false }
 
-  it('does not move a pin while all of its holders are offline, but moves it once a holder returns', async () => {
+  it('waits to move a pin whose holders are all offline until one of them returns', async () => {
     const cluster = await runningCluster(4, options)
     const { peer } = cluster.at(0)
     const [one, two] = [cluster.at(2), cluster.at(3)]

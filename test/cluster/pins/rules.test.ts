@@ -15,7 +15,7 @@ const now = 1_000_000
 const pin = (change: Partial<Pin> = {}): Pin => ({ ...pinWith(testCid(1), everywhere), ...change })
 
 describe('pin validation', () => {
-  it('fills in each default replication factor independently', () => {
+  it('applies the defaults for the minimum and maximum replication factors separately', () => {
     expect(preparePin(pinWith(testCid(1)), undefined, defaults, now)).toMatchObject(defaults)
     expect(preparePin(pinWith(testCid(1), { replicationFactorMax: 5 }), undefined, defaults, now)).toMatchObject({
       replicationFactorMin: 2,

@@ -47,7 +47,7 @@ async function merged (listings: ReadonlyArray<Listing<Item>>) {
 }
 
 describe('mergeListings', () => {
-  it('yields each CID once with all peers that list it, whether or not the listings are sorted', async () => {
+  it('yields each CID once, along with all peers that listed it, for sorted and unsorted listings', async () => {
     const numbers = fc.uniqueArray(fc.nat(60), { maxLength: 30 })
     const peers = fc.array(fc.record({ numbers, sorted: fc.boolean() }), { minLength: 1, maxLength: 3 })
     await fc.assert(fc.asyncProperty(peers, async (list) => {
@@ -69,7 +69,7 @@ describe('mergeListings', () => {
     }))
   })
 
-  it('after a peer fails, reports it as failed in every later result', async () => {
+  it('reports a peer as failed in every result that follows its failure', async () => {
     const [first, second, third] = inOrder([1, 2, 3])
     const { lines, failed } = await merged([
       listing(1, itemsOf(inOrder([1, 2, 3]))),

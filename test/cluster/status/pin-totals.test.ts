@@ -55,7 +55,7 @@ test('adds the total size to progress events once the root block is stored, and 
   expect(totals.complete({ cid, blocks: 6, bytes: 60 }).totalBytes).toBeUndefined()
 })
 
-test('does not read the root block if a progress event has no byte count, and evicts old cached sizes', async () => {
+test('reads no root block for progress events without a byte count, and evicts old sizes from its cache', async () => {
   const { reads, blocks, totals, settled } = setUp()
   totals.complete({ cid: rawCid(1), blocks: 1 })
   expect(reads).toEqual([])

@@ -50,7 +50,7 @@ describe('the status of selected pins', () => {
   const settled = ['pinned', 'remote', 'sharded', 'unexpectedly_unpinned'] as const
   const statuses = fc.tuple(...[1, 2].map(() => fc.constantFrom(...settled, 'pinning', 'pin_error' as const)))
 
-  it('equals the filtered full listing, whether it is built from per-pin queries or from a listing', async () => {
+  it('matches a filtered full listing, both when pins are queried one by one and when they are listed', async () => {
     const pins = fc.array(fc.record({ name: fc.constantFrom('a', 'b'), peerStatuses: statuses }), {
       minLength: 1,
       maxLength: 60
@@ -179,8 +179,8 @@ describe('the status of selected pins', () => {
       Array.from({ length: 4 }, () => 'cluster_error')
     )
     calls = 0
-    // Expect two attempts to reach the failing peer: one during the per-pin queries (eight pins in four rounds), and
-    // one for the fallback to a full listing.
+    // The failing peer should be contacted twice: once while the eight pins are queried individually in four rounds,
+    // and once when the query falls back to a full listing.
     expect(await collect(cluster.at(0).peer.statusLines(parseStatusFilter('unexpectedly_unpinned'), { limit: 1 })))
       .toEqual([])
     expect(calls).toBe(2)

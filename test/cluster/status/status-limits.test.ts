@@ -8,7 +8,10 @@ import { testCid, testPeer } from '../../contract/values.ts'
 
 const [self, other] = [testPeer(1), testPeer(2)]
 
-/** A pin count above 100,000, which is the limit on another peer's status listing when the local pinset is small. */
+/**
+ * More pins than a peer normally accepts in another peer's status listing. That limit is 100,000 when the local pinset
+ * is small.
+ */
 const count = 101_000
 const cids = Array.from({ length: count }, (_, number) => testCid(number)).map((cid) => ({ cid, key: cidKey(cid) }))
   .sort((one, two) => one.key < two.key ? -1 : 1).map(({ cid }) => cid)
@@ -24,8 +27,8 @@ async function* infos (): AsyncGenerator<readonly PinInfo[]> {
 }
 
 /**
- * Lists the status of all pins while the local peer has no pins and the other peer has `count`. Returns the number of
- * lines and of errors. A `known` above 0 means that the local pinset is still syncing.
+ * Lists the status of all pins, where the local peer has none and the other peer has `count`. Returns the number of
+ * lines and the number of errors. Pass a `known` above 0 to simulate a local pinset that is still syncing.
  */
 async function listed (known: number): Promise<{ readonly lines: number, readonly errors: number }> {
   const service = new StatusService(
@@ -52,7 +55,7 @@ async function listed (known: number): Promise<{ readonly lines: number, readonl
   return { lines, errors }
 }
 
-it('accepts a long listing from another peer while the local pinset is syncing, and limits its length afterwards', async () => {
+it("limits the length of another peer's status listing, except while the local pinset is still syncing", async () => {
   expect(await listed(5)).toEqual({ lines: count, errors: 0 })
   expect((await listed(0)).lines).toBe(100_000)
 })

@@ -56,7 +56,7 @@ async function query (respond: (cids: readonly CID[]) => readonly PinInfo[]) {
   }
 }
 
-test('queries a pinswarm peer for all pins in one request, and ignores the CIDs and peer IDs in its response', async () => {
+test('requests all statuses from a pinswarm peer at once, and does not trust the IDs in its response', async () => {
   expect(await query((cids) => cids.map(infoFor))).toEqual({
     calls: ['Cluster.Version', 'PinTracker.StatusMany'],
     lost: [],

@@ -18,7 +18,7 @@ const holds = async ({ connector }: Member, number: number): Promise<boolean> =>
   (await collect(connector.pins())).some(({ cid }) => cid.equals(testCid(number)))
 
 describe('when a peer goes offline', () => {
-  it('its pins are re-allocated, and it unpins them after it returns', async () => {
+  it("the peer's pins are re-allocated, and the peer unpins them after it returns", async () => {
     const cluster = await runningCluster(3, repinning(2))
     const lost = cluster.at(2)
     for (let number = 1; number <= 6; number++) {
@@ -43,7 +43,7 @@ describe('when a peer goes offline', () => {
     }, 300_000)
   })
 
-  it('it keeps its copy of a re-allocated pin after it returns, until the new holder has the content', async () => {
+  it('the returning peer keeps its copy of a re-allocated pin until the new holder has the content', async () => {
     const cluster = await runningCluster(2, { replicationFactorMin: 1, replicationFactorMax: 1 })
     const [newHolder, lost] = [cluster.at(0), cluster.at(1)]
     await newHolder.peer.pin(testCid(1), { userAllocations: [lost.id] })
@@ -186,7 +186,7 @@ describe('when a peer goes offline', () => {
     expect(members.map(({ peer }) => peer.pinCount())).toEqual([0, 0])
   })
 
-  it('the re-allocation stops if the peer returns, and the peer keeps the pins that were not moved yet', async () => {
+  it('re-allocation stops when the peer returns, and the peer keeps the pins that have not moved yet', async () => {
     const cluster = await runningCluster(3, repinning(2))
     const [one, two, lost] = [cluster.at(0), cluster.at(1), cluster.at(2)]
     const count = 300
@@ -224,7 +224,7 @@ describe('when a peer goes offline', () => {
       .toHaveLength(count - moved)
   })
 
-  it('it is dropped from the peerset and from status responses', async () => {
+  it('the peer is dropped from the peerset and from status responses', async () => {
     const cluster = await runningCluster(3)
     await cluster.at(0).peer.pin(testCid(1))
     await cluster.at(2).peer.stop()
@@ -277,7 +277,7 @@ describe('recovery', () => {
     }
   }
 
-  it('queues failed pins in batches, and leaves pins that fail again for the next recovery', async () => {
+  it('retries failed pins in batches, and tries each pin only once per recovery', async () => {
     const { cluster, connector, clock, tracker, maintenance, calls } = await failing()
     const before = calls()
     const recovering = maintenance.recover()

@@ -66,7 +66,9 @@ const codecs: Readonly<Record<string, Codec>> = {
   }))
 }
 
-/** Types that are skipped because only local ("closed") RPC methods use them, so they never cross the network. */
+/**
+ * These types are skipped because they never cross the network. Only RPC methods that a peer calls on itself use them.
+ */
 const closed = new Set([
   'api.PinPath',
   'api.GlobalPinInfo',
@@ -209,7 +211,7 @@ describe('integers', () => {
   })
 })
 
-it('references large byte arrays instead of copying them, with identical output', () => {
+it('encodes large byte arrays without copying them, and produces the same bytes', () => {
   fc.assert(
     fc.property(
       fc.constantFrom(0, 1, 31, 16_383, 16_384, 70_000, 300_000),

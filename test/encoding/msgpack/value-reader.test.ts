@@ -129,7 +129,7 @@ describe('value reader', () => {
     expect(value?.length).toBe(block.length)
   })
 
-  it('encodes values that outgrow the write buffer at any offset', () => {
+  it('encodes a value that overflows the write buffer, wherever in the buffer it starts', () => {
     const metric = m.decode(metricSchema, fromHex(vectors.find(({ name }) => name === 'metric-freespace')?.hex ?? ''))
     for (let size = 65_400; size < 65_560; size++) {
       const value = { ...metric, value: 'x'.repeat(size) }

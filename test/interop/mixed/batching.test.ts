@@ -65,7 +65,7 @@ describe.runIf(has('go'))(
       const made = await Promise.all(cluster.members.map(async (member) => await pin(member, size)))
       for (const cid of made.flat()) pinned.add(cid)
       await agree()
-      // Each batching peer sends one batch of unpins for CIDs that other peers pinned.
+      // Each of the two peers with batching enabled unpins one full batch of CIDs that another peer pinned.
       for (const [i, name] of ['go batching', 'our batching'].entries()) {
         for (const cid of made[1 - i] ?? []) {
           expect((await call(cluster.member(name).base, 'DELETE', `/pins/${cid}`)).status).toBe(200)

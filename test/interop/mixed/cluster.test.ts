@@ -32,7 +32,7 @@ describe.runIf(present).each(
     { transport: 'tcp', last: 'helia' }
   ] as const
 )(
-  `two Go and two pinswarm peers over $transport, the last pinswarm peer on $last${needs('go', 'kubo')}`,
+  `two Go and two pinswarm peers connected over $transport, where the last peer uses $last${needs('go', 'kubo')}`,
   ({ transport, last }) => {
     let cluster: MixedCluster
     let folder = ''
@@ -50,7 +50,7 @@ describe.runIf(present).each(
       (await member.ctl('add', '-Q', ...args, await file(bytes))).trim()
     const pinOf = async (member: Member, cid: string): Promise<PinJson> =>
       JSON.parse(await member.get(`/allocations/${cid}`)) as PinJson
-    /** Runs a command against every peer with both ctl programs and checks each output. */
+    /** Runs a command against every peer with both the Go and the pinswarm ctl, and passes each output to `check`. */
     const fromAll = async (check: (text: string, from: string) => void, ...args: string[]): Promise<void> => {
       for (const member of cluster.members) {
         await Promise.all(sides.map(async (side) => {
@@ -65,8 +65,8 @@ describe.runIf(present).each(
       }, wait)
     }
     /**
-     * Reads the content from the peer's kubo in offline mode, and returns undefined if blocks are missing. If the peer
-     * uses Helia, reads through its gateway, which may fetch the content from other peers.
+     * Returns the content as stored by the peer's kubo, or undefined if blocks are missing. A Helia peer is read
+     * through its gateway instead, so the content may come from other peers.
      */
     const held = async (member: Member, cid: string): Promise<Uint8Array | undefined> => {
       if (member.kubo !== undefined) return await member.kubo.cat(cid)
@@ -99,7 +99,7 @@ describe.runIf(present).each(
       }
     }, 240_000)
 
-    test('peers ls and health graph are complete on every peer', async () => {
+    test('`peers ls` and `health graph` show the whole cluster on every peer', async () => {
       await vi.waitFor(async () => {
         await fromAll(
           (text, from) => {
@@ -121,7 +121,7 @@ describe.runIf(present).each(
       }, wait)
     })
 
-    test('content added on any peer is replicated to all peers, and can be unpinned from the other implementation', async () => {
+    test('content added on any peer reaches all peers, and a peer of the other implementation can unpin it', async () => {
       for (const [i, name] of writers.entries()) {
         const bytes = randomBytes(700_000)
         const cid = await add(cluster.member(name), bytes, '--name', `from ${name}`, '--metadata', `by=${name}`)
@@ -264,7 +264,7 @@ describe.runIf(present).each(
       }
     })
 
-    test('every peer reports a pin that a kubo lost, and recover on either implementation restores it', async () => {
+    test('every peer reports a pin that is missing from one kubo, and `recover` restores it from either implementation', async () => {
       const cid = await add(cluster.member('go b'), randomBytes(50_000))
       await agree(cid, everywhere('pinned'))
       for (const name of ['go a', 'our a']) await cluster.member(name).kubo?.call(`pin/rm?arg=${cid}`)

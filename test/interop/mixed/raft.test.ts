@@ -9,15 +9,19 @@ import { expectEverywhere, openProcesses, pinAt, pinUnderFaults, shortLog } from
 import { pinnedAt, type Side, statusOf } from '../members.ts'
 import { goCtl } from '../programs.ts'
 
-/** Starts a cluster in which the first peer leads and each further peer joins through the previous one. */
+/**
+ * Starts a cluster one peer at a time. The first peer is the leader, and each later peer bootstraps from the peer
+ * before it.
+ */
 async function grow (
   cluster: RaftProcesses,
   ...sides: readonly Side[]
 ): Promise<readonly [RaftProcess, RaftProcess, RaftProcess]> {
   for (const side of sides) {
     const through = cluster.members.at(-1)
-    // A joining Go peer needs the addresses of all members. Without them, a Go leader would look the new peer up in the
-    // DHT, which has no loopback addresses. A joining pinswarm peer dials all members itself.
+    // Give a joining Go peer the addresses of all members. Otherwise a Go leader would look up the new peer in the DHT
+    // and fail, because the DHT stores no loopback addresses. A joining pinswarm peer needs no list, because it dials
+    // all members itself.
     const known = side === 'go' ? { CLUSTER_PEERADDRESSES: cluster.members.map(({ address }) => address).join() } : {}
     await startReady(await cluster.create(side, known), through && ['--bootstrap', through.address])
   }
@@ -32,7 +36,7 @@ describe.runIf(has('go'))(`Raft with Go peers${needs('go')}`, {
     ['go', 'ours', 'ours'],
     ['ours', 'ours', 'ours'],
     ['ours', 'ours', 'ours', 'ours', 'ours']
-  ])('%s, %s, %s (%$): keeps all 10,000 pins through kills, pauses and partitions', async (...sides) => {
+  ])('a cluster of %s, %s, %s (case %$) keeps all 10,000 pins while peers are killed, paused and partitioned', async (...sides) => {
     const cluster = openProcesses()
     await cluster.found(sides, { canPart: true })
     const cids = await pinUnderFaults(cluster, 10_000)

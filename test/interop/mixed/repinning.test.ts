@@ -1,6 +1,7 @@
 /**
- * Kills a Go peer, then a pinswarm peer, in a cluster with two of each. All peers raise alerts, the closest survivor
- * reallocates the pins, and the restarted peer unpins the content that was reallocated.
+ * Tests repinning in a cluster of two Go and two pinswarm peers by killing one peer of each kind in turn. All surviving
+ * peers must raise alerts, and the peer closest to each CID must reallocate its pin. After a restart, the killed peer
+ * must unpin the content that was moved to other peers.
  */
 import { randomBytes } from 'node:crypto'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
@@ -101,7 +102,8 @@ describe.runIf(has('go', 'kubo'))(
         }, wait)
       }
 
-      // Every surviving peer has an alert for each of the victim's metrics, as shown by either ctl.
+      // Wait until every surviving peer has raised an alert for each metric of the killed peer. Check this with both
+      // the Go and the pinswarm ctl.
       await vi.waitFor(async () => {
         for (const member of others) {
           for (const side of sides) {

@@ -109,8 +109,8 @@ describe.runIf(present)(
             expect(await member.get(`/pins/${cid}?local=true`)).toContain('"status":"sharded"')
           }
           const names = new Map(cluster.members.map(({ id, name }) => [id, name]))
-          // Skip the last shard. kubo cannot limit a pin's depth, so pinning that shard makes kubo fetch the entire DAG
-          // from the other peers.
+          // Skip the last shard, because pinning it makes kubo fetch the entire DAG from the other peers: kubo cannot
+          // limit the depth of a pin.
           for (const { cid: shard, allocations = [] } of shards.slice(0, -1)) {
             const expected = Object.fromEntries(
               cluster.members.map(({ id, name }) => [name, allocations.includes(id) ? 'pinned' : 'remote'])

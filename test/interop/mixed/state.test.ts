@@ -34,7 +34,7 @@ describe.runIf(has('go'))(
       return text
     }
 
-    test('the exported state is byte-identical on all peers, and after an import by the other implementation', async () => {
+    test('all peers export the same bytes, and an import by the other implementation preserves them', async () => {
       const [first, second] = [freshCid(), freshCid()]
       const pins = [
         `${first}?name=${encodeURIComponent('a name with ünïcode <&>')}&meta-k=v&meta-${

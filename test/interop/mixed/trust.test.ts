@@ -109,8 +109,8 @@ describe.runIf(has('go'))(`partially trusted writers${needed}`, () => {
     await vi.waitFor(async () => {
       for (const member of cluster.members) expect(await pinnedAt(member), member.name).toEqual(expected(member.name))
     }, wait)
-    // Only the peers that trust the writer apply its unpin. The test then waits for a later pin, to be sure that the
-    // unpin has reached all peers.
+    // An unpin must be applied only by the peers that trust its author. To be sure that the unpin has reached all
+    // peers, the test makes another pin afterwards and waits for that pin to arrive.
     const [kept, later] = [byWriter.get('go 1') ?? '', freshCid()]
     await cluster.member('go alone').ctl('pin', 'rm', '--no-status', kept)
     await vi.waitFor(async () => {
@@ -143,7 +143,7 @@ describe.runIf(has('go'))(`partially trusted writers${needed}`, () => {
 })
 
 test.runIf(has('go'))(
-  `a pinswarm peer that starts to trust a Go peer receives that peer's earlier pins before the next rebroadcast${needed}`,
+  `a pinswarm peer fetches a newly trusted Go peer's pins without waiting for a rebroadcast${needed}`,
   async () => {
     const { port, stop } = await startMockKuboProcess()
     const secret = newSecret()

@@ -15,7 +15,7 @@ interface Change {
 
 interface Entry {
   pin: Change
-  /** `doubtful` means that the request got no response. */
+  /** The acknowledged unpin, if any, or `doubtful` if the unpin request got no response. */
   unpin: Change | 'doubtful' | undefined
 }
 

@@ -1,4 +1,7 @@
-/** A soak test writer that sends pins and unpins to one peer at a steady rate while the peer responds. */
+/**
+ * Generates load for the soak test by sending pins and unpins to one peer at a steady rate, as long as that peer
+ * responds.
+ */
 import { call, freshCid, quantile } from '../../bench/load.ts'
 import type { Member } from '../members.ts'
 import type { SoakLedger } from './ledger.ts'
@@ -6,8 +9,8 @@ import type { SoakLedger } from './ledger.ts'
 /** One in this many operations is an unpin. */
 const unpinEvery = 5
 /**
- * Maximum number of pinned CIDs that wait to be unpinned. A CID that is pinned while this queue is full is never
- * unpinned.
+ * Maximum length of the queue of CIDs to unpin later. If the queue is full, a newly pinned CID is not added and stays
+ * pinned.
  */
 const maxCandidates = 2000
 /** Maximum concurrent requests to one peer. */
@@ -87,7 +90,7 @@ export class SoakWriter {
       if (unpins) this.#ledger.unpinned(cid, this.member, Date.now())
       else this.#pinned(cid)
     } else if (unpins && code === 404) {
-      this.#candidates.push(cid) // the pin has not reached this peer yet
+      this.#candidates.push(cid) // Retry the unpin later, because the pin has not reached this peer yet.
     } else {
       this.#failed++
       if (unpins) this.#ledger.unpinDoubtful(cid)

@@ -71,7 +71,7 @@ it('pins content from cluster peers, requesting each block once', async () => {
   for (const { cid, bytes } of blocks) expect(await ipfs.blockGetLocal(cid)).toEqual(bytes)
 })
 
-it('fetches one block at a time if a `pace` callback is given, and does not call it for local blocks', async () => {
+it('fetches blocks one at a time if a `pace` callback is given, and calls it only for remote blocks', async () => {
   const { root, blocks } = await sampleDag('at leisure')
   let [inFlight, maxInFlight, paced] = [0, 0, 0]
   const members = membersWith(blocks)
@@ -239,7 +239,7 @@ it('lists its pins after a restart on the same store', async () => {
     .toEqual([[root.cid.toString(), 'recursive']])
 })
 
-it('protects newly stored blocks from a `keepRecent` garbage collection only during the grace period', async () => {
+it('garbage collection with `keepRecent` keeps new blocks until their grace period ends', async () => {
   const clock = new ManualClock()
   const ipfs = helia({ clock })
   const { blocks } = await sampleDag('just put')

@@ -163,7 +163,7 @@ it('reads at the configured rate and resumes where it was stopped', async () => 
     read.push(cid.toString())
     return await get(cid)
   }
-  const first = search({ rate: 1000 }) // one second per block
+  const first = search({ rate: 1000 }) // This rate allows the search to read one block per second.
   await first.start()
   await vi.waitFor(async () => {
     await clock.advance(0)
@@ -185,10 +185,10 @@ it('reads at the configured rate and resumes where it was stopped', async () => 
   await runThrough(search(), clock)
   expect(read).toEqual(blocks.map(({ cid }) => cid.toString()).sort())
   await runThrough(search(), clock)
-  expect(read.length).toBe(12) // a finished search restarts from the beginning
+  expect(read.length).toBe(12) // After a search has finished, the next one reads all blocks again.
 })
 
-it('the search stops immediately, whether it is waiting to begin or was never started', async () => {
+it('stop() returns immediately if the search is still in its start delay or was never started', async () => {
   const { hold, search } = await setup()
   const block = await rawBlock('here')
   await hold([block], pinWith(block.cid, everywhere))

@@ -3,7 +3,7 @@ import { PinRecords } from '../../../src/ipfs/embedded/pin-records.ts'
 import { MemoryStore } from '../../../src/store/memory.ts'
 import { collect, testCid } from '../../contract/values.ts'
 
-it('treats a damaged record as recursive, and keeps listing past damaged entries', async () => {
+it('treats a pin with a damaged record as recursive, and still lists the other pins', async () => {
   const store = new MemoryStore()
   const records = new PinRecords(store)
   for (const [number, depth] of [[1, 0], [2, 3], [3, -1]] as const) await records.put(testCid(number), depth)

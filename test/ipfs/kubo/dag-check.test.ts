@@ -17,7 +17,8 @@ const line = (size: number, last = false): string =>
 it.each([
   ['has all blocks', [line(10), line(30), line(30, true)], '', true],
   ['ends the stream with an error', [line(10)], 'error traversing DAG: ipld: could not find QmX', false],
-  // `fetch` cannot read trailers, so a failed stream just ends early, without an error text.
+  // A failed stream may end early with no error text, because kubo sends the error in a trailer and `fetch` cannot read
+  // trailers.
   ['ends the stream early without an error', [line(10)], '', false],
   ['returns an empty response', [], '', false]
 ])('checks DAG completeness against a kubo that %s', async (_what, lines, streamError, isWhole) => {

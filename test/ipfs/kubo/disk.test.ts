@@ -44,7 +44,7 @@ describe('kuboDiskFree', () => {
   ): Promise<bigint | undefined> =>
     await kuboDiskFree(async (path) => path === 'diag/sys' ? sys : { Key: 'Datastore.Spec', Value: spec }, freeAt)
 
-  it('excludes the space reserved for root', async () => {
+  it('does not count disk space that is reserved for the root user as free', async () => {
     expect(await diskFree(system(60e9, 8e9), flatfs('blocks'))).toBe(8n * gigabyte)
     expect(await diskFree(system(60e9, 500e9), flatfs('blocks'))).toBe(60n * gigabyte)
   })
@@ -75,7 +75,7 @@ describe('kuboDiskFree', () => {
     expect(await diskFree(system(8e9, 8e9, '/data'), flatfs('/mnt/large/blocks'), freeAt)).toBe(700n * gigabyte)
   })
 
-  it('ignores a local folder at the repository path if its free space differs from what kubo reports', async () => {
+  it("does not use a local folder with kubo's repository path if kubo reports different free space", async () => {
     expect(await diskFree(system(8e9, 8e9, '/data'), flatfs('blocks'), async () => 900n * gigabyte)).toBe(8n * gigabyte)
   })
 

@@ -91,7 +91,7 @@ it('formats kubo errors as the Go implementation does', async () => {
   )
 })
 
-it('pins several CIDs in one call, and fails unless the response lists the same number of pins', async () => {
+it('pins several CIDs in one call, and fails if kubo confirms a different number of pins', async () => {
   const cids = (await Promise.all(['x', 'y'].map(rawBlock))).map(({ cid }) => cid)
   const requested: string[] = []
   await kubo({ 'pin/add': '{"Pins":["x","y"]}\n' }, {}, requested).pinLocal?.(cids)
@@ -128,7 +128,7 @@ it('passes the depth of a pin to kubo', async () => {
   ])
 })
 
-it('reports pin progress, and times out when it stalls', async () => {
+it('reports pin progress, and times out when the pin makes no progress', async () => {
   const { cid } = await rawBlock('x')
   const stuck = async function* ({ signal }: KuboRequest): AsyncGenerator<Uint8Array> {
     yield utf8.encode('{"Progress":1}\n{"Progress":5,"Bytes":100}\n')
@@ -156,7 +156,7 @@ it('fails a pin if the response is truncated or contains an error', async () => 
   ).rejects.toThrow('Message: disk full')
 })
 
-it('connects to at most ten origins without waiting for them', async () => {
+it('asks kubo to connect to at most ten pin origins, and does not wait for the connections', async () => {
   const { cid } = await rawBlock('x')
   const requested: string[] = []
   const origins = Array.from(
@@ -237,7 +237,7 @@ it.each([
   if (imports === 1) expect(requested.filter((path) => path.startsWith('dag/import'))).toHaveLength(1)
 })
 
-it("uses block/put instead of dag/import while a pin is running, so that kubo's pin sees the new blocks", async () => {
+it('stores blocks with block/put instead of dag/import during a pin, so that the pin finds them', async () => {
   const requested: string[] = []
   const { blocks, put } = await smallBlocks()
   const ipfs = kubo({ 'pin/add': hang, 'dag/import': '', 'block/put': put }, {}, requested)
@@ -272,7 +272,7 @@ it('throttles requests after ten failures until one succeeds', async () => {
   const requestId = async (): Promise<unknown> => await http.value('id', { timeout: 1000 }).catch(() => undefined)
   for (let index = 0; index < 14; index++) await requestId()
   expect(slept).toEqual([1000, 1000])
-  now -= 3_600_000 // the clock is set back
+  now -= 3_600_000 // Set the clock back by one hour.
   await requestId()
   expect(slept).toEqual([1000, 1000])
   down = false
@@ -282,7 +282,7 @@ it('throttles requests after ten failures until one succeeds', async () => {
   expect(slept).toEqual([1000, 1000, 1000])
 })
 
-it('sends requests again within a second after kubo recovers, even if many throttled requests were aborted', async () => {
+it('stops throttling within a second after kubo recovers, even if many waiting requests were aborted', async () => {
   const clock = new ManualClock()
   let down = true
   const http = new KuboHttp('http://127.0.0.1:5001', {

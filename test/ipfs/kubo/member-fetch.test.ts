@@ -62,7 +62,7 @@ it('copies blocks that only cluster peers have into IPFS while pinning', async (
   expect(ipfs.blockCount).toBe(8)
 })
 
-it('also supplies blocks beyond the depth limit of a shard, because kubo pins shards recursively', async () => {
+it("gives kubo the blocks beyond a shard's depth limit too, because kubo pins shards recursively", async () => {
   const { root, blocks } = await sampleDag('shard')
   const ipfs = waiting()
   const kubo = replacing<IpfsConnector>(ipfs, { pin: (pin, options) => ipfs.pin({ ...pin, maxDepth: -1 }, options) })
@@ -128,7 +128,7 @@ it('keeps querying peers for an unavailable block until the pin is aborted', asy
   await expect(pinning).rejects.toThrow('given up')
 })
 
-it('keeps supplying blocks after a failed put', async () => {
+it('keeps copying blocks into IPFS after one block could not be stored', async () => {
   const { root, blocks } = await sampleDag('failed once')
   const ipfs = waiting()
   ipfs.before('blockPut', () => {
@@ -139,7 +139,7 @@ it('keeps supplying blocks after a failed put', async () => {
   expect(ipfs.blockCount).toBe(8)
 })
 
-it('supplies blocks on schedule when the clock is set back', async () => {
+it('does not delay copying blocks into IPFS when the clock is set back', async () => {
   const { root, blocks } = await sampleDag('put back')
   const ipfs = waiting()
   ipfs.addBlock(root)

@@ -88,7 +88,7 @@ it('does not re-add pins that kubo already has, individually or in a batch', asy
   expect([kubo.has(one.toString()), kubo.has(two.toString())]).toEqual([true, true])
 })
 
-it('keeps all pins when many are renamed at once, even though re-adding a pin would hang', async () => {
+it('does not re-add pins to kubo when many of them are renamed at once', async () => {
   const { state, kubo, connector } = setup({ pinTimeout: 50 })
   const [pinset, clock] = [new TestPinset(), new ManualClock()]
   const tracker = testTracker({ pinset, connector, clock })
@@ -113,7 +113,7 @@ it('keeps all pins when many are renamed at once, even though re-adding a pin wo
   expect(kubo.size).toBe(200)
 })
 
-it('upgrades a direct pin to recursive, but rejects the reverse', async () => {
+it('changes a direct pin to a recursive pin, but refuses to change a recursive pin to a direct pin', async () => {
   const { kubo, connector } = setup()
   await connector.pin(pinWith(one, { mode: 'direct' }))
   await connector.pin(pinWith(one))
@@ -147,7 +147,7 @@ it('sends pin/ls for queued pins without waiting for kubo to finish the first pi
   expect(tracker.counts().pinning).toBe(10)
 })
 
-it('checks a batch with one pin/ls if the previous batch was already pinned, and falls back to one pin/ls per CID', async () => {
+it('checks a whole batch with one pin/ls if kubo already had every pin of the previous batch', async () => {
   const { requested, measures, connector } = setup()
   await connector.pinLocal([one, two])
   await connector.pinLocal([one, two])

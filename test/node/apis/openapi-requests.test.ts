@@ -38,8 +38,8 @@ beforeAll(async () => {
   peer = await createPeerProcess({ name: 'described', secret, ipfs: 'helia' })
   await peer.start()
 })
-// Add the content again before each test. Unpinned content is garbage collected, and a request for missing content
-// would search until the client disconnects.
+// Add the content again before each test, because an earlier test may have unpinned it and garbage collection may have
+// removed it. A request for missing content would hang until the client disconnects.
 beforeEach(async () => {
   const body = upload(['d/a.txt', 'abc'], ['d/a/b', 'x'])
   const response = await fetch(`${peer.base}/add?stream-channels=false`, { method: 'POST', headers: multipart, body })

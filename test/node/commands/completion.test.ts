@@ -33,7 +33,7 @@ const cases: ReadonlyArray<readonly [words: readonly string[], offered: readonly
   [['ipfs-cluster-ctl', 'pin', ''], ['add', 'import', 'ls', 'rm', 'update']],
   [['ipfs-cluster-ctl', '--enc', ''], ['json', 'text']],
   [['ipfs-cluster-ctl', '--host', '/ip4/127.0.0.1/tcp/9094', '--enc', 'json', 'health', 'm'], ['metrics']],
-  // `status` is the value of a flag here, not the command
+  // Here `status` is the value of `--name`, so it must not be taken for the `status` command.
   [['ipfs-cluster-ctl', 'pin', 'add', '--name', 'status', '--wait-'], ['--wait-limit', '--wait-timeout']],
   [['ipfs-cluster-ctl', 'pin', 'ls', '--fil'], ['--filter']],
   [['ipfs-cluster-service', 'state', 'crdt', 'm'], ['mark-clean', 'mark-dirty']],

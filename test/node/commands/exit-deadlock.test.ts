@@ -2,8 +2,8 @@ import { spawnSync } from 'node:child_process'
 import { expect, it } from 'vitest'
 
 /**
- * Reproduces a deadlock on exit: queues 80 large functions for V8's Sparkplug compiler while the heap is at its limit,
- * then exits. Without the workaround in `checkNode()`, most runs hang on Node.js 24.
+ * A script that reproduces a deadlock on exit. It queues 80 large functions for V8's Sparkplug compiler while the heap
+ * is at its limit, and then exits. Without the workaround in `checkNode()`, the script usually hangs on Node.js 24.
  */
 const script = `
   import { setFlagsFromString } from 'node:v8'

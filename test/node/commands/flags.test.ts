@@ -172,7 +172,7 @@ test('short flags can be combined, and take an attached value', async () => {
   }
 })
 
-test('ipfs-cluster-service ignores --flag=false for a boolean flag of another command', async () => {
+test('ipfs-cluster-service accepts --flag=false even if the flag belongs to another command', async () => {
   expect(await runInProcess(runService, ['version', '--debug=false'])).toEqual(
     await runInProcess(runService, ['version'])
   )

@@ -160,7 +160,7 @@ describe('a follower', () => {
         peer_addresses: [`${listen[0]}/p2p/${id}`]
       },
       consensus: { crdt: { ...(document['consensus'] as { crdt: object }).crdt, trusted_peers: [id] } },
-      // Serve a kubo connector, as the configuration for a Go follower would.
+      // The served configuration uses the kubo connector, like a configuration written for Go followers.
       ipfs_connector: { ipfshttp: { node_multiaddress: '/ip4/127.0.0.1/tcp/5001' } }
     })
     await Promise.all(Array.from({ length: 8 }, async (_, number) => {
@@ -202,8 +202,8 @@ describe('a follower', () => {
   }
   const launch = (...args: readonly string[]): ReturnType<typeof launchAs> => launchAs('birds', ...args)
   /**
-   * Waits until `list` shows eight CIDs, of which `pinned` have the status pinned and all others are remote. Returns
-   * the pinned CIDs.
+   * Waits until `list` shows eight CIDs. The argument `pinned` is how many of them must be pinned; the others must be
+   * remote. Returns the pinned CIDs.
    */
   const waitForPins = async (pinned: number, log: () => string): Promise<readonly string[]> =>
     await vi.waitFor(async () => {

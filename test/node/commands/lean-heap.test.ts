@@ -21,7 +21,7 @@ const begin = (env: NodeJS.ProcessEnv): unknown => {
 describe.skipIf(process.execve === undefined || process.platform === 'win32')(
   'leanHeap',
   () => {
-    it('re-executes with the same process ID and with V8 and malloc limits', () => {
+    it('restarts the program with V8 and malloc memory limits, keeping the same process ID', () => {
       expect(begin({})).toEqual([true, ['--max-semi-space-size=16', '--heap-growing-percent=30', ...buffers], '2'])
     })
 

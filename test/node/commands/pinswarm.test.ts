@@ -105,7 +105,7 @@ describe('commands', () => {
   })
 })
 
-test('pinswarm and ipfs-cluster-service warn at their default log level about an exposed API without credentials', async () => {
+test('both daemon commands warn by default if the API is exposed without credentials', async () => {
   await init(quiet)
   // Hold the folder lock, so that startup aborts before any port is opened.
   onTestFinished((await lockFolder(folder)).release)
@@ -156,7 +156,7 @@ test(
     expect((await pinswarm(['pin', 'ls'])).stdout).toContain(cid)
     expect((await pinswarm(['--enc', 'json', 'status'])).stdout).toContain('"status": "pinned"')
 
-    // With --host, the certificate is verified, and the folder's credentials are not sent.
+    // If --host is given, the client verifies the certificate and does not send the credentials from the peer's folder.
     const host = ['--host', /^\/.+/m.exec(await readFile(join(folder, 'api'), 'utf8'))?.[0] ?? '', '--https']
     expect((await pinswarm([...host, 'id'])).stdout).toContain('self-signed certificate')
     expect((await pinswarm([...host, '--no-check-certificate', 'id'])).stdout).toContain('Code: 401')
@@ -183,7 +183,7 @@ describe('invite', () => {
     CLUSTER_LISTENMULTIADDRESS: `/ip4/${ip}/tcp/9096,/ip4/${ip}/tcp/9098/ws`
   })
 
-  test('prints a short form (one command and one link) on a terminal, and the full instructions to a pipe', async () => {
+  test('prints only a command and a link on a terminal, and the full instructions to a pipe', async () => {
     await init(listen('203.0.113.1'))
     const { stdout } = await pinswarm(['invite'], true)
     expect(stdout.match(/^ {2}\S+/gm)).toEqual(['  pinswarm', expect.stringContaining('/webui/#join=')])
@@ -240,7 +240,7 @@ describe('the connection status printed by join', () => {
     return { messages, clock, done }
   }
 
-  test('lists the attempted addresses and hints once if no peer is reachable, and reports a later connection', async () => {
+  test('lists the tried addresses and troubleshooting hints once, and reports when a peer connects later', async () => {
     const members = [member(1), member(2, 'the peer uses a different cluster secret')]
     const { messages, clock, done } = report('203.0.113.1', members)
     await clock.advance(19_000)
@@ -261,7 +261,7 @@ describe('the connection status printed by join', () => {
     expect(messages.slice(1)).toEqual(['Connected to 2 peers.\n'])
   })
 
-  test('is printed by a Raft peer that gives up after reaching no member', async () => {
+  test('is printed when a joining Raft peer cannot reach any member and gives up', async () => {
     const address = `/ip4/127.0.0.1/tcp/${await freePort()}`
     await init({ CLUSTER_LISTENMULTIADDRESS: address }, '--consensus', 'raft')
     const second = join(home, 'second')

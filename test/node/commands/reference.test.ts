@@ -31,7 +31,7 @@ const table = (title: string, rows: ReadonlyArray<readonly [string, string]>): s
 
 const block = (text: string): string => text === '' ? '' : `\`\`\`text\n${text}\n\`\`\``
 
-/** Returns true for a command of `pinswarm` that is documented under `ipfs-cluster-ctl`. */
+/** Returns true if this `pinswarm` command is already documented in the `ipfs-cluster-ctl` section. */
 const isShared = (program: Program, [first = '']: readonly string[]): boolean =>
   program === startProgram && clientCommands.has(first)
 

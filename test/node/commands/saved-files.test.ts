@@ -120,7 +120,7 @@ afterAll(async () => {
 })
 
 describe.each(formats)('$name', ({ text, read }) => {
-  test.each(variants)('parses the same or fails clearly when saved %s', async (_, save, expected) => {
+  test.each(variants)('gives the same result or a clear error when the file is saved %s', async (_, save, expected) => {
     const clean = await read(Buffer.from(text))
     expect(clean).toBeTruthy()
     if (expected === 'same') expect(await read(save(text))).toEqual(clean)

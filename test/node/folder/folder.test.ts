@@ -47,7 +47,7 @@ test('a failed setup writes no configuration', async () => {
   await loadFolder(folder, {}, log)
 })
 
-test('setup rejects empty identity variables, and an empty CLUSTER_SECRET unless a secret is given', async () => {
+test('setup rejects empty identity variables, and accepts an empty CLUSTER_SECRET only if given another secret', async () => {
   for (const variable of ['CLUSTER_ID', 'CLUSTER_PRIVATEKEY', 'CLUSTER_SECRET']) {
     await expect(setUpFolder(folder, { ipfs: 'helia', environment: { [variable]: '' } })).rejects.toThrow(
       `${variable}: is set, but empty`

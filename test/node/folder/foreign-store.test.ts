@@ -35,7 +35,7 @@ const engines: ReadonlyArray<readonly [engine: string, path: string, file: strin
   ['raft', 'raft', 'raft.db']
 ]
 
-test('rejects the store of each Go engine with migration instructions, and leaves it unchanged', async () => {
+test("rejects a Go peer's store of any engine, explains how to migrate it, and leaves it unchanged", async () => {
   expect((await service(['init', '--ipfs', 'helia'])).code).toBe(0)
   for (const [engine, path, file] of engines) {
     await mkdir(join(folder, path))
@@ -82,7 +82,7 @@ test('detects a Go store in a custom folder set in the configuration', async () 
   )
 })
 
-test('the resync option lets a peer start next to a Go store, and is not needed for later starts', async () => {
+test('a peer starts with the resync option if the folder has a Go store, and later starts without the option', async () => {
   expect((await service(['init', '--ipfs', 'helia'])).code).toBe(0)
   await mkdir(join(folder, 'pebble'))
   await writeFile(join(folder, 'pebble/MANIFEST-000001'), '')
@@ -104,7 +104,7 @@ async function writeGoLevel (): Promise<void> {
   await store.close()
 }
 
-test("a Go peer's LevelDB is rejected at startup, and is moved to a backup only by a successful import or a resync", async () => {
+test("a Go peer's LevelDB blocks startup until a successful import or a resync moves it to a backup", async () => {
   expect((await service(['init', '--ipfs', 'helia'])).code).toBe(0)
   await writeGoLevel()
   await expect((await peer(false)).start()).rejects.toThrow('another IPFS Cluster program')

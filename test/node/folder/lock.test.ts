@@ -62,7 +62,7 @@ test('a lock file that is empty, invalid or names a reused process ID counts as 
   expect(await readdir(folder)).toEqual([])
 })
 
-test('a lock file without a start time is stale if the process with its PID is newer than the file', async () => {
+test('a lock file that records no start time is stale if its PID belongs to a process started later', async () => {
   const path = join(folder, 'cluster.lock')
   const other = spawn(process.execPath, ['-e', 'setInterval(() => {}, 1000)'])
   onTestFinished(() => {
@@ -76,7 +76,7 @@ test('a lock file without a start time is stale if the process with its PID is n
 })
 
 test.runIf(hasNamespaces)(
-  'a lock from an earlier boot is stale, even if its PID belongs to a process that is hidden in /proc',
+  'a lock from before a reboot is stale, even if its PID now belongs to a process hidden in /proc',
   () => {
     const path = join(folder, 'cluster.lock')
     const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()

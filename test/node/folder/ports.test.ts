@@ -125,7 +125,7 @@ test('daemon reports a port that is in use and suggests --randomports, which rep
   expect(cluster.listen_multiaddress.join()).not.toContain(`/udp/${port}/`)
 })
 
-test('probing a port in use leaves no open socket that would keep the process alive', async () => {
+test('checking a port that is in use does not leave a socket open that would keep the process alive', async () => {
   const config = listening(`/ip4/127.0.0.1/udp/${await takeUdp()}/webrtc-direct`)
   const open = (): readonly string[] => process.getActiveResourcesInfo().filter((kind) => kind === 'UDPWrap')
   const before = open()

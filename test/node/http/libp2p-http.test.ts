@@ -177,7 +177,7 @@ test('sends no request if the remote peer does not match the RSA peer ID in the 
   expect(log).toEqual([])
 })
 
-test('ipfs-cluster-ctl connects with --host …/p2p/<ID>, and rejects a wrong ID or a malformed secret', async () => {
+test('ipfs-cluster-ctl connects with --host …/p2p/<ID>, and fails for a wrong peer ID or a malformed secret', async () => {
   const { address, peer } = await serve()
   const id = await run('ipfs-cluster-ctl', ['--host', address, 'version'])
   expect([id.code, id.stdout.toString(), id.stderr]).toEqual([0, '1.1.6\n', ''])

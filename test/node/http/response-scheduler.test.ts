@@ -48,11 +48,11 @@ test('only a few streamed responses continue per event loop turn, however many a
   await all
 })
 
-test('a streamed response is delayed only up to the maximum wait, and not at all by long-running requests', async () => {
+test('a streamed response waits for short requests only up to a time limit, and never waits for long requests', async () => {
   const impatient = new ResponseScheduler({ patience: 1, short: long })
   impatient.begin()
   await impatient.next()
-  // A resumed response no longer counts as waiting, even while other requests are still running.
+  // Once the response has resumed, `waiting` must be 0, even though the short request is still running.
   expect(impatient.waiting).toBe(0)
   const used = new ResponseScheduler({ patience: long, short: -1 })
   used.begin()

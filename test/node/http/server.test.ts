@@ -100,7 +100,7 @@ test.each(['mid-stream', 'in its trailers'])(
   }
 )
 
-test('sends listings chunked with trailers, and small responses with a Content-Length, on one keep-alive connection', async () => {
+test('uses chunked encoding for listings and Content-Length for small responses on the same connection', async () => {
   const { port } = await serve()
   const reply = await raw(
     port,
@@ -392,7 +392,7 @@ test('accepts an absolute URL as the request target', async () => {
   )
 })
 
-test('closes a connection that is passed to accept() after the server has stopped', async () => {
+test('closes a connection immediately if accept() receives it after the server has stopped', async () => {
   const { server } = await serve()
   await server.stop()
   const [socket] = duplexPair()

@@ -128,7 +128,7 @@ describe('a client that sends nothing or sends slowly', () => {
     expect(await text(open('GET /version HTTP/1.1\r\nHost: x\r\n\r\n'))).toMatch(/^HTTP\/1\.1 200 /)
   })
 
-  test('has its stalled upload aborted at the read timeout, with nothing stored', async () => {
+  test('has its upload aborted at the read timeout, and nothing is stored', async () => {
     const { cluster, open } = await serve({ readTimeout: 1500, readHeaderTimeout: 1000 })
     const socket = open(
       `POST /add HTTP/1.1\r\nHost: x\r\nContent-Type: ${
@@ -140,7 +140,7 @@ describe('a client that sends nothing or sends slowly', () => {
   })
 
   test.runIf(process.platform === 'linux')(
-    'is monitored with TCP keep-alive, so that the server detects if it vanishes',
+    'is probed with TCP keep-alive, so that the server notices if the client is gone',
     async () => {
       const { open, port } = await serve({ readHeaderTimeout: 0 })
       const socket = open('POST /add HTTP/1.1\r\n')
@@ -165,7 +165,7 @@ describe('a client that disconnects during an upload', () => {
     forward: async ({ url, body }) => {
       if (!url.includes('/put')) return new ApiResponse({ status: 200 })
       try {
-        for await (const _ of body ?? []) { /* consume the body, as kubo would */ }
+        for await (const _ of body ?? []) { /* Read and discard the body, as kubo would read it. */ }
       } catch (error) {
         seen.push('broken')
         throw error
@@ -231,7 +231,7 @@ describe('a client that pipelines requests', () => {
     expect([...cluster.pinset.keys()]).toEqual([unknown])
   })
 
-  test('has only one request running at a time, and its queued requests are dropped on disconnect', async () => {
+  test('has its requests run one at a time, and the remaining ones are dropped when it disconnects', async () => {
     const { cluster, open, ask: get } = await serve({ readHeaderTimeout: 1000 })
     const socket = open(`${'GET /events?types=pin:added HTTP/1.1\r\nHost: x\r\n\r\n'.repeat(20_000)}GET`)
     await once(socket, 'data')
@@ -243,7 +243,7 @@ describe('a client that pipelines requests', () => {
     }, waitOptions)
   })
 
-  test('has its requests ignored after a response that closes the connection', async () => {
+  test('has its remaining requests ignored once a response has closed the connection', async () => {
     const { cluster, open, ask: get } = await serve()
     const file = upload(['a.txt', 'abc'])
     const response = await text(

@@ -6,7 +6,7 @@ import { Spool } from '../../../node/http/spool.ts'
 const filesNow = async (): Promise<readonly string[]> =>
   (await readdir(tmpdir())).filter((name) => /^pinswarm-[\da-f]{8}-/.test(name))
 
-test('a spool returns all bytes in order, from memory and from its temporary file, while writes continue', async () => {
+test('a spool buffers bytes in memory and in a temporary file, and returns them in order during writes', async () => {
   const spool = new Spool({ maxHeld: 100_000 })
   let [wanted, got] = ['', '']
   const take = async (): Promise<number> => {

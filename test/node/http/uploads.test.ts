@@ -102,7 +102,7 @@ describe.each(settings)('behind nginx, HTTP/$version, buffering $isBuffering', (
 })
 
 test.each([{}, { 'x-forwarded-for': '192.0.2.1' }, { via: '1.1 front' }])(
-  "serves kubo's add route with progress through a proxy that sends the headers %o",
+  "reports progress on kubo's add route behind a proxy that sends the headers %o",
   async (headers) => {
     const { port } = await serve((cluster) =>
       createProxy(

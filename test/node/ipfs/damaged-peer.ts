@@ -59,7 +59,7 @@ export class DamagedPeer {
     return this.#running
   }
 
-  /** Starts or restarts the peer. Like a daemon, it recovers its pins at the start. */
+  /** Starts or restarts the peer. As in a real daemon, the tracker recovers all pins at startup. */
   async start (): Promise<this> {
     await this.stop()
     this.#folder ||= await mkdtemp(join(tmpdir(), 'pinswarm-damage-'))

@@ -25,7 +25,7 @@ async function smallDisk (context: TestContext, mebibytes: number): Promise<stri
   return folder
 }
 
-it('an embedded store reports the free disk space, and an invalid metric when the disk is full', async (context) => {
+it('an embedded store reports its free disk space, and marks the metric invalid when the disk is full', async (context) => {
   const folder = await smallDisk(context, 32)
   const connector = await openHelia(join(folder, 'ipfs'), { logger: silentLogger })
   onTestFinished(() => connector.stop())
@@ -80,8 +80,8 @@ it.runIf(has('kubo'))(
     onTestFinished(() => kubo.stop())
     const free = async (freeAt = diskFree): Promise<number> =>
       Number((await new KuboConnector(kubo.api, { logger: silentLogger }, { freeAt }).repoStat()).storageMax) / 2 ** 20
-    // Check without and with ~/.ipfs: kubo's `diag/sys` fails if that folder is missing, and reports the wrong disk if
-    // it exists.
+    // Check the free space both before and after creating ~/.ipfs, because kubo's `diag/sys` is unreliable in both
+    // cases. It fails if that folder is missing, and reports the wrong disk if it exists.
     expect(await free()).toBeCloseTo(256, -2)
     await mkdir(join(home, '.ipfs'))
     expect(await free()).toBeCloseTo(256, -2)

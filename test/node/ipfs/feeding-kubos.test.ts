@@ -27,7 +27,7 @@ const expectNoBlock = async ({ exchange }: Node, cid: CID): Promise<void> => {
   })
 }
 
-it('serves blocks to the nodes passed to `feed`, but not to a node that it only fetched from', async () => {
+it('serves blocks to nodes registered with `feed`, but not to a node that it only fetched blocks from', async () => {
   const store = await openStore()
   const [here, there] = [await sampleDag('of the cluster'), await sampleDag('of an origin')]
   await putAll(store, here.blocks)
@@ -41,7 +41,7 @@ it('serves blocks to the nodes passed to `feed`, but not to a node that it only 
   await expectNoBlock(kubo, here.root.cid)
 })
 
-it('responds to a pending block request once the block is stored and the requester has been passed to `feed`', async () => {
+it('answers a pending request once the block is stored and the requester is registered with `feed`', async () => {
   const store = await openStore()
   const [late, own] = [await sampleDag('comes later'), await sampleDag('of the kubo')]
   const kubo = await openNode({ blocks: own.blocks })

@@ -43,7 +43,7 @@ blockStorageContract('files, and a store for small blocks', async (storageMax = 
   return await FileBlocks.open(join(folder, 'blocks'), storageMax, silentLogger.forComponent('test'), { store })
 })
 
-it('reads small blocks that were stored as files before a key-value store was added, and recomputes its size after a crash', async () => {
+it('still reads small blocks from files after it starts to keep small blocks in a key-value store', async () => {
   const folder = await temporaryFolder()
   const log = silentLogger.forComponent('test')
   const [old, small, large] = [await numberedBlock(1), await numberedBlock(2), await numberedBlock(3, 10_000)]
@@ -122,7 +122,7 @@ describe('FileSync', () => {
       return join(folder, name)
     }))
 
-  it('syncs the added files when called concurrently, and ignores files that were deleted', async () => {
+  it('syncs all added files when several syncs run concurrently, and ignores deleted files', async () => {
     const folder = await temporaryFolder()
     const files = new FileSync(folder)
     for (const file of await write(folder, ['a', 'b', 'c'])) files.add(folder, file)
@@ -144,7 +144,7 @@ describe('FileSync', () => {
   })
 })
 
-it('rewrites a corrupt block of the correct size when it is put again', async () => {
+it('replaces a corrupt block when it is put again, even if the corrupt file has the correct size', async () => {
   const folder = await temporaryFolder()
   const block = await writerBlock(1)
   const log = silentLogger.forComponent('test')
@@ -164,7 +164,7 @@ it('excludes a corrupt block from the total size if it is removed while the size
   const blocks = await Promise.all(Array.from({ length: 500 }, async (_, number) => await writerBlock(number)))
   const before = await FileBlocks.open(folder, 100_000_000n, log, { sync: false })
   for (const block of blocks) await before.put(block)
-  // Corrupt the block that the size scan reaches last.
+  // Corrupt the block in the last file, because the scan that recomputes the total size reads that file last.
   const last = join(folder, (await readdir(folder)).at(-1) ?? '')
   const name = (await readdir(last)).at(-1) ?? ''
   const broken = blocks.find(({ cid }) => blockKey(cid) === name)

@@ -184,7 +184,7 @@ describe.runIf(has('kubo'))(`with a real kubo${needs('kubo')}`, () => {
     expect(await ipfs.blockGetLocal(block.cid)).toEqual(bytes)
   })
 
-  it('fetches from a kubo given as a pin origin, but serves blocks to that kubo only after it is passed to `feed`', async () => {
+  it('fetches from a kubo that is a pin origin, but does not serve it blocks until `feed` registers it', async () => {
     const { root, blocks } = await sampleDag('origin')
     await putAll(kubo, blocks)
     const ipfs = await open(await temporaryFolder(), { pinTimeout: 20_000 })

@@ -41,7 +41,7 @@ describe('garbage collection', () => {
     const message = `garbage collection deleted nothing because pin ${dag.root.cid} is unreadable`
     await expect(gc(peer)).rejects.toThrow(message)
     await peer.waitForStatus(dag, 'pin_error')
-    // The failed pin still protects its blocks after a restart, including from automatic garbage collection.
+    // After a restart, the blocks of the damaged pin must still be kept, even by automatic garbage collection.
     await peer.start()
     await expect(evictUnpinned(peer.connector, {})).rejects.toThrow(message)
     expect(await peer.damagedBlocks(dag.blocks)).toEqual([dag.root.cid.toString()])
@@ -67,7 +67,7 @@ describe('garbage collection', () => {
     await peer.waitForStatus(dag, 'pinned')
   })
 
-  it('frees space in a full store even if there is no space to store the refetched root block', async () => {
+  it('frees space in a full store even if a damaged root block is refetched and does not fit', async () => {
     const peer = await open(2000n)
     const dag = await sampleDag('full')
     await peer.add(dag)
@@ -123,7 +123,7 @@ describe('a corrupt block', () => {
     ['a read', (peer, cid) => peer.connector.blockGet(cid).catch(() => {})],
     ['a request from another peer', (peer, cid) => peer.connector.blockGetLocal(cid)],
     ['verify', (peer) => peer.verify(false)]
-  ])('when found by %s, sets pin_error on every pin that contains it', async (_, find) => {
+  ])('sets pin_error on every pin that contains it when it is detected by %s', async (_, find) => {
     const { peer, shared, dags, unrelated } = await sharing()
     await peer.damage(shared, 'flipped bit')
     await find(peer, shared.cid)
@@ -165,7 +165,7 @@ describe('a corrupt block', () => {
     for (const dag of dags) await peer.waitForStatus(dag, 'pin_error')
   })
 
-  it('sets pin_error on a pin that was in progress and had already read the block', async () => {
+  it('sets pin_error on a pin in progress, even if that pin read the block before it became corrupt', async () => {
     const peer = await open()
     const first = await leaf('first')
     const dag = await parentOf(first)
@@ -262,10 +262,10 @@ describe('pins written by versions 0.1.0 and 0.2.0', () => {
     return peer
   }
 
-  it('are completed if their missing blocks are available, and otherwise get pin_error without losing blocks', async () => {
+  it('are completed if their missing blocks can be fetched, and otherwise get pin_error but keep their blocks', async () => {
     const [git, payload, whole] = [await gitDag('old'), await sampleDag('payload'), await gitDag('whole')]
     const [signed, unknown] = [single(await jws(payload.root.cid.bytes)), single(await blockOf(0xb0, utf8('header')))]
-    // Store the git root and a few of its descendants, but not the blocks that link them.
+    // Store the root of the git DAG and a few of its descendants, but omit the intermediate blocks between them.
     const partial = { root: git.root, blocks: [git.root, ...git.blocks.slice(0, 3)] }
     const stored = [partial, signed, unknown, whole]
     const peer = await legacyPeer(stored)
@@ -293,7 +293,8 @@ describe('pins written by versions 0.1.0 and 0.2.0', () => {
     })
     const batch = peer.store.batch.bind(peer.store)
     const stopped = Promise.withResolvers<void>()
-    // Stop the connector at the first write, which saves the check's progress after the first group of pins.
+    // Interrupt the completeness check by stopping the connector at its first write. That write saves the check's
+    // progress after the first group of pins.
     vi.spyOn(peer.store, 'batch').mockImplementationOnce(async (operations) => {
       stopped.resolve(peer.connector.stop())
       await batch(operations)
@@ -338,8 +339,8 @@ it('never deletes an intact pinned block or returns corrupt data, for any order 
     }
     try {
       for (const dag of dags) await peer.add(dag)
-      // CIDs of the blocks that may be missing. Repairs run in the background, so a block is removed from this list as
-      // soon as it is found intact.
+      // CIDs of the damaged blocks, which are allowed to be missing. A block is removed from this list as soon as it is
+      // found intact, because repairs run in the background.
       let damaged: readonly string[] = []
       for (const event of steps) {
         if (event[0] === 'damage') {

@@ -90,8 +90,8 @@ test('honors the go-log environment variables for format, levels, labels and fil
   )
   expect(await log('text', {}, { GOLOG_LOG_FMT: 'nocolor', GOLOG_LOG_LEVEL: 'error', GOLOG_LOG_LABELS: 'app=x' }))
     .toMatch(/^\S+\tERROR\tcluster\t\S+\tbad\t\{"app":"x"\}\n/)
-  // The --loglevel flag overrides the environment variable. An invalid level throws in the flag, but is ignored in the
-  // variable.
+  // The --loglevel flag overrides the environment variable. An invalid level causes an error if it comes from the flag,
+  // and is ignored if it comes from the variable.
   expect(await log('flag', { loglevel: 'cluster:debug' }, { GOLOG_LOG_LEVEL: 'error' })).toContain('\tDEBUG\tcluster\t')
   expect(await log('wrong', {}, { GOLOG_LOG_LEVEL: 'loud,crdt=debug', GOLOG_LOG_FMT: 'nope' })).toContain(
     '\tDEBUG\tcrdt\t'

@@ -114,7 +114,7 @@ test('continues a W3C trace context and ignores a malformed one', async () => {
   for (const span of named('broken')) expect([span.traceId === traceId, span.parentSpanId]).toEqual([false, ''])
 })
 
-test('makes the first span in `causes` the parent and links the others; an empty `causes` list starts a new trace', async () => {
+test('makes the first span in `causes` the parent of a new span, and links to the other spans', async () => {
   const { endpoint, named } = await collector()
   const { tracer, stop } = setup(endpoint)
   const contexts = ['a', 'b'].map((name) => tracer.start(name).run(() => tracer.current()))
@@ -133,7 +133,7 @@ test('makes the first span in `causes` the parent and links the others; an empty
   expect(named('by nothing')).toMatchObject([{ parentSpanId: '', links: [] }])
 })
 
-test('does not make a finished request span the parent of work that continues after it', async () => {
+test('starts a new trace for work that continues after its request has finished', async () => {
   const { endpoint, named } = await collector()
   const { tracer, stop } = setup(endpoint)
   let later: Promise<void> | undefined
@@ -171,7 +171,7 @@ for (
   ] as const
 ) {
   test(
-    `if the collector ${condition}, tracing neither blocks the peer nor fills memory, and the problem is logged once`,
+    `if the collector ${condition}, the peer logs the problem once and keeps running with bounded memory`,
     async () => {
       const endpoint = status === undefined
         ? `http://127.0.0.1:${await freePort()}`

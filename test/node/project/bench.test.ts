@@ -99,7 +99,7 @@ test('names the invalid option in the error', () => {
   expect(() => serverBenchOptions(raw({ 'only-urls': true }))).toThrow('--url')
 })
 
-test('sums a CPU profile by area and attributes built-ins to their caller', () => {
+test('sums a CPU profile by area of the code, and counts time in built-in functions toward their caller', () => {
   const frame = (functionName: string, url = ''): { readonly functionName: string, readonly url: string } => ({
     functionName,
     url
@@ -121,7 +121,7 @@ test('sums a CPU profile by area and attributes built-ins to their caller', () =
   ])
 })
 
-test('a small run of pinswarm produces every measurement of the selected rows', async () => {
+test('a short benchmark of pinswarm produces all the selected measurements', async () => {
   const options = serverBenchOptions(
     raw({ pins: '300', rounds: '1', only: 'accept,list,memory,restart,newcomer,small,api', small: '300' })
   )

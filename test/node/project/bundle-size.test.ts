@@ -15,7 +15,7 @@ it('the gzipped peer bundle is at most 360 kB, and the dashboard adds at most 15
   expect(dashboard).toBeLessThanOrEqual(150_000)
 })
 
-it("the replacement for gossipsub's peer scoring has every method that gossipsub calls", async () => {
+it("the stub that replaces gossipsub's peer scoring has every method that gossipsub calls", async () => {
   const code = await readFile(
     new URL('../../../node_modules/@libp2p/gossipsub/dist/src/gossipsub.js', import.meta.url),
     'utf8'

@@ -18,9 +18,9 @@ import { temporaryFolder } from '../temporary-folder.ts'
 const root = join(import.meta.dirname, '../../..')
 
 /**
- * Shell wrappers for the programs that the docs call. They perform the steps that the docs leave to the reader:
- * starting a peer before a request, stopping it when required, and setting API credentials before creating tokens. A
- * peer counts as started once it calls `systemd-notify`. Each command's output is saved to `~/<command>.txt`.
+ * Shell wrappers for the programs that the docs call. The wrappers perform the steps that a reader would do by hand:
+ * they start a peer before a request, stop it when required, and set API credentials before creating tokens. They wait
+ * for a started peer to call `systemd-notify`, and save each command's output to `~/<command>.txt`.
  */
 const programs: Readonly<Record<string, string>> = {
   'ipfs-cluster-service': `case $1 in
@@ -101,7 +101,7 @@ const names = [
 const blocks = (await Promise.all(names.map(async (name) => blocksOf(name, await readFile(join(root, name), 'utf8')))))
   .flat()
 
-test('the tests that the docs name for skipped shell blocks exist', () => {
+test('every test file that is named in a "not run" comment in the docs exists', () => {
   const named = blocks.flatMap(({ reason }) => /\btest\/\S+\.test\.ts/.exec(reason ?? '') ?? [])
   expect(named.length).toBeGreaterThan(0)
   expect(named.filter((path) => !existsSync(join(root, path)))).toEqual([])
@@ -115,7 +115,7 @@ test.skipIf(!canRun)(
       .filter(({ at, commands, reason }) =>
         reason === undefined && !excluded.some(([page, begin]) => page.test(at) && begin.test(commands))
       )
-      // `bash -e` ignores a failure on the left of &&, so each command gets its own line.
+      // Put each command on its own line, because `bash -e` would ignore a failure on the left side of &&.
       .map(({ at, commands }) =>
         `at=${at}\n${
           placeholders.reduce((before, [from, to]) => before.replaceAll(from, to), commands).replaceAll(' && ', '\n')

@@ -10,7 +10,7 @@ import { Mutator, randomOf } from '../../fuzz/mutate.ts'
 const inputs = 500
 const { stackTraceLimit } = Error
 
-// Most inputs cause an error, and capturing its stack trace would dominate the run time.
+// Disable stack traces, because most inputs cause an error and capturing the traces would take most of the run time.
 beforeAll(() => {
   Error.stackTraceLimit = 0
 })

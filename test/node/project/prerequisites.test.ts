@@ -22,14 +22,14 @@ async function runSuite (requires: string, source: string): Promise<{ code: unkn
   await writeFile(join(folder, 'ipfs'), '')
   await writeFile(join(folder, 'suite.test.mjs'), source)
   const child = spawn(process.execPath, [join(import.meta.dirname, '../../run.ts'), `--root=${folder}`, '--globals'], {
-    // The suite starts no browser, so any program that accepts --version will do.
+    // Use Node.js in place of Chromium. The suite starts no browser, so any program that accepts --version is enough.
     env: { PATH: folder, CHROMIUM_PATH: process.execPath, TEST_REQUIRES: requires }
   })
   const [stdout, stderr, [code]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')])
   return { code, output: stdout + stderr }
 }
 
-test('without TEST_REQUIRES, a run passes and names the skipped tests and what to install', async () => {
+test('without TEST_REQUIRES, the run passes and lists the skipped tests and their missing prerequisites', async () => {
   const { code, output } = await runSuite('', suite + undeclaredSkip)
   expect(output).toMatch(/^skipped: .*: with Go \[missing: go\]$/m)
   expect(output).toMatch(/^skipped: .*: on a small disk$/m)
@@ -44,7 +44,7 @@ test('a test may be skipped for a prerequisite that TEST_REQUIRES does not list'
   expect(code).toBe(0)
 })
 
-test('with TEST_REQUIRES set, a skip that names no missing prerequisite fails the run', async () => {
+test('with TEST_REQUIRES set, the run fails if a test is skipped for a reason other than a prerequisite', async () => {
   const { code, output } = await runSuite('kubo', suite + undeclaredSkip)
   expect(output).toMatch(/^failed: .*: on a small disk\n {2}TEST_REQUIRES forbids this skip/m)
   expect(code).toBe(1)
@@ -61,7 +61,7 @@ test.each([
   expect(code).toBe(1)
 })
 
-test('a test file that runs without test/run.ts also fails on a missing required prerequisite', () => {
+test('a missing required prerequisite also fails a test file that is run without test/run.ts', () => {
   onTestFinished(() => {
     vi.unstubAllEnvs()
   })

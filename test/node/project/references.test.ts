@@ -33,7 +33,8 @@ test('every documentation page that the code cites exists', async () => {
     // Ignore names inside a longer path, such as `Qm…/docs/readme.md`.
     for (const [page] of text.matchAll(/(?<![\w…/.-])[\w.-]+(?:\/[\w.-]+)*\.md\b/g)) {
       named++
-      // Relative links are in doc comments that are copied to docs/reference/configuration.md.
+      // Resolve `..` to the docs folder, because relative links come from doc comments that are copied into
+      // docs/reference/configuration.md.
       if (!existsSync(join(root, page.replace(/^\.\./, 'docs')))) missing.push(`${file}: ${page}`)
     }
   }

@@ -31,7 +31,7 @@ const problemsOf = async (rewards: Rewards): Promise<string> =>
   (await rewards.overview(new Map(), {})).problems.join('\n')
 
 describe('paid bytes', { timeout: 60_000 }, () => {
-  it('pays once for two CIDs of the same content, and pays for only `copies` replicas of a pin that is on all peers', async () => {
+  it('pays only once for content with two CIDs, and pays for at most `copies` replicas of a pin', async () => {
     const { community, owner, paid } = await open({ copies: 1 })
     const other = await community.admit('other')
     await community.pin({ ...content, root: { ...content.root, cid: CID.parse(pin).toV0() } }, [owner])
@@ -71,7 +71,7 @@ describe('the policy', { timeout: 60_000 }, () => {
 })
 
 describe('claims', { timeout: 60_000 }, () => {
-  it('pays a new peer from the epoch after its admission, once the peer that shares its payout address has vouched for it', async () => {
+  it("admits a peer that shares another's payout address only after that peer vouches for it", async () => {
     const { community, owner, payer } = await open()
     const next = await community.join('next', { payTo: `eth:0x${'1'.repeat(40)}` })
     await expect(payer.admit(next.id, undefined)).rejects.toThrow('has not submitted a claim')
@@ -83,7 +83,7 @@ describe('claims', { timeout: 60_000 }, () => {
     expect([(await community.closed(2)).lines.length, (await community.closed(3)).lines.length]).toEqual([1, 2])
   })
 
-  it('reports a problem to the peer if the payout format cannot pay to its address', async () => {
+  it('tells a peer if the payout format does not support its payout address', async () => {
     const { community } = await open({ adapter: 'merkle' })
     const { rewards } = await community.join('banked', { payTo: 'iban:DE89370400440532013000' })
     await community.runTo(2)
@@ -140,7 +140,7 @@ describe('the ledger', { timeout: 60_000 }, () => {
 })
 
 describe('Merkle piece challenges', { timeout: 60_000 }, () => {
-  it('switches from byte challenges to piece challenges once two trusted peers have signed the Merkle root', async () => {
+  it('challenges peers for Merkle pieces instead of bytes once two trusted peers have signed the Merkle root', async () => {
     const { community, owner, paid } = await open({ sliceMinBytes: 1 })
     const kinds = async (epoch: number): Promise<unknown> =>
       new Set(
@@ -157,7 +157,8 @@ describe('Merkle piece challenges', { timeout: 60_000 }, () => {
   it('discards a false Merkle root, and reports the connected peers that signed it', async () => {
     const { community, owner } = await open({ sliceMinBytes: 1 })
     const cheaters = [owner, community.member('second'), community.member('third')]
-    // The cheating signers build the Merkle tree from zero-filled blocks, which they do not need to store.
+    // The cheating peers sign a Merkle tree built from zero-filled blocks, so that they can answer challenges without
+    // storing the real content.
     await community.pin(
       { ...content, leaves: content.leaves.map(({ cid }) => ({ cid, bytes: new Uint8Array(4096) })) },
       cheaters

@@ -88,7 +88,10 @@ async function withReplica<T> (folder: string, use: (replica: PinReplica, store:
 const namesOf = async (replica: PinReplica): Promise<readonly string[]> =>
   (await collect(replica.pinset.pins())).map(({ name }) => name).toSorted()
 
-/** Asserts that no write is partial: counters, listings, heads and block order are consistent. */
+/**
+ * Asserts that the store contains no partial write: its counters, pin listing, heads and sorted index of blocks must
+ * all agree.
+ */
 async function expectIntact (replica: PinReplica, store: Store, hint: string): Promise<void> {
   expect((await collect(replica.pinset.lines())).flat().length, hint).toBe(replica.pinset.count())
   expect((await collect(replica.order())).flat().length, hint).toBe(replica.blocks)
@@ -141,7 +144,7 @@ describe('after a power loss', () => {
     }
   })
 
-  it('detects batches missing from the middle of the log, and marks their blocks to be fetched again', async () => {
+  it('detects writes that are missing from the middle of the LevelDB log, and marks their blocks as missing', async () => {
     const { folder, blocks } = await written(80)
     const whole = await withReplica(await copyOf(folder), namesOf)
     let missed = 0
@@ -169,7 +172,7 @@ describe('after a power loss', () => {
     expect(missed).toBeGreaterThan(3)
   })
 
-  it('flags a store for checking after a machine crash, but not after a killed process', async () => {
+  it('marks a store as needing a check after a machine crash, but not after the process is killed', async () => {
     const { folder } = await written(3)
     const opened = async (mark?: string): Promise<boolean | undefined> => {
       const copy = await copyOf(folder)

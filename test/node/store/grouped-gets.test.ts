@@ -5,8 +5,8 @@ import { GroupedGets } from '../../../node/store/grouped-gets.ts'
 const numbers = (count: number): readonly number[] => Array.from({ length: count }, (_, index) => index)
 
 /**
- * Creates a GroupedGets whose values show whether they were read synchronously or in a batch. Each batch of keys is
- * recorded in `batches`.
+ * Creates a GroupedGets for testing. Each value that it returns says whether the key was read synchronously or in a
+ * batch. The keys of each batch are recorded in `batches`.
  */
 function setup (onRead: () => void = () => {}) {
   const batches: number[][] = []
@@ -45,7 +45,7 @@ test('moves all reads to worker threads while the disk is slow', async () => {
   expect(await all(2)).toEqual(['0 at once', '1 at once'])
 })
 
-test('a failed read rejects only its own key or batch', async () => {
+test('a failed read affects only the key or the batch that was being read', async () => {
   const gets = new GroupedGets<number, number>((key) => {
     if (key === 2) throw new Error('no')
     return key

@@ -83,7 +83,7 @@ describe('replacing a store', () => {
     expect(await read(folder)).toEqual(oldContents)
   })
 
-  it('finishes or rolls back an interrupted replacement on the next open, whichever step was interrupted', async () => {
+  it('finishes or rolls back a replacement that was interrupted at any step when the store is next opened', async () => {
     const folder = await temporaryFolder()
     await write(folder, 'old')
     await write(join(folder, 'new'), 'new')

@@ -153,7 +153,7 @@ it('limits the open streams of a peer that opens thousands, and keeps pinning', 
       try {
         await connection().newStream(rpcProtocol, { maxOutboundStreams: 100_000, signal: AbortSignal.timeout(5000) })
         opened++
-      } catch { /* the stream was refused */ }
+      } catch { /* Ignore the error, because the other peer may refuse the stream. */ }
     }))
     const inbound = one.transport.node.getConnections(evil.peerId).flatMap(({ streams }) => streams).filter((
       { direction }
@@ -179,7 +179,7 @@ it('bans a peer that sends too many bytes on unread streams', async () => {
         stream.send(
           round < 6 ? concat([Uint8Array.of(0x81, 0xd9, 0xff), new Uint8Array(200)]) : new Uint8Array(200_000)
         )
-      } catch { /* the stream was refused */ }
+      } catch { /* Ignore the error, because the other peer may refuse the stream. */ }
     }))
     most = Math.max(most, held(one.transport, evil.peerId))
   }
@@ -232,7 +232,7 @@ it('bans a peer that forwards messages with invalid signatures', async () => {
 }, 60_000)
 
 it(
-  'bans a peer that keeps sending 1 MB messages for an unsubscribed topic, and caches none of them',
+  'bans a peer that keeps sending 1 MB messages on an unsubscribed topic, and does not cache them',
   async () => {
     const { one, evil, connection, isConnected, expectBanned } = await open()
     const data = new Uint8Array(1_000_000)

@@ -33,7 +33,7 @@ async function gossiping (...[one, other]: readonly [Libp2pTransport, Libp2pTran
   }
 }
 
-it('pubsub recovers after identify fails on both sides, and after its streams are reset', async () => {
+it('pubsub recovers if the identify protocol fails on both peers or if the pubsub streams are reset', async () => {
   const [one, other] = [await newMember(), await newMember()]
   for (const { node } of [one, other]) {
     vi.spyOn((node as PeerNode).services.identify, 'identify').mockRejectedValueOnce(new Error('no answer in time'))
@@ -66,7 +66,7 @@ it('reaches a peer at a working address even if an earlier address never respond
   }, { timeout: 10_000 })
 })
 
-it('after a network change, clears the dial backoff for an address that was refused for a different secret', async () => {
+it('after a network change, dials an address again even though it had a different secret before', async () => {
   const [one, stranger] = [await newMember(), await newMember({ secret: 'fedcba9876543210'.repeat(4) })]
   await start(one, stranger)
   const target = address(stranger).decapsulate('/p2p')
@@ -113,7 +113,7 @@ it('keeps the addresses of a connected peer regardless of their age', async () =
 })
 
 it.each(['/dns4/localhost/tcp/1', '/dnsaddr/peer.invalid'])(
-  'keeps the address %s after identify replaces the stored addresses',
+  "keeps the address %s when the identify protocol overwrites a peer's stored addresses",
   async (name) => {
     const [one, other] = [await newMember(), await newMember()]
     await start(one, other)

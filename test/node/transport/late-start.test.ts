@@ -73,7 +73,7 @@ it('a peer exchanges pins in both directions as soon as its consensus component 
   }, 10_000)
 })
 
-it('a peer sends its pinset in bulk even if the first sync request arrived before its consensus component started', async () => {
+it('a peer serves a bulk sync even if the first request for it came before its consensus started', async () => {
   const clock = new ManualClock()
   const [fresh] = await connected(clock, [0, 200])
   await vi.waitFor(async () => {

@@ -53,7 +53,7 @@ it('interoperates with a node that uses @libp2p/pnet', async () => {
 })
 
 it.each([['TCP', {}], ['WebSocket', { listen: webSocketListen }]])(
-  'refuses a different secret over %s immediately, logs it once on each side, and backs off from redialing',
+  'refuses a peer with a different secret over %s, logs this once on each side, and delays redials',
   async (_, options) => {
     const [here, there] = [collectingLogger(), collectingLogger()]
     const one = await newMember({ ...options, secret: otherSecret }, here.logger)
@@ -146,7 +146,7 @@ it('skips QUIC listen addresses, and honors the announce and noAnnounce options'
 it("finds a peer's address through the cluster's DHT", async () => {
   const [hub, one, other] = [await newMember(), await newMember(), await newMember()]
   await start(hub, one, other)
-  // Protecting a peer creates an address book entry that has no addresses.
+  // Protect the peer first, so that the address book has an entry for it that contains no addresses.
   one.protect(other.peerId)
   await one.connect(address(hub))
   await other.connect(address(hub))
@@ -240,8 +240,8 @@ function subscribed (...members: readonly [Libp2pTransport, Libp2pTransport]): (
 it('pubsub continues over the newer of two connections when the older one closes', async () => {
   const [one, other] = [await newMember(), await newMember()]
   await start(one, other)
-  // Record the time of the last identify event, so that the test can wait until these events stop. Gossipsub reopens
-  // missing streams on each one, which would hide a failure.
+  // Record the time of the last identify event, so that the test can wait until these events stop. Each event makes
+  // gossipsub reopen missing streams, which would hide the failure that this test looks for.
   let identifiedAt = 0
   for (const { node } of [one, other]) {
     node.addEventListener('peer:identify', () => {
@@ -307,7 +307,7 @@ it('opens streams on the newer of two connections when the older one has stalled
   }
 })
 
-it('trims old connections above the high watermark, except protected ones', async () => {
+it('closes old, unprotected connections when their number exceeds the high watermark', async () => {
   const hub = await newMember({ highWater: 4, lowWater: 2, gracePeriod: 0 })
   const others = await Promise.all(Array.from({ length: 5 }, async () => await newMember()))
   await start(hub, ...others)
@@ -361,8 +361,8 @@ it('reaches a peer through a relay, counts it as connected, and upgrades to a di
   const stream = await caller.openStream(hidden.peerId, '/test/1.0.0', { signal: AbortSignal.timeout(10_000) })
   stream.abort(new Error('seen'))
   expect(caller.connectedPeers().map(String)).toContain(hidden.peerId.toString())
-  // Wait until the relayed connection is upgraded to a direct one, which has no limits. The upgrade uses either WebRTC
-  // or a TCP dial from the hidden peer.
+  // Wait until the relayed connection is replaced by a direct one, which has no time or data limits. The direct
+  // connection uses either WebRTC or a TCP dial from the peer behind the relay.
   await vi.waitFor(() => {
     expect(caller.node.getConnections(hidden.peerId).some(({ limits }) => limits === undefined)).toBe(true)
   }, { timeout: 30_000 })

@@ -30,8 +30,8 @@ export async function freeUdpPort (): Promise<number> {
 }
 
 /**
- * Replaces UDP port 0 with a free UDP port. The WebRTC library would pick a port itself, but it checks only that the
- * port is free for TCP.
+ * Replaces UDP port 0 with a free UDP port. The choice is not left to the WebRTC library, because that library checks
+ * only whether the port is free for TCP.
  */
 const withUdpPort = async (address: Multiaddr): Promise<Multiaddr> =>
   address.toString().includes('/udp/0/')
@@ -46,8 +46,8 @@ export async function newMember (
 ): Promise<Libp2pTransport> {
   const listen = await Promise.all((options.listen ?? [multiaddr('/ip4/127.0.0.1/tcp/0')]).map(withUdpPort))
   const { transports, ...others } = nodeTransports({ listen, secret: options.secret ?? secret, ...parts })
-  // Use a webrtc-direct transport that can also dial, because these test peers simulate browser tabs too. Real Node
-  // peers only listen on it.
+  // Use a webrtc-direct transport that can also dial, because these test peers simulate browser tabs too. Real Node.js
+  // peers use webrtc-direct only to listen.
   const [, direct] = webRtcTransports({ certificate: parts.certificate })
   return await createLibp2pTransport(
     {

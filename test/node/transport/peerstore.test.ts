@@ -48,7 +48,7 @@ it('logs an error if the file exceeds the size limit', async () => {
   expect(errors).toEqual([['%s exceeds the limit of %d bytes, ignoring the rest', path, 2 ** 24]])
 })
 
-it('writes sorted addresses, prefers DNS names, omits relayed ones, and reads them back', async () => {
+it('writes addresses in sorted order, prefers DNS names and omits relayed addresses', async () => {
   const { path, log } = await setUp()
   const peers = ids.map((id, index) => {
     const texts = index === 0

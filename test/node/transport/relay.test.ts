@@ -88,7 +88,7 @@ it('uses the relay for streams and counts the peer as connected if no direct con
   expect(one.node.getConnections(other.peerId).every(({ limits }) => limits !== undefined)).toBe(true)
 })
 
-it('ignores addresses without a host in a relay reservation', async () => {
+it('ignores addresses in a relay reservation that contain no host', async () => {
   const [relay, hidden] = [await newMember(), await newHiddenMember({}, [multiaddr('/p2p-circuit')])]
   await start(relay, hidden)
   const server = relay.node.services['relay'] as { makeReservation: (...args: unknown[]) => Promise<object> }

@@ -52,7 +52,7 @@ it.each([['TCP', {}], ['WebSocket', { listen: webSocketListen }]])(
   }
 )
 
-it('a peer with both secrets dials a peer with only the old secret by its peer ID', async () => {
+it('a peer with both secrets can dial by peer ID to a peer that has only the old secret', async () => {
   const [changed, one] = [await running(both), await running({ secret: old })]
   const got = Promise.withResolvers<string>()
   await one.handle('/test/1.0.0', (stream) => {

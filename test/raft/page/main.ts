@@ -6,7 +6,7 @@ import { properties, type Property, Violation } from '../simulator/safety.ts'
 import { calm, World } from '../simulator/world.ts'
 
 const shownEntries = 16
-/** Milliseconds between frames, and between pins. */
+/** The time between animation frames, and the time between simulated pins, in ms. */
 const [frameTime, pinInterval] = [50, 400]
 const [quickDisk, slowDisk] = [3, 3000]
 

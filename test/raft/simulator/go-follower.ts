@@ -41,7 +41,7 @@ export class GoFollower implements Machine {
     this.applied = this.#snapshot.index
     this.#pins = this.#snapshot.pins
     this.#surplus = 0
-    // A Go peer forgets its leader only when its own timer detects the missing heartbeats.
+    // A Go peer keeps its current leader until its own periodic timer notices that the heartbeats have stopped.
     const checkLeader = (): void => {
       if (this.#life !== life) return
       if (time.now - this.#lastContact >= heartbeatTimeout) this.#leader = undefined
@@ -88,7 +88,8 @@ export class GoFollower implements Machine {
       safety.holds(this.id, entry, this.#last.term)
       this.#entries.push(entry)
     }
-    // A Go peer commits up to the end of its own log, not just up to the last entry received.
+    // A Go peer limits the leader's commit index by the end of its own log, instead of by the last entry that it
+    // received.
     while (this.applied < Math.min(commit, this.#last.index)) {
       const entry = this.#entryAt(++this.applied) as Entry
       safety.keeps(this.id, entry)

@@ -21,10 +21,13 @@ export class Member implements Machine {
   readonly #world: World
   #disk: DurableState
   #writing: DurableState | undefined
-  /** The pins of each snapshot on disk, by snapshot index. */
+  /** The pinset (as a bit set) in each snapshot on disk, keyed by the snapshot's log index. */
   readonly #snapshots = new Map([[0, 0]])
   #pins = 0
-  /** The state machine as last persisted. It lags behind, because it is written without fsync. */
+  /**
+   * The last state of the state machine that reached the disk. It may be older than the current state, because it is
+   * written without fsync.
+   */
   #flushed = { applied: 0, pins: 0 }
   #reads: Array<{ readonly read: Read, readonly commitBefore: number }> = []
   #seen: { last?: Position, commit: number, leading?: Leader | undefined } = { commit: 0 }
@@ -63,8 +66,8 @@ export class Member implements Machine {
   }
 
   /**
-   * Crashes the member. A write in progress either completes or is torn, in which case it fails its checksum and is
-   * lost entirely.
+   * Crashes the member. A write in progress either completes or is lost entirely, because a partial write would fail
+   * its checksum.
    */
   crash (): void {
     if (this.#world.random() < 0.5) this.#finishWrite()
@@ -131,7 +134,7 @@ export class Member implements Machine {
     this.#writing = undefined
   }
 
-  /** Reports this step's changes to the safety checker. */
+  /** Reports the changes made in the current simulation step to the safety checker. */
   #watch ({ log, term, leading }: Raft<Reply>): void {
     const { safety, onMoment } = this.#world
     const seen = this.#seen

@@ -32,7 +32,7 @@ export function applyTo (pins: number, entry: Entry): number {
 
 interface Committed {
   readonly entry: Entry
-  /** The term of the first member that saw the entry committed. */
+  /** The term that the first member to see this entry committed was in at that time. */
   readonly inTerm: number
   readonly pins: number
 }
@@ -63,14 +63,16 @@ export class Safety {
     const before = this.#leaders.get(term) ?? member
     this.#check('election safety', before === member, () => `${before} and ${member} lead term ${term}`)
     this.#leaders.set(term, member)
-    // By log matching, having the newest committed entry implies having all earlier ones.
+    // Check only the newest committed entry. Raft's log matching property guarantees that a log with this entry also
+    // has all earlier ones.
     const needed = this.#committed.findLast(({ inTerm }) => inTerm <= term)?.entry
     const hasIt = needed === undefined || needed.index < log.base.index || log.has(needed)
     this.#check('leader completeness', hasIt, () => `${member} leads term ${term} without entry ${needed?.index}`)
   }
 
   /**
-   * Checks log matching. If each entry has the same content and predecessor everywhere, whole logs match by induction.
+   * Checks Raft's log matching property for one entry: its content and the previous entry's term must be the same on
+   * all members. By induction, the whole logs then match.
    */
   holds (member: string, entry: Entry, termBefore: number | undefined): void {
     const key = entry.term * 2 ** 24 + entry.index
@@ -88,8 +90,8 @@ export class Safety {
   }
 
   /**
-   * Checks that an entry that the member considers committed has the same term as the first entry committed at that
-   * index.
+   * Checks that the member agrees with the cluster about the committed entry at this index. The entry's term must equal
+   * that of the entry that was first committed there.
    */
   keeps (member: string, { index, term }: Position): void {
     const isSame = index === 0 || this.#committed[index - 1]?.entry.term === term
@@ -100,7 +102,10 @@ export class Safety {
     )
   }
 
-  /** Checks a member's applied pins. `surplus` holds pins that a Go peer may have kept when it merged a snapshot. */
+  /**
+   * Checks that a member has the correct pins after applying the log up to `index`. `surplus` lists extra pins that are
+   * allowed, because a Go peer keeps its old pins when it installs a snapshot.
+   */
   applied (member: string, index: number, pins: number, surplus = 0): void {
     const right = this.#committed[index - 1]?.pins ?? 0
     const isRight = (pins & right) === right && (pins & ~right & ~surplus) === 0

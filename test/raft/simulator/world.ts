@@ -10,7 +10,7 @@ export interface Packet {
   readonly from: string
   readonly to: string
   readonly request: Request
-  /** The pinset that accompanies a snapshot. */
+  /** The pinset that is sent with a snapshot, as a bit set. */
   readonly pins: number
 }
 

@@ -90,7 +90,7 @@ describe('bulk sync', () => {
     expect(bulk.candidates()).toEqual([testPeer(2)])
   })
 
-  it('waits for a large frame on a slow link, but times out below the minimum rate or on silence', async () => {
+  it('waits for a large frame on a slow link, but times out if data arrives too slowly or stops', async () => {
     const large = encodeSyncResponse({ kind: 'blocks', blocks: [new Uint8Array(400_000)] })
     const sends = async (chunk: number, pause: number): Promise<number> => {
       const clock = new ManualClock()
@@ -185,7 +185,7 @@ describe('bulk sync', () => {
         if (random() < 0.3) await behind.restart()
       }
       await cluster.network.connectAll()
-      await full.consensus.log.put(testPin(9999)) // triggers a broadcast of the heads
+      await full.consensus.log.put(testPin(9999)) // This write makes the peer broadcast its heads.
       await waitFor(() => {
         expect(behind.consensus.stats()).toMatchObject({
           merged: full.consensus.stats().merged,
@@ -227,10 +227,10 @@ describe('bulk sync', () => {
       expect(fresh.consensus.stats()).toMatchObject({ merged: 2000, missing: 0, dirty: false })
     })
     expect(await state(fresh)).toEqual(await state(full))
-    expect(planned[0]).toBeLessThanOrEqual(2000 + 100) // few blocks are sent twice
+    expect(planned[0]).toBeLessThanOrEqual(2000 + 100) // At most 100 blocks may be sent a second time.
   }, 30_000)
 
-  it('is not used for small gaps, which are fetched block by block', async () => {
+  it('is not used if only a few blocks are missing', async () => {
     const blocks = chain(20, 0)
     const cluster = await openMembers([blocks, blocks.slice(0, 5)])
     const [full, behind] = cluster.members as readonly [CrdtMember, CrdtMember]
@@ -243,7 +243,7 @@ describe('bulk sync', () => {
     expect(streams.opened).toBe(0)
   })
 
-  it('starts when an announced head is far ahead', async () => {
+  it('starts when another peer announces a head that is far ahead of the local heads', async () => {
     const blocks = chain(400, 0)
     const cluster = await openMembers([blocks, blocks.slice(0, 5)])
     const [full, behind] = cluster.members as readonly [CrdtMember, CrdtMember]
@@ -406,7 +406,7 @@ describe('bulk sync with a misbehaving sender', () => {
     })
     for (const block of honest) expect(await fresh.consensus.blocks.get(block.cid)).toBeDefined()
     expect(fresh.hookCalls.filter((line) => line.endsWith('stray'))).toEqual([])
-    expect(closed).toHaveLength(1) // the misbehaving peer is not retried
+    expect(closed).toHaveLength(1) // The misbehaving peer must not be contacted again.
     expect(streams.opened).toBeLessThanOrEqual(3)
   }, 30_000)
 })

@@ -11,7 +11,7 @@ it('does not blame the sender for missing ancestors of a head that another peer 
   const [senderBlocks, otherBlocks] = [chain(3, 0), chain(3, 10)]
   const incoming = new BulkReceiver(replica, 100)
   await incoming.take({ kind: 'plan', blocks: senderBlocks.length })
-  // Another peer's head is merged while the sender's head is waiting for the lock.
+  // Start merging a head from another peer first, so that the sender's head has to wait for the replica's lock.
   const merging = replica.merge(otherBlocks.slice(-1))
   await incoming.take({ kind: 'heads', blocks: senderBlocks.slice(-1).map(({ bytes }) => bytes) })
   await merging

@@ -15,9 +15,9 @@ const expected = (blocks: readonly DeltaBlock[]): string[] =>
     one.delta.priority - other.delta.priority || (one.cid.multihash.digest < other.cid.multihash.digest ? -1 : 0)
   ).map(({ id, delta }) => `${delta.priority} ${id}`)
 
-describe('the block order index', () => {
+describe('the index of blocks sorted by priority', () => {
   it.each([1, 2, 3, 4, 5])(
-    'lists every block once by priority, regardless of merge grouping (seed %i)',
+    'lists every block once in priority order, however the blocks were split into merges (seed %i)',
     async (seed) => {
       const random = seededRandom(seed)
       const blocks = honestHistory(random, { steps: 120 })

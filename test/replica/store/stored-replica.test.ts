@@ -56,7 +56,7 @@ function modelled (model: Model): Record<string, string> {
 
 describe('StoredReplica', () => {
   it.each([['honest', honestHistory], ['misbehaving', wildHistory]] as const)(
-    'reaches the same state as the pure CRDT core for %s authors, regardless of merge grouping',
+    'reaches the same state as the in-memory CRDT for %s authors, however blocks are split into merges',
     async (_name, history) => {
       for (let seed = 1; seed <= 25; seed++) {
         const random = seededRandom(seed)
@@ -90,7 +90,7 @@ describe('StoredReplica', () => {
     }
   )
 
-  it('keeps writing on top of a block with the maximum priority, and other replicas merge those writes', async () => {
+  it('can still write after a block reaches the maximum priority, and other replicas merge those writes', async () => {
     const [writer, reader] = [await openReplica(), await openReplica()]
     const hostile = encodeBlock({ elements: [], tombstones: [], priority: maxPriority }, [])
     await writer.merge([hostile])
@@ -134,7 +134,7 @@ describe('StoredReplica', () => {
     ]])
   })
 
-  it('counts a tombstone that arrives before its element only once, even if several blocks carry it', async () => {
+  it('counts a tombstone for a not yet merged element only once, even if several blocks contain it', async () => {
     const store = new MemoryStore()
     const replica = await openReplica(store)
     const added = encodeBlock(
@@ -153,7 +153,7 @@ describe('StoredReplica', () => {
     expect([await early(), replica.pinset.count()]).toEqual([0, 0])
   })
 
-  it('finds missing blocks that were not yet recorded as missing', async () => {
+  it('findMissing() detects a block that was deleted from the store', async () => {
     const author = new Model()
     const blocks = [1, 2, 3].map((number) => author.commit([[keyOf(number), valueOf(number, 'x')]])) as DeltaBlock[]
     const store = new MemoryStore()
@@ -217,7 +217,7 @@ describe('StoredReplica', () => {
       await batch(operations)
     }
     await replica.commit(() => [putOf(1, ''), putOf(2, ''), putOf(3, '')])
-    expect(batches).toEqual([3 + 3]) // three records, plus the block, its order entry and the state
+    expect(batches).toEqual([3 + 3]) // The batch has three pin records, the block, its entry in the sorted block index, and the replica's state.
   })
 
   it('splits more than 1 MiB of changes into several deltas', async () => {
@@ -267,7 +267,7 @@ describe('StoredReplica', () => {
     expect([replica.pinset.count(), await replica.pinset.has(testCid(1))]).toEqual([0, false])
   })
 
-  it('reports the surviving value instead of an unpin when the winning element is deleted', async () => {
+  it('reports the other value, not an unpin, when the winning one of two concurrent values is deleted', async () => {
     const reported: string[] = []
     const replica = await openReplica(new MemoryStore(), {
       onChange: (_key, pin) => {
@@ -305,7 +305,7 @@ describe('StoredReplica', () => {
     expect([reported, replica.pinset.count()]).toEqual([2, 2])
   })
 
-  it('limits the links of a new block to maxLinks, and keeps the remaining heads', async () => {
+  it('links a new block to at most maxLinks heads, and leaves the others as heads', async () => {
     const replica = await openReplica()
     await replica.merge(
       Array.from(
@@ -323,7 +323,7 @@ describe('the store format', () => {
   const text = (bytes: Uint8Array | undefined): string => new TextDecoder().decode(bytes)
   const json = (value: unknown): Uint8Array => new TextEncoder().encode(JSON.stringify(value))
 
-  it('rebuilds listing data that was written by another view version', async () => {
+  it('rebuilds the data for pin listings if it was written in another format version', async () => {
     const store = new MemoryStore()
     const replica = await openReplica(store)
     await replica.commit(
@@ -363,7 +363,7 @@ describe('the store format', () => {
     })
   })
 
-  it('finishes an interrupted clear without touching other namespaces', async () => {
+  it('finishes clearing a replica after an interruption, without touching other namespaces', async () => {
     const store = new MemoryStore()
     const replica = await openReplica(store)
     await replica.commit(() => [putOf(1, 'one'), putOf(2, 'two')])
@@ -451,7 +451,7 @@ describe('offline CRDT state', () => {
     expect([offline.pinset.count(), (await collect(store.keys({}))).flat()]).toEqual([0, [layout.format]])
   })
 
-  it('buffers no more of an import than the next delta needs', async () => {
+  it('buffers only enough imported pins to fill the next delta', async () => {
     const readSizes: number[] = []
     class WatchedStore extends MemoryStore {
       override async getMany (...args: Parameters<MemoryStore['getMany']>): ReturnType<MemoryStore['getMany']> {

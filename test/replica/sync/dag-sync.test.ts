@@ -48,7 +48,7 @@ describe('fetching announced heads', () => {
     expect(peer.consensus.stats()).toMatchObject({ missing: 0, dirty: false })
     expect(peer.fetched.filter((cid) => cid === bogus(1).toString())).toHaveLength(3)
     await peer.clock.advance(7_200_000)
-    expect(peer.fetched.length).toBe(7) // not retried until it is announced again
+    expect(peer.fetched.length).toBe(7) // The peer does not fetch the missing head again until it is announced again.
     peer.receiveHeads([bogus(1)])
     await settle()
     expect(peer.fetched.length).toBe(8)
@@ -69,7 +69,7 @@ describe('fetching announced heads', () => {
     expect(peer.consensus.stats()).toMatchObject({ merged: 2, missing: 0 })
   })
 
-  it('keeps fetch capacity for other peers when one announces many nonexistent heads', async () => {
+  it('still fetches from other peers when one peer announces many nonexistent heads', async () => {
     const peer = await openLonePeer()
     const blocks = chain(3)
     peer.provide(...blocks)
@@ -84,7 +84,7 @@ describe('fetching announced heads', () => {
     expect(peer.consensus.stats().missing).toBeLessThanOrEqual(2048)
   })
 
-  it('keeps up with the newest head of a peer that announces faster than blocks arrive', async () => {
+  it("fetches a peer's newest head even if the peer announces heads faster than blocks arrive", async () => {
     const peer = await openLonePeer()
     const blocks = chain(2500)
     peer.provide(...blocks)
@@ -103,7 +103,7 @@ describe('fetching announced heads', () => {
     await synced(peer, 1200)
     expect(peer.consensus.stats()).toMatchObject({ height: 1200, merged: 1200, dirty: false })
     expect(peer.consensus.stats().heads).toHaveLength(1)
-    expect(peer.hookCalls[0]).toBe('pinned n1200') // the head is merged first, so that local writes build on it
+    expect(peer.hookCalls[0]).toBe('pinned n1200') // The newest block (the head) is merged first, so that local writes build on it.
   })
 
   it('fetches wide histories in parallel, up to the concurrency limit', async () => {
@@ -199,7 +199,7 @@ describe('fetching announced heads', () => {
     await synced(peer, 2)
   })
 
-  it("builds a new peer's local writes on an announced head before the head's ancestors have arrived", async () => {
+  it("a new peer links its own writes to an announced head even before that head's ancestors arrive", async () => {
     const peer = await openLonePeer()
     const blocks = chain(5)
     peer.provide(...blocks.slice(4))
@@ -235,22 +235,22 @@ describe('fetching announced heads', () => {
 })
 
 describe('broadcasting heads', () => {
-  it('rebroadcasts heads that no peer announced since the last interval, with jitter', async () => {
+  it('rebroadcasts a head after a jittered interval, unless a peer announced it during that interval', async () => {
     let random = 0
     const peer = await openLonePeer({ random: () => random, rebroadcastInterval: 60_000 })
     await peer.consensus.log.put(testPin(1))
     const [head] = peer.sent[0] ?? []
     expect(peer.sent).toEqual([[head]])
     random = 1
-    await peer.clock.advance(42_001) // the first interval ends (60 s - 30 % jitter); no rebroadcast, because this peer just announced the head
+    await peer.clock.advance(42_001) // The first interval (60 s minus 30 % jitter) ends. The peer does not rebroadcast, because it has just announced the head.
     expect(peer.sent).toHaveLength(1)
-    await peer.clock.advance(77_000) // the next interval is 78 s (60 s + 30 % jitter), so it has not ended yet
+    await peer.clock.advance(77_000) // The second interval lasts 78 s (60 s plus 30 % jitter), so it has not ended yet.
     expect(peer.sent).toHaveLength(1)
     await peer.clock.advance(1001)
     expect(peer.sent).toEqual([[head], [head]])
     random = 0.5
     peer.receiveHeads([CID.parse(head ?? '')])
-    await peer.clock.advance(78_001) // no rebroadcast, because the head was announced during this interval
+    await peer.clock.advance(78_001) // The peer does not rebroadcast, because another peer announced the head during this interval.
     expect(peer.sent).toHaveLength(2)
     await peer.clock.advance(60_001)
     expect(peer.sent).toHaveLength(3)
@@ -321,7 +321,7 @@ describe('broadcasting heads', () => {
     expect(peer.sent.slice(19)).toHaveLength(3)
   })
 
-  it('announces heads again for a peer that connects just before an announcement and may miss it', async () => {
+  it('repeats an announcement if a peer connected just before it and may have missed it', async () => {
     const peer = await openLonePeer({ rebroadcastInterval: 3_600_000 })
     await peer.consensus.log.put(testPin(1))
     peer.connectPeer()
@@ -352,7 +352,7 @@ describe('broadcasting heads', () => {
     expect(peer.sent).toHaveLength(3)
   })
 
-  it('announces all heads once for several new connections, and not after stop', async () => {
+  it('announces its heads only once when several peers connect together, and never after stopping', async () => {
     const peer = await openLonePeer({ rebroadcastInterval: 3_600_000 })
     peer.connectPeer()
     await peer.clock.advance(2000)

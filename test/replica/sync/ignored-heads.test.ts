@@ -5,7 +5,7 @@ import { testCid, testPeer } from '../../contract/values.ts'
 
 const allPeers = (): boolean => true
 
-it("keeps an untrusted peer's newest heads, without duplicates, until it becomes trusted", () => {
+it('remembers the newest heads of an untrusted peer until that peer becomes trusted', () => {
   const ignored = new IgnoredHeads()
   for (let number = 1; number <= 20; number++) ignored.note(testPeer(1), encodeBroadcast([testCid(number)]))
   ignored.note(testPeer(1), encodeBroadcast([testCid(15), testCid(21)]))

@@ -49,7 +49,7 @@ it('logs the progress of a long sync every few seconds, and its completion once'
   ])
 })
 
-it('logs nothing while few blocks are in transit, and logs a stall once a minute', async () => {
+it('logs nothing while only a few blocks are missing, but warns once a minute if the sync stalls', async () => {
   const { clock, lines, state } = startProgressLog()
   for (let tick = 0; tick < 20; tick++) {
     state.synced += 5

@@ -8,13 +8,15 @@ import { chanceSeen, expectedPay } from './law.ts'
 export interface Cheat {
   readonly name: string
   /**
-   * The predicted probability of detection within one day (`seen`), and the predicted pay relative to an honest holder.
+   * The predicted outcome. `seen` is the probability that the cheat is detected within one day, and `pay` is the
+   * cheater's pay relative to an honest peer's.
    */
   readonly predicted: { readonly seen: number, readonly pay: number }
   readonly content?: Content
   readonly settings?: MemberSettings
   /**
-   * The text in the report's remarks that indicates detection. By default, any failed challenge counts as detection.
+   * The cheat counts as detected if the remarks of the rewards report contain this text. If omitted, any failed
+   * challenge counts as detection.
    */
   readonly remark?: string
   readonly play?: (community: MemoryCommunity, cheater: Member) => Promise<unknown> | void
@@ -24,7 +26,10 @@ const usual = contentOf(leavesOf('usual'))
 const repeated = contentOf(leavesOf('once', 1).flatMap((leaf) => Array.from({ length: 100 }, () => leaf)))
 const [caught, unseen] = [{ seen: 1, pay: 0 }, { seen: 0, pay: 1 }]
 
-/** Returns the fraction of bytes lost. The root block holds about 1% of the bytes and is kept. */
+/**
+ * Returns the fraction of the content's bytes that is lost when `percent` percent of its leaf blocks are deleted. The
+ * root block, which holds about 1% of the bytes, is never deleted.
+ */
 export const lostShare = (percent: number): number => percent * 4096 / usual.size
 
 function lose ({ connector }: Member, percent: number): void {
@@ -144,7 +149,7 @@ export const cheats: readonly Cheat[] = [
 export interface Measured {
   /** Number of days on which the cheat was detected. */
   seen: number
-  /** Average pay relative to an honest holder's. */
+  /** The cheater's average pay, relative to the pay of an honest peer. */
   pay: number
   asked: number
   missed: number

@@ -20,7 +20,10 @@ export function isWithin (hits: number, trials: number, chance: number, risk: nu
 
 export const chanceSeen = (lost: number, challenges: number): number => 1 - (1 - lost) ** challenges
 
-/** Returns the expected fraction of full pay, using the median of three auditors and a `missFactor` of 10. */
+/**
+ * Returns the expected fraction of full pay for a peer that has lost the fraction `lost` of its content. Assumes that
+ * the median result of three auditors counts, and that `missFactor` is 10.
+ */
 export function expectedPay (lost: number, slots: number): number {
   const chances = binomial(slots, lost)
   const medianBelow = (misses: number): number => {

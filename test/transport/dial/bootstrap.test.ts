@@ -127,7 +127,7 @@ it('retries names that failed to resolve at startup', async () => {
   })
 })
 
-it('resolves names again once no peer is connected', async () => {
+it('resolves the bootstrap DNS names again when it has lost all connections', async () => {
   let moved = false
   const { bootstrap, self, others, clock } = await setUp(
     2,
@@ -144,7 +144,7 @@ it('resolves names again once no peer is connected', async () => {
   })
 })
 
-it('calling lookNow during a dial round schedules exactly one more round', async () => {
+it('runs exactly one more round of dials if lookNow() is called during a round', async () => {
   const other = multiaddr('/ip4/127.0.0.1/tcp/1/p2p/12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5')
   const peer = peerOf(other)
   if (peer === undefined) throw new Error('the address names no peer')
@@ -176,7 +176,7 @@ it('calling lookNow during a dial round schedules exactly one more round', async
   expect(connect).toHaveBeenCalledTimes(2)
 })
 
-it('dials one of peerAddresses every five minutes, regardless of the number of connections', async () => {
+it('dials one address from peerAddresses every five minutes, even if it has enough connections', async () => {
   const { bootstrap, clock, dialled } = await setUp(2, (addresses) => ({ peerAddresses: addresses, lowWater: 1 }))
   await bootstrap.bootstrap()
   await bootstrap.start()

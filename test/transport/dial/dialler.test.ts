@@ -99,7 +99,7 @@ it.each([['was used before', true], ['was never used', false]])(
   }
 )
 
-it('replaces a WebRTC connection with a direct one, and backs off while that fails', async () => {
+it('replaces a WebRTC connection by dialing the peer directly, and backs off if that dial fails', async () => {
   const { clock, webRtc, isDirect, cut, restore } = open()
   cut()
   webRtc()

@@ -4,7 +4,7 @@ import { testPeers } from '../../contract/values.ts'
 
 const day = 86_400_000
 
-it('expires peers that were disconnected for a week, unless the local peer has no connections at all', () => {
+it('forgets peers that have been disconnected for a week, unless the local peer is offline itself', () => {
   let now = 0
   const expiry = new PeerExpiry(() => now)
   const [one, two, three] = testPeers(3) as [

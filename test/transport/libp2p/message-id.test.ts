@@ -15,7 +15,7 @@ it.each([['broadcast', vectors.crdt_broadcast], ['metric', vectors.metric]])(
   }
 )
 
-it('the fast message ID is equal for duplicates and different for all other messages', () => {
+it('the fast message ID is the same for copies of a message, and differs between distinct messages', () => {
   const { fastMsgIdFn } = gossipOptions()
   const bytes = (length: number, first: number): Uint8Array => new Uint8Array(length).fill(7, 1).fill(first, 0, 1)
   const message = (author: number, seqno: Uint8Array) => ({ from: bytes(38, author), seqno, topic: 'a' })

@@ -119,7 +119,8 @@ it('disconnects a banned peer and refuses its connections and messages, without 
   expect(names(one.connectedPeers())).toEqual([other.peerId.toString()])
   await expect(evil.connect(one.peerId)).rejects.toMatchObject({ name: 'DialError' })
   await expect(one.connect(evil.peerId)).rejects.toMatchObject({ name: 'DialError' })
-  // The third peer still accepts and forwards the banned peer's messages.
+  // The ban applies only to the peer that imposed it, so the third peer still accepts and forwards the banned peer's
+  // messages.
   await evil.pubsub.publish('topic', Uint8Array.of(1))
   await other.pubsub.publish('topic', Uint8Array.of(2))
   await network.settled()

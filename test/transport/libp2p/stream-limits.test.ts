@@ -46,7 +46,7 @@ it('does not penalize peers within the limits', () => {
   ).toEqual([])
 })
 
-it('bans a peer with too many buffered bytes, summed over its connections and both directions', () => {
+it('bans a peer if too many bytes are buffered for it across all connections and both directions', () => {
   expect(watch([{ peer: 1, unread: 60 }, { peer: 2, unread: 99 }, { peer: 1, unsent: 41 }]).banned).toEqual([1])
 })
 
@@ -56,7 +56,7 @@ it('bans the peers with the most buffered bytes until the total is within the li
   ).toEqual([3])
 })
 
-it('bans a peer with too many streams, and closes a peer’s newest connections above the connection limit', () => {
+it('bans a peer with too many streams, and closes the newest connections of a peer with too many', () => {
   const { banned, aborted } = watch([{ peer: 1, streams: 11 }, { peer: 2 }, { peer: 2 }, { peer: 2 }, { peer: 3 }])
   expect(banned).toEqual([1])
   expect(aborted).toEqual([3])

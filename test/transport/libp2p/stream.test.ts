@@ -8,7 +8,7 @@ import { muxer } from '../../../src/transport/libp2p/patches/yamux-window.ts'
 import { Libp2pByteStream } from '../../../src/transport/libp2p/stream.ts'
 import { sleep } from '../../contract/waiting.ts'
 
-it('keeps request bytes that arrive together with the protocol negotiation and the end of the stream', async () => {
+it("does not lose a request that arrives in one chunk with the protocol negotiation and the stream's end", async () => {
   const [near, far] = await streamPair()
   const negotiation = byteStream(far)
   near.send(Uint8Array.of(1, 2, 3, 4, 5))

@@ -10,8 +10,8 @@ const key = base16.baseDecode(vectors.pnet.secret_hex)
 const nonce = base16.baseDecode(vectors.pnet.nonce_hex)
 
 /**
- * Creates a keystream that uses either WebAssembly or the cipher library. The library variant switches to a fallback
- * implementation when the library's 32-bit block counter would overflow.
+ * Creates a keystream that uses either WebAssembly or the cipher library. With the library, the keystream switches to a
+ * fallback implementation before the library's 32-bit block counter overflows.
  */
 const streamBy = (kind: 'library' | 'wasm', position = 0): KeyStream => {
   const salsa = kind === 'wasm' ? wasmSalsa() : undefined
@@ -36,7 +36,7 @@ describe.each(['library', 'wasm'] as const)('keystream using %s', (kind) => {
     }))
   })
 
-  it('concatenates and XORs parts, including in place', () => {
+  it('XORs a list of chunks as one buffer, and can write the result in place', () => {
     fc.assert(
       fc.property(fc.nat(1000), fc.array(fc.uint8Array({ maxLength: 700 }), { maxLength: 6 }), (position, parts) => {
         const joined = Uint8Array.from(parts.flatMap((part) => [...part]))
@@ -59,7 +59,7 @@ describe.each(['library', 'wasm'] as const)('keystream using %s', (kind) => {
     ).toBe(true)
   })
 
-  it("continues past the library's 32-bit block counter", () => {
+  it("stays correct beyond the position where the library's 32-bit block counter overflows", () => {
     const zeros = new Uint8Array(200)
     const words = initialState(key, nonce)
     expect(xorFar(words, zeros, 5)).toEqual(streamBy(kind, 5 * 64).xor(zeros))

@@ -16,7 +16,7 @@ const nonce = new Uint8Array(24).fill(9)
 const enciphered = (by: Uint8Array, bytes = opening): Uint8Array => new KeyStream(by, nonce).xor(bytes)
 
 describe('SecretChoice', () => {
-  it('identifies the secret at the last byte of the multistream header, regardless of chunking', () => {
+  it('identifies the secret once the whole multistream header has arrived, however it is chunked', () => {
     fc.assert(
       fc.property(
         fc.constantFrom(older, old, next),
@@ -41,7 +41,7 @@ describe('SecretChoice', () => {
     )
   })
 
-  it('reports no match at the first byte that rules out every secret', () => {
+  it('reports that no secret matches as soon as a received byte rules out all of them', () => {
     fc.assert(fc.property(fc.uint8Array({ minLength: 1, maxLength: 64 }), (bytes) => {
       const fits = [next, old].some((each) =>
         enciphered(each).subarray(0, bytes.length).every((byte, index) => byte === bytes[index])
@@ -140,7 +140,7 @@ describe.each(
     pair.one.send(opening.subarray(0, 5))
     pair.one.send(opening.subarray(5))
     pair.one.send(new TextEncoder().encode('hello'))
-    // A Go listener sends its header without waiting for the dialer's.
+    // Send the listener's multistream header right away, because a Go listener does not wait for the dialer's header.
     pair.other.send(opening)
     pair.other.send(new TextEncoder().encode('welcome'))
     await vi.waitFor(() => {

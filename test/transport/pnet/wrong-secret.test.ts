@@ -44,7 +44,7 @@ it('doubles the backoff for an address up to 30 minutes, and resets it after a s
   expect(watch.isPaused(address)).toBe(false)
 })
 
-it('logs inbound connections with a wrong secret once per host every ten minutes, without a dial backoff', () => {
+it('logs an inbound connection with a wrong secret at most once per host in ten minutes, and sets no backoff', () => {
   const { watch, lines, advance } = setUp()
   for (let port = 1; port <= 50; port++) watch.report(multiaddr(`/ip4/1.2.3.4/tcp/${port}`), 'inbound')
   watch.report(multiaddr('/ip4/1.2.3.5/tcp/1'), 'inbound')

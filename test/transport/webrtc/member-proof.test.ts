@@ -45,7 +45,7 @@ it('authenticates both sides with two frames each', () => {
   expect([one.done, other.done]).toEqual([true, true])
 })
 
-it('during secret rotation, a listener accepts either secret and responds with the secret that the dialer used', () => {
+it('during secret rotation, a listener accepts either secret and replies with a proof for the same secret', () => {
   const next = new Uint8Array(32).fill(9)
   for (const used of [secret, next]) {
     const [one, other] = [dialler({ secret: used }), listener({ secret: next, others: [secret] })]
@@ -132,7 +132,7 @@ it('round-trips proof frames', () => {
   }))
 })
 
-it('handles any sequence of frames by responding or by throwing MemberProofError or DifferentSecretError', () => {
+it('throws only MemberProofError or DifferentSecretError for arbitrary sequences of frames', () => {
   const body = fc.constantFrom(new Uint8Array(32), new Uint8Array(32).fill(1), new Uint8Array(32).fill(2))
   const frames = fc.array(
     fc.oneof(fc.record({ kind: fc.constantFrom('nonce', 'proof'), body }), fc.constant({ kind: 'refusal' })),

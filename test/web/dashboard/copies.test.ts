@@ -1,9 +1,15 @@
-/** Tests the summary status of a pin for different combinations of tabs, reachable servers and unreachable servers. */
+/**
+ * Tests the overall status that the dashboard shows for a pin. The pin's copies may be in browser tabs, on reachable
+ * servers or on unreachable servers.
+ */
 import { expect, it } from 'vitest'
 import type { TrackerStatus } from '../../../src/pin/status.ts'
 import { summaryOf, tallyOf } from '../../../web/dashboard/copies.ts'
 
-/** Returns the summary for these statuses. Uppercase names are servers and lowercase names are tabs. */
+/**
+ * Returns the dashboard's summary of a pin with these statuses by peer name. Peers with uppercase names are servers,
+ * and peers with lowercase names are browser tabs.
+ */
 function summary (
   servers: string,
   silent: string,
@@ -23,14 +29,14 @@ function summary (
   }`
 }
 
-it('the status of a tab never changes the color of a pin', () => {
+it("a pin's status in a browser tab never changes the color of its overall status", () => {
   expect(summary('AB', '', { A: 'pinned', B: 'pinned', t: 'pinned' })).toBe('good pinned 2/2 +1')
   expect(summary('AB', '', { A: 'pinned', B: 'pinned', t: 'cluster_error', u: 'pin_error', v: 'pinning' })).toBe(
     'good pinned 2/2'
   )
 })
 
-it('counts copies on servers that stopped sending pings as unreachable, whether or not they were queried', () => {
+it('counts a copy as unreachable if its server stopped sending pings, even if that server was not queried', () => {
   expect(summary('ABC', '', { A: 'pinned', B: 'pinned', C: 'cluster_error' })).toBe('busy 1 unreachable 2/3')
   expect(summary('ABC', 'C', { A: 'pinned', B: 'pinned', C: 'cluster_error' })).toBe('busy 1 unreachable 2/3')
   expect(summary('ABC', 'C', { A: 'pinned', B: 'pinned' })).toBe('busy 1 unreachable 2/3')
@@ -40,7 +46,7 @@ it('counts copies on servers that stopped sending pings as unreachable, whether 
   expect(summary('ABC', 'C', { A: 'remote', B: 'remote', C: 'cluster_error' }, 1)).toBe('bad unreachable 0/1')
 })
 
-it('errors and in-progress work on servers take priority in the summary', () => {
+it('shows "error" or "in progress" as the overall status if any server reports it', () => {
   expect(summary('ABC', 'C', { A: 'pin_error', B: 'pinning', C: 'cluster_error' })).toBe('bad error 0/3')
   expect(summary('ABC', '', { A: 'pinned', B: 'pinning', C: 'pinned' })).toBe('busy in progress 2/3')
   expect(summary('A', '', { A: 'remote', t: 'pinned' }, 0)).toBe('good pinned 0/0 +1')

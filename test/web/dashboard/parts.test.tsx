@@ -105,7 +105,7 @@ it('accepts an API address without a scheme', () => {
   expect(input.checkValidity()).toBe(true)
 })
 
-it('offers to return to the in-browser peer after the user has connected to a remote peer', () => {
+it('offers to switch back to the in-browser peer after the user has connected to a remote peer', () => {
   onTestFinished(forgetTab)
   rememberPeer({ mode: 'tab', name: 'zoo', keepSecret: true })
   rememberPeer({ mode: 'remote', url: 'http://peer.invalid' })

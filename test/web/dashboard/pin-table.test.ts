@@ -1,4 +1,7 @@
-/** Tests the columnar pin table: arbitrary listing lines are parsed or skipped, and the counts stay correct. */
+/**
+ * Tests the column-based table that holds the dashboard's pins. It must parse or skip any line of a pin listing, and
+ * keep its counts correct.
+ */
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { PinTable, rowOf } from '../../../web/dashboard/pin-list/pin-table.ts'

@@ -145,7 +145,7 @@ it('treats a truncated listing as a failed load', async () => {
   expect(list.table.size).toBe(3)
 })
 
-it('keeps keyboard navigation after a header click, and selects the visible row after scrolling', async () => {
+it('supports arrow keys after a header click, and selects the clicked row after scrolling', async () => {
   const { session } = await sessionWith(200)
   const list = await loaded(session)
   // Waits for the rows, because they are sorted shortly after the load completes.
@@ -169,7 +169,7 @@ it('keeps keyboard navigation after a header click, and selects the visible row 
   expect(list.table.selectedCids().map((cid) => list.table.names[list.table.row(cid) ?? -1])).toEqual([name])
 })
 
-it('reloads the pin view if its response was lost with the connection', async () => {
+it('reloads the pin details if the connection was lost before the response arrived', async () => {
   const { session, pins: [pin] } = await sessionWith(1)
   session.held = { path: '/allocations/', until: new Promise(() => {}) }
   const root = draw(<PinView session={session} cid={pin?.cid.toString() ?? ''} />)
@@ -179,7 +179,7 @@ it('reloads the pin view if its response was lost with the connection', async ()
   await expect.poll(() => root.querySelector('h1')?.textContent).toBe('pin 0')
 })
 
-it('updates the pin view for an unpin or repin that was missed while the event stream was down', async () => {
+it('updates the pin details if the pin was removed or re-added while the event stream was down', async () => {
   const { session, pins: [pin] } = await sessionWith(1)
   if (pin === undefined) throw new Error('a pin was expected')
   const root = draw(<PinView session={session} cid={pin.cid.toString()} />)

@@ -38,7 +38,7 @@ class BreakingSession extends TestSession {
   }
 }
 
-it('limits the rows for thousands of files and still shows failed uploads', async () => {
+it('shows a limited number of rows for thousands of files, and still shows failed uploads', async () => {
   const session = new TestSession()
   const uploads = uploadsOf(session)
   const root = document.body.appendChild(document.createElement('div'))
@@ -69,7 +69,7 @@ it('limits the rows for thousands of files and still shows failed uploads', asyn
   expect(root.textContent).toContain('And 1,900 more')
 })
 
-it('resends an interrupted upload, and gives up if a responsive peer keeps dropping the connection', async () => {
+it('resends an interrupted upload, but gives up if the peer is reachable and keeps dropping the upload', async () => {
   const session = new BreakingSession()
   const uploads = uploadsOf(session)
   session.breaks = 1

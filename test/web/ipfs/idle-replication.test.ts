@@ -8,7 +8,7 @@ import { IdleReplication } from '../../../web/ipfs/idle-replication.ts'
 
 it('serves callers in order and stops at the size limit', async () => {
   let stored = 0n
-  // Each call adds one byte.
+  // The mock store reports one more byte each time its size is read.
   const replication = new IdleReplication(async () => stored++, 3n)
   const order: number[] = []
   const turns = [1, 2, 3, 4, 5].map(async (turn) => {
@@ -24,7 +24,7 @@ it('serves callers in order and stops at the size limit', async () => {
   await replication.pace()
 })
 
-it('waits while the app is making requests, but only for a limited time', async () => {
+it('pauses replication while the app is making requests, but only for a limited time', async () => {
   const replication = new IdleReplication(async () => 0n)
   let requests = 0
   const timer = setInterval(() => {

@@ -36,7 +36,7 @@ async function all<T> (items: AsyncIterable<T>): Promise<readonly T[]> {
   return found
 }
 
-it('reports content as not durable and prompts on close until a server has it', async () => {
+it('marks added content as not durable and asks before closing the page until a server stores it', async () => {
   const { cluster, localOnly } = setup()
   expect(promptsOnClose()).toBe(false)
   const added = await all(localOnly.add(entries, {}))
@@ -47,7 +47,7 @@ it('reports content as not durable and prompts on close until a server has it', 
   await expect.poll(promptsOnClose, { timeout: 10_000 }).toBe(false)
 })
 
-it('waits for a durable copy on request, and does not count a copy in another tab', async () => {
+it('with `durable: true`, waits until a server has the content, and ignores copies in other tabs', async () => {
   const { cluster, localOnly } = setup()
   let isDone = false
   const adding = all(localOnly.add(entries, { durable: true })).then((added) => {
@@ -65,7 +65,7 @@ it('waits for a durable copy on request, and does not count a copy in another ta
   await expect(all(tabs.localOnly.add(entries, { durable: true, signal: AbortSignal.timeout(700) }))).rejects.toThrow()
 })
 
-it('reports the entry but throws if too few peers stored it, and still prompts on close', async () => {
+it('yields the added entry and then throws if too few peers stored it, and still asks before closing', async () => {
   const { cluster, localOnly } = setup()
   const add = cluster.add.bind(cluster)
   cluster.add = async function* (...args) {

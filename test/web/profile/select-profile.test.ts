@@ -1,6 +1,6 @@
 /**
- * Tests profile selection for pages that do not set the `store` option. Two apps on one origin get separate profiles,
- * and data from version 0.1.0 stays intact.
+ * Tests which stored profile a page uses if it does not set the `store` option. Two apps on one origin must get
+ * separate profiles, and data from version 0.1.0 must stay intact.
  */
 import { multiaddr } from '@multiformats/multiaddr'
 import { beforeEach, expect, it, onTestFinished } from 'vitest'
@@ -72,7 +72,8 @@ it('two apps on one origin get separate peers, and each rejoins its own cluster'
     []
   ])
 
-  // Reopens the peer from a deeper path of the app, and with a link that omits the already known secret.
+  // Reopen the peer from a subpath of the same app. The join link omits the secret, because the peer has already saved
+  // it.
   visit('/a/photos/7')
   const again = await started({ join: '' })
   expect([again.role, again.joined.clusterName, again.peerId.equals(one.peerId), await pinsOf(again)]).toEqual([
@@ -95,7 +96,7 @@ it('two apps on one origin get separate peers, and each rejoins its own cluster'
 })
 
 it('clusters joined with version 0.1.0 keep their identity and pins, and can run side by side', async () => {
-  // Version 0.1.0 used only this store, and ran one cluster at a time.
+  // Version 0.1.0 kept all clusters in the store named `pinswarm`, and ran only one cluster at a time.
   const [one, two] = [
     await started({ store: 'pinswarm', join: link('a') }),
     await create({ store: 'pinswarm', join: link('b') })
@@ -107,7 +108,7 @@ it('clusters joined with version 0.1.0 keep their identity and pins, and can run
   await two.stop()
   const before = await databases()
 
-  // Version 0.1.0 did not record which page joined, so the most recent cluster is opened.
+  // The most recently used cluster is opened, because version 0.1.0 did not record which page joined which cluster.
   const last = await started()
   expect([last.joined.clusterName, last.peerId.equals(one.peerId), await pinsOf(last)]).toEqual(['cluster b', true, [
     cids[1]

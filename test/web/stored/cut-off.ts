@@ -2,7 +2,10 @@
 import { openIdbStore } from '../../../web/store/idb-store.ts'
 import { holdOpen, nextVersion } from './next.ts'
 
-/** `at` is the point at which the migration hangs: the version change, or the index of a batch of entries. */
+/**
+ * Tells the worker where the migration should hang. `at` is either the version change or the index of a batch of
+ * entries.
+ */
 export interface Interruption {
   readonly name: string
   readonly at: 'change' | number

@@ -26,15 +26,15 @@ export const stored = {
 const removed = 'QmPZ9gcCEpqKTo6aq61g2nXGUhM4iCL3ewB6LDXZCtioEB'
 
 export async function makeStored (store: string): Promise<readonly StoredDatabase[]> {
-  // The block storage reserves a fraction of the quota by writing random bytes. Reporting a small quota limits that
-  // filler to 2 kB.
+  // Report a small quota to keep the fixture small. The block storage reserves a fraction of the quota by writing
+  // random bytes, and this quota limits them to 2 kB.
   navigator.storage.estimate = async () => ({ usage: 0, quota: 40_000 })
   const peer = await createWebPeer({ store, join, name: 'red' })
   await peer.start()
   const content = new Blob([stored.text])
   for await (
     const _ of peer.add([{ kind: 'file', path: 'note.txt', content }], { pin: { name: stored.name } })
-  ) { /* drain the results */ }
+  ) { /* Iterate only to run the add to completion. */ }
   await peer.client.pin(removed)
   await peer.client.pin(stored.absent)
   await peer.client.unpin(removed)

@@ -7,12 +7,12 @@ const objectStore = 'entries'
 const size = 3
 
 export const prefixByte = 2
-/** The key written by the version change transaction. */
+/** The key that the test migration writes during IndexedDB's version change transaction. */
 export const formatKey = 'format'
 
 /**
- * Returns the migration. `onBatch` is called for each batch with the number of earlier batches in this run. It can
- * delay the current batch.
+ * Returns the test migration. It awaits `onBatch` in each batch, so a test can delay that batch. `onBatch` receives the
+ * number of batches that this run has already processed.
  */
 export const nextVersion = (
   onBatch: (before: number, store: IDBObjectStore) => Promise<void> = async () => {}

@@ -253,7 +253,7 @@ it('elects one leader at a time, in queue order', async () => {
   await (await last).release()
 })
 
-it('marks a takeover as contested until the previous leader has stopped its peer', async () => {
+it('marks a takeover as contested if the previous leader has not yet released its lock', async () => {
   const names = { turn: newName(), older: newName() }
   const [first, second] = [new Election(names), new Election(names)]
   const lost = await first.now()

@@ -96,7 +96,7 @@ it('resumes an event stream and emits events:dropped', async () => {
   expect(text).toBe(event('one') + dropped + event('two') + dropped + event('three'))
 })
 
-it('does not retry a pin request, or a request that the leader answers with an error status', async () => {
+it('does not retry pin requests, and does not retry any request that gets an error status', async () => {
   await expect(read(call('POST', '/pins/x'), [undefined, { parts: ['done'] }])).rejects.toThrow(LeaderGoneError)
   expect((await read(call('GET', '/ipfs/x'), [{ status: 404, parts: ['none'] }])).text).toBe('none')
 })

@@ -6,8 +6,8 @@ import { majorityOf } from './messages.ts'
 import { type LeaderContext, Replication } from './replication.ts'
 
 /**
- * A pending read. It may be served once a majority has confirmed the leader and the state machine has reached the
- * read's position.
+ * A pending read request. It can be answered once a majority has confirmed that this member is still the leader, and
+ * the log has been applied up to this position.
  */
 export interface Read extends Position {
   readonly number: number
@@ -35,21 +35,24 @@ export class Leader {
     return this.#followers
   }
 
-  /** False during a leadership transfer, when nothing may be proposed. */
+  /** True if the leader accepts new entries, which it does except during a leadership transfer. */
   get isOpen (): boolean {
     return this.#transfer === undefined
   }
 
   /**
-   * True if a membership change may start: the previous change and an entry of this term must both be committed. This
-   * ensures that the old and new majorities overlap.
+   * True if the leader may add or remove a voter. This requires that the previous membership change is committed, and
+   * that the leader has committed an entry in its own term. Otherwise the old and new majorities might not overlap.
    */
   get mayChangeVoters (): boolean {
     const { log } = this.#context
     return this.isOpen && log.configuration.index <= log.commit && this.#first <= log.commit
   }
 
-  /** True if no majority has responded within the lease timeout, or this member's own removal is committed. */
+  /**
+   * True if the leader must step down, because a majority has not responded within the lease timeout or because its own
+   * removal is committed.
+   */
   get mustStepDown (): boolean {
     const { self, log, settings, now } = this.#context
     const { index, voters } = log.configuration
@@ -76,7 +79,10 @@ export class Leader {
     return position
   }
 
-  /** Starts a read, which the next round of heartbeats confirms. The confirmation does not depend on clocks. */
+  /**
+   * Starts a read request. It is confirmed once a majority responds to the next heartbeats, so its correctness does not
+   * depend on clocks.
+   */
   read (): Read {
     const { log, term } = this.#context
     return { number: ++this.#reads, index: Math.max(log.commit, this.#first), term }
@@ -100,7 +106,10 @@ export class Leader {
     this.commit()
   }
 
-  /** Renews the lease when a follower accepts more of a long request. Reads do not rely on the lease. */
+  /**
+   * Called when a follower accepts another part of a large request. This counts as contact for the leader lease, which
+   * is safe because reads do not rely on the lease.
+   */
   sending (voter: string): void {
     const follower = this.#followers.get(voter)
     if (follower !== undefined) follower.heardAt = this.#context.now()
@@ -110,8 +119,8 @@ export class Leader {
     const { log } = this.#context
     if (log.commit === log.last.index) return
     const index = this.#ofMajority(log.durable, ({ match }) => match)
-    // Commit by majority only entries of the current term. An entry of an earlier term can still be overwritten, no
-    // matter how many voters have it.
+    // Commit only if the majority has an entry of the current term. An entry of an earlier term can still be
+    // overwritten, no matter how many voters have it.
     if (index >= this.#first) log.commitTo(index)
   }
 

@@ -7,8 +7,8 @@ import { sameVoters } from './messages.ts'
 export const weightOf = (entry: Entry): number => 200 + (entry.kind === 'command' ? entry.data.length : 0)
 
 /**
- * Maximum memory, in bytes as estimated by `weightOf`, of the already snapshotted entries that are kept after
- * compaction.
+ * Limits the memory used by log entries that are kept although a snapshot covers them. In bytes, as estimated by
+ * `weightOf`.
  */
 const maxTrailingWeight = 64 << 20
 
@@ -22,7 +22,7 @@ export class RaftLog {
   #snapshot: Snapshot
   #base: Position
   #entries: Entry[] = []
-  /** Configurations appended after the snapshot. */
+  /** The changes to the set of voters that were appended after the snapshot. */
   #configurations: Configuration[] = []
   #commit: number
   /** The last index that is on disk. */
@@ -58,8 +58,8 @@ export class RaftLog {
     return this.#durable
   }
   /**
-   * The highest index that may be applied: it must be both committed and on disk, so that the applied state is never
-   * ahead of the log after a crash.
+   * The highest log index that may be applied to the pinset. An entry must be committed and also on disk, so that the
+   * pinset is never ahead of the log after a crash.
    */
   get applicable (): number {
     return Math.min(this.#commit, this.#durable)
@@ -94,7 +94,10 @@ export class RaftLog {
     return this.termAt(index) === term
   }
 
-  /** Returns the entries from `from` to `to`, inclusive. Stops early after the entry that reaches `maxWeight`. */
+  /**
+   * Returns the entries from index `from` to `to`, inclusive. Stops early once their total estimated size (`weightOf`)
+   * reaches `maxWeight`.
+   */
   slice (from: number, to: number, maxWeight = Infinity): readonly Entry[] {
     const entries: Entry[] = []
     for (let index = from, weight = 0; index <= to && weight < maxWeight; index++) {
@@ -115,8 +118,8 @@ export class RaftLog {
   }
 
   /**
-   * Merges a leader's entries into the log. Stops at an entry that conflicts with a local entry that must not be
-   * overwritten, and returns its index. Returns undefined on success.
+   * Merges a leader's entries into the log, and returns undefined on success. If an entry conflicts with a local entry
+   * that must not be overwritten, stops there and returns its index.
    */
   merge (entries: readonly Entry[]): number | undefined {
     for (const entry of entries) {
@@ -140,7 +143,8 @@ export class RaftLog {
 
   /** Installs a snapshot from the leader. */
   install (snapshot: Snapshot): void {
-    // Keep a log that already reaches the snapshot, because later entries may have been acknowledged.
+    // Discard the log only if it lacks the snapshot's last entry. Otherwise it may hold later entries that this member
+    // has already acknowledged.
     if (snapshot.index > this.#commit && !this.has(snapshot)) {
       this.#truncateAfter(this.#commit)
       this.#entries = []

@@ -19,7 +19,8 @@ export interface Configuration {
 }
 
 /**
- * Snapshot metadata, which replaces all entries up to its position. The state itself is stored outside the algorithm.
+ * Describes a snapshot, which replaces all log entries up to its position. The snapshot's data is stored outside the
+ * Raft core.
  */
 export interface Snapshot extends Position {
   readonly configuration: Configuration
@@ -56,17 +57,17 @@ export interface Response {
   /** The last index of the responder's log. Only set in responses to an append. */
   readonly lastIndex: number
   /**
-   * The term of the last entry. Only set in responses to a probe (a request with term 0). Go peers and pinswarm 0.2.0
-   * never set it.
+   * The term of the responder's last log entry. Set only in the response to a probe, which is a request with term 0. Go
+   * peers and pinswarm 0.2.0 never set it.
    */
   readonly lastTerm?: number | undefined
 }
 
-/** An outgoing request. The host must pass this same object back when it reports the outcome. */
+/** An outgoing request. The code that sends it must pass this same object to `Raft.onResponse`. */
 export interface Call {
   readonly to: string
   readonly request: Request
-  /** For heartbeats: the number of the latest pending read that a response to this heartbeat confirms. */
+  /** Set only for heartbeats. A response to this heartbeat confirms all pending reads up to this sequence number. */
   readonly read?: number
 }
 
@@ -75,18 +76,24 @@ export interface HardState {
   readonly term: number
   readonly votedFor: string | undefined
   /**
-   * True until the member has caught up with a leader's log. Until then it starts no elections, because its
-   * configuration is outdated and may list it from an earlier membership, even as the only voter.
+   * True until the member has caught up with a leader's log. A joining member starts no elections, because its list of
+   * voters is outdated. That list may come from an earlier membership, and may even show it as the only voter.
    */
   readonly isJoining: boolean
 }
 
-/** The log holds the entries after `base`, up to `lastIndex`. It may start before the snapshot. */
+/**
+ * The stored form of the log: the entries after position `base`, up to `lastIndex`. These may include entries that the
+ * snapshot already covers.
+ */
 export interface LogState {
   readonly snapshot: Snapshot
   readonly base: Position
   readonly lastIndex: number
-  /** All entries when the state is loaded. In a write, only the new or overwritten ones. */
+  /**
+   * When the state is loaded, this holds all entries. When the state is written, it holds only the new or overwritten
+   * entries.
+   */
   readonly entries: readonly Entry[]
 }
 

@@ -20,40 +20,42 @@ import { isHeartbeat, isImport, majorityOf } from './messages.ts'
 import { heartbeatInterval, type RaftSettings } from './settings.ts'
 
 /**
- * A leader steps down if one disk write takes this many heartbeat timeouts, because it cannot apply entries while the
- * write is pending.
+ * A leader steps down if a single disk write takes longer than this many heartbeat timeouts, because it cannot apply
+ * entries until the write finishes.
  */
 const stalledDisk = 10
 /**
- * Number of heartbeat timeouts without a leader after which messages from non-voters are accepted. This gives the known
- * voters time to elect a leader.
+ * Messages from peers that are not known voters are accepted only after this many heartbeat timeouts without a leader.
+ * The delay gives the known voters time to elect one.
  */
 const nonVoterDelay = 3
 
 export type Role = 'follower' | 'candidate' | 'leader'
 
-/** An action for the host to perform. `Token` is an opaque value that identifies the caller to the host. */
+/**
+ * An action that the code driving `Raft` must perform. `Token` is an opaque value that identifies the request to which
+ * a reply belongs.
+ */
 export type Output<Token> =
-  /** A request to send. The host must report its outcome to `Raft.onResponse`, even if the call fails or times out. */
+  /** A request to send. Its outcome must be reported to `Raft.onResponse`, even if the call fails or times out. */
   | { readonly kind: 'call', readonly call: Call }
   /**
-   * A reply to a request. `response` is undefined if the caller leads another cluster, and the host then replies with
-   * an error.
+   * A reply to send. If `response` is undefined, the request came from the leader of another cluster and must be
+   * answered with an error.
    */
   | { readonly kind: 'reply', readonly token: Token, readonly response: Response | undefined }
   /**
-   * State to persist. The host calls `written` once it is fsynced. If the write fails, the host restarts from the state
-   * on disk.
+   * State to write to disk. Call `written` after the fsync. If the write fails, restart Raft from the state on disk.
    */
   | { readonly kind: 'write', readonly state: DurableState }
   | { readonly kind: 'warning', readonly message: string }
-  /** The leader's log has a different history than the local one. The host must stop. */
+  /** The leader's log and the local log have different histories, so this member must be stopped. */
   | { readonly kind: 'conflict', readonly leader: string, readonly index: number }
 
 export interface RaftComponents {
   readonly self: string
   readonly state: DurableState
-  /** The last index that the host has applied. */
+  /** Index of the last entry that has been applied to the pinset. */
   readonly applied: number
   readonly settings: RaftSettings
   /** Returns a random number in [0, 1). */
@@ -84,7 +86,10 @@ export class Raft<Token> {
   #lastContact = 0
   #electionAt = 0
   #outputs: Array<Output<Token>> = []
-  /** Callbacks waiting for the next write, and for the write in progress. */
+  /**
+   * `#afterNextWrite` holds the callbacks to run after the next disk write. `#writing` holds those for the write in
+   * progress.
+   */
   #afterNextWrite: Array<() => void> = []
   #writing: { readonly since: number, readonly after: Array<() => void> } | undefined
 
@@ -123,8 +128,8 @@ export class Raft<Token> {
   }
 
   /**
-   * Advances time to `clock` (in ms), but by at most one heartbeat interval, so that a process that was suspended can
-   * read its pending messages before a timeout fires.
+   * Advances the time to `clock`, in ms. Each call advances it by at most one heartbeat interval, so that a process
+   * that was suspended can read its pending messages before any timeout fires.
    */
   tick (clock: number): void {
     const settings = this.#settings
@@ -139,7 +144,7 @@ export class Raft<Token> {
     if (this.#now >= this.#electionAt && this.#writing === undefined) this.#campaign('pre-vote')
   }
 
-  /** Handles a request. The host passes a snapshot request only after the snapshot data is on disk. */
+  /** Handles an incoming request. For a snapshot request, the snapshot data must already be on disk. */
   receive (from: string, request: Request, token: Token): void {
     if (request.kind === 'timeout-now') {
       if (from === this.#leader) this.#campaign('vote', true)
@@ -159,8 +164,8 @@ export class Raft<Token> {
   }
 
   /**
-   * Reports that part of a long request has arrived. From the leader, this counts as a heartbeat, since real heartbeats
-   * may be queued behind the request.
+   * Called when part of a large request has arrived. If the sender is the leader, this counts as a heartbeat, because
+   * its real heartbeats may be stuck behind that request.
    */
   receiving (from: string): void {
     if (from === this.#leader) this.#follow(this.term, from)
@@ -170,7 +175,7 @@ export class Raft<Token> {
   onResponse (call: Call, response: Response | undefined): void {
     const { to, request } = call
     if (request.kind === 'timeout-now') return
-    // A pre-vote response may echo the proposed term, which has not actually started.
+    // A pre-vote response may repeat the term that this member proposed. That term has not started, so do not adopt it.
     const isEcho = request.kind === 'pre-vote' && response?.term === request.term
     if (response !== undefined && response.term > this.term && !isEcho) this.#follow(response.term, undefined)
     else if (request.kind === 'append' || request.kind === 'snapshot') {
@@ -186,21 +191,27 @@ export class Raft<Token> {
     for (const step of after) step()
   }
 
-  /** Commits up to a position that the leader reported as committed outside of an append. */
+  /**
+   * Advances the commit index to `position`. Used when the leader reports a committed position in a message other than
+   * an append.
+   */
   learnCommit (position: Position): void {
     if (this.log.has(position)) this.log.commitTo(position.index)
   }
 
   /**
-   * Compacts the log after the host has persisted this snapshot. A leader keeps the entries that a follower still
-   * lacks, because a Go peer merges a snapshot into its existing state and would miss removals.
+   * Drops old log entries once this snapshot is on disk. A leader keeps the entries that a follower still needs, to
+   * avoid sending it a snapshot: a Go follower merges a snapshot into its existing pinset, so it would miss unpins.
    */
   compact (snapshot: Snapshot): void {
     const matches = Array.from(this.#leading?.followers.values() ?? [], ({ match }) => match)
     this.log.compact(snapshot, Math.min(snapshot.index - this.#settings.trailingLogs, ...matches))
   }
 
-  /** Returns the pending outputs. All changes since the last call share one write, and one append per follower. */
+  /**
+   * Returns the actions that are waiting to be performed. All changes since the last call are combined into one disk
+   * write, and one append request per follower.
+   */
   drain (): ReadonlyArray<Output<Token>> {
     if (this.#writing === undefined && this.#isChanged) {
       this.#writing = { since: this.#now, after: this.#afterNextWrite }
@@ -224,10 +235,10 @@ export class Raft<Token> {
   }
 
   /**
-   * Returns true if messages from this peer must be refused because it is not a known voter and may belong to another
-   * cluster. After a period without a leader such a peer is accepted, because it may have joined while this member was
-   * offline and be the only possible leader. A sole voter always refuses it, since no peer can join without that
-   * voter's knowledge.
+   * Returns true if messages from `member` must be refused, because it is not a known voter and may belong to another
+   * cluster. Such a peer is accepted after a period without a leader, because it may have joined while this member was
+   * offline, and may be the only possible leader. A cluster's only voter never accepts it, because no peer can join
+   * without that voter knowing.
    */
   #isUnknownPeer (member: string): boolean {
     if (this.isJoining || member === this.#leader || this.log.configuration.voters.includes(member)) return false
@@ -249,11 +260,11 @@ export class Raft<Token> {
     const { log } = this
     this.#leaderCommit = Math.max(this.#leaderCommit, commit)
     if (previous.index >= log.base.index && !log.has(previous)) return false
-    // Reject once, so that the leader sends its first entry for comparison. The first entries differ if the founders
-    // were configured with different voter lists.
+    // Reject this append once, so that the leader resends entry 1 and it can be compared with the local one. The two
+    // differ if the initial peers were configured with different voter lists.
     if (previous.index === 1 && log.last.index === 1 && log.commit === 0 && !this.#isFoundingCompared) return false
-    // Reject, so that the leader sends its snapshot for the host to compare. Imported snapshots all have the same
-    // position, even if their pins differ.
+    // Reject this append, so that the leader sends its snapshot and it can be compared with the local one. Matching
+    // positions prove nothing here, because all snapshots created by `state import` have the same position.
     if (isImport(previous) && isImport(log.last) && !this.#isImportCompared) return false
     this.#isFoundingCompared = true
     const index = log.merge(entries)
@@ -284,18 +295,20 @@ export class Raft<Token> {
 
   #campaign (kind: VoteRequest['kind'], isTransfer = false): void {
     const { log } = this
-    // A pre-vote is not disruptive, so it is retried soon. Go followers refuse it for up to three timeouts.
+    // Retry a pre-vote sooner than a real vote, because it does not disrupt the cluster. Retries are expected: Go
+    // followers refuse pre-votes for up to three timeouts.
     this.#postponeElection(this.#settings.electionTimeout / (kind === 'vote' ? 1 : 5))
-    // Campaign even after being removed, as long as the removal is not committed: this member may be the only one able
-    // to commit it. The second-latest configuration is always committed, even if a restart has reset the commit index.
+    // A removed member still stands for election until its removal is committed, because it may be the only member that
+    // can commit it. The configuration before the latest one counts as committed, even if a restart has reset the
+    // commit index.
     const committed = log.configurationAt(Math.max(log.commit, log.configuration.index - 1))
     const isVoter = [log.configuration, committed].some(({ voters }) => voters.includes(this.#self))
     if (this.isJoining || !isVoter) return
     const request = { kind, term: this.term + 1, last: { index: log.last.index, term: log.last.term }, isTransfer }
     this.#leader = undefined
     if (kind === 'vote') this.#setHardState({ term: request.term, votedFor: this.#self })
-    // Keep the granted votes when a pre-vote is retried, so that late responses still count. On a slow network, the
-    // pre-vote would never succeed without them.
+    // When a pre-vote is retried, keep the votes from earlier attempts and accept late responses. Otherwise a pre-vote
+    // could never succeed on a slow network.
     if (kind === 'vote' || this.#election?.request.kind !== kind) this.#election = { request, granted: new Set() }
     const voteRequest = this.#election.request
     this.#whenDurable(() => {
@@ -330,8 +343,8 @@ export class Raft<Token> {
 
   #follow (term: number, leader: string | undefined): void {
     if (term > this.term) this.#setHardState({ term, votedFor: undefined })
-    // A higher term alone does not count as contact with a leader. If it did, this member could vote for a peer that it
-    // does not know as a voter, and then refuse that peer's appends.
+    // Update the time of the last leader contact only if there is a leader, and not for every higher term. Otherwise
+    // this member could vote for a peer that it does not know as a voter, and then refuse that peer's appends.
     if (leader !== undefined || this.#leading !== undefined) this.#lastContact = this.#now
     this.#leading = this.#election = undefined
     this.#leader = leader

@@ -14,7 +14,7 @@ const maxAppendWeight = 512 << 10
 /** Backoff in ms after the first failure. */
 const firstBackoff = 10
 
-/** State shared by the leader and its replications. */
+/** State that the leader shares with the `Replication` object of each follower. */
 export interface LeaderContext {
   readonly self: string
   readonly term: number
@@ -36,13 +36,16 @@ export class Replication {
   /** The last index that the follower is known to have. */
   match = 0
   heardAt: number
-  /** The number of the latest read for which the follower has confirmed this leader. */
+  /** Sequence number of the latest read request that this follower has confirmed by responding to a heartbeat. */
   confirmed = 0
   readonly #context: LeaderContext
   readonly #to: string
   #next: number
   #flights: Flight[] = []
-  /** True while the point at which the logs match is unknown. Only one append is in flight then. */
+  /**
+   * True while the leader is still searching for the last entry that both logs share. During the search, it sends only
+   * one append at a time.
+   */
   #isProbing = true
   #rejections = 0
   #failures = 0
@@ -59,7 +62,10 @@ export class Replication {
     this.heardAt = context.now()
   }
 
-  /** Sends the heartbeat and entries that are due. `read` is the latest read waiting for a heartbeat. */
+  /**
+   * Sends the follower any heartbeat and entries that are due. `read` is the sequence number of the latest read request
+   * that needs confirmation.
+   */
   send (read: number): void {
     const { log, settings, term, send } = this.#context
     const now = this.#context.now()
@@ -73,8 +79,8 @@ export class Replication {
     while (this.#next <= log.last.index && this.#flights.length < (this.#isProbing ? 1 : pipelineDepth)) {
       this.#sendNext()
     }
-    // Periodically send an empty append to deliver the commit index. Heartbeats do not carry it, and a restarted
-    // follower has lost it.
+    // Send an empty append from time to time, so that the follower learns the commit index. Heartbeats do not carry
+    // that index, and a follower forgets it when it restarts.
     const pause = this.#sentCommit < log.commit ? settings.commitTimeout : settings.heartbeatTimeout / 4
     if (this.#flights.length === 0 && now - this.#appendedAt >= pause) this.#sendNext()
   }
@@ -135,11 +141,12 @@ export class Replication {
       this.match = 0
     }
     const step = 2 ** this.#rejections++
-    // Probe at the end of the follower's log first, because a Go follower recognizes its snapshot's position only while
-    // no entry follows it.
+    // After the first rejection, retry from the end of the follower's log. A Go follower rejects an append at its
+    // snapshot's position if its log has entries after that position.
     if (step === 1 && next === match + 1 && lastIndex > match) this.#probeAt(Math.min(lastIndex, log.last.index) + 1)
     else {
-      // Step back exponentially. Try the start of the log before sending the snapshot.
+      // Retry from an earlier index, doubling the distance after each rejection. Try the first entry of the log before
+      // falling back to a snapshot.
       const floor = Math.min(next - 1, Math.max(log.base.index, this.match) + 1)
       this.#probeAt(Math.max(1, Math.min(lastIndex + 1, Math.max(floor, next - step))))
     }

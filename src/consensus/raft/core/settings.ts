@@ -8,10 +8,12 @@ export interface RaftSettings {
   readonly electionTimeout: number
   /** Time without contact to a majority after which a leader steps down. */
   readonly leaderLeaseTimeout: number
-  /** How long a new commit index waits to be sent along with new entries before it is sent on its own. */
+  /**
+   * How long the leader waits for new entries that can carry an updated commit index, before it sends the index alone.
+   */
   readonly commitTimeout: number
   readonly maxAppendEntries: number
-  /** Number of already snapshotted entries that are kept in the log. */
+  /** Number of log entries to keep although a snapshot already covers them. */
   readonly trailingLogs: number
 }
 
@@ -24,9 +26,9 @@ export const defaultRaftSettings: RaftSettings = {
   trailingLogs: 10_240
 }
 
-/** Returns the heartbeat interval. At least five heartbeats fit into a lease, however short it is. */
+/** Returns the time between heartbeats in ms. It is at most a fifth of the leader lease timeout. */
 export const heartbeatInterval = ({ heartbeatTimeout, leaderLeaseTimeout }: RaftSettings): number =>
   Math.min(heartbeatTimeout / 10, leaderLeaseTimeout / 5)
 
-/** Returns the interval at which the host should call `tick`. */
+/** Returns how often `Raft.tick` should be called, in ms. */
 export const tickInterval = (settings: RaftSettings): number => heartbeatInterval(settings) / 4

@@ -25,16 +25,19 @@ export class RaftClient {
     this.#timeout = networkTimeout
   }
 
-  /** Sends a request. Each kind has its own stream, so that heartbeats never wait behind a disk write or a snapshot. */
+  /**
+   * Sends a request. Each kind of request uses its own stream, so that heartbeats never wait behind an append or a
+   * snapshot.
+   */
   async call (to: string, request: Exclude<Request, SnapshotRequest>, onProgress?: () => void): Promise<Response> {
     const pipeline = this.#pipeline(to, isHeartbeat(request) ? 'heartbeat' : request.kind, raftProtocol)
     return decodeResponse(await pipeline.call([encodeRequest(this.#self, request)], onProgress))
   }
 
   /**
-   * Returns a member's term and last index, by sending an append with term 0 that the member rejects. A pre-vote
-   * queries the term first, because a Go peer that is itself in term 0 would accept the append and treat the sender as
-   * its leader.
+   * Returns a member's term and last log index. To get them, it sends an append with term 0, which the member rejects.
+   * It first checks the term with a pre-vote, because a Go peer that is still in term 0 would accept that append and
+   * take this peer for its leader.
    */
   async probe (to: string): Promise<Response> {
     const send = async (frame: Frame): Promise<Response> =>

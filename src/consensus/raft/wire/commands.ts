@@ -23,9 +23,9 @@ const [pinning, unpinning] = [1, 2]
 const fields = Object.entries(pinFields) as unknown as ReadonlyArray<readonly [keyof Pin, Field<unknown>]>
 
 /**
- * Encodes a pin with all of its fields. Go decodes each log entry into the struct left by the previous entry, so an
- * omitted field would keep its old value. A Go map likewise keeps its old entries unless it is set to nil, so the
- * metadata is written twice: first as nil, then in full.
+ * Encodes a pin without omitting empty fields. Go reuses one struct to decode all log entries, so an omitted field
+ * would keep the value from the previous entry. For the same reason, the metadata is written twice: first as nil, to
+ * clear Go's map, and then in full.
  */
 const wholePin: Schema<Pin> = {
   ...pinSchema,

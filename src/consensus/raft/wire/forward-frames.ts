@@ -1,4 +1,7 @@
-/** Requests from a pinswarm follower to a pinswarm leader: a batch of changes, or the position for a confirmed read. */
+/**
+ * The messages that a pinswarm follower forwards to a pinswarm leader. A request either submits a batch of changes, or
+ * asks for the log position that a consistent read must wait for.
+ */
 import { bytes, list, mapped, optional, type Schema, struct, uint } from '../../../encoding/msgpack/msgpack.ts'
 import type { Position } from '../core/messages.ts'
 import { type Command, readCommand, remember } from './commands.ts'
@@ -18,15 +21,17 @@ const command: Schema<Command> = mapped(
   ({ data }) => data
 )
 
-/** A forwarded request. An empty list requests a read. */
+/**
+ * The changes that a follower forwards to the leader. An empty list asks only for the leader's committed log position.
+ */
 export const changesSchema: Schema<readonly Change[]> = list(
   struct<Change>('Change', { command: ['c', command], ifStill: ['s', optional(bytes)] }),
   maxForwarded
 )
 
 /**
- * The response to a forwarded request: a committed log position at or after the request's changes. Nil if the member is
- * not the leader and did nothing.
+ * The leader's response to forwarded changes: the log position up to which the follower must apply entries in order to
+ * see them. Nil if the receiver is not the leader and therefore did nothing.
  */
 export const outcomeSchema: Schema<Position | undefined> = optional(
   struct<Position>('Position', { index: ['i', uint], term: ['t', uint] })

@@ -33,7 +33,10 @@ export const maxVoters = 1000
 const kinds = ['append', 'vote', 'snapshot', 'timeout-now', 'pre-vote'] as const
 const entryKinds = ['command', 'noop', undefined, undefined, 'barrier', 'configuration'] as const
 const protocolVersion = 3
-/** Go's zero time. The Go implementation uses an entry's timestamp only for a metric. */
+/**
+ * Go's zero time, sent as the timestamp of log entries. The real time is not needed, because Go uses the timestamp only
+ * for a metric.
+ */
 const noTime = Uint8Array.of(1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 255, 255)
 
 function goStruct<T extends object> (title: string, fields: { readonly [K in keyof T]: Schema<T[K]> }): Schema<T> {
@@ -166,8 +169,8 @@ export function kindOf (type: number | undefined): Request['kind'] {
 }
 
 /**
- * Decodes a request, or throws DecodeError. Ignores the sender named in the frame, since the connection authenticates
- * it.
+ * Decodes a request, or throws DecodeError. The sender field in the frame is ignored, because the connection already
+ * identifies the sender.
  */
 export function decodeRequest (kind: Request['kind'], body: Uint8Array): Frame {
   if (kind === 'timeout-now') return { kind }

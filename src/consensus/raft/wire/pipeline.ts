@@ -25,8 +25,8 @@ const sliceBytes = 32 << 10
  */
 const timeoutScale = 256 << 10
 /**
- * Upper estimate of the bytes still in network buffers while a write is blocked. Caps the timeout of a partly sent
- * request.
+ * The most bytes that are assumed to be in network buffers while a write is blocked. For a partly sent request, the
+ * timeout is computed from at most this many bytes.
  */
 const maxBuffered = 2 << 20
 
@@ -36,8 +36,9 @@ interface PendingCall extends PromiseWithResolvers<Uint8Array> {
 }
 
 /**
- * The client side of a pipeline. One failure ends it and rejects all pending calls. Only the oldest call can time out,
- * and only while it makes no progress, so a slow link may take arbitrarily long.
+ * Sends pipelined calls over one stream. Any failure closes the pipeline and rejects all pending calls. The timeout
+ * applies only to the oldest call and restarts whenever that call makes progress, so a slow connection does not time
+ * out.
  */
 export class RpcPipeline {
   readonly #clock: Clock
@@ -105,8 +106,8 @@ export class RpcPipeline {
   }
 
   /**
-   * Restarts the timeout, scaled by the request size: written bytes may still be in transit, and Go restores a snapshot
-   * before it responds.
+   * Restarts the timeout of the oldest call. Larger requests get more time, because their bytes may still be in
+   * transit, and because a Go peer restores a snapshot before it responds.
    */
   #restartTimer (): void {
     this.#stopTimer?.()

@@ -11,7 +11,10 @@ import { type CallReader, servePipeline } from './pipeline.ts'
 
 export interface RaftHandlers {
   readonly request: (from: string, request: Request) => Promise<Response>
-  /** Must consume all chunks of the snapshot, or reject. `request` is called afterwards. */
+  /**
+   * Receives the data of a snapshot. It must read all chunks or reject. The `request` handler is then called with the
+   * snapshot request.
+   */
   readonly snapshot: (from: string, request: SnapshotRequest, chunks: AsyncIterable<Uint8Array>) => Promise<void>
   /** Called when another part of a long append or a snapshot has arrived. */
   readonly progress: (from: string) => void

@@ -34,9 +34,9 @@ const messagesOfAuthor = { perSecond: 1000, burst: 20_000 }
 const maxRemembered = 4096
 /** Number of messages to validate before yielding to the event loop. */
 const slice = 64
-/** Rate limit for the peers that a neighbor may suggest in PRUNE messages (peer exchange). */
+/** Limits the rate at which a connected peer may suggest other peers in PRUNE messages (peer exchange). */
 const introductions = { perSecond: 1, burst: 16 }
-/** Rate limit for the subscription events from one neighbor that are passed to listeners. */
+/** Limits the rate at which each connected peer's subscription events are passed to listeners. */
 const arrivals = { perSecond: 1 / 10, burst: 8 }
 /** Maximum bytes of messages per frame. Peers reject frames larger than 1 MiB. */
 const maxFrameBytes = 1_000_000
@@ -101,8 +101,8 @@ export class GossipGuard {
     this.#limitWork(inner)
     limitFrames(inner)
     const reject = inner.score.rejectInvalidMessage.bind(inner.score)
-    // Penalize the sender of an invalid message. Peers verify signatures before forwarding, so the sender must have
-    // forged it.
+    // Penalize the peer that sent an invalid message. That peer must have forged the message, because honest peers
+    // verify signatures before forwarding.
     inner.score.rejectInvalidMessage = (from, topic) => {
       components.penalize(peerIdFromString(from), 'invalid message signature', 2)
       reject(from, topic)
@@ -129,7 +129,7 @@ export class GossipGuard {
     return this.#limitsOf(peer).arrivals.take(1)
   }
 
-  /** Aborts all waits for rate limit tokens. */
+  /** Cancels all work that is waiting because of a rate limit. */
   stop (): void {
     this.#abort.abort(new Error('the transport is stopping'))
   }
@@ -192,8 +192,8 @@ export class GossipGuard {
   }
 
   /**
-   * Handles control messages in the background, because dialing the peers that they suggest is slow. Until the work
-   * finishes, further peer suggestions from the same neighbor are ignored.
+   * Handles control messages in the background, because they can suggest peers and dialing those is slow. While this
+   * work is running, further suggestions from the same sender are ignored.
    */
   #control (limits: PeerLimits, work: () => Promise<void>): void {
     limits.busy = true

@@ -25,7 +25,7 @@ export class Intake {
 
   readonly #onBytes: () => void
 
-  /** Must be created before the stream is first read. */
+  /** Create this object before anything reads from the stream. */
   constructor (stream: Source, onBytes: () => void = () => {}) {
     this.#stream = stream
     this.#onBytes = onBytes
@@ -37,8 +37,8 @@ export class Intake {
   }
 
   /**
-   * Yields each frame after `allow` has resolved for the frame's size. An oversized frame aborts the stream. On its
-   * own, gossipsub would only stop reading, and the remote peer would keep writing.
+   * Yields the stream's frames, awaiting `allow` with each frame's size first. Aborts the stream if a frame is too
+   * large, because gossipsub would only stop reading while the remote peer kept writing.
    */
   async *frames<T extends Frame> (
     source: AsyncIterable<T>,
@@ -56,8 +56,8 @@ export class Intake {
       while (true) {
         const coming = first ?? iterator.next()
         first = undefined
-        // Resume the stream only if more data is needed: a frame that is already buffered arrives before this timer
-        // fires.
+        // Resume the stream from a timer, so that it resumes only if more data is needed. If a frame is already
+        // buffered, it arrives first and the timer is cancelled.
         const timer = setTimeout(() => {
           this.#needsMore = true
           this.#resume()

@@ -20,7 +20,7 @@ interface Internals {
 export function leftoverTimers (node: object): () => void {
   const { components, services: { identifyPush, pubsub } } = node as Internals
   const stop = pubsub?.stop?.bind(pubsub)
-  // Clear the timer first, because gossipsub's own `stop` discards the handle.
+  // Clear the heartbeat timer before calling gossipsub's `stop`, because `stop` discards the timer's handle.
   if (pubsub !== undefined && stop !== undefined) {
     pubsub.stop = async () => {
       clearTimeout(pubsub.status?.heartbeatTimeout)
@@ -30,7 +30,8 @@ export function leftoverTimers (node: object): () => void {
   return () => {
     identifyPush?._push?.stop?.()
     components?.addressManager?._updatePeerStoreAddresses?.stop?.()
-    // Replace both functions, because late callbacks in the library would restart the timers.
+    // Replace `_push` and `_updatePeerStoreAddresses` with no-ops, because a late call to either would restart its
+    // timer.
     if (identifyPush !== undefined) identifyPush._push = () => {}
     if (components?.addressManager !== undefined) components.addressManager._updatePeerStoreAddresses = () => {}
   }

@@ -11,8 +11,8 @@ import { StreamScheduler } from '../../stream-scheduler.ts'
 import { defaultStreamLimits } from '../stream-limits.ts'
 
 /**
- * Maximum combined window size of a connection's streams, in bytes. A slow reader buffers twice its window, so with
- * larger windows even a well-behaved peer could exceed the `bytesPerPeer` limit.
+ * Maximum combined window size of a connection's streams, in bytes. A stream that is read slowly can buffer twice its
+ * window size. With larger windows, even a well-behaved peer could therefore exceed the `bytesPerPeer` limit.
  */
 const maxGranted = defaultStreamLimits.bytesPerPeer / 8
 
@@ -67,7 +67,8 @@ export function batchWindowUpdates (stream: Windowed, all: readonly Windowed[]):
     if (stream.state === StreamState.Established) {
       if (stream.recvWindowCapacity > stream.recvWindow / 2) return
       const granted = all.reduce((sum, { recvWindow }) => sum + recvWindow, 0)
-      // Keep the total within `maxGranted`, because the library doubles a window that is used up quickly.
+      // The library doubles a stream's window when it is used up quickly. Limit that growth, so that all windows
+      // together stay within `maxGranted`.
       stream.maxStreamWindowSize = granted + stream.recvWindow > maxGranted ? stream.recvWindow : largest
     }
     send()

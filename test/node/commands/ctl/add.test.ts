@@ -127,7 +127,8 @@ test.runIf(process.platform === 'linux')(
       code: 0,
       out: expect.stringMatching(/added \w+ .*\/Z\ufffdrich\.txt\n/) as string
     })
-    // When a shell expands `*.txt`, Node.js passes the name with U+FFFD in place of the invalid byte.
+    // When a shell expands `*.txt` to this file, Node.js replaces the invalid byte in the argument with U+FFFD. The
+    // command must still find the file.
     expect(await add(join(folder, 'Z\ufffdrich.txt'))).toMatchObject({
       code: 0,
       out: expect.stringMatching(/^added \w+ Z\ufffdrich\.txt\n$/) as string
@@ -177,7 +178,7 @@ describe('files that change during an upload', () => {
     expect(await collect(peer.pins())).toHaveLength(1)
   })
 
-  test('cause an error if they were named explicitly and are missing', async () => {
+  test('cause an error if they are given as arguments but do not exist', async () => {
     expect(await add(join(folder, 'none'))).toMatchObject({
       code: 1,
       error: expect.stringContaining('none: no such file or directory') as string

@@ -101,8 +101,8 @@ const masked = (text: string): string =>
     )
 
 /**
- * Commands for which only the exit code is compared with the recorded Go run, because their output depends on the
- * cluster or is worded differently.
+ * For these commands, the test compares only the exit code with the recording of the Go ctl. Their output depends on
+ * the cluster or is worded differently.
  */
 const codeOnly = new Set([
   'add --replication 1 hello.txt',
@@ -262,7 +262,7 @@ test('filters and paginates pin ls and status', async () => {
   }
 })
 
-test('--wait returns when enough peers have pinned, a peer fails, or the timeout expires', async () => {
+test('--wait returns as soon as enough peers have the pin, a peer reports an error, or the timeout expires', async () => {
   cluster.statusOfPins = 'pinning'
   const late = await inProcess(['pin', 'add', '--wait', '--wait-timeout', '100ms', pinCid])
   expect([late.code, late.stderr]).toEqual([
@@ -392,7 +392,8 @@ test('get never writes outside the output folder for a malicious directory', asy
     expect.stringContaining('invalid directory entry name "../escaped"') as string
   ])
   expect(await readdir(folder)).not.toContain('escaped')
-  // A symlink followed by a folder of the same name: the folder's files must not be written through the link.
+  // The directory has a symlink and then a folder with the same name. `get` must not write the folder's files through
+  // the symlink.
   const link = CID.createV1(0x70, Digest.create(0x12, new Uint8Array(32)))
   cluster.contents.set(link.toString(), { kind: 'symlink', target: folder })
   cluster.contents.set(root, {

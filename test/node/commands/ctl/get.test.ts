@@ -93,7 +93,7 @@ describe.each([
     ['directories', directory(['x', file('1')]), directory(['x', file('2')])],
     ['a file and a link', file('1'), link('2')],
     ['a directory and a file', directory(['x', file('1')]), file('2')]
-  ])('%s: one is written and the other is reported', async (_, one, other) => {
+  ])('when the entries are %s, writes one and reports the other as skipped', async (_, one, other) => {
     const { ctl, folder } = await setUp()
     disk.isInsensitive = isInsensitive
     onTestFinished(() => {

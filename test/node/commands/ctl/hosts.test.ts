@@ -73,7 +73,7 @@ test('tries hosts in order and stops at the first that responds', async () => {
   ])
 })
 
-test('verifies the TLS certificate unless disabled, and enables TLS if credentials are given', async () => {
+test('verifies the TLS certificate by default, and uses TLS automatically if credentials are given', async () => {
   const host = await serve('/ip4/127.0.0.1/tcp/0', certificate())
   const strict = await ctl(['--host', host, '--https', 'version'])
   expect([strict.code, strict.stdout.toString()]).toEqual([1, expect.stringContaining('certificate') as string])

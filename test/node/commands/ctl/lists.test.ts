@@ -236,7 +236,7 @@ describe('a pin list given with --from', () => {
     expect(cluster.pinset.size).toBe(0)
   })
 
-  it('is required by --dry-run, which otherwise fails without changing any pins', async () => {
+  it('must be given with --dry-run, or the command fails without changing any pins', async () => {
     await ctl('pin', 'add', one)
     for (const command of ['add', 'rm']) {
       expect(await ctl('pin', command, '--dry-run', one), command).toMatchObject({
@@ -264,7 +264,7 @@ describe('a pin list given with --from', () => {
     }
   )
 
-  it('requires --field for unpinning if it has two CID columns', async () => {
+  it('cannot be unpinned without --field if it has two columns of CIDs', async () => {
     const file = await list('two.csv', `image,thumb\n${one},${two}\n`)
     expect((await ctl('pin', 'add', '--from', file, '--field', 'image', '--field', '2')).stdout).toBe('2 pinned\n')
     for (const flags of [['--yes'], ['--dry-run'], ['-y', '--field', '1', '--field', '2'], ['-y', '--field', 'x']]) {
@@ -275,7 +275,7 @@ describe('a pin list given with --from', () => {
     expect([...cluster.pinset.keys()]).toEqual([one])
   })
 
-  it('may be the output of pin ls, and a CID inside a pin name is not unpinned', async () => {
+  it('can be the text output of `pin ls`, and CIDs that appear inside pin names are ignored', async () => {
     await ctl('pin', 'add', two)
     for (const name of [two, `old\n${two}`, `a | ${two}`, `a\r${two} recursive`]) {
       await ctl('pin', 'add', '--name', name, one)
@@ -284,7 +284,7 @@ describe('a pin list given with --from', () => {
     }
   })
 
-  it('may be JSON from pin ls, whose pin options are restored unless flags override them', async () => {
+  it('can be the JSON output of `pin ls`, and its pin options apply unless flags override them', async () => {
     await cluster.pin(testCid(0), {
       name: ` "${two}"\n`,
       mode: 'direct',
@@ -311,7 +311,7 @@ describe('a pin list given with --from', () => {
     })
   })
 
-  it('is reported with the position of the syntax error if it is invalid JSON', async () => {
+  it('causes an error with the position of the syntax error if it is invalid JSON', async () => {
     const { code, stderr } = await ctl('pin', 'add', '--from', await list('cut.json', `[\n"${one}"\n"${two}"]`))
     expect([code, cluster.pinset.size]).toEqual([1, 0])
     expect(stderr).toContain('cut.json is not valid JSON: syntax error at line 3 column 1')

@@ -13,7 +13,10 @@ interface Service {
   readonly timeOf: (number: number) => number
   readonly order?: 'newest' | 'oldest' | 'none'
   readonly isInclusive?: boolean
-  /** Whether timestamps are truncated to seconds in responses only, or in queries too. */
+  /**
+   * Where the service truncates timestamps to seconds: only in its responses (`results`), or also when it evaluates
+   * queries (`all`).
+   */
   readonly truncates?: 'results' | 'all'
   readonly overLimit?: 'accept' | 'reject' | 'cap'
   readonly cap?: number

@@ -50,7 +50,7 @@ test('reports no findings for a valid configuration and does not modify it', asy
   expect(await readFile(join(folder, 'service.json'), 'utf8')).toBe(before)
 })
 
-test('lists errors before warnings, each with its value and source, and the daemon fails with the same errors', async () => {
+test('lists errors before warnings, shows each value and its source, and reports the same errors as the daemon', async () => {
   await edit(({ cluster }) => {
     Object.assign(cluster ?? {}, {
       dial_peer_timeout: 'soon',

@@ -105,7 +105,7 @@ describe('join', () => {
     expect((await service('b', ['state', 'export'], { env: { CLUSTER_LEVELDB_FOLDER: 'leveldb' } })).stdout).toContain(
       cid
     )
-    // After a second join, `--drop-pins` still knows about the pins of the original cluster.
+    // `--drop-pins` must still find the pins of the original cluster after the peer has joined yet another cluster.
     expect((await service('b', ['join', '--yes', '--cluster-name', 'third', member], { stdin: secret })).code).toBe(0)
     expect((await service('b', ['join', '--drop-pins'])).stderr).toContain(
       'content of the previous pins will be unpinned'

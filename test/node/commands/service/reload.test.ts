@@ -41,7 +41,7 @@ const waitForLog = async (peer: PeerProcess, text: string | RegExp): Promise<voi
   }, waitOptions)
 }
 
-test('reloads trusted peers: syncs the pins of a newly trusted peer, and ignores its new pins after trust is removed', async () => {
+test("syncs a peer's pins once a reload makes it trusted, and stops when a reload removes the trust", async () => {
   const secret = randomBytes(32).toString('hex')
   const alpha = await create({ name: 'alpha', secret })
   const beta = await create({ name: 'beta', secret })
@@ -105,7 +105,7 @@ test('reloads trusted peers: syncs the pins of a newly trusted peer, and ignores
   expect(alpha.log()).not.toContain(secret)
 })
 
-test('reloads API credentials, and logs an environment variable that overrides the file', async () => {
+test('reloads API credentials, and logs a message if an environment variable overrides the file', async () => {
   const trusted = '12D3KooWRWTQEAfTUiRJnXDJ3gH6NP7jqgwFYSzrVmwKLMzV4Cay'
   const peer = await create({
     name: 'alpha',

@@ -372,7 +372,7 @@ describe('state', () => {
     })
   })
 
-  test('import and cleanup fail without changes if they cannot get a confirmation', async () => {
+  test('import and cleanup fail and change nothing if they cannot ask the user for confirmation', async () => {
     await service(['init'])
     await service(['state', 'import', '-f', golden])
     expect(await service(['state', 'import', golden])).toMatchObject({

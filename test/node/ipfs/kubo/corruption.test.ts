@@ -136,7 +136,7 @@ describe.runIf(has('kubo'))(`ipfs verify --repair, with an offline kubo${needs('
     await hasStatus(root, 'pin_error')
   })
 
-  it('clears the error on `recover`, without a repair, after the block is restored manually', async () => {
+  it('`recover` clears the error without a repair if the block was restored manually', async () => {
     const { ctl, peer, hasStatus, root, leaves: [leaf] } = await store()
     await corrupt(leaf)
     await ctl('ipfs', 'verify', '--full')

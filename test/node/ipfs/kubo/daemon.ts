@@ -17,8 +17,8 @@ export interface KuboDaemon {
 }
 
 /**
- * Starts kubo, or restarts it with the folder and ports of `earlier`. If `home` is given, kubo runs with that home
- * folder, and the repository is passed with `--repo-dir`.
+ * Starts kubo. If `earlier` is given, the new daemon reuses that daemon's folder and ports. If `home` is given, kubo
+ * runs with that home folder and gets its repository from `--repo-dir`.
  */
 export async function startKubo (earlier?: KuboDaemon, home?: string): Promise<KuboDaemon> {
   const folder = earlier?.folder ?? await mkdtemp(join(tmpdir(), 'pinswarm-kubo-'))

@@ -136,8 +136,8 @@ describe.runIf(has('kubo'))(`garbage collection with kubo${needs('kubo')}`, () =
       const peers = await kuboPeers(kubo, { beforePin: () => queue.promise })
       await add(peers)
       const pins = (await collect(peers.other.pins())).filter(({ type }) => type !== 'meta-pin')
-      // Exclude the pin of the shard index (the cluster DAG), whose blocks are stored only on the peer that added the
-      // content.
+      // Do not expect the error to name the shard index (the cluster DAG), because only the peer that added the content
+      // has its blocks.
       const stored = pins.filter(({ type }) => type !== 'clusterdag-pin')
       for (const { cid } of pins) await peers.hasStatus(cid, 'pinning')
       const before = await blockCount()
@@ -159,7 +159,7 @@ describe.runIf(has('kubo'))(`garbage collection with kubo${needs('kubo')}`, () =
     expect(await remoteGc(peers)).toBe('')
   })
 
-  it('removes the blocks of an aborted upload immediately, and waits 60 s before removing those of a no-pin upload', async () => {
+  it('removes the blocks of an aborted upload immediately, and those of an unpinned upload after 60 s', async () => {
     const peers = await kuboPeers(kubo)
     await remoteGc(peers)
     const before = await blockCount()

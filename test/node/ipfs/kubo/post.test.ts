@@ -111,7 +111,7 @@ const cidIn = (url = ''): string => new URL(url, 'http://kubo').searchParams.get
 const cids = Array.from({ length: 200 }, (_, number) => testCid(number))
 const isOdd = (_: unknown, index: number): boolean => index % 2 === 1
 
-/** A mock kubo that has pinned the odd-numbered CIDs, and records pin requests in `added`. */
+/** Returns a mock kubo in which the test CIDs with odd numbers are pinned. It records pin requests in `added`. */
 function kuboOfOdds (added: string[]): RequestListener {
   const odd = new Set(cids.filter(isOdd).map(String))
   return ({ url }, response) => {
@@ -159,7 +159,7 @@ it('resends pipelined requests if kubo closes their connections, even in mid-bat
   expect(added).toHaveLength(100)
 })
 
-it('does not pin if a pin check gets an empty response', async () => {
+it('sends no pin/add if kubo returns an empty response to pin/ls', async () => {
   const added: string[] = []
   const listener = kuboOfOdds(added)
   const kubo = await connectorWith((request, response) => {
@@ -172,7 +172,7 @@ it('does not pin if a pin check gets an empty response', async () => {
   expect(added).toEqual([])
 })
 
-it('aborts unanswered pin checks when the caller aborts', async () => {
+it('aborts pending pin/ls requests when the caller aborts', async () => {
   const controller = new AbortController()
   const added: string[] = []
   let requests = 0
@@ -183,7 +183,7 @@ it('aborts unanswered pin checks when the caller aborts', async () => {
   expect(added).toEqual([])
 })
 
-it('retries a pipelined request whose response was cut off by the cancellation of another request', async () => {
+it('retries a pipelined request if cancelling another request cuts off its response', async () => {
   const controller = new AbortController()
   let tries = 0
   const server = createServer(({ url }, response) => {

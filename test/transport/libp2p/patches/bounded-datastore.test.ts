@@ -18,7 +18,7 @@ function open (limits: DatastoreLimits, needed: readonly string[] = []) {
   return { values, datastore }
 }
 
-it('evicts the oldest entries of each key prefix, except for keys that are marked as needed', async () => {
+it('evicts the oldest entries under each key prefix, but keeps entries that are marked as needed', async () => {
   const { values, datastore } = open({ entries: 3, bytes: 1000, entryBytes: 100 }, ['/peers/a'])
   for (const name of ['a', 'b', 'c', 'b', 'd', 'e']) await datastore.put(new Key(`/peers/${name}`), Uint8Array.of(1))
   await datastore.put(new Key('/dht/record'), Uint8Array.of(1))

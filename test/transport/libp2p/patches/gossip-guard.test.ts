@@ -17,7 +17,7 @@ interface SentRpc {
   readonly control?: object
 }
 
-/** Creates a guard around mocks of the gossipsub internals. */
+/** Creates a GossipGuard that wraps mocks of gossipsub's internals. */
 function open () {
   const clock = new ManualClock()
   const handled: Handled[] = []
@@ -52,7 +52,7 @@ function open () {
   return { clock, inner, guard, handled, sent, penalties, receive, messages, checked }
 }
 
-it('throttles a neighbor that exceeds its burst allowance, without delaying other neighbors', async () => {
+it('throttles a neighbor that sends too many messages in a burst, without delaying other neighbors', async () => {
   const { clock, guard, receive, messages, checked } = open()
   const flood = receive(testPeer(1), { messages: messages(12_000) })
   await vi.waitFor(async () => {

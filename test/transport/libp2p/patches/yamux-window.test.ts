@@ -35,8 +35,8 @@ it.each([[100, 300], [1, 3_000_000]])(
       const [read] = await Promise.all([reader.read({ bytes: size }), sender.write(message)])
       expect(read.subarray()).toEqual(message)
     }
-    // Expect three initial frames: one accepts the stream, and two are the first ping and its response. After that,
-    // expect one window update per half window (initially 131,072 bytes), and at most one ping response per 4,096
+    // The far end sends three initial frames: one to accept the stream, one ping and one ping response. After that, it
+    // may send one window update per half window (initially 131,072 bytes) and at most one ping response per 4,096
     // bytes.
     expect(framesSent()).toBeLessThanOrEqual(3 + count * size * (1 / 131_072 + 1 / 4_096))
   }
@@ -86,7 +86,7 @@ it.each([1, 16, 64])(
     const held = uploads.reduce((sum, { stream }) => sum + stream.readBufferLength + unreadBytes(stream), 0)
     // In the worst case, each of the 64 streams buffers two 256 KiB windows plus 64 KiB of unread data.
     expect(held).toBeLessThan(defaultStreamLimits.bytesPerPeer * 0.6)
-    // A single stream gets the maximum window.
+    // If there is only one stream, its window must grow to the maximum size.
     if (count === 1) {
       expect(uploads.map(({ stream }) => Reflect.get(stream, 'recvWindow') as number)).toEqual([2_097_152])
     }

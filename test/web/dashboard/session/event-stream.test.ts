@@ -5,7 +5,7 @@ import type { AbortOptions } from '../../../../src/component.ts'
 import type { LiveOptions, LiveSource } from '../../../../web/dashboard/session/event-stream.ts'
 import { LiveStream } from '../../../../web/dashboard/session/event-stream.ts'
 
-/** A mock event stream that the test can feed and break. */
+/** A mock event stream. The test can push events into it and make it fail. */
 class Feed {
   #push: (event: ApiEvent) => void = () => {}
   #fail: (error: Error) => void = () => {}
@@ -78,7 +78,7 @@ function start (source: Partial<LiveSource> = {}, options: Omit<LiveOptions, 'cl
 }
 
 describe('LiveStream', () => {
-  it('goes live once the peer responds, and delivers only the subscribed event types', async () => {
+  it('enters the live state once the peer responds, and delivers only the subscribed event types', async () => {
     const { live, feed, until } = start()
     expect(live.state).toBe('connecting')
     const received: ApiEvent[] = []
@@ -128,7 +128,7 @@ describe('LiveStream', () => {
     expect(live.failure).toBeUndefined()
   })
 
-  it('probes again on retry() and after a probe times out', async () => {
+  it('checks the peer again when retry() is called or when the previous check times out', async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
     onTestFinished(() => {
       vi.useRealTimers()
@@ -165,7 +165,7 @@ describe('LiveStream', () => {
     expect(live.failure).toBeUndefined()
   })
 
-  it('probes again when a peer disconnects, and goes offline if no peer remains connected', async () => {
+  it('rechecks the connection when a peer disconnects, and goes offline if no peer is left', async () => {
     let members = 1
     const probe = async ({ signal }: AbortOptions): Promise<void> => {
       if (members > 0) return

@@ -14,7 +14,7 @@ const link = (digit: string): JoinLink => ({
   allowLightPeers: false
 })
 
-it('rejects with the cause if the peer fails while waiting for another tab', async () => {
+it("rejects with the peer's error if another tab already runs a different cluster on the same store", async () => {
   const store = `test-tab-${crypto.randomUUID()}`
   const other = await createWebPeer({ store, join: link('a') })
   onTestFinished(async () => {

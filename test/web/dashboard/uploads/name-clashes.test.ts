@@ -9,7 +9,7 @@ const entry = (path: string, content: string): UploadEntry => ({
   content: new File([content], path.split('/').at(-1) ?? '', { lastModified: 1_700_000_000_000 })
 })
 
-it('reports different files with the same path regardless of size, and allows identical duplicates', async () => {
+it('reports different files with the same path even if their sizes match, and allows identical files', async () => {
   expect(await clashIn([entry('x.txt', 'one'), entry('y.txt', 'two'), entry('x.txt', 'one'), entry('d/x.txt', 'two')]))
     .toBeUndefined()
   for (const other of ['two', 'three']) {
