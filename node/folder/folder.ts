@@ -120,7 +120,7 @@ function inspectSecret (document: JsonObject, { cluster }: Config, environment: 
   ) return
   findings.warn(
     'CLUSTER_SECRET',
-    ' differs from cluster.secret in the configuration, and overrides it. If the peer starts without this variable, it returns to the cluster in the configuration. To stay in the current cluster, stop the peer and run `ipfs-cluster-service join`'
+    ' differs from cluster.secret in the configuration and takes precedence. If started without this variable, the peer will switch back to the configured cluster. To keep the peer in its current cluster, stop it and run `ipfs-cluster-service join`'
   )
 }
 

@@ -44,7 +44,7 @@ export class HeadLimits {
   #tooLarge (): ApiResponse {
     return this.#problem(
       431,
-      `the request exceeds the limit of ${this.#url} bytes for the URL or of ${this.#headers} bytes for the headers. Split it into several requests, or raise max_header_bytes`,
+      `the request URL exceeds ${this.#url} bytes or the headers exceed ${this.#headers} bytes in total. Split the request into smaller ones, or raise max_header_bytes`,
       [['Connection', 'close']]
     )
   }

@@ -39,7 +39,7 @@ export class RaftFolder implements RaftStorage {
     if ((resolve(folder.path) + sep).startsWith(join(this.path, sep))) {
       throw new InvalidConfigError(
         'consensus.raft.data_folder',
-        'must be a dedicated folder, because backups rename it'
+        'must be a dedicated folder, because it is renamed when the Raft data is backed up'
       )
     }
     this.snapshots = new SnapshotFolder(join(this.path, 'snapshots'))
@@ -65,7 +65,7 @@ export class RaftFolder implements RaftStorage {
     if (!await this.hasGoData()) return
     throw new StoreError(
       'unavailable',
-      `${this.path} contains the Raft data of a Go peer, which pinswarm cannot read. First save its pins with Go's \`state export\`. If the other members are running, \`daemon --bootstrap <address of a member>\` backs up the data and rejoins the cluster. To migrate a stopped cluster, load the export with pinswarm's \`state import\``
+      `${this.path} contains the Raft data of a Go peer, which pinswarm cannot read. First save the pins with Go's \`state export\`. If the other members are running, rejoin them with \`daemon --bootstrap <address of a member>\`, which backs up the old data. If the whole cluster is stopped, load the export with pinswarm's \`state import\``
     )
   }
 
@@ -108,7 +108,7 @@ export class RaftFolder implements RaftStorage {
     await rm(old(free), { recursive: true, force: true })
     for (; free > 0; free--) await rename(old(free - 1), old(free))
     await rename(path, old(0)).catch((cause: unknown) => {
-      const advice = 'If it is a mount point, set consensus.raft.data_folder to a subfolder'
+      const advice = 'If this folder is a mount point, set consensus.raft.data_folder to a subfolder'
       throw new StoreError('unavailable', `failed to back up ${path}: ${errorText(cause)}. ${advice}`, { cause })
     })
     await makeFolder(path, 0o700)

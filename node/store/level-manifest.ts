@@ -105,5 +105,5 @@ export async function manifestDamage (folder: string, names: readonly string[]):
       : undefined
   }
   const numbers = names.filter((name) => name.endsWith('.log')).map((name) => Number.parseInt(name, 10))
-  return numbers.includes(summary.log) ? undefined : `the file ${current} is truncated, or a log is missing`
+  return numbers.includes(summary.log) ? undefined : `the file ${current} is truncated, or a LevelDB log file is missing`
 }

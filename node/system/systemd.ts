@@ -72,8 +72,8 @@ function obstacleOf ({ lacking, ipfs, isRaft }: StartOptions): readonly [status:
   }
   if (isRaft !== true) return undefined
   return [
-    'waiting for a Raft leader and its log; this peer cannot add or pin content until then',
-    `\`ipfs-cluster-ctl health raft\` shows which voters respond. If most are lost permanently, ${recoveryGuide}`
+    'waiting for a Raft leader to send its log; this peer cannot add or pin content until then',
+    `\`ipfs-cluster-ctl health raft\` shows which voters respond. If most voters are lost permanently, ${recoveryGuide}`
   ]
 }
 

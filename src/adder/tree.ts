@@ -57,7 +57,7 @@ export class DirectoryTree {
    */
   addFile (segments: readonly string[], linked: Linked): void {
     const name = segments.at(-1)
-    if (name === undefined) throw new InvalidValueError('path', 'a file needs a name')
+    if (name === undefined) throw new InvalidValueError('path', 'the file name must not be empty')
     const folder = this.#folder(segments.slice(0, -1))
     const found = folder.get(name)
     if (found instanceof Map) throw new InvalidValueError('path', `${segments.join('/')} is both a file and a folder`)

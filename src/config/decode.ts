@@ -139,7 +139,7 @@ function checkConsensus (consensus: Components, cluster: ClusterConfig, findings
   if (!raft && cluster.leaveOnShutdown) {
     findings.warn(
       'cluster.leave_on_shutdown',
-      ' has no effect: only Raft members leave the peerset; a CRDT member just stops',
+      ' has no effect: it applies only to Raft',
       true
     )
   }

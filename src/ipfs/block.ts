@@ -66,7 +66,7 @@ function dagJoseLinks (bytes: Uint8Array): CID[] {
   if (value.payload instanceof Uint8Array) {
     // The payload of a JWS may also be a JSON object. Skip it, because kubo does not follow links in it.
     if (value.payload[0] !== '{'.charCodeAt(0)) links.unshift(CID.decode(value.payload))
-  } else if (!(value.ciphertext instanceof Uint8Array)) throw new Error('neither a JWS nor a JWE')
+  } else if (!(value.ciphertext instanceof Uint8Array)) throw new Error('the dag-jose block is neither a JWS nor a JWE')
   return links
 }
 

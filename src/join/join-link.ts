@@ -126,7 +126,7 @@ function parse (letters: string): Readonly<Record<string, unknown>> {
 
 function addressOf (text: string): Multiaddr {
   const address = addressOfText(text)
-  if (!address.getComponents().some(({ name }) => name === 'p2p')) throw new TypeError('no peer ID')
+  if (!address.getComponents().some(({ name }) => name === 'p2p')) throw new TypeError('the address has no peer ID')
   return address
 }
 

@@ -129,7 +129,7 @@ class PubsubMonitor implements Monitor {
     const now = this.#wake()
     const stamped = { ...metric, receivedAt: BigInt(Math.trunc(now)) * 1_000_000n }
     if (!this.#store.add(stamped, now)) {
-      this.#log.debug('dropped a metric that exceeds a limit', metric.name.slice(0, 64), metric.peer.toString())
+      this.#log.debug('dropped a metric because of a metric store limit', metric.name.slice(0, 64), metric.peer.toString())
     }
   }
 
@@ -193,7 +193,7 @@ class PubsubMonitor implements Monitor {
   #isMetric ({ from, data }: PubSubMessage): boolean {
     try {
       if (decodeMetric(data).peer.equals(from)) return true
-      this.#transport.penalize(from, 'metrics with another peer ID', 10)
+      this.#transport.penalize(from, 'metrics whose peer ID is not that of the sender', 10)
     } catch (error) {
       this.#log.debug('dropped a malformed metric', from.toString(), errorText(error))
       this.#transport.penalize(from, 'malformed metrics', 5)

@@ -69,7 +69,7 @@ export class ClaimIntake {
     await this.#mutex.run(async () => {
       const before = (await ledger.list(record.type, subjectOf(record))).filter(({ signer }) => signer === from)
       if (before.some(({ cid }) => cid.equals(record.cid))) return
-      if (before.length > 1) throw new RewardsError('the ledger already has two other versions of this record')
+      if (before.length > 1) throw new RewardsError('record rejected: the ledger already has two other versions of it from the same signer')
       if (record.type === 'claim') await this.#checkClaim(record, policy)
       else if (record.type === 'vouch') await this.#checkVouch(record)
       else if (record.type === 'slice') await this.#checkSlice(record)
@@ -84,7 +84,7 @@ export class ClaimIntake {
     const newest = newestByPeer(await ledger.list('claim', peer)).get(peer)
     if (seq <= (newest?.body.seq ?? -1)) throw new RewardsError('the ledger already has a newer claim from this peer')
     if (timeSince(clock, this.#claimedAt.get(peer) ?? -Infinity) < policy.slots * policy.slotSeconds * 1000) {
-      throw new RewardsError('a peer may submit only one claim per epoch: it is resent automatically')
+      throw new RewardsError('a peer may submit only one claim per epoch. The claim will be resent automatically')
     }
     if (!(await ledger.roster()).admitted.has(peer)) this.#spend()
     this.#claimedAt.set(peer, clock.now())
@@ -93,7 +93,7 @@ export class ClaimIntake {
   async #checkVouch ({ signer, body }: LedgerRecord<'vouch'>): Promise<void> {
     const { admitted } = await this.#context.ledger.roster()
     if (admitted.get(signer)?.body.operator !== body.operator) {
-      throw new RewardsError(`only a peer that is admitted for ${body.operator} can vouch`)
+      throw new RewardsError(`only an admitted peer with the payout address ${body.operator} can vouch for another peer to use that address`)
     }
     this.#spend()
   }

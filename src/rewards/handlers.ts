@@ -36,7 +36,7 @@ export function rewardsHandlers (
   return {
     NotHeld: async function* (_, caller, options) {
       await requireAuditor(caller)
-      if (!isReady()) throw new RewardsError('it is starting')
+      if (!isReady()) throw new RewardsError('the peer is still starting')
       const cids: string[] = []
       // Also count pins with the status `remote` as not held. A peer with a storage budget reports this status for a
       // pin that it should store but has no room for.

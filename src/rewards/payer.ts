@@ -32,7 +32,7 @@ export async function publishTerms ({ ledger, clock, log }: RewardsContext, term
     if (!sameCalendar(newest.body, terms)) {
       const { start, slots, slotSeconds } = newest.body
       throw new RewardsError(
-        `start, slots and slotSeconds cannot be changed in an existing ledger. Their values are ${start}, ${slots} and ${slotSeconds}`
+        `start, slots and slotSeconds cannot be changed in an existing ledger. Set them back to start=${start}, slots=${slots} and slotSeconds=${slotSeconds}`
       )
     }
   }
@@ -84,9 +84,7 @@ export async function admit (
   )
   if (payTo === undefined && siblings.length > 0 && !isVouched) {
     throw new RewardsError(
-      `${operator} is already the payout address of ${
-        siblings[0]
-      }. Its owner must confirm on that peer: ipfs-cluster-ctl rewards vouch ${peer}`
+      `${operator} is already the payout address of peer ${siblings[0]}. To share the address, its owner must run this command on that peer: ipfs-cluster-ctl rewards vouch ${peer}`
     )
   }
   if (auditorsOf(policy, fromEpoch, operator, [peer, ...siblings]).length === 0) {

@@ -23,7 +23,7 @@ export const peerText = v.pipe(
   v.regex(/^(?:12D3KooW[^\W_]{44}|16Uiu2HA[^\W_]{45}|Qm[^\W_]{44})$/, 'must be a full peer ID')
 )
 export const cidText = v.pipe(v.string(), v.regex(/^[^\W_]{8,200}$/, 'must be a CID'))
-export const link = v.custom<CID>((value) => value instanceof CID, 'must be a link')
+export const link = v.custom<CID>((value) => value instanceof CID, 'must be an IPLD link (a CID)')
 export const hashText = v.pipe(v.string(), v.regex(/^[\da-f]{64}$/))
 /** Schema for text from another peer. Control characters are rejected, because the text is printed to terminals. */
 export const sentence = v.pipe(v.string(), v.maxLength(500), v.regex(/^\P{Cc}*$/u))

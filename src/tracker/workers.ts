@@ -216,7 +216,7 @@ export class Workers {
   async #pin (operation: Operation, signal: AbortSignal): Promise<'pinned'> {
     for (;;) {
       const { pin } = operation
-      if (pin === undefined) throw new TypeError('the operation has no pin')
+      if (pin === undefined) throw new TypeError('the queued pin operation does not specify what to pin')
       const { keeper } = this.#components
       if (keeper.refusal !== undefined && !keeper.has(operation.key)) throw new Error(keeper.refusal(pin.cid))
       await this.#components.reclaimer.fit(operation.key, async () => {

@@ -46,7 +46,7 @@ export class NotStartedError extends Error {
 export class DifferentSecretError extends Error {
   override name = 'DifferentSecretError'
   constructor (options?: ErrorOptions) {
-    super('the remote is not protected by our secret: different cluster secret?', options)
+    super('the remote peer uses a different cluster secret, or none', options)
   }
 }
 

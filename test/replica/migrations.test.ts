@@ -57,7 +57,7 @@ it('an older version refuses a newer store and leaves it unchanged', async () =>
   const refusal = {
     name: 'StoreError',
     message:
-      'the store was written by another version of this program: its format is 2, but this version supports 1. Use that version, or export the state with it and import it with this one'
+      'the store was written by another version of this program: its format is 2, but this version supports 1. Run the version that wrote the store, or use that version to export the state and then import it here'
   }
   await expect(older.open()).rejects.toMatchObject(refusal)
   await expect(older.rebuild()).rejects.toMatchObject(refusal)

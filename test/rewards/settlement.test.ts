@@ -60,7 +60,7 @@ describe('epoch settlement', () => {
     })
     const both = await sign('close', { ...close.body, days: [...close.body.days, second.cid] })
     expect(judgeEpoch(community, 1, [policy, ...claims, ...days, second, both])?.remarks).toEqual([
-      'It names two Days of one auditor.'
+      'The result uses two audit summaries of one auditor.'
     ])
   })
 

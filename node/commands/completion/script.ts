@@ -34,8 +34,8 @@ export const completionHelp = (name: string): Pick<Definition<never>, 'usage' | 
   description: `Prints a shell script that completes commands, options and option values. To load it into the current
 bash session, run \`source <(${name} completion bash)\`.`,
   examples: [
-    ['completion bash >> ~/.bashrc', 'install it for bash'],
-    [`completion zsh > ~/.zfunc/_${name}`, 'install it for zsh; ~/.zfunc must be in $fpath'],
-    [`completion fish > ~/.config/fish/completions/${name}.fish`, 'install it for fish']
+    ['completion bash >> ~/.bashrc', 'install completion for bash'],
+    [`completion zsh > ~/.zfunc/_${name}`, 'install completion for zsh; ~/.zfunc must be in $fpath'],
+    [`completion fish > ~/.config/fish/completions/${name}.fish`, 'install completion for fish']
   ]
 })

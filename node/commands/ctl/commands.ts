@@ -77,7 +77,7 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
           async () => (await import('./commands/health-bandwidth.ts')).healthBandwidth
         ),
         retained: lazy(
-          'List or release copies of moved pins',
+          'List or unpin leftover copies of pins that moved to other peers',
           async () => (await import('./commands/health-retained.ts')).healthRetained
         ),
         sync: lazy(

@@ -145,7 +145,7 @@ export async function download (
   }
   const root = await nodeAt(target, options.timeout)
   if (await lstat(path).then((found) => found.isDirectory(), () => false) && root.kind !== 'directory') {
-    throw new UsageError(`error : ${path} is a directory`)
+    throw new UsageError(`error : cannot save the file as ${path}: a directory with that name exists`)
   }
   // Abort the signal on an error instead of rejecting, so that all workers remove their partial files before `download`
   // throws.

@@ -46,9 +46,7 @@ function recoverPath (path: string): string {
   )
   if (alike.length > 1) {
     throw new UsageError(
-      `error : ${alike.length} files in ${folder.toWellFormed()} have non-UTF-8 names that display as ${
-        basename(path)
-      }. Add the folder, or rename them`
+      `error : ${alike.length} files in ${folder.toWellFormed()} have non-UTF-8 names that all display as ${basename(path)}. Rename the files, or add the whole folder`
     )
   }
   return alike[0] === undefined ? path : join(folder, alike[0])

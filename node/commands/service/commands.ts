@@ -31,7 +31,7 @@ const secret = command({
     rotate: command({
       summary: 'Set a new secret, and keep the old one for peers that do not have the new one yet',
       flags: {
-        customSecret: toggle('prompt for a new secret from another peer (default: generate and print one)', 's')
+        customSecret: toggle('prompt for the new secret that another peer generated (default: generate and print a secret)', 's')
       },
       notes:
         `A peer with both secrets can connect to and from peers with either one, so no peer is disconnected. The rotation has
@@ -62,7 +62,7 @@ const identity = command({
   summary: 'Manage the identity of this peer',
   commands: {
     new: command({
-      summary: 'Generate a new identity for a copied folder',
+      summary: 'Generate a new identity for a peer whose folder was copied from another peer',
       notes: 'The daemon must be stopped. The previous identity is saved to a file.',
       run: async (context) => await (await import('./identity.ts')).newIdentity(context)
     })
@@ -85,11 +85,11 @@ immediately. Quotas count the owner's pins in the whole cluster.`,
       flags: {
         scope: required(
           'scopes',
-          'comma-separated permissions: read, pin, unpin, invite (join links with the secret), admin (everything)'
+          'comma-separated permissions: read, pin, unpin, invite (create join links that contain the cluster secret), admin (all permissions)'
         ),
         expires: optional('duration', 'lifetime of the token, such as 720h (default: unlimited)'),
         namePrefix: optional('text', 'allow pinning and unpinning only for names with this prefix'),
-        maxPins: optional('n', 'maximum number of pins of the owner')
+        maxPins: optional('n', "maximum number of pins that the token's owner can have")
       },
       examples: [[
         'token create ana --scope read,pin,unpin --name-prefix ana/ --max-pins 1000 --expires 720h',

@@ -21,7 +21,7 @@ function checkChoices (flags: InitFlags): void {
     throw new CommandError('choosing datastore', `flag value must be set to one of ${datastores.join(', ')}`)
   }
   if (flags.ipfs !== 'kubo' && flags.ipfs !== 'helia') {
-    throw new CommandError('choosing IPFS', "flag value must be set to 'kubo' or 'helia'")
+    throw new CommandError('choosing IPFS', "--ipfs must be 'kubo' or 'helia'")
   }
 }
 

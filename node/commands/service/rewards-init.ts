@@ -39,11 +39,11 @@ export async function rewardsInit (context: ServiceContext, flags: RewardsInitFl
       throw new Error(`this cluster already has a payer: ${config.rewards?.payer}`)
     }
     if (await exists(path)) {
-      throw new Error(`${path} already exists. Edit the terms there; a running peer signs them automatically`)
+      throw new Error(`${path} already exists. To change the reward terms, edit that file. A running peer signs the new terms automatically`)
     }
     if (raft === undefined && crdt.trustedPeers === '*' && flags.onlyThisPeerPins !== true) {
       throw new Error(
-        'all peers are trusted, so owners could earn rewards for their own pins. Add --only-this-peer-pins, or restrict consensus.crdt.trusted_peers'
+        'all peers are trusted, so any peer owner could pin their own content and be paid for storing it. Add --only-this-peer-pins, or restrict consensus.crdt.trusted_peers'
       )
     }
     const given = {

@@ -22,7 +22,7 @@ async function ownDocument ({ folder, environment }: ServiceContext): Promise<Js
   if (name !== undefined) {
     throw new CommandError(
       changing,
-      `${name} is set and overrides service.json. Set CLUSTER_SECRET to the new secret and CLUSTER_PREVIOUSSECRETS to the old one. To finish, unset CLUSTER_PREVIOUSSECRETS`
+      `${name} is set and overrides service.json. To rotate, set CLUSTER_SECRET to the new secret and CLUSTER_PREVIOUSSECRETS to the old one. Once every peer has the new secret, unset CLUSTER_PREVIOUSSECRETS`
     )
   }
   return document

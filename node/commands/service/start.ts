@@ -171,7 +171,7 @@ async function joinAndStart (
  */
 const listed = (name: string, client: Command): Command<ServiceContext> => ({
   summary: summaryOf(client),
-  load: () => Promise.reject(new UsageError(`an option before '${name}' applies only to starting a peer`))
+  load: () => Promise.reject(new UsageError(`options for starting a peer cannot be used with '${name}'. Remove them from before the command`))
 })
 
 export const startProgram: Program<ServiceContext> = {
@@ -186,7 +186,7 @@ export const startProgram: Program<ServiceContext> = {
   examples: [
     ['', 'start a peer; use a second terminal for the commands'],
     ['add -r photos', 'add a folder'],
-    ['invite', 'print the command with which another machine joins']
+    ['invite', 'print a join command to run on another machine']
   ],
   notes:
     `Commands use the peer that runs in the configuration folder. Before the command, \`--host <multiaddr>\` selects another

@@ -48,7 +48,7 @@ export async function createToken (
       } is not set), so a token would have no effect`
     )
   }
-  if (!isOwner(owner)) fail('the name must be 1 to 64 letters, digits or . _ @ + -')
+  if (!isOwner(owner)) fail('the token name must be 1 to 64 characters long, using only letters, digits and . _ @ + -')
   const wanted = [...new Set(scope.split(','))].map((each) =>
     isScope(each) ? each : fail(`invalid --scope ${each}: expected one of ${scopes.join(', ')}`)
   )

@@ -115,7 +115,7 @@ export class BlockStreamer {
       if (signal.aborted) return
       for (const [index, { channel, abort }] of working.entries()) {
         if (!channel.full || channel.taken !== before[index]) continue
-        abort.abort(new Error(`accepted no block for ${stallTimeout / 1000} s`))
+        abort.abort(new Error(`the peer did not accept any blocks for ${stallTimeout / 1000} s`))
         channel.end()
       }
     }

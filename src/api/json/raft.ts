@@ -72,7 +72,7 @@ export function raftSummary ({ role, leader, voters }: RaftJson): string {
   const count = `${reachable} of ${voters.length} voters are reachable, and a majority is ${needed}.`
   if (leader === '') {
     const newest = newestLog(voters)
-    const hint = newest === undefined ? '' : ` Of these, ${newest.id} has the most recent log.`
+    const hint = newest === undefined ? '' : ` Of the reachable voters, ${newest.id} has the most recent log.`
     return `There is no leader, so nothing can be pinned or unpinned. ${count}${hint} If the other voters are lost permanently, see "Recover from a lost majority" in docs/raft.md.`
   }
   return reachable > needed || voters.length === 1 ? count : `${count} If one more voter fails, pinning stops.`

@@ -30,7 +30,7 @@ const metadata = (description: string): Parameter => ({
 
 export const pinOptionParameters: readonly Parameter[] = [
   inQuery('name', 'a human-readable pin name', text()),
-  inQuery('mode', 'the pin mode: `direct`, or `recursive` for any other value', text()),
+  inQuery('mode', 'the pin mode: `direct` or `recursive`. Any other value is treated as `recursive`', text()),
   inQuery('replication', 'sets both replication-min and replication-max', factor('peers')),
   inQuery('replication-min', 'minimum number of peers that must store the pin', factor('peers')),
   inQuery('replication-max', 'maximum number of peers that may store the pin', factor('peers')),
@@ -74,7 +74,7 @@ export const selectionParameters: readonly Parameter[] = [
   ),
   inQuery(
     'after',
-    'start after this CID, which need not be pinned any more. The list order is stable, so pass the last CID of a page to get the next page',
+    'list only the pins after this CID. To get the next page, pass the last CID of the previous page, even if it has since been unpinned. The list order is stable',
     orEmpty(ref('Cid'))
   )
 ]
@@ -93,7 +93,7 @@ const uploadFlags = {
 export const addParameters: readonly Parameter[] = [
   inQuery('format', '`car`: the upload is a CAR file with one root', choice(['', 'unixfs', 'car'])),
   inQuery('layout', 'the DAG layout of files', choice(['', 'balanced', 'trickle'])),
-  inQuery('chunker', 'size-N, rabin, rabin-min-avg-max or buzhash', text()),
+  inQuery('chunker', 'the chunking algorithm: size-N, rabin, rabin-min-avg-max or buzhash', text()),
   inQuery('hash', 'the multihash function name', text()),
   inQuery('cid-version', 'the CID version', choice(['', '0', '1'])),
   ...Object.entries(uploadFlags).map(([name, description]) => inQuery(name, description, goBoolean)),
@@ -103,9 +103,7 @@ export const addParameters: readonly Parameter[] = [
 
 export const pinTypesParameter: Parameter = inQuery(
   'filter',
-  `comma-separated pin types: ${
-    pinTypes.slice(1).join(', ')
-  }; \`all\` or empty selects all types; unknown names are ignored if at least one is valid`,
+  `comma-separated pin types to list: ${pinTypes.slice(1).join(', ')}. Use \`all\` or an empty value for every type. Unknown types are ignored if at least one type is valid`,
   text()
 )
 export const statusParameter: Parameter = inQuery(
@@ -115,6 +113,6 @@ export const statusParameter: Parameter = inQuery(
 )
 export const cidsParameter: Parameter = inQuery(
   'cids',
-  'comma-separated CIDs; overrides `filter` and cannot be combined with the other filters',
+  'comma-separated CIDs to get the status of. If set, `filter` is ignored, and the name, metadata, owner and paging parameters are rejected',
   text()
 )

@@ -33,8 +33,8 @@ const plain = {
     message: text(),
     candidates: listOf(object({
       reason: text('why these peers can or cannot store the pin'),
-      count: integer('the number of peers with this reason'),
-      peers: listOf(object({ id: peerId, peername: text('empty if unknown') }))
+      count: integer('the number of peers to which this reason applies'),
+      peers: listOf(object({ id: peerId, peername: text('the peer name; empty if unknown') }))
     }))
   }, ['candidates']),
   Cid: text('a content identifier', {
@@ -80,7 +80,7 @@ const pins = {
     attempt_count: integer(),
     priority_pin: boolean()
   }, ['ipfs_peer_id', 'ipfs_peer_addresses']),
-  GlobalPinInfo: object({ ...summary, peer_map: mapOf(to('PinInfoShort'), 'by peer ID') }),
+  GlobalPinInfo: object({ ...summary, peer_map: mapOf(to('PinInfoShort'), 'the pin status on each peer, keyed by peer ID') }),
   Added: object({
     name: text(),
     cid: orNull(cid),
@@ -89,7 +89,7 @@ const pins = {
     allocations: listOf(peerId)
   }, ['bytes', 'size', 'allocations']),
   DirectoryEntry: object({
-    name: text('a byte that is not UTF-8 is a lone surrogate from U+DC80 to U+DCFF'),
+    name: text('the entry name. Each byte that is not valid UTF-8 is encoded as a lone surrogate (U+DC80 to U+DCFF)'),
     cid,
     size: int64('length of the file or of the link target; 0 for a directory'),
     type: choice(['file', 'directory', 'symlink', 'raw'])
@@ -97,7 +97,7 @@ const pins = {
 } satisfies Record<string, Schema>
 
 const peers = {
-  IpfsId: object({ id: peerId, addresses: orNull(listOf(address)), error: text('empty if the IPFS node responded') }, [
+  IpfsId: object({ id: peerId, addresses: orNull(listOf(address)), error: text('the error from contacting the IPFS node; empty if the node responded') }, [
     'id'
   ]),
   Peer: object({
@@ -115,10 +115,10 @@ const peers = {
   }, ['light']),
   Member: object({
     id: peerId,
-    name: text('empty if unknown'),
+    name: text('the peer name; empty if unknown'),
     kind: choice(['server', 'tab']),
     state: choice(['present', 'awaited', 'silent', 'gone']),
-    last_seen: int64('Unix time in ms; omitted if the peer has never been seen')
+    last_seen: int64('when the peer was last seen, as Unix time in ms; omitted if it has never been seen')
   }, ['last_seen']),
   Version: object({ version: text() }),
   ConnectGraph: object({
@@ -139,7 +139,7 @@ const peers = {
       }, ['error'])
     )
   }),
-  RetainedCopy: object({ cid, reason: text('the number of confirmed replicas, and the state of each other holder') }),
+  RetainedCopy: object({ cid, reason: text('why the copy is still kept: how many replicas are confirmed, and the state of the other peers that should hold the pin') }),
   PinCheck: object({
     cid,
     name: text(),

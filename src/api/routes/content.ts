@@ -249,9 +249,7 @@ const content: Handler = async (context) => {
     reading.abort(
       new ApiError(
         504,
-        `${path} was not found within ${
-          timeout / 1000
-        } s. Check that a peer that holds it is online, or raise the timeout`
+        `${path} was not found within ${timeout / 1000} s. Check that a peer with this content is online, or raise the timeout parameter`
       )
     )
   })

@@ -31,7 +31,7 @@ const collect: Handler = ({ cluster, clock, request, query }) => {
  */
 const verify: Handler = async ({ cluster, request, query }) => {
   const options = { signal: request.signal, full: flag(query, 'full'), repair: flag(query, 'repair') }
-  if (cluster.verify === undefined) throw new ApiError(404, 'this peer cannot verify its pins')
+  if (cluster.verify === undefined) throw new ApiError(404, 'this peer does not support pin verification')
   return await listing(request, linesOf(cluster.verify(options), verifyStepToJson))
 }
 

@@ -90,7 +90,7 @@ async function putBlocks (
     stored = cid !== undefined
     background.trigger(1)
   }
-  if (!stored) throw new InvalidValueError('blocks', 'none were sent')
+  if (!stored) throw new InvalidValueError('blocks', 'the stream contains no blocks')
   return []
 }
 

@@ -61,7 +61,7 @@ export class ClockSkewReporter {
       log.warn(
         `${peer.equals(self) ? 'this peer' : peer.toString()}: ${value}.`,
         off > 0 && peer.equals(self)
-          ? 'Pins are removed only once they have also expired on the other peers. Correct the system clock.'
+          ? 'This peer removes an expired pin only when the other peers also consider it expired. Correct the system clock.'
           : 'Correct its system clock.'
       )
     }

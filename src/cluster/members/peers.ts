@@ -94,7 +94,7 @@ export class PeersService {
   /** Dials a cluster peer and requests to be added. Returns its ID, or undefined if the address is this peer's own. */
   async join (address: Multiaddr, options: AbortOptions = {}): Promise<PeerId | undefined> {
     const { self, transport, consensus } = this.#components
-    if (consensus.name === 'raft') throw new Error('a Raft peer can only join at startup: use bootstrap')
+    if (consensus.name === 'raft') throw new Error('a Raft peer can only join at startup: restart it with `daemon --bootstrap <address of a member>`')
     const named = address.getComponents().findLast(({ name }) => name === 'p2p')?.value
     if (named === undefined) throw new InvalidValueError('address', 'must end in /p2p/<peer ID>')
     if (named === self.toString()) return undefined
@@ -151,7 +151,7 @@ export class PeersService {
  * may see nothing but this message in `peers ls`.
  */
 const otherSecret =
-  'the peer uses a different cluster secret. To join its cluster, run `ipfs-cluster-service invite` on that peer, then stop this peer and pass the output to `ipfs-cluster-service join`'
+  'the peer uses a different cluster secret. To join its cluster, run `ipfs-cluster-service invite` on that peer. Then stop the local peer, and run `ipfs-cluster-service join` with that invitation'
 
 const unreachablePeer = (id: PeerId, error: string): PeerInfo => ({
   id,

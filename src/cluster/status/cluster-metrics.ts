@@ -76,7 +76,7 @@ const ownMetrics: readonly ClusterMetric[] = [
   metric(
     'gauge',
     'crdt_blocks_wanted',
-    'Number of missing CRDT blocks that merged blocks link to',
+    'Number of CRDT blocks that are linked from merged blocks but not yet fetched',
     ({ sync }) => sync.wanted
   ),
   metric('gauge', 'crdt_queue', 'Number of CRDT blocks being fetched or queued', ({ sync }) => sync.queue),

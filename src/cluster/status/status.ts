@@ -156,7 +156,7 @@ export class StatusService {
     // Abort a peer's listing when its ping expires. Otherwise a crashed peer would block the listing forever.
     const unsubscribe = monitor.onAlert((alert) => {
       if (alert.name === 'ping') {
-        lost.get(alert.peer.toString())?.abort(new Error('the peer is offline: its ping expired'))
+        lost.get(alert.peer.toString())?.abort(new Error('the peer is offline: its ping metric expired'))
       }
     })
     const limit = Math.max(minListed, 4 * consensus.log.pinset.count())

@@ -84,7 +84,7 @@ export const clusterSchema = schema({
     hide: 'when zero',
     check: (values) =>
       values.length > maxPreviousSecrets
-        ? `must be at most ${maxPreviousSecrets} secrets`
+        ? `must contain at most ${maxPreviousSecrets} secrets`
         : values.map(secretCheck).find((reason) => reason !== undefined)
   }),
   /** Whether a Raft peer removes itself from the peerset when it shuts down. No effect with CRDT consensus. */
@@ -205,7 +205,7 @@ export const clusterSchema = schema({
   peerAddresses: field(multiaddrList, [], { doubt: missingPeerIdWarning })
 }, (values) => {
   if (values.previousSecrets.length > 0 && values.secret === '') {
-    return { key: 'previous_secrets', reason: 'cannot be set without secret' }
+    return { key: 'previous_secrets', reason: 'cannot be set while cluster.secret is empty' }
   }
   const { replicationFactorMin: min, replicationFactorMax: max } = values
   if ((values.tlsCertFile === '') !== (values.tlsKeyFile === '')) {

@@ -65,7 +65,7 @@ export const leveldbSchema = schema({
     hide: 'at default',
     check: (value) =>
       isForeignFolder(value)
-        ? 'is the name of another engine’s folder: choose a different folder for LevelDB'
+        ? 'is the name of another engine’s data folder: choose a different folder for LevelDB'
         : undefined
   }),
   /**

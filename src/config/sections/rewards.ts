@@ -13,7 +13,7 @@ const parsedString = (expected: string, read: (text: string) => string): Kind<st
 
 function readPayer (text: string): string {
   const payer = readPeerId(text)
-  if (!payer.startsWith('12D3KooW')) throw new Error('the payer needs an Ed25519 key, whose ID begins with 12D3KooW')
+  if (!payer.startsWith('12D3KooW')) throw new Error('must be the ID of a peer with an Ed25519 key (such IDs begin with 12D3KooW)')
   return payer
 }
 
@@ -33,6 +33,6 @@ export const rewardsSchema = schema({
 export type RewardsConfig = SchemaValues<typeof rewardsSchema>
 
 export const noRewardsWithTrustAll =
-  'any peer could pin its own content and be paid for storing it. Replace "*" in consensus.crdt.trusted_peers with the IDs of the peers that may pin'
+  'while all peers are trusted, any peer could pin its own content and be paid for storing it. Replace "*" in consensus.crdt.trusted_peers with the IDs of the peers that may pin'
 export const noRewardsInRaft =
   'CRDT consensus is required, because any Raft member could pin its own content and be paid for storing it'

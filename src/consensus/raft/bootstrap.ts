@@ -96,9 +96,7 @@ export class RaftBootstrap {
   }
 
   #otherCluster ({ peer }: PeerReport): string {
-    return `${peer.toString()} is in a cluster that does not include this peer, and no majority of voters has confirmed this peer's removal. If that peer has lost its data, make it rejoin. To move this peer to that cluster, discard its Raft log. ${
-      moveAdvice(this.#components.voter.machine.count())
-    }`
+    return `this peer and ${peer.toString()} are in different Raft clusters, and no majority of voters has confirmed that this peer was removed. If the other peer has lost its data, make it rejoin this cluster. To move this peer to the other cluster instead, discard this peer's Raft log. ${moveAdvice(this.#components.voter.machine.count())}`
   }
 
   async #joinNamed (abort: AbortOptions): Promise<void> {
@@ -164,7 +162,7 @@ export class RaftBootstrap {
     log.info(`creating a Raft cluster with the voters ${founders.join(', ')}`)
     if (founders.length === 1 && options.knownAddresses.length > 0) {
       log.warn(
-        `this peer forms a single-peer cluster: with Raft, peer_addresses and peerstore do not make it join other peers. To join them, ${rejoinAdvice}`
+        `this peer forms a single-peer cluster, because Raft does not join the peers in peer_addresses or the peerstore file. To make this peer join them, ${rejoinAdvice}`
       )
     }
     await voter.begin(foundingState(founders))

@@ -19,7 +19,7 @@ export class OutcomeUnknownError extends Error {
     super(
       reason.includes(unknown)
         ? reason
-        : `${reason}: ${unknown}, the change may still be committed. Check its result before retrying`
+        : `${reason}: ${unknown}. The change may still be committed, so check whether it took effect before retrying`
     )
   }
 }
@@ -38,7 +38,7 @@ export class MembershipError extends Error {
 export class FoundersMissingError extends Error {
   override name = 'FoundersMissingError'
   constructor (unresponsive: readonly string[]) {
-    super(`waiting for a majority of consensus.raft.init_peerset. No response from: ${unresponsive.join(', ')}`)
+    super(`waiting for a majority of the peers in consensus.raft.init_peerset. No response from: ${unresponsive.join(', ')}`)
   }
 }
 
@@ -57,7 +57,7 @@ export class RemovedError extends Error {
 export class LostLogError extends MembershipError {
   constructor (member: string) {
     super(
-      `this peer has lost its Raft data: it created an empty cluster, but it is a voter in the cluster of ${member}. Restart it to rejoin that cluster`
+      `this peer has lost its Raft data and created an empty cluster, although it is still a voter in the cluster of ${member}. Restart this peer to rejoin its original cluster`
     )
   }
 }

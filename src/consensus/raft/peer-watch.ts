@@ -55,7 +55,7 @@ export async function watchPeers (components: BootstrapComponents, abort: AbortO
     const advice = exportFirst(voter.machine.count())
     if (isRemoved) {
       return new MembershipError(
-        `the other voters do not list this peer: it was removed while offline, or the cluster was created without it. ${advice}. To rejoin, ${rejoinAdvice}`
+        `this peer is not a member of the Raft cluster, according to the other voters. It was removed while offline, or was never added. ${advice}. To rejoin, ${rejoinAdvice}`
       )
     }
     if (!isListed) continue

@@ -242,7 +242,7 @@ export class RaftConsensus implements Consensus {
       const others = voters.filter((each) => each !== self)
       for (const other of others) transport.protect(peerIdOfText(other))
       if (others.length === 0) return
-      log.info(`the voters are ${voters.join(', ')}`)
+      log.info(`the Raft voters are ${voters.join(', ')}`)
       await storage.setMembership('voter').catch((error: unknown) =>
         log.warn('failed to save the membership state:', errorText(error))
       )

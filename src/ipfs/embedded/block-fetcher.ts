@@ -65,7 +65,7 @@ export class BlockFetcher {
    * store.
    */
   uploaded (keys: ReadonlySet<string>): void {
-    for (const [fetch, key] of this.#fetching) if (keys.has(key)) fetch.abort(new Error('the block was uploaded'))
+    for (const [fetch, key] of this.#fetching) if (keys.has(key)) fetch.abort(new Error('the fetch was canceled because the block was uploaded to this peer'))
   }
 
   /**

@@ -87,7 +87,7 @@ class Search implements LostPinSearch {
   }
 
   async stop (): Promise<void> {
-    this.#abort.abort(new Error('the search was stopped'))
+    this.#abort.abort(new Error('the pin check was stopped'))
     await this.#running
   }
 

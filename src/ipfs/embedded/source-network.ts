@@ -206,7 +206,7 @@ export class SourceNetwork implements ContentNetwork {
     if (!this.#fed.has(name) || this.#unreachable.has(name) || this.#stopped.signal.aborted) return
     this.#unreachable.add(name)
     this.#log.warn(
-      'kubo node %s of a cluster peer is unreachable, so it cannot fetch content that only this peer has: %s',
+      'cannot reach kubo node %s of another cluster peer, so that node cannot fetch content stored only on this peer: %s',
       name,
       errorText(reason)
     )
@@ -238,7 +238,7 @@ export class SourceNetwork implements ContentNetwork {
   }
 
   async stop (): Promise<void> {
-    this.#stopped.abort(new Error('the content node has stopped'))
+    this.#stopped.abort(new Error('the libp2p node for content transfer has stopped'))
     await Promise.all(this.#dialling.values())
     // A node that failed to start does not need to be stopped.
     await (await this.#starting?.catch(() => undefined))?.stop()

@@ -165,7 +165,7 @@ export class KuboGcGuard {
       if (isLast) {
         throw new GcRefusedError(
           `adds are still in progress after ${maxWait / 1000} s (${adds.join('; ')})`,
-          'Try again when they are pinned'
+          'Try again when the added content is pinned'
         )
       }
       await clock.sleep(backoffTime(attempt, 50, 2000), options)

@@ -285,7 +285,7 @@ export class KuboConnector implements IpfsConnector {
     if (damaged.length > 0) {
       throw new GcRefusedError(
         `it could delete intact blocks of damaged pins (${damaged.slice(0, 10).join(', ')})`,
-        'Run ipfs-cluster-ctl ipfs verify --repair, remove these pins'
+        'Run ipfs-cluster-ctl ipfs verify --repair, or remove these pins'
       )
     }
     yield* this.#guard.collect(() => this.#collect(options), options)

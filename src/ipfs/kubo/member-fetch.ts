@@ -76,7 +76,7 @@ class Feeder {
         }
       })
     } finally {
-      done.abort(new Error('the pin has ended'))
+      done.abort(new Error('the pin operation has ended'))
       await feeding
     }
   }
@@ -124,7 +124,7 @@ class Feeder {
       return await this.#connector.blockGetLocal(cid, options)
     } catch (error) {
       if (!(error instanceof Error && ['CorruptBlockError', 'IpfsError'].includes(error.name))) throw error
-      this.#readErrors.warn('requesting a block from other peers: %s', error.message)
+      this.#readErrors.warn('failed to read a block from kubo, requesting it from other peers: %s', error.message)
       const bytes = await this.#members.fetchNow(cid, options)
       if (bytes === undefined) throw error
       return bytes

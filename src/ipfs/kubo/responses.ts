@@ -133,7 +133,7 @@ export const decodeSwarmPeers = (value: unknown): readonly PeerId[] =>
 export function decodeResolved (value: unknown): CID {
   const path = text(value, 'Path')
   const cid = path.split('/')[2]
-  if (cid === undefined) throw new InvalidValueError('path', `IPFS resolved it to an invalid path: ${path}`)
+  if (cid === undefined) throw new InvalidValueError('path', `IPFS resolved the name to an invalid path: ${path}`)
   return cidFrom(cid)
 }
 

@@ -45,7 +45,7 @@ export async function updatePin (
     })
   } finally {
     detach()
-    abort.abort(new Error('the update has ended'))
+    abort.abort(new Error('the pin update has ended'))
     await watching
   }
 }

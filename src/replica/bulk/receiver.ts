@@ -74,13 +74,13 @@ export class BulkReceiver {
 
   async take (response: Exclude<SyncResponse, { readonly kind: 'end' | 'refusal' }>): Promise<void> {
     if (response.kind === 'plan') {
-      if (this.#plan !== undefined) throw new DecodeError('duplicate plan frame')
-      if (response.blocks > maxPlan) throw new DecodeError(`plan frame announces too many blocks: ${response.blocks}`)
+      if (this.#plan !== undefined) throw new DecodeError('the block count was announced twice')
+      if (response.blocks > maxPlan) throw new DecodeError(`too many blocks announced: ${response.blocks}`)
       this.#plan = response.blocks
       await this.#replica.expectMany(response.blocks)
       return
     }
-    if (this.#plan === undefined) throw new DecodeError('received blocks before the plan frame')
+    if (this.#plan === undefined) throw new DecodeError('received blocks before their count was announced')
     const blocks = response.blocks.map(readBlock)
     if (response.kind === 'heads') await this.#takeHeads(blocks)
     else for (const block of blocks) await this.#takeBlock(block, this.#plan)
@@ -91,7 +91,7 @@ export class BulkReceiver {
    * records that their ancestors are missing, so that the replica still knows this after a restart.
    */
   async #takeHeads (blocks: readonly DeltaBlock[]): Promise<void> {
-    if (this.#received > 0) throw new DecodeError('received heads after other blocks')
+    if (this.#received > 0) throw new DecodeError('received CRDT heads after other blocks')
     this.#heads += blocks.length
     this.#headLinks += blocks.reduce((sum, { links }) => sum + links.length, 0)
     if (this.#heads > maxHeads || this.#headLinks > maxLinks) throw new DecodeError('too many heads')
@@ -155,7 +155,7 @@ export class BulkReceiver {
 
   /** Merges the blocks that are still held back when the stream ends. Resolves with the number of blocks received. */
   async end (): Promise<number> {
-    if (this.#plan === undefined) throw new DecodeError('the stream ended without a plan frame')
+    if (this.#plan === undefined) throw new DecodeError('the stream ended before the block count was announced')
     if (this.#unlinked.size > this.#heads + maxUnlinkedAtEnd) {
       throw new DecodeError('too many blocks are unreachable from any head')
     }
@@ -163,7 +163,7 @@ export class BulkReceiver {
     await this.#merge()
     await this.#merging
     if (this.#promised.some((id) => this.#replica.wanted.has(id))) {
-      throw new DecodeError('the stream is missing ancestors of its heads')
+      throw new DecodeError('some ancestors of the CRDT heads were not sent')
     }
     return this.#received
   }

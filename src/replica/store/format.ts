@@ -54,7 +54,7 @@ export interface LoadedReplica {
 export class RulesChangedError extends Error {
   override name = 'RulesChangedError'
   constructor () {
-    super('the validation rules have changed')
+    super('the rules for validating CRDT blocks have changed since the stored state was built')
   }
 }
 
@@ -87,7 +87,7 @@ async function checkOwner (store: Store, layout: Layout): Promise<void> {
   if (await store.has(layout.foreign)) {
     throw new StoreError(
       'unavailable',
-      `the store holds the CRDT state of another IPFS Cluster program under ${layout.all}: migrate the pinset with \`state export\` in that program and \`state import\` in this one, or start empty with \`daemon --resync\`; both move the old store to a backup`
+      `the store holds the CRDT state of another IPFS Cluster program under ${layout.all}. To keep the pinset, run \`state export\` with that program, then \`state import\` with this one. To start empty, run \`daemon --resync\`. Either way, the old store is moved to a backup`
     )
   }
 }
@@ -99,7 +99,7 @@ async function migrate<T extends object> (storage: ReplicaStorage<T>, found: For
   if (found.store > version || found.store < 1) {
     throw new StoreError(
       'unavailable',
-      `the store was written by another version of this program: its format is ${found.store}, but this version supports ${version}. Use that version, or export the state with it and import it with this one`
+      `the store was written by another version of this program: its format is ${found.store}, but this version supports ${version}. Run the version that wrote the store, or use that version to export the state and then import it here`
     )
   }
   let format = found
@@ -168,7 +168,7 @@ async function checkCount (store: Store, layout: Layout, state: ReplicaState): P
   let blocks = 0
   for await (const sortKeys of blockOrder(store, layout)) blocks += sortKeys.length
   if (blocks !== state.blocks) {
-    throw new DecodeError(`${state.blocks} blocks were merged, but the index lists ${blocks}`)
+    throw new DecodeError(`the CRDT state counts ${state.blocks} merged blocks, but the block order index lists ${blocks}`)
   }
 }
 

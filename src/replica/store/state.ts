@@ -76,7 +76,7 @@ export async function readJson (store: Store, key: string): Promise<Readonly<Rec
   if (bytes === undefined) return undefined
   try {
     const value: unknown = JSON.parse(new TextDecoder().decode(bytes))
-    if (!isObject(value)) throw new Error('not an object')
+    if (!isObject(value)) throw new Error('expected a JSON object')
     return value
   } catch (error) {
     throw new DecodeError(`a stored record is corrupt: ${errorText(error)}`, { cause: error })

@@ -172,7 +172,7 @@ export class DagSync {
         continue
       }
       if (!this.#jobs.freeSlot(owner, (other) => this.#waiting.isNeeded(other))) {
-        this.#limitedLog.warn('too many heads are being fetched, ignoring head', cid, from.toString())
+        this.#limitedLog.warn('too many DAG heads are already being fetched, ignoring the announced head', cid, from.toString())
         break
       }
       this.#jobs.add({ cid, from: [from], owner, isHead: !this.#replica.wanted.has(id), foundIn: this.#bulkRuns() })
@@ -406,7 +406,7 @@ export class DagSync {
     this.#waiting.forget(job.id)
     this.#limitedLog.warn(
       isHead
-        ? 'failed to fetch a head, waiting until it is announced again'
+        ? 'failed to fetch a DAG head, will retry when a peer announces it again'
         : 'failed to fetch a block, will retry later',
       job.cid,
       errorText(error)

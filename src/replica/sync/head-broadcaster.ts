@@ -171,7 +171,7 @@ export class HeadBroadcaster {
       const due: number | undefined = afterBurst[repeated]
       if (this.#announcedInARow < burst || due === undefined || quiet < due) continue
       repeated++
-      logger.debug('announcing heads again after a burst')
+      logger.debug('announcing the DAG heads again, in case peers dropped some of the many recent announcements')
       await this.#publish(this.#heads())
     }
   }

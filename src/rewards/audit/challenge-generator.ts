@@ -92,7 +92,7 @@ export class ChallengeGenerator {
           options,
           async (limited) => await client.call(peer, 'Piece', { cid, index }, limited)
         )
-        if (!isInTree(tree, index, proof)) throw new RewardsError('its piece is not the right one')
+        if (!isInTree(tree, index, proof)) throw new RewardsError('the peer returned a piece that fails verification')
         return undefined
       }
     }

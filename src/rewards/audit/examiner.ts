@@ -84,7 +84,7 @@ export class Examiner {
       }
       shares = shares.filter((share) => share.pin !== pin)
     }
-    const reason = `it holds no paid pin; a new pin counts after ${Math.ceil(policy.minAgeSeconds / 60)} minutes`
+    const reason = `the peer holds no paid pin; a new pin counts after ${Math.ceil(policy.minAgeSeconds / 60)} minutes`
     return { audit: { ...blank, verdict: 'empty', reason } }
   }
 

@@ -77,7 +77,7 @@ export class Provers {
           return await use(async (cid) => {
             const response = await session.request(cid, 'block', options)
             if (!response.here || response.bytes === undefined) {
-              throw new RewardsError(`it does not have block ${cid.toString()}`)
+              throw new RewardsError(`the peer does not have block ${cid.toString()}`)
             }
             return response.bytes
           })
@@ -92,7 +92,7 @@ export class Provers {
     const { rpc, clock } = this.#context
     const { id: kubo, addresses = [] } = (await rpc.call(peerIdOfText(peer), 'Cluster.ID', {}, options)).ipfs ?? {}
     if (kubo === undefined || addresses.length === 0) {
-      throw new RewardsError('it runs no rewards, and announces no kubo')
+      throw new RewardsError('the peer does not support audits and announces no kubo node')
     }
     const id = kubo.toString()
     const prover = this.#kubo(
@@ -110,12 +110,12 @@ export class Provers {
         await fetch(await this.#plant(peer, limited))
         this.#kubos.set(peer, { id, at: clock.now() })
       })).catch((cause: unknown) => {
-        throw new RewardsError(`the kubo that it announces cannot be dialled, or is not its own: ${errorText(cause)}`, {
+        throw new RewardsError(`the announced kubo node is unreachable or belongs to another peer: ${errorText(cause)}`, {
           cause
         })
       })
     const first = [...this.#kubos.keys()].find((other) => other < peer && hasProven(other, 2))
-    if (first !== undefined) throw new RewardsError(`its kubo counts for ${first}`)
+    if (first !== undefined) throw new RewardsError(`the peer's kubo node is already credited to ${first}`)
     return prover
   }
 

@@ -46,9 +46,9 @@ function omissionOf (
   roster: Roster,
   ownDays: ReadonlyArray<LedgerRecord<'day'>>
 ): string {
-  if (!body.policy.equals(roster.policyOf(body.epoch)?.cid)) return 'It names another policy than that of the epoch.'
+  if (!body.policy.equals(roster.policyOf(body.epoch)?.cid)) return 'The result uses the wrong policy for this epoch.'
   const paid = roster.paidIn(body.epoch).map(({ cid }) => cid.toString())
-  if (body.claims.map(String).sort().join() !== paid.sort().join()) return 'It names other peers than those admitted.'
+  if (body.claims.map(String).sort().join() !== paid.sort().join()) return 'The peers in the result differ from the admitted peers.'
   const isNamed = ownDays.length === 0 || ownDays.some(({ cid }) => body.days.some((named) => named.equals(cid)))
-  return isNamed ? '' : 'It leaves out the Day of this auditor.'
+  return isNamed ? '' : 'The result omits the audits of this auditor.'
 }

@@ -65,7 +65,7 @@ const bodies = {
         v.strictTuple([v.union([whole(), v.pipe(v.bigint(), v.minValue(0n))]), count, count, count, count]),
         v.check(
           ([, asked, missed, late]) => missed + late <= asked,
-          'has more missed and late challenges than challenges sent'
+          'the number of missed and late challenges exceeds the number of challenges sent'
         )
       )
     ),
@@ -142,7 +142,7 @@ export async function verifyRecord (bytes: Uint8Array, { clusterName, payer }: C
   const record = readRecord(bytes)
   const { type, body, signer, sig } = record
   // Require the canonical encoding, so that no one can create a second version of a record by re-encoding it.
-  if (!equals(dagCbor.encode({ type, body, signer, sig }), bytes)) throw new DecodeError('the record is not canonical')
+  if (!equals(dagCbor.encode({ type, body, signer, sig }), bytes)) throw new DecodeError('the record is not in canonical DAG-CBOR encoding')
   if (['policy', 'admission', 'close'].includes(type) && signer !== payer) {
     throw new DecodeError(`only the payer may sign a record of type ${type}`)
   }

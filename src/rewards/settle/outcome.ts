@@ -38,12 +38,12 @@ function inputsOf ({ body }: LedgerRecord<'close'>, records: readonly LedgerReco
 }
 
 function inconsistencyOf (epoch: number, { policy, claims, days }: Inputs): string | undefined {
-  if ([policy, ...claims].some(({ body }) => body.fromEpoch > epoch)) return 'It names a record that counts only later.'
-  if (new Set(claims.map(({ body }) => body.peer)).size < claims.length) return 'It names a peer twice.'
-  if (new Set(days.map(({ signer }) => signer)).size < days.length) return 'It names two Days of one auditor.'
+  if ([policy, ...claims].some(({ body }) => body.fromEpoch > epoch)) return 'The result uses a record that takes effect in a later epoch.'
+  if (new Set(claims.map(({ body }) => body.peer)).size < claims.length) return 'The result lists a peer twice.'
+  if (new Set(days.map(({ signer }) => signer)).size < days.length) return 'The result uses two audit summaries of one auditor.'
   return days.every(({ signer, body }) => body.epoch === epoch && policy.body.auditors.includes(signer))
     ? undefined
-    : 'It names a Day of another epoch, or of somebody who is no auditor.'
+    : 'The result uses an audit summary from another epoch, or from a peer that is not an auditor.'
 }
 
 export function judgeClose (
@@ -67,7 +67,7 @@ export function judgeClose (
   if (inconsistency !== undefined) return without('wrong', inconsistency)
   const report = makeReport(clusterName, epoch, inputs)
   const hash = reportHash(report)
-  if (hash !== reportSha256) return without('wrong', `Its records give the report ${hash}, not ${reportSha256}.`)
+  if (hash !== reportSha256) return without('wrong', `Recomputing the report gives the hash ${hash}, not ${reportSha256}.`)
   const { auditors, closes } = report.policy
   const checks = ofType(records, 'check').filter(({ signer, body }) =>
     auditors.includes(signer) && body.close.equals(close.cid)

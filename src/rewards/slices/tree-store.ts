@@ -129,7 +129,7 @@ export class TreeStore {
         return nodeHash(...await Promise.all([hashOf(left), hashOf(right)]))
       }
       const node = (await this.#blockWith(pin, to - 1)).nodes.find((each) => each[0] === from && each[1] === to)
-      if (node === undefined) throw new RewardsError('the tree of the pin is damaged')
+      if (node === undefined) throw new RewardsError('the audit tree of the pin is corrupt')
       return node[2]
     }
     return { piece: pieceOf(block, index - first), path: await Promise.all(siblingsOf(index, pieces).map(hashOf)) }
@@ -145,7 +145,7 @@ export class TreeStore {
 
   async #block (cid: CID, options: AbortOptions): Promise<Uint8Array> {
     const block = inlineBlock(cid) ?? await this.#blocks.get(cid, options)
-    if (block === undefined) throw new RewardsError(`it does not have block ${cid.toString()}`)
+    if (block === undefined) throw new RewardsError(`the peer does not have block ${cid.toString()}`)
     return block
   }
 

@@ -373,7 +373,7 @@ class NodeTransport implements Libp2pTransport {
         tags: { 'pinswarm-protected': { value: 100 }, [`${KEEP_ALIVE}-pinswarm`]: { value: 1 } }
       })
     } catch (error) {
-      this.#log.warn('failed to protect the connection to %s: %s', peer, errorText(error))
+      this.#log.warn('failed to mark the connection to %s as one to keep open: %s', peer, errorText(error))
     }
   }
 

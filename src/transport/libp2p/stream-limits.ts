@@ -63,9 +63,9 @@ export class StreamWatch {
       }
       if (usage.connections.length > connectionsPerPeer) penalize(usage.peer, 'too many connections', 5)
       const offence = usage.bytes > bytesPerPeer
-        ? `${usage.bytes} bytes buffered on its streams`
+        ? `too much data buffered on the peer's streams: ${usage.bytes} bytes`
         : all > bytes
-        ? `largest share of the ${all} bytes buffered on all streams`
+        ? `too much data buffered on all streams (${all} bytes), and this peer has the largest share`
         : usage.streams > streamsPerPeer
         ? `too many streams: ${usage.streams}`
         : undefined

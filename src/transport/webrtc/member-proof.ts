@@ -91,16 +91,16 @@ export class MemberProof {
     const { kind, body } = frame
     if (kind === 'nonce') {
       if (this.#remoteNonce !== undefined && !equal(body, this.#remoteNonce)) {
-        throw new MemberProofError('the remote peer changed its nonce')
+        throw new MemberProofError('the remote peer changed its nonce during the membership proof')
       }
-      if (equal(body, nonce)) throw new MemberProofError('the remote peer echoed the local nonce')
+      if (equal(body, nonce)) throw new MemberProofError('membership proof failed: the remote peer sent this peer\'s nonce instead of its own')
       const isRepeated = this.#remoteNonce !== undefined
       this.#remoteNonce = body
       if (role === 'listener') return [this.opening]
       return isRepeated ? [] : [this.#proof('dialler', body)]
     }
     if (this.#remoteNonce === undefined || this.#done) {
-      throw new MemberProofError('the remote peer sent an unexpected proof')
+      throw new MemberProofError('the remote peer sent a membership proof out of order')
     }
     const secret = this.#secretOf(body, this.#remoteNonce)
     if (secret === undefined) throw new DifferentSecretError()

@@ -52,7 +52,7 @@ it(
 
     await deleteBlocks(owner, 100)
     await expect.poll(async () => await ctl(payer, 'audit', id), { timeout: 60_000 }).toMatch(
-      /^missed: byte \d+ of \w+: it does not have block/
+      /^missed: byte \d+ of \w+: the peer does not have block/
     )
     await payer.stop('SIGKILL')
     await payer.start()

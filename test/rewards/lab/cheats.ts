@@ -129,7 +129,7 @@ export const cheats: readonly Cheat[] = [
   {
     name: "the payer omits an auditor's summary",
     predicted: { seen: 1, pay: 1 },
-    remark: 'refused to sign: It leaves out the Day',
+    remark: 'refused to sign: The result omits the audits',
     play: (community) => {
       const { ledger } = community.payer.context
       const list = ledger.list.bind(ledger)

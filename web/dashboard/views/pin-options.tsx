@@ -159,7 +159,7 @@ export function OptionsFields (
               set({ min })
             }}
             error={errorOf('copies')}
-            hint="With repinning on, the cluster adds copies if fewer remain."
+            hint='If repinning is on, the cluster adds copies when the count falls below this number.'
           />
           <Field
             label="Maximum copies"

@@ -38,7 +38,7 @@ function Overview (props: RewardsProps): JSX.Element {
         </Panel>
       )}
       {now !== null && now.next !== null && (
-        <Panel title={`Terms from epoch ${now.next.fromEpoch}`}>
+        <Panel title={`Terms starting in epoch ${now.next.fromEpoch}`}>
           <Sentences all={termsText(now.next, offered, formatBytes)} />
         </Panel>
       )}

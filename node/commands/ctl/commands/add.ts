@@ -16,8 +16,8 @@ const flags = {
   recursive: toggle('add directories recursively', 'r'),
   quiet: toggle('print only CIDs', 'q'),
   quieter: toggle('print only the root CID', 'Q'),
-  noStream: toggle('print the results at the end; with `--enc json`, as one array'),
-  local: toggle('store blocks only on the contacted peer; returns sooner, and the other peers fetch them later'),
+  noStream: toggle('print the results only when the add is complete (with `--enc json`, as one array)'),
+  local: toggle('upload blocks only to the contacted peer, which is faster. The other peers fetch the blocks later'),
   name,
   replicationMin,
   replicationMax,
@@ -35,9 +35,9 @@ const flags = {
   rawLeaves: toggle('use raw blocks for leaf nodes'),
   cidVersion: integer('CID version; 1 implies --raw-leaves'),
   nocopy: toggle(
-    'URLs only: store the URL instead of the content, if the IPFS filestore is enabled; implies --raw-leaves'
+    'when adding a URL, store a reference to it instead of its content. Requires the IPFS filestore; implies --raw-leaves'
   ),
-  hash: text('name', 'hash function; any other than sha2-256 implies `--cid-version 1` (default: sha2-256)')
+  hash: text('name', 'hash function; a value other than sha2-256 implies `--cid-version 1` (default: sha2-256)')
 } as const
 type AddFlags = Values<typeof flags>
 

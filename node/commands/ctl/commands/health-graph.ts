@@ -10,7 +10,7 @@ export const healthGraph = command({
 double border. An unreachable IPFS node is red.`,
   examples: [
     ['health graph | dot -Tsvg > cluster.svg', 'render the graph'],
-    ['health graph --file cluster.dot', 'write it to a file']
+    ['health graph --file cluster.dot', 'write the graph to a file']
   ],
   flags: {
     file: text('path', 'output file (default: stdout)', 'f'),

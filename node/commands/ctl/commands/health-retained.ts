@@ -11,8 +11,8 @@ export const healthRetained = command({
     `Lists the content that this peer keeps although its pins were moved to other peers. A peer unpins such a copy once the minimum number of holders confirm that they have it.
 Go peers and pinswarm 0.2.0 confirm this only to peers that they trust. If they do not trust this peer, run "status CID" on a trusted peer, check that the new holders report PINNED, and then use --release.`,
   examples: [
-    ['health retained', 'list the retained copies, with the reasons'],
-    ['health retained --release bafy…', 'unpin one of them on this peer']
+    ['health retained', 'list the copies that this peer retains, and why'],
+    ['health retained --release bafy…', 'unpin a retained copy on this peer']
   ],
   flags: { release: toggle('unpin the given copies on this peer, even if no other peer has the content') },
   run: async ({ client, args, flags, out, signal, err }) => {

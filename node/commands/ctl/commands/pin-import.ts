@@ -22,11 +22,11 @@ the content. The exit code is 1 if the service lists fewer pins than it counts, 
 be fetched. Existing pins are not changed, so you can interrupt the command and run it again.`,
   examples: [
     ['pin import --service https://api.pinata.cloud/psa --token eyJ… --dry-run', "count the service's pins"],
-    [`pin import --service https://pins.example.org`, `import them, with the token from $${tokenVariable}`],
+    [`pin import --service https://pins.example.org`, `import the service's pins, using the token in $${tokenVariable}`],
     ['pin import --service https://pins.example.org --no-wait', 'return once all pins are in the pinset']
   ],
   flags: {
-    service: text('URL', 'Pinning Service API endpoint of the service'),
+    service: text('URL', 'URL of the Pinning Service API to import from'),
     token: text('token', `access token for the service [$${tokenVariable}]`),
     dryRun: toggle("only count the service's pins"),
     noWait: toggle('do not wait until the peers have fetched the content'),

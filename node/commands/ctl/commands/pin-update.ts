@@ -11,7 +11,7 @@ export const pinUpdate = command({
 old pin remains: remove it once the new content is pinned.`,
   examples: [
     ['pin update QmOld… QmNew…', 'pin the next version on the same peers'],
-    ['pin update --name v2 --wait QmOld… QmNew…', 'set a new name, and wait until it is pinned']
+    ['pin update --name v2 --wait QmOld… QmNew…', 'pin the next version under a new name, and wait until it is pinned']
   ],
   flags: { name: pinFlags.name, expireIn: pinFlags.expireIn, ...waitFlags },
   run: async (context) => {

@@ -16,8 +16,8 @@ pinning, queued, remote, sharded, unexpectedly_unpinned, unpin_error, unpin_queu
     ['status QmT78z…', 'show one pin'],
     ['status --filter error,queued', 'show failed and queued pins'],
     ['status --local --filter pinning', 'show the pins that the contacted peer is fetching'],
-    ['status --owner ana --filter error', 'show the failed pins of the token owner ana'],
-    ['status --limit 100 --after bafy…', 'show the next 100 pins, after the last CID of a page']
+    ['status --owner ana --filter error', "show the failed pins that were created with ana's tokens"],
+    ['status --limit 100 --after bafy…', 'show the 100 pins that follow the given CID']
   ],
   flags: {
     local: toggle('show only the status on the contacted peer'),

@@ -60,7 +60,7 @@ const counted = (...parts: ReadonlyArray<readonly [count: number, phrase: string
 export const problemsOf = ({ refusedCount, unexplained }: PinList): readonly string[] =>
   counted(
     [refusedCount, `${formatCount(refusedCount)} rejected`],
-    [unexplained.length, `${plural(unexplained.length, 'CID')} not recognized`]
+    [unexplained.length, `${plural(unexplained.length, 'CID')} skipped`]
   )
 
 function report (list: PinList, name: string, isRemoval: boolean, err: Terminal['err']): void {
@@ -69,7 +69,7 @@ function report (list: PinList, name: string, isRemoval: boolean, err: Terminal[
     err(`line ${number}: ${printable(`${reason}${row === '' ? '' : `: ${row}`}`)}\n`)
   }
   for (const { number, text: cid, reason } of unexplained) {
-    err(`line ${number}: CID not recognized (${printable(reason)}): ${cid}\n`)
+    err(`line ${number}: CID skipped (${printable(reason)}): ${cid}\n`)
   }
   const taken = [
     plural(pins.length, 'CID'),
@@ -82,7 +82,7 @@ function report (list: PinList, name: string, isRemoval: boolean, err: Terminal[
     [leading, `${plural(leading, 'leading line')} without a CID`],
     ...ignored.map(([reason, count]) => [count, `${formatCount(count)} ignored (${reason})`] as const),
     [refusedCount, `${plural(refusedCount, 'line')} rejected`],
-    [unexplained.length, `${plural(unexplained.length, 'CID')} not recognized`]
+    [unexplained.length, `${plural(unexplained.length, 'CID')} skipped`]
   )
   err(`${printable(`${name}: ${[taken, ...facts].join(', ')}`)}\n`)
   const others = unexplained.flatMap(({ field }) => field ?? [])
@@ -106,7 +106,7 @@ export async function readList (
   const [unknown] = list.unknownFields
   if (unknown !== undefined) {
     throw new UsageError(
-      `error : ${name} has no CIDs in field ${JSON.stringify(unknown)}. Omit --field to list its fields`
+      `error : ${name} has no CIDs in field ${JSON.stringify(unknown)}. Run the command without --field to see the available fields`
     )
   }
   report(list, name, purpose === 'remove', err)
@@ -143,7 +143,7 @@ export function checkListFlags ({ args, flags }: Pick<CommandContext<Flags>, 'ar
   }
   const given = ['wait', 'noStatus'].find((key) => flags[key] === true)
   if (given !== undefined) throw new UsageError(`error : --${dashed(given)} cannot be used with --from`)
-  if (args.length > 0) throw new UsageError('error : CID arguments cannot be used with --from. Add them to the list')
+  if (args.length > 0) throw new UsageError('error : CID arguments cannot be used with --from. Add the CIDs to the --from file instead')
 }
 
 /** Prompts for confirmation. Throws UsageError if there is no terminal. */

@@ -43,7 +43,7 @@ export function peerStatusText ({ self, payer, now, owners, offered, problems }:
   const who = peer === self ? 'This peer' : peer
   const unpaid = peer === payer
     ? 'is the payer'
-    : 'has no claim in the ledger. To claim rewards, set rewards.pay_to in service.json'
+    : 'has no payout address in the rewards ledger. To claim rewards, set rewards.pay_to in service.json'
   if (now === null) return `The policy of payer ${payer} has not been received yet.\n${list('Problems', problems)}`
   return [
     own === undefined

@@ -52,8 +52,8 @@ export const admit = command({
 export const vouch = command({
   usage: '<peer ID>',
   description:
-    'Declares that you also own another peer. Without this, no other peer is admitted with your payout address.',
-  examples: [['rewards vouch 12D3KooW…', 'run on your first peer, with the ID of your second']],
+    'Declares that you also own another peer. The payer can then admit that peer with your payout address.',
+  examples: [['rewards vouch 12D3KooW…', 'run this on your first peer, passing the ID of your second peer']],
   run: async ({ client, args, out, signal }) => {
     await out.value(
       await rewardsCalls(client, { signal }).vouch(peerOf(args[0])),
@@ -65,7 +65,7 @@ export const vouch = command({
 export const audit = command({
   usage: '[peer ID]',
   description:
-    'Sends one storage challenge to a peer now. The result does not affect payment. The exit code is 1 unless it passes.',
+    'Sends one storage challenge to a peer now. The result does not affect payment. Exits with code 1 if the peer does not pass.',
   examples: [
     ['rewards audit', 'request an audit of the contacted peer'],
     ['rewards audit 12D3KooW…', 'audit another peer, from the payer or an auditor']

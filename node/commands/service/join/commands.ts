@@ -19,8 +19,8 @@ role is not enforced: only \`consensus.crdt.trusted_peers\` of the other peers d
     url: optional('url', "address of a dashboard that is deployed elsewhere (default: this peer's dashboard)")
   },
   examples: [
-    ['invite', 'include the secret'],
-    ['invite --role reader --no-secret', 'invite an audience; send the secret separately'],
+    ['invite', 'print an invitation that includes the cluster secret'],
+    ['invite --role reader --no-secret', 'invite readers, and send them the secret separately'],
     ['invite --url https://dash.example/', 'link to another dashboard']
   ],
   notes: `A page can be a member only on HTTPS or localhost. For a phone or another device, choose one of these:
@@ -59,6 +59,6 @@ without an invitation.`,
     ['join eyJ2Ijox…', 'use the output of `invite`'],
     ['join < invitation.txt', 'read the invitation from a file'],
     ['join /ip4/192.0.2.1/tcp/9096/p2p/12D3KooW…', 'join through a pinswarm or Go peer; prompts for the secret'],
-    ['join --drop-pins', 'unpin the content of the previous cluster']
+    ['join --drop-pins', "unpin the content that this peer kept from its previous cluster"]
   ]
 } as const

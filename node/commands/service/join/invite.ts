@@ -124,13 +124,13 @@ function forPeers (
       'Or with environment variables, which also works for Go peers:',
       `  ${environment} ipfs-cluster-service init --consensus raft && ipfs-cluster-service daemon --bootstrap ${address}`,
       '',
-      'The new peer is a voter: more than half of all members must keep running.',
+      'The new peer will be a Raft voter. The cluster works only while more than half of its members are running.',
       `No join link for browsers: ${noTabsInRaft}.`
     ]
   }
   return [
     ...byInvitation,
-    'Or with environment variables. They are saved only on a machine that has no configuration yet:',
+    'Or join with environment variables. Their values are saved only if the machine has no configuration yet:',
     '',
     'On another machine, in a clone of pinswarm after `npm ci`:',
     `  ${environment} npm start -- --bootstrap ${address}`,
@@ -162,7 +162,7 @@ function forBrowsers (
     return [
       '',
       'No join link for browsers. It requires a browser listener, such as /ip4/0.0.0.0/tcp/9098/ws in cluster.listen_multiaddress,',
-      'and a dashboard on localhost or HTTPS: serve the API on a TCP port (api.restapi), or pass another dashboard as --url.'
+      'and a dashboard on localhost or HTTPS. For the dashboard, serve api.restapi on a TCP port, or pass another dashboard as --url.'
     ]
   }
   return [
@@ -180,14 +180,14 @@ function forBrowsers (
     ...role === 'reader'
       ? [
         '',
-        'The reader role is not enforced: only consensus.crdt.trusted_peers on the other peers decides whose changes are accepted.'
+        'The reader role is not enforced. Each peer accepts changes based only on its consensus.crdt.trusted_peers.'
       ]
       : [],
     ...isRunning
       ? []
       : [
         '',
-        'Run invite while the peer is running to include its webrtc-direct address, which HTTPS pages can dial without a domain.'
+        'To include a webrtc-direct address, run invite while the peer is running. HTTPS pages can dial that address without a domain name.'
       ]
   ]
 }
@@ -219,7 +219,7 @@ function commandSummary (
       addresses.every((address) => isPrivate(multiaddr(address)))
       && 'This peer has only private addresses. For machines outside its network, set\ncluster.announce_multiaddress to its public address, and invite again.',
       config.consensus.raft !== undefined
-        ? 'The new peer is a voter: more than half of all members must keep running.'
+        ? 'The new peer will be a Raft voter. The cluster works only while more than half of its members are running.'
         : config.consensus.crdt.trustedPeers !== '*'
           && 'To let the new peer pin, add its ID to consensus.crdt.trusted_peers.'
     ].flatMap((note) => note === false ? [] : ['', note])
@@ -260,7 +260,7 @@ export async function invite (context: ServiceContext, flags: InviteFlags): Prom
   }
   const { config, identity } = await loadConfig(context)
   if (config.cluster.secret === '') {
-    throw inviteError('cluster.secret is empty, so anyone can join this peer')
+    throw inviteError('cluster.secret is empty, so anyone can join this peer. Set a secret first')
   }
   const isRaft = config.consensus.raft !== undefined
   if (isRaft && role === 'reader') throw inviteError(noRaftFollowers)

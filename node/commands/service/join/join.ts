@@ -196,7 +196,7 @@ async function replace (
   if (storage !== undefined && await storage.hasData()) {
     const count = await storage.hasGoData() ? '' : ` (pins: ${(await readRaftInfo(storage, raftLog)).pinCount})`
     fail(
-      `this peer has data from a Raft cluster${count} that may still need its vote. Before joining, remove it from that cluster with \`peers rm\`, or save its pins with \`${invocation.service} state export\` and then run \`${invocation.service} state cleanup\``
+      `this peer has data from a Raft cluster${count}, and that cluster may still need this peer's vote. Before joining, remove this peer from that cluster with \`peers rm\`. Alternatively, save the pins with \`${invocation.service} state export\`, then run \`${invocation.service} state cleanup\``
     )
   }
   const pins = isLeaving ? await useCrdtState(context, config, async (state) => state.info().pins) : undefined

@@ -24,15 +24,15 @@ of pins, blocks and missing blocks are printed to stderr.`,
       run: async (context) => await (await import('./crdt.ts')).crdtDot(context, context.flags.file)
     }),
     'mark-dirty': command({
-      summary: 'Make the next start search for missing blocks',
+      summary: 'Make the peer search for missing blocks at its next start',
       notes:
         `The next start scans all blocks for links to missing blocks, and fetches those from the other peers. Nothing else
 changes. If pins differ between peers that have the same heads, use \`state crdt repair\`.`,
       run: async (context) => await (await import('./crdt.ts')).crdtMark(context, true)
     }),
     'mark-clean': command({
-      summary: 'Remove the dirty mark',
-      notes: 'Blocks that are known to be missing are still fetched.',
+      summary: 'Mark the state as clean, undoing mark-dirty',
+      notes: 'The peer still fetches blocks that it already knows are missing.',
       run: async (context) => await (await import('./crdt.ts')).crdtMark(context, false)
     }),
     repair: command({

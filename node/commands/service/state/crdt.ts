@@ -86,7 +86,7 @@ export async function crdtRepair (context: ServiceContext): Promise<void> {
       if (raft === undefined) return countsText(await repairState(path, { namespace, logger, onDamage }))
       // Repair the store of a Raft peer too, because the error message for a damaged store suggests this command.
       await repairStore(path, { onDamage })
-      return 'Raft data is checked at each start. To repair it, join the cluster again.'
+      return 'The Raft data is checked each time the peer starts. If it is damaged, rejoin this peer to the cluster.'
     })
   })
   context.out(`Datastore repaired. ${outcome}\n`)

@@ -170,7 +170,7 @@ export async function stateImport (
       // failed.
       if (count === 0 && former > 0) {
         throw new Error(
-          `the input contains no pins, so the existing pins (${former}) were kept. To remove them, run \`state export\` and then \`state cleanup\``
+          `the input contains no pins, so the existing pins (${former}) were kept. To remove them, save a copy with \`state export\`, then run \`state cleanup\``
         )
       }
       if (underAllocated > 0) {

@@ -37,9 +37,7 @@ export function raftState (
       log.info(
         voters.length === 1
           ? 'this peer is the only voter. Add other peers with `daemon --bootstrap`'
-          : `the voters are this peer and those in ${peerstore}: ${
-            voters.join(', ')
-          }. Import the same file on each voter before starting any, because a voter stops if its pinset differs from the leader's. To start as the only voter, empty the peerstore and import again`
+          : `the Raft voters are ${voters.join(', ')} (this peer and the peers in ${peerstore}). Import the same file on every voter before you start any of them. A voter stops if its pinset differs from the leader's. To make this peer the only voter, empty the peerstore and import again`
       )
     }
   }

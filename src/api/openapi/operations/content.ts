@@ -8,7 +8,7 @@ import { ref } from '../values.ts'
 
 const added = streamOf(
   'Added',
-  'the added entries, sent after the upload has been read (or during it, with `progress=true`). Directories follow their contents, and the root is last. With `stream-channels=false`, a single array is sent when the operation is complete',
+  'the added files and directories. Each directory follows its contents, and the root is last. Entries are streamed once the upload has been read, or during the upload with `progress=true`. With `stream-channels=false`, they are sent as one array at the end',
   { 'X-Chunked-Output': '1 if the response is streamed' }
 )
 const parts = {
@@ -17,11 +17,11 @@ const parts = {
 }
 
 const headers = {
-  Etag: 'the CID, quoted; with `.raw` appended for a block, and absent for a CAR file',
+  Etag: 'the CID in quotes. A raw block has the suffix `.raw`. CAR responses omit this header',
   Vary: 'Accept',
   'X-Unixfs-Mode': 'the stored permission bits in octal, if any',
   'X-Unixfs-Mtime': 'the stored modification time in Unix seconds with a fraction, if any',
-  'Content-Security-Policy': 'sandboxes the content so that it cannot run as a page of this origin; omitted for PDFs',
+  'Content-Security-Policy': 'sandboxes the content so that its scripts cannot access the origin of this API; omitted for PDFs',
   'X-Content-Type-Options': 'nosniff'
 }
 const ofFiles = { ...headers, 'Accept-Ranges': 'bytes', 'Content-Disposition': 'the requested file name' }
@@ -33,7 +33,7 @@ const content = {
   parameters: [
     inQuery(
       'filename',
-      'the file name, which also determines the content type; scripts are served as plain text',
+      'the file name to serve the content under; also sets the content type. Scripts are served as plain text',
       text()
     ),
     inQuery('download', '`true`: serve the file as an attachment; requires `filename`', text()),
@@ -42,7 +42,7 @@ const content = {
       '`raw` for the block, `car` for the DAG. Takes precedence over Accept. Other formats are rejected',
       text()
     ),
-    inQuery('dag-scope', 'with `format=car`: `all` (default), or `block` for only the blocks on the path', text()),
+    inQuery('dag-scope', 'the blocks to include with `format=car`: `all` (default) for the whole DAG, or `block` for only the blocks along the path', text()),
     inQuery(
       'timeout',
       'how long to search for the content, such as `90s`. The default is `20s`; with `0`, only the timeout of the IPFS connector applies',
@@ -53,7 +53,7 @@ const content = {
   ],
   answers: {
     200: {
-      description: 'the bytes of a file, one JSON value per entry of a directory, or the target of a symlink',
+      description: 'for a file, its bytes; for a directory, one JSON value per entry; for a symlink, its target',
       headers: ofFiles,
       content: {
         '*/*': {},
@@ -103,9 +103,9 @@ export const contentOperations = {
     },
     failures: {
       400: 'invalid parameters or malformed upload; nothing is pinned',
-      500: 'failed to add or pin the upload. If the response has already started, the error is reported at its end'
+      500: 'failed to add or pin the upload. If streaming has already started, the error is sent at the end of the response instead'
     }
   },
   content,
-  contentHead: { ...content, summary: 'The status and headers of GET, without the body' }
+  contentHead: { ...content, summary: 'Get the status code and headers of a download, without the body' }
 } satisfies Record<string, Operation>

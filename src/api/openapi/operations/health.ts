@@ -33,15 +33,15 @@ export const healthOperations = {
     failures: {}
   },
   retained: {
-    summary: 'List the copies that this peer retains of pins reallocated to other peers',
+    summary: 'List the copies that this peer still keeps after their pins were reallocated to other peers',
     answers: listing('RetainedCopy', 'the retained copies'),
     failures: {}
   },
   release: {
-    summary: 'Unpin a retained copy on this peer, even if no other peer has the content',
+    summary: 'Unpin the copy that this peer kept after a reallocation, even if no other peer has the content',
     path: { cid: cidInPath },
     answers: emptyResponse('the copy was unpinned'),
-    failures: { 400: 'invalid CID', 404: 'this peer does not retain the CID', 500: 'IPFS does not respond' }
+    failures: { 400: 'invalid CID', 404: 'this peer has no retained copy of the CID', 500: 'IPFS does not respond' }
   },
   sync: { summary: 'Get the pinset sync progress', answers: value('SyncState', 'the sync counters'), failures: {} },
   storage: {
@@ -68,12 +68,12 @@ export const healthOperations = {
       inQuery('types', `comma-separated event types: ${eventTypes.join(', ')}; empty selects all`, text()),
       inQuery(
         'cids',
-        'comma-separated CIDs to filter by. Excludes peer events, alerts and sync:progressed, which have no CID',
+        'only send events about these comma-separated CIDs. Events without a CID (peer events, alerts and sync:progressed) are then omitted',
         text()
       ),
       inQuery(
         'peers',
-        'comma-separated peer IDs to filter by. Excludes pin:added and pin:removed, which have no peer. Status and progress events belong to the queried peer',
+        'only send events about these comma-separated peer IDs. Events without a peer (pin:added and pin:removed) are then omitted. Status and progress events count as events about the peer that serves the request',
         text()
       )
     ],
@@ -91,11 +91,11 @@ export const healthOperations = {
       local,
       inQuery(
         'force',
-        'do not wait up to 60 s for running add operations on kubo; their content may be lost',
+        'skip the wait (up to 60 s) for add operations in progress on kubo. Content that is still being added may be lost',
         boolean()
       )
     ],
-    answers: value('RepoGc', 'the removed blocks of each peer; a peer that refused or failed has an `error`'),
+    answers: value('RepoGc', 'the blocks removed on each peer; `error` is set for a peer where garbage collection was refused or failed'),
     failures: { 400: 'invalid parameter', 500: 'failed to query the peers' }
   },
   verify: {
@@ -104,7 +104,7 @@ export const healthOperations = {
       inQuery('full', 'also read and hash every block of pinned content', boolean()),
       inQuery('repair', 'restore lost pins, fetch missing blocks and replace corrupt ones', boolean())
     ],
-    answers: listing('PinCheck', 'the pins that failed verification, interleaved with progress counts'),
+    answers: listing('PinCheck', 'the pins that failed verification, and progress updates while verification runs'),
     failures: { 400: 'invalid parameter', 404: 'this peer does not support verification', 500: 'IPFS does not respond' }
   },
   openApi: {

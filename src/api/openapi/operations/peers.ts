@@ -32,12 +32,12 @@ export const peerOperations = {
     summary: 'Remove a peer from the cluster',
     path: { peer: { description: 'the ID of the peer to remove', schema: ref('PeerId') } },
     parameters: [
-      inQuery('force', 'with Raft: remove the peer even if the remaining reachable voters lack a majority', goBoolean)
+      inQuery('force', 'Raft only: remove the peer even if too few reachable voters would remain to form a majority', goBoolean)
     ],
     answers: emptyResponse('the peer was removed'),
     failures: {
       400: 'invalid peer ID',
-      500: 'the consensus (CRDT) does not support removing peers, or Raft would lose its majority'
+      500: 'the cluster uses CRDT consensus, which does not support removing peers, or the removal would leave Raft without a majority'
     }
   },
   token: {
@@ -48,7 +48,7 @@ export const peerOperations = {
   invite: {
     summary: 'Create a join link for a browser',
     description:
-      'The link includes the cluster secret only if the request is authenticated, or carries either the token in the `invite.token` file of the peer or a token with the `invite` scope.',
+      'The link includes the cluster secret only for authorized requests. A request is authorized if it is authenticated, carries a token with the `invite` scope, or carries the token from the `invite.token` file of the peer.',
     parameters: [
       inQuery('role', 'the role of the joining peer', choice(['member', 'reader'])),
       inQuery('secret', '`false` omits the cluster secret', choice(['true', 'false']))

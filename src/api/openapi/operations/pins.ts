@@ -14,17 +14,17 @@ import { text } from '../schema.ts'
 const path = { cid: cidInPath }
 const pathOf = {
   path: {
-    description: 'the path after the namespace: a CID or name, optionally followed by more segments',
+    description: 'a CID or an IPNS name, optionally followed by a path within the content',
     schema: text(undefined, { minLength: 1 })
   }
 }
 const cannotResolve = 'IPFS cannot resolve the path'
 const cannotPin =
-  'pinning failed: too few peers, options that conflict with each other or with the existing pin, or this peer is a follower'
+  'pinning failed because too few peers are available, the options conflict with each other or with the existing pin, or this peer is a follower'
 const cannotUnpin = 'unpinning failed: the CID is part of a sharded pin, or this peer is a follower'
 const statusFailed = 'failed to get the pin status'
 const absent = 'the CID is not in the pinset'
-const noSource = 'the pin to update from is not in the pinset'
+const noSource = 'the existing pin named in `pin-update` is not in the pinset'
 
 export const pinOperations = {
   pins: {
@@ -45,14 +45,14 @@ export const pinOperations = {
     answers: listing('GlobalPinInfo', 'the statuses'),
     failures: {
       400: 'invalid filter or other parameter, or `cids` is combined with name, metadata, owner or paging parameters',
-      500: 'failed to get the first pin status'
+      500: 'failed to get the pin statuses; none were sent'
     }
   },
   recoverAll: {
     summary: 'Retry all failed pins',
     parameters: [local],
     answers: listing('GlobalPinInfo', 'the statuses of the retried pins'),
-    failures: { 500: 'failed to get the first pin status' }
+    failures: { 500: 'failed to get the statuses of the retried pins; none were sent' }
   },
   recover: {
     summary: 'Retry a failed pin',

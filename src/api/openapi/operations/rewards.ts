@@ -54,7 +54,7 @@ const ofEpoch = { failures, path: { epoch: { description: 'the epoch number, or 
 export const rewardsOperations = {
   rewards: {
     summary: 'Get the reward terms, the peer owners and the last 30 epochs',
-    answers: { 200: jsonResponse('the overview; `now` is null until the reward policy has been received', overview) },
+    answers: { 200: jsonResponse('the rewards overview; the `now` field is null until this peer has received the reward policy', overview) },
     failures: off
   },
   rewardsPeer: {
@@ -70,14 +70,14 @@ export const rewardsOperations = {
   },
   rewardsAdmit: {
     ...ofPeer,
-    summary: 'Admit a peer to rewards from the next epoch (payer only)',
-    parameters: [inQuery('pay-to', 'the payout address, for a peer that has not sent a claim', operator)],
+    summary: 'Approve a peer to earn rewards, starting with the next epoch. Only the peer that pays rewards can do this',
+    parameters: [inQuery('pay-to', 'the payout address, for a peer that has not announced its own', operator)],
     answers: { 200: jsonResponse('the peer was admitted', object({ peer, operator, ...integers('seq', 'fromEpoch') })) }
   },
   rewardsVouch: {
     ...ofPeer,
     summary: 'Confirm that a peer has the same owner as this peer',
-    answers: { 200: jsonResponse('the payer can now admit the peer', object({ peer, operator })) }
+    answers: { 200: jsonResponse('the ownership was confirmed, so the payer can now admit the peer to rewards', object({ peer, operator })) }
   },
   rewardsAudit: {
     ...ofPeer,

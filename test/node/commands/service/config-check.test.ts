@@ -80,7 +80,7 @@ test('lists errors before warnings, shows each value and its source, and reports
     'error: cluster.dial_peer_timeout: "soon" is not a duration such as "1m30s" [value "soon", from service.json]',
     'warning: consensus.crdt.trusted_peers is [], not ["*"], because the variable is set, but empty: this peer trusts only itself [from CLUSTER_CRDT_TRUSTEDPEERS]',
     'warning: cluster.colour is not a known key: ignored, and kept in the file [from service.json]',
-    'warning: cluster.leave_on_shutdown has no effect: only Raft members leave the peerset; a CRDT member just stops [value true, from service.json]'
+    'warning: cluster.leave_on_shutdown has no effect: it applies only to Raft [value true, from service.json]'
   ])
   expect(found.stdout).not.toContain('hunter2')
   const { code, stderr } = await service(['daemon'], env)

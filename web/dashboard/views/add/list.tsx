@@ -102,7 +102,7 @@ export function ListSummary (
       {unexplained.length > 0 && (
         <Notice tone="warning">
           {plural(unexplained.length, 'CID')} in this list will not be pinned.
-          {choices.length > 0 && ' Choose the fields to pin.'}
+          {choices.length > 0 && ' Select the fields that hold the CIDs to pin.'}
         </Notice>
       )}
       {choices.map((field) => (

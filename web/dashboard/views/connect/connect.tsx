@@ -88,7 +88,7 @@ function RemoteForm ({ onStart }: Pick<Props, 'onStart'>): JSX.Element {
     setBusy(false)
     if (typeof result === 'object') {
       return setError(
-        `Could not connect: ${result.problem}. If the peer did not serve this page, its cors_allowed_origins setting must also include this page’s origin.`
+        `Could not connect: ${result.problem}. If this page is hosted elsewhere, add its origin to the peer’s cors_allowed_origins setting.`
       )
     }
     rememberPeer({ mode: 'remote', url })
