@@ -34,7 +34,10 @@ export const withApiFile = (server: HttpServer, folder: Folder, isTls: boolean, 
       writeFileSync(pathIn(folder), [...isTls ? ['tls'] : [], ...lines, ''].join('\n'))
     } catch (error) {
       // Log a warning instead of throwing, so that the peer can start on a full disk.
-      log.warn(`failed to write ${pathIn(folder)}. Pass --host to pinswarm commands to reach this peer. Cause:`, errorText(error))
+      log.warn(
+        `failed to write ${pathIn(folder)}. Pass --host to pinswarm commands to reach this peer. Cause:`,
+        errorText(error)
+      )
     }
   },
   stop: async () => {

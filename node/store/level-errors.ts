@@ -52,9 +52,13 @@ export function useError (folder: string, error: unknown, isOpen: boolean): Erro
   const codes = codesOf(error)
   if (codes.includes('LEVEL_DATABASE_NOT_OPEN') || codes.includes('LEVEL_ITERATOR_NOT_OPEN')) {
     return isOpen
-      ? new StoreError('unavailable', 'the request was interrupted because the store was reopened to recover from a full disk. Retry the request', {
-        cause: error
-      })
+      ? new StoreError(
+        'unavailable',
+        'the request was interrupted because the store was reopened to recover from a full disk. Retry the request',
+        {
+          cause: error
+        }
+      )
       : new StoreError('closed', 'the store is closed', { cause: error })
   }
   if (isDamage(error)) return damagedError(folder, rootText(error), { cause: error })

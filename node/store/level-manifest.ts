@@ -105,5 +105,7 @@ export async function manifestDamage (folder: string, names: readonly string[]):
       : undefined
   }
   const numbers = names.filter((name) => name.endsWith('.log')).map((name) => Number.parseInt(name, 10))
-  return numbers.includes(summary.log) ? undefined : `the file ${current} is truncated, or a LevelDB log file is missing`
+  return numbers.includes(summary.log)
+    ? undefined
+    : `the file ${current} is truncated, or a LevelDB log file is missing`
 }

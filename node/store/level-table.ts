@@ -94,7 +94,9 @@ function* entriesIn (block: Buffer): Generator<readonly [key: Uint8Array, value:
     const [own, second] = number(block, at + first)
     const [length, third] = number(block, at + first + second)
     at += first + second + third
-    if (shared > key.length || at + own + length > end) throw new DecodeError('a LevelDB table entry extends past the end of its block')
+    if (shared > key.length || at + own + length > end) {
+      throw new DecodeError('a LevelDB table entry extends past the end of its block')
+    }
     key = Buffer.concat([key.subarray(0, shared), block.subarray(at, at + own)])
     yield [key, block.subarray(at + own, at + own + length)]
     at += own + length

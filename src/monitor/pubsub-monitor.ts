@@ -129,7 +129,11 @@ class PubsubMonitor implements Monitor {
     const now = this.#wake()
     const stamped = { ...metric, receivedAt: BigInt(Math.trunc(now)) * 1_000_000n }
     if (!this.#store.add(stamped, now)) {
-      this.#log.debug('dropped a metric because of a metric store limit', metric.name.slice(0, 64), metric.peer.toString())
+      this.#log.debug(
+        'dropped a metric because of a metric store limit',
+        metric.name.slice(0, 64),
+        metric.peer.toString()
+      )
     }
   }
 

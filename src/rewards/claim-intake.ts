@@ -69,7 +69,9 @@ export class ClaimIntake {
     await this.#mutex.run(async () => {
       const before = (await ledger.list(record.type, subjectOf(record))).filter(({ signer }) => signer === from)
       if (before.some(({ cid }) => cid.equals(record.cid))) return
-      if (before.length > 1) throw new RewardsError('record rejected: the ledger already has two other versions of it from the same signer')
+      if (before.length > 1) {
+        throw new RewardsError('record rejected: the ledger already has two other versions of it from the same signer')
+      }
       if (record.type === 'claim') await this.#checkClaim(record, policy)
       else if (record.type === 'vouch') await this.#checkVouch(record)
       else if (record.type === 'slice') await this.#checkSlice(record)
@@ -93,7 +95,9 @@ export class ClaimIntake {
   async #checkVouch ({ signer, body }: LedgerRecord<'vouch'>): Promise<void> {
     const { admitted } = await this.#context.ledger.roster()
     if (admitted.get(signer)?.body.operator !== body.operator) {
-      throw new RewardsError(`only an admitted peer with the payout address ${body.operator} can vouch for another peer to use that address`)
+      throw new RewardsError(
+        `only an admitted peer with the payout address ${body.operator} can vouch for another peer to use that address`
+      )
     }
     this.#spend()
   }

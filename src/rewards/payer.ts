@@ -84,7 +84,9 @@ export async function admit (
   )
   if (payTo === undefined && siblings.length > 0 && !isVouched) {
     throw new RewardsError(
-      `${operator} is already the payout address of peer ${siblings[0]}. To share the address, its owner must run this command on that peer: ipfs-cluster-ctl rewards vouch ${peer}`
+      `${operator} is already the payout address of peer ${
+        siblings[0]
+      }. To share the address, its owner must run this command on that peer: ipfs-cluster-ctl rewards vouch ${peer}`
     )
   }
   if (auditorsOf(policy, fromEpoch, operator, [peer, ...siblings]).length === 0) {

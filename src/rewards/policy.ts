@@ -65,7 +65,9 @@ export function readTerms (file: unknown, payer: string): Terms {
     throw new DecodeError(`closes: must not exceed the number of signers, ${signers} (the payer and the auditors)`)
   }
   if (terms.closeAfterMs <= Math.max(0, ...terms.retryAfterMs) + terms.deadlineMs) {
-    throw new DecodeError('closeAfterMs: must be greater than the sum of deadlineMs and the largest value in retryAfterMs')
+    throw new DecodeError(
+      'closeAfterMs: must be greater than the sum of deadlineMs and the largest value in retryAfterMs'
+    )
   }
   const unread = terms.unpaid.find((text) => !v.is(peerText, text) && contentOf(text) === undefined)
   if (unread !== undefined) throw new DecodeError(`unpaid: ${unread} is neither a CID nor a peer ID`)

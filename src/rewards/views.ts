@@ -139,7 +139,9 @@ export function termsText (terms: TermsJson, offered: number, bytesText: (bytes:
       terms.deadlineMs / 1000
     } s.`,
     `Each 1 % of challenges that the peer misses reduces its pay by ${terms.missFactor} %.`,
-    `A pin stored on all peers earns the pay for ${terms.copies} copies in total. Each payout address is paid for at most ${bytesText(maxBytes)} of storage.`,
+    `A pin stored on all peers earns the pay for ${terms.copies} copies in total. Each payout address is paid for at most ${
+      bytesText(maxBytes)
+    } of storage.`,
     `The reward pool is ${
       money(terms.poolMicro, unit)
     } ${epoch}. If more is due, all payments are reduced proportionally.`

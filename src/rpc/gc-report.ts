@@ -96,7 +96,10 @@ export async function wholeReports (parts: AsyncIterable<RepoGc>, from?: PeerId)
     const id = (from ?? part.peer).toString()
     const keys = whole.get(id)?.keys ?? []
     if (keys.length + part.keys.length > maxWholeKeys) {
-      throw new InvalidValueError('keys', `peer ${id} freed more than ${maxWholeKeys} blocks, too many for a single garbage collection report: request the report as a stream instead`)
+      throw new InvalidValueError(
+        'keys',
+        `peer ${id} freed more than ${maxWholeKeys} blocks, too many for a single garbage collection report: request the report as a stream instead`
+      )
     }
     for (const key of part.keys) keys.push(key)
     whole.set(id, { ...part, keys })

@@ -53,7 +53,12 @@ export class Retention {
   /** Queues a check of the copies that were retained before a restart. */
   async load (): Promise<void> {
     for await (const keys of this.#components.store?.keys(prefixRange(prefix)) ?? []) {
-      for (const key of keys) this.#copies.set(key.slice(prefix.length), 'retained: the peers that this pin was moved to have not been checked since this peer restarted')
+      for (const key of keys) {
+        this.#copies.set(
+          key.slice(prefix.length),
+          'retained: the peers that this pin was moved to have not been checked since this peer restarted'
+        )
+      }
     }
     this.retryAll()
   }

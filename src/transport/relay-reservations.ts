@@ -107,7 +107,9 @@ class RelayReservations implements Startable {
   #guard (store: ReservationStore): void {
     const addRelay = store.addRelay.bind(store)
     store.addRelay = async (relay, type) => {
-      if (type === 'discovered' && this.#candidates(relay).length === 0) throw new Error('the discovered peer is not suitable as a circuit relay')
+      if (type === 'discovered' && this.#candidates(relay).length === 0) {
+        throw new Error('the discovered peer is not suitable as a circuit relay')
+      }
       return await addRelay(relay, type)
     }
     store.addEventListener('relay:created-reservation', ({ detail: { details: { reservation } } }) => {

@@ -46,7 +46,9 @@ function recoverPath (path: string): string {
   )
   if (alike.length > 1) {
     throw new UsageError(
-      `error : ${alike.length} files in ${folder.toWellFormed()} have non-UTF-8 names that all display as ${basename(path)}. Rename the files, or add the whole folder`
+      `error : ${alike.length} files in ${folder.toWellFormed()} have non-UTF-8 names that all display as ${
+        basename(path)
+      }. Rename the files, or add the whole folder`
     )
   }
   return alike[0] === undefined ? path : join(folder, alike[0])

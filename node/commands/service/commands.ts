@@ -31,7 +31,10 @@ const secret = command({
     rotate: command({
       summary: 'Set a new secret, and keep the old one for peers that do not have the new one yet',
       flags: {
-        customSecret: toggle('prompt for the new secret that another peer generated (default: generate and print a secret)', 's')
+        customSecret: toggle(
+          'prompt for the new secret that another peer generated (default: generate and print a secret)',
+          's'
+        )
       },
       notes:
         `A peer with both secrets can connect to and from peers with either one, so no peer is disconnected. The rotation has

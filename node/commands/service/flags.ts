@@ -21,11 +21,17 @@ export const outputFile = optional('path', 'output file (default: stdout)', 'f')
 export const initFlags = {
   consensus: withDefault(
     'crdt',
-    text('crdt|raft', 'consensus type: crdt suits peers that come and go; raft suits a few servers that need strictly ordered changes')
+    text(
+      'crdt|raft',
+      'consensus type: crdt suits peers that come and go; raft suits a few servers that need strictly ordered changes'
+    )
   ),
   datastore: withDefault(
     'leveldb',
-    text('leveldb|pebble|badger3|badger', 'datastore to write to the configuration, for Go peers. pinswarm always uses leveldb')
+    text(
+      'leveldb|pebble|badger3|badger',
+      'datastore to write to the configuration, for Go peers. pinswarm always uses leveldb'
+    )
   ),
   ipfs: withDefault('kubo', text('kubo|helia', 'IPFS node: kubo (over HTTP) or helia (embedded)')),
   customSecret: toggle('prompt for the cluster secret', 's'),

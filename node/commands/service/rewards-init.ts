@@ -39,7 +39,9 @@ export async function rewardsInit (context: ServiceContext, flags: RewardsInitFl
       throw new Error(`this cluster already has a payer: ${config.rewards?.payer}`)
     }
     if (await exists(path)) {
-      throw new Error(`${path} already exists. To change the reward terms, edit that file. A running peer signs the new terms automatically`)
+      throw new Error(
+        `${path} already exists. To change the reward terms, edit that file. A running peer signs the new terms automatically`
+      )
     }
     if (raft === undefined && crdt.trustedPeers === '*' && flags.onlyThisPeerPins !== true) {
       throw new Error(

@@ -171,7 +171,10 @@ async function joinAndStart (
  */
 const listed = (name: string, client: Command): Command<ServiceContext> => ({
   summary: summaryOf(client),
-  load: () => Promise.reject(new UsageError(`options for starting a peer cannot be used with '${name}'. Remove them from before the command`))
+  load: () =>
+    Promise.reject(
+      new UsageError(`options for starting a peer cannot be used with '${name}'. Remove them from before the command`)
+    )
 })
 
 export const startProgram: Program<ServiceContext> = {

@@ -25,6 +25,8 @@ export const tokenGate = (source: TokenSource): TokenGate => ({
  */
 export function clusterOf (cluster: Cluster, tokens: TokenGate | undefined, grant: Grant | undefined): Cluster {
   if (grant === undefined) return cluster
-  if (tokens === undefined) throw new Error('a scoped token was used, but this API is not configured to accept scoped tokens')
+  if (tokens === undefined) {
+    throw new Error('a scoped token was used, but this API is not configured to accept scoped tokens')
+  }
   return tokens.limit(cluster, grant)
 }

@@ -24,7 +24,8 @@ const security = {
 
 interface Path {
   readonly template: string
-  readonly names: readonly string[] /** `suffix` tells apart the OpenAPI paths that are generated from the same route pattern. */
+  readonly names:
+    readonly string[] /** `suffix` tells apart the OpenAPI paths that are generated from the same route pattern. */
   readonly suffix: string
 }
 

@@ -103,7 +103,9 @@ export const addParameters: readonly Parameter[] = [
 
 export const pinTypesParameter: Parameter = inQuery(
   'filter',
-  `comma-separated pin types to list: ${pinTypes.slice(1).join(', ')}. Use \`all\` or an empty value for every type. Unknown types are ignored if at least one type is valid`,
+  `comma-separated pin types to list: ${
+    pinTypes.slice(1).join(', ')
+  }. Use \`all\` or an empty value for every type. Unknown types are ignored if at least one type is valid`,
   text()
 )
 export const statusParameter: Parameter = inQuery(

@@ -80,7 +80,10 @@ const pins = {
     attempt_count: integer(),
     priority_pin: boolean()
   }, ['ipfs_peer_id', 'ipfs_peer_addresses']),
-  GlobalPinInfo: object({ ...summary, peer_map: mapOf(to('PinInfoShort'), 'the pin status on each peer, keyed by peer ID') }),
+  GlobalPinInfo: object({
+    ...summary,
+    peer_map: mapOf(to('PinInfoShort'), 'the pin status on each peer, keyed by peer ID')
+  }),
   Added: object({
     name: text(),
     cid: orNull(cid),
@@ -97,7 +100,11 @@ const pins = {
 } satisfies Record<string, Schema>
 
 const peers = {
-  IpfsId: object({ id: peerId, addresses: orNull(listOf(address)), error: text('the error from contacting the IPFS node; empty if the node responded') }, [
+  IpfsId: object({
+    id: peerId,
+    addresses: orNull(listOf(address)),
+    error: text('the error from contacting the IPFS node; empty if the node responded')
+  }, [
     'id'
   ]),
   Peer: object({
@@ -139,7 +146,12 @@ const peers = {
       }, ['error'])
     )
   }),
-  RetainedCopy: object({ cid, reason: text('why the copy is still kept: how many replicas are confirmed, and the state of the other peers that should hold the pin') }),
+  RetainedCopy: object({
+    cid,
+    reason: text(
+      'why the copy is still kept: how many replicas are confirmed, and the state of the other peers that should hold the pin'
+    )
+  }),
   PinCheck: object({
     cid,
     name: text(),

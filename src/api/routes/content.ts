@@ -249,7 +249,9 @@ const content: Handler = async (context) => {
     reading.abort(
       new ApiError(
         504,
-        `${path} was not found within ${timeout / 1000} s. Check that a peer with this content is online, or raise the timeout parameter`
+        `${path} was not found within ${
+          timeout / 1000
+        } s. Check that a peer with this content is online, or raise the timeout parameter`
       )
     )
   })

@@ -94,7 +94,11 @@ export class PeersService {
   /** Dials a cluster peer and requests to be added. Returns its ID, or undefined if the address is this peer's own. */
   async join (address: Multiaddr, options: AbortOptions = {}): Promise<PeerId | undefined> {
     const { self, transport, consensus } = this.#components
-    if (consensus.name === 'raft') throw new Error('a Raft peer can only join at startup: restart it with `daemon --bootstrap <address of a member>`')
+    if (consensus.name === 'raft') {
+      throw new Error(
+        'a Raft peer can only join at startup: restart it with `daemon --bootstrap <address of a member>`'
+      )
+    }
     const named = address.getComponents().findLast(({ name }) => name === 'p2p')?.value
     if (named === undefined) throw new InvalidValueError('address', 'must end in /p2p/<peer ID>')
     if (named === self.toString()) return undefined

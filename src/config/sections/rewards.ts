@@ -13,7 +13,9 @@ const parsedString = (expected: string, read: (text: string) => string): Kind<st
 
 function readPayer (text: string): string {
   const payer = readPeerId(text)
-  if (!payer.startsWith('12D3KooW')) throw new Error('must be the ID of a peer with an Ed25519 key (such IDs begin with 12D3KooW)')
+  if (!payer.startsWith('12D3KooW')) {
+    throw new Error('must be the ID of a peer with an Ed25519 key (such IDs begin with 12D3KooW)')
+  }
   return payer
 }
 

@@ -96,7 +96,9 @@ export class RaftBootstrap {
   }
 
   #otherCluster ({ peer }: PeerReport): string {
-    return `this peer and ${peer.toString()} are in different Raft clusters, and no majority of voters has confirmed that this peer was removed. If the other peer has lost its data, make it rejoin this cluster. To move this peer to the other cluster instead, discard this peer's Raft log. ${moveAdvice(this.#components.voter.machine.count())}`
+    return `this peer and ${peer.toString()} are in different Raft clusters, and no majority of voters has confirmed that this peer was removed. If the other peer has lost its data, make it rejoin this cluster. To move this peer to the other cluster instead, discard this peer's Raft log. ${
+      moveAdvice(this.#components.voter.machine.count())
+    }`
   }
 
   async #joinNamed (abort: AbortOptions): Promise<void> {

@@ -38,7 +38,9 @@ export class MembershipError extends Error {
 export class FoundersMissingError extends Error {
   override name = 'FoundersMissingError'
   constructor (unresponsive: readonly string[]) {
-    super(`waiting for a majority of the peers in consensus.raft.init_peerset. No response from: ${unresponsive.join(', ')}`)
+    super(
+      `waiting for a majority of the peers in consensus.raft.init_peerset. No response from: ${unresponsive.join(', ')}`
+    )
   }
 }
 

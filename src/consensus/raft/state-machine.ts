@@ -88,7 +88,10 @@ export class StateMachine implements Records {
     try {
       this.#progress = bytes === undefined ? noProgress : decode(progressSchema, bytes)
     } catch (error) {
-      this.#components.log.debug('the record of which Raft log entries were applied to the pinset is corrupt:', errorText(error))
+      this.#components.log.debug(
+        'the record of which Raft log entries were applied to the pinset is corrupt:',
+        errorText(error)
+      )
       this.#progress = { ...noProgress, view: 0 }
     }
   }

@@ -66,6 +66,8 @@ export async function requireMajorityWithout (
   const [responding, needed] = [remaining.length - unresponsive.length, majorityOf(remaining.map(({ id }) => id))]
   if (responding >= needed) return
   throw new MembershipError(
-    `removing ${removed} would stop the cluster: only ${responding} of the ${remaining.length} remaining voters are responding, and a change needs ${needed}. First start or remove the unresponsive voters: ${unresponsive.join(', ')}. To skip this check, use \`peers rm --force\``
+    `removing ${removed} would stop the cluster: only ${responding} of the ${remaining.length} remaining voters are responding, and a change needs ${needed}. First start or remove the unresponsive voters: ${
+      unresponsive.join(', ')
+    }. To skip this check, use \`peers rm --force\``
   )
 }

@@ -56,7 +56,9 @@ export class Voter {
 
   damagedLog (damage: string): MembershipError {
     return new MembershipError(
-      `the Raft log of this peer is damaged: ${damage}. This peer must not vote, because other voters may rely on the lost entries. ${exportFirst(this.machine.count())}. Then ${rejoinAdvice}. If no other member is left, ${recoveryGuide}`
+      `the Raft log of this peer is damaged: ${damage}. This peer must not vote, because other voters may rely on the lost entries. ${
+        exportFirst(this.machine.count())
+      }. Then ${rejoinAdvice}. If no other member is left, ${recoveryGuide}`
     )
   }
 

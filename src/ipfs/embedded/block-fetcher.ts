@@ -65,7 +65,9 @@ export class BlockFetcher {
    * store.
    */
   uploaded (keys: ReadonlySet<string>): void {
-    for (const [fetch, key] of this.#fetching) if (keys.has(key)) fetch.abort(new Error('the fetch was canceled because the block was uploaded to this peer'))
+    for (const [fetch, key] of this.#fetching) {
+      if (keys.has(key)) fetch.abort(new Error('the fetch was canceled because the block was uploaded to this peer'))
+    }
   }
 
   /**

@@ -168,7 +168,9 @@ async function checkCount (store: Store, layout: Layout, state: ReplicaState): P
   let blocks = 0
   for await (const sortKeys of blockOrder(store, layout)) blocks += sortKeys.length
   if (blocks !== state.blocks) {
-    throw new DecodeError(`the CRDT state counts ${state.blocks} merged blocks, but the block order index lists ${blocks}`)
+    throw new DecodeError(
+      `the CRDT state counts ${state.blocks} merged blocks, but the block order index lists ${blocks}`
+    )
   }
 }
 

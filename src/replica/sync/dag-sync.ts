@@ -172,7 +172,11 @@ export class DagSync {
         continue
       }
       if (!this.#jobs.freeSlot(owner, (other) => this.#waiting.isNeeded(other))) {
-        this.#limitedLog.warn('too many DAG heads are already being fetched, ignoring the announced head', cid, from.toString())
+        this.#limitedLog.warn(
+          'too many DAG heads are already being fetched, ignoring the announced head',
+          cid,
+          from.toString()
+        )
         break
       }
       this.#jobs.add({ cid, from: [from], owner, isHead: !this.#replica.wanted.has(id), foundIn: this.#bulkRuns() })

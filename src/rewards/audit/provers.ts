@@ -110,9 +110,12 @@ export class Provers {
         await fetch(await this.#plant(peer, limited))
         this.#kubos.set(peer, { id, at: clock.now() })
       })).catch((cause: unknown) => {
-        throw new RewardsError(`the announced kubo node is unreachable or belongs to another peer: ${errorText(cause)}`, {
-          cause
-        })
+        throw new RewardsError(
+          `the announced kubo node is unreachable or belongs to another peer: ${errorText(cause)}`,
+          {
+            cause
+          }
+        )
       })
     const first = [...this.#kubos.keys()].find((other) => other < peer && hasProven(other, 2))
     if (first !== undefined) throw new RewardsError(`the peer's kubo node is already credited to ${first}`)

@@ -48,7 +48,9 @@ function omissionOf (
 ): string {
   if (!body.policy.equals(roster.policyOf(body.epoch)?.cid)) return 'The result uses the wrong policy for this epoch.'
   const paid = roster.paidIn(body.epoch).map(({ cid }) => cid.toString())
-  if (body.claims.map(String).sort().join() !== paid.sort().join()) return 'The peers in the result differ from the admitted peers.'
+  if (body.claims.map(String).sort().join() !== paid.sort().join()) {
+    return 'The peers in the result differ from the admitted peers.'
+  }
   const isNamed = ownDays.length === 0 || ownDays.some(({ cid }) => body.days.some((named) => named.equals(cid)))
   return isNamed ? '' : 'The result omits the audits of this auditor.'
 }

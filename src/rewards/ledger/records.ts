@@ -142,7 +142,9 @@ export async function verifyRecord (bytes: Uint8Array, { clusterName, payer }: C
   const record = readRecord(bytes)
   const { type, body, signer, sig } = record
   // Require the canonical encoding, so that no one can create a second version of a record by re-encoding it.
-  if (!equals(dagCbor.encode({ type, body, signer, sig }), bytes)) throw new DecodeError('the record is not in canonical DAG-CBOR encoding')
+  if (!equals(dagCbor.encode({ type, body, signer, sig }), bytes)) {
+    throw new DecodeError('the record is not in canonical DAG-CBOR encoding')
+  }
   if (['policy', 'admission', 'close'].includes(type) && signer !== payer) {
     throw new DecodeError(`only the payer may sign a record of type ${type}`)
   }

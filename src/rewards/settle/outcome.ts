@@ -38,9 +38,13 @@ function inputsOf ({ body }: LedgerRecord<'close'>, records: readonly LedgerReco
 }
 
 function inconsistencyOf (epoch: number, { policy, claims, days }: Inputs): string | undefined {
-  if ([policy, ...claims].some(({ body }) => body.fromEpoch > epoch)) return 'The result uses a record that takes effect in a later epoch.'
+  if ([policy, ...claims].some(({ body }) => body.fromEpoch > epoch)) {
+    return 'The result uses a record that takes effect in a later epoch.'
+  }
   if (new Set(claims.map(({ body }) => body.peer)).size < claims.length) return 'The result lists a peer twice.'
-  if (new Set(days.map(({ signer }) => signer)).size < days.length) return 'The result uses two audit summaries of one auditor.'
+  if (new Set(days.map(({ signer }) => signer)).size < days.length) {
+    return 'The result uses two audit summaries of one auditor.'
+  }
   return days.every(({ signer, body }) => body.epoch === epoch && policy.body.auditors.includes(signer))
     ? undefined
     : 'The result uses an audit summary from another epoch, or from a peer that is not an auditor.'
@@ -67,7 +71,9 @@ export function judgeClose (
   if (inconsistency !== undefined) return without('wrong', inconsistency)
   const report = makeReport(clusterName, epoch, inputs)
   const hash = reportHash(report)
-  if (hash !== reportSha256) return without('wrong', `Recomputing the report gives the hash ${hash}, not ${reportSha256}.`)
+  if (hash !== reportSha256) {
+    return without('wrong', `Recomputing the report gives the hash ${hash}, not ${reportSha256}.`)
+  }
   const { auditors, closes } = report.policy
   const checks = ofType(records, 'check').filter(({ signer, body }) =>
     auditors.includes(signer) && body.close.equals(close.cid)

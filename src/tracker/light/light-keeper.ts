@@ -292,7 +292,12 @@ export class LightKeeper implements Keeper {
         if (pin !== undefined && isVoluntary(pin)) await connector.unpin(cid, { signal })
       }
     } catch (error) {
-      if (!signal.aborted) log.warn('failed to remove this peer\'s copies of the pins that are replicated on all peers: %s', errorText(error))
+      if (!signal.aborted) {
+        log.warn(
+          "failed to remove this peer's copies of the pins that are replicated on all peers: %s",
+          errorText(error)
+        )
+      }
     }
   }
 }

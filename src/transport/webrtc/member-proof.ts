@@ -93,7 +93,9 @@ export class MemberProof {
       if (this.#remoteNonce !== undefined && !equal(body, this.#remoteNonce)) {
         throw new MemberProofError('the remote peer changed its nonce during the membership proof')
       }
-      if (equal(body, nonce)) throw new MemberProofError('membership proof failed: the remote peer sent this peer\'s nonce instead of its own')
+      if (equal(body, nonce)) {
+        throw new MemberProofError("membership proof failed: the remote peer sent this peer's nonce instead of its own")
+      }
       const isRepeated = this.#remoteNonce !== undefined
       this.#remoteNonce = body
       if (role === 'listener') return [this.opening]

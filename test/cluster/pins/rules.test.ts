@@ -140,7 +140,9 @@ describe('the RPC service of a peer', () => {
     })
     expect((await rpc.call(to, 'Cluster.RecoverLocal', testCid(1))).status).toBe('pinned')
     await expect(rpc.call(to, 'Cluster.RecoverLocal', testCid(2))).rejects.toThrow('pin is not part of the pinset')
-    await expect(collect(rpc.stream(to, 'IPFSConnector.BlockStream', []))).rejects.toThrow('the stream contains no blocks')
+    await expect(collect(rpc.stream(to, 'IPFSConnector.BlockStream', []))).rejects.toThrow(
+      'the stream contains no blocks'
+    )
     await rpc.call(to, 'Consensus.LogPin', pinWith(testCid(3), everywhere))
     expect(served.peer.pinCount()).toBe(2)
     await rpc.call(to, 'Consensus.LogUnpin', pinWith(testCid(3)))

@@ -36,27 +36,30 @@ describe.runIf(has('go'))(`Raft with Go peers${needs('go')}`, {
     ['go', 'ours', 'ours'],
     ['ours', 'ours', 'ours'],
     ['ours', 'ours', 'ours', 'ours', 'ours']
-  ])('a cluster of %s, %s, %s (case %$) keeps all 10,000 pins while peers are killed, paused and partitioned', async (...sides) => {
-    const cluster = openProcesses()
-    await cluster.found(sides, { canPart: true })
-    const cids = await pinUnderFaults(cluster, 10_000)
-    await expectEverywhere(cluster.members, cids)
-    const [cid = ''] = cids
-    for (const { host, get } of cluster.members) {
-      await eventually(async () =>
-        Object.values(await statusOf({ get }, cid)).filter((status) => status === 'pinned').length === sides.length
-      )
-      const pinswarm = async (...args: string[]): Promise<string> =>
-        (await run('ipfs-cluster-ctl', ['--host', host, ...args])).stdout.toString()
-      for (const ctl of [pinswarm, goCtl.bind(undefined, host)]) {
-        expect((await ctl('peers', 'ls')).match(/Sees \d+ other/g)).toEqual(
-          sides.map(() => `Sees ${sides.length - 1} other`)
+  ])(
+    'a cluster of %s, %s, %s (case %$) keeps all 10,000 pins while peers are killed, paused and partitioned',
+    async (...sides) => {
+      const cluster = openProcesses()
+      await cluster.found(sides, { canPart: true })
+      const cids = await pinUnderFaults(cluster, 10_000)
+      await expectEverywhere(cluster.members, cids)
+      const [cid = ''] = cids
+      for (const { host, get } of cluster.members) {
+        await eventually(async () =>
+          Object.values(await statusOf({ get }, cid)).filter((status) => status === 'pinned').length === sides.length
         )
-        expect((await ctl('status', cid)).match(/PINNED/g)).toHaveLength(sides.length)
-        expect(await ctl('pin', 'ls', cid)).toContain(cid)
+        const pinswarm = async (...args: string[]): Promise<string> =>
+          (await run('ipfs-cluster-ctl', ['--host', host, ...args])).stdout.toString()
+        for (const ctl of [pinswarm, goCtl.bind(undefined, host)]) {
+          expect((await ctl('peers', 'ls')).match(/Sees \d+ other/g)).toEqual(
+            sides.map(() => `Sees ${sides.length - 1} other`)
+          )
+          expect((await ctl('status', cid)).match(/PINNED/g)).toHaveLength(sides.length)
+          expect(await ctl('pin', 'ls', cid)).toContain(cid)
+        }
       }
     }
-  })
+  )
 
   it('a Go follower keeps the options of every pin written by a pinswarm leader', async () => {
     const [pinswarm, go] = await grow(openProcesses(), 'ours', 'go')

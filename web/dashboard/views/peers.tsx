@@ -49,7 +49,11 @@ const nameOf = ({ id, name }: PeerRow): string => name === '' ? shorten(id, 0, 8
  */
 function State ({ state, seen, error, version, ipfs }: PeerRow): JSX.Element {
   if (state === 'awaited') {
-    return <Badge tone="idle" title='The dashboard’s peer just started and has not heard from this peer yet'>waiting for ping</Badge>
+    return (
+      <Badge tone="idle" title="The dashboard’s peer just started and has not heard from this peer yet">
+        waiting for ping
+      </Badge>
+    )
   }
   if (state === 'silent') {
     return (

@@ -22,7 +22,10 @@ the content. The exit code is 1 if the service lists fewer pins than it counts, 
 be fetched. Existing pins are not changed, so you can interrupt the command and run it again.`,
   examples: [
     ['pin import --service https://api.pinata.cloud/psa --token eyJ… --dry-run', "count the service's pins"],
-    [`pin import --service https://pins.example.org`, `import the service's pins, using the token in $${tokenVariable}`],
+    [
+      `pin import --service https://pins.example.org`,
+      `import the service's pins, using the token in $${tokenVariable}`
+    ],
     ['pin import --service https://pins.example.org --no-wait', 'return once all pins are in the pinset']
   ],
   flags: {

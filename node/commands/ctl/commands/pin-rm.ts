@@ -47,7 +47,9 @@ recognized, nothing is unpinned: choose the field with --field.`,
     const { pins, unexplained } = list
     if (unexplained.length > 0) {
       throw new UsageError(
-        `error : nothing was unpinned, because ${plural(unexplained.length, 'CID')} in the list would be skipped. Select the CID field with --field, or edit the list`
+        `error : nothing was unpinned, because ${
+          plural(unexplained.length, 'CID')
+        } in the list would be skipped. Select the CID field with --field, or edit the list`
       )
     }
     if (flags.dryRun) return failOn(problemsOf(list), 'would be unpinned')

@@ -106,7 +106,9 @@ export async function readList (
   const [unknown] = list.unknownFields
   if (unknown !== undefined) {
     throw new UsageError(
-      `error : ${name} has no CIDs in field ${JSON.stringify(unknown)}. Run the command without --field to see the available fields`
+      `error : ${name} has no CIDs in field ${
+        JSON.stringify(unknown)
+      }. Run the command without --field to see the available fields`
     )
   }
   report(list, name, purpose === 'remove', err)
@@ -143,7 +145,9 @@ export function checkListFlags ({ args, flags }: Pick<CommandContext<Flags>, 'ar
   }
   const given = ['wait', 'noStatus'].find((key) => flags[key] === true)
   if (given !== undefined) throw new UsageError(`error : --${dashed(given)} cannot be used with --from`)
-  if (args.length > 0) throw new UsageError('error : CID arguments cannot be used with --from. Add the CIDs to the --from file instead')
+  if (args.length > 0) {
+    throw new UsageError('error : CID arguments cannot be used with --from. Add the CIDs to the --from file instead')
+  }
 }
 
 /** Prompts for confirmation. Throws UsageError if there is no terminal. */

@@ -23,7 +23,12 @@ export const payout = command({
     ['rewards payout 12', 'use the format set in the policy'],
     ['rewards payout --format merkle 12', 'print the payout file for an on-chain distributor']
   ],
-  flags: { format: text('name', 'output format: csv, json-signed or merkle for the payouts; peers for details as CSV; report for details as JSON') },
+  flags: {
+    format: text(
+      'name',
+      'output format: csv, json-signed or merkle for the payouts; peers for details as CSV; report for details as JSON'
+    )
+  },
   run: async ({ client, args: [epoch = 'last'], flags, out, signal }) => {
     await out.bytes(Buffer.from((await rewardsCalls(client, { signal }).file(epoch, flags.format)).text))
   }

@@ -51,8 +51,7 @@ export const admit = command({
 
 export const vouch = command({
   usage: '<peer ID>',
-  description:
-    'Declares that you also own another peer. The payer can then admit that peer with your payout address.',
+  description: 'Declares that you also own another peer. The payer can then admit that peer with your payout address.',
   examples: [['rewards vouch 12D3KooW…', 'run this on your first peer, passing the ID of your second peer']],
   run: async ({ client, args, out, signal }) => {
     await out.value(

@@ -59,6 +59,6 @@ without an invitation.`,
     ['join eyJ2Ijox…', 'use the output of `invite`'],
     ['join < invitation.txt', 'read the invitation from a file'],
     ['join /ip4/192.0.2.1/tcp/9096/p2p/12D3KooW…', 'join through a pinswarm or Go peer; prompts for the secret'],
-    ['join --drop-pins', "unpin the content that this peer kept from its previous cluster"]
+    ['join --drop-pins', 'unpin the content that this peer kept from its previous cluster']
   ]
 } as const

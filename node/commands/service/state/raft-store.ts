@@ -37,7 +37,9 @@ export function raftState (
       log.info(
         voters.length === 1
           ? 'this peer is the only voter. Add other peers with `daemon --bootstrap`'
-          : `the Raft voters are ${voters.join(', ')} (this peer and the peers in ${peerstore}). Import the same file on every voter before you start any of them. A voter stops if its pinset differs from the leader's. To make this peer the only voter, empty the peerstore and import again`
+          : `the Raft voters are ${
+            voters.join(', ')
+          } (this peer and the peers in ${peerstore}). Import the same file on every voter before you start any of them. A voter stops if its pinset differs from the leader's. To make this peer the only voter, empty the peerstore and import again`
       )
     }
   }

@@ -21,7 +21,8 @@ const headers = {
   Vary: 'Accept',
   'X-Unixfs-Mode': 'the stored permission bits in octal, if any',
   'X-Unixfs-Mtime': 'the stored modification time in Unix seconds with a fraction, if any',
-  'Content-Security-Policy': 'sandboxes the content so that its scripts cannot access the origin of this API; omitted for PDFs',
+  'Content-Security-Policy':
+    'sandboxes the content so that its scripts cannot access the origin of this API; omitted for PDFs',
   'X-Content-Type-Options': 'nosniff'
 }
 const ofFiles = { ...headers, 'Accept-Ranges': 'bytes', 'Content-Disposition': 'the requested file name' }
@@ -42,7 +43,11 @@ const content = {
       '`raw` for the block, `car` for the DAG. Takes precedence over Accept. Other formats are rejected',
       text()
     ),
-    inQuery('dag-scope', 'the blocks to include with `format=car`: `all` (default) for the whole DAG, or `block` for only the blocks along the path', text()),
+    inQuery(
+      'dag-scope',
+      'the blocks to include with `format=car`: `all` (default) for the whole DAG, or `block` for only the blocks along the path',
+      text()
+    ),
     inQuery(
       'timeout',
       'how long to search for the content, such as `90s`. The default is `20s`; with `0`, only the timeout of the IPFS connector applies',
@@ -103,7 +108,8 @@ export const contentOperations = {
     },
     failures: {
       400: 'invalid parameters or malformed upload; nothing is pinned',
-      500: 'failed to add or pin the upload. If streaming has already started, the error is sent at the end of the response instead'
+      500:
+        'failed to add or pin the upload. If streaming has already started, the error is sent at the end of the response instead'
     }
   },
   content,

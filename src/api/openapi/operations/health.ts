@@ -95,7 +95,10 @@ export const healthOperations = {
         boolean()
       )
     ],
-    answers: value('RepoGc', 'the blocks removed on each peer; `error` is set for a peer where garbage collection was refused or failed'),
+    answers: value(
+      'RepoGc',
+      'the blocks removed on each peer; `error` is set for a peer where garbage collection was refused or failed'
+    ),
     failures: { 400: 'invalid parameter', 500: 'failed to query the peers' }
   },
   verify: {

@@ -32,12 +32,17 @@ export const peerOperations = {
     summary: 'Remove a peer from the cluster',
     path: { peer: { description: 'the ID of the peer to remove', schema: ref('PeerId') } },
     parameters: [
-      inQuery('force', 'Raft only: remove the peer even if too few reachable voters would remain to form a majority', goBoolean)
+      inQuery(
+        'force',
+        'Raft only: remove the peer even if too few reachable voters would remain to form a majority',
+        goBoolean
+      )
     ],
     answers: emptyResponse('the peer was removed'),
     failures: {
       400: 'invalid peer ID',
-      500: 'the cluster uses CRDT consensus, which does not support removing peers, or the removal would leave Raft without a majority'
+      500:
+        'the cluster uses CRDT consensus, which does not support removing peers, or the removal would leave Raft without a majority'
     }
   },
   token: {

@@ -37,6 +37,10 @@ export const raftOperations = {
     description:
       'The leader exchanges heartbeats with the voters to confirm which changes are committed. After this call, reads from this peer include all earlier changes (they are linearizable).',
     answers: emptyResponse('this peer is up to date'),
-    failures: { 404: noRaft, 409: 'the Raft leader is a Go peer, which does not support this operation', 500: 'there is no leader' }
+    failures: {
+      404: noRaft,
+      409: 'the Raft leader is a Go peer, which does not support this operation',
+      500: 'there is no leader'
+    }
   }
 } satisfies Readonly<Record<string, Operation>>

@@ -54,7 +54,12 @@ const ofEpoch = { failures, path: { epoch: { description: 'the epoch number, or 
 export const rewardsOperations = {
   rewards: {
     summary: 'Get the reward terms, the peer owners and the last 30 epochs',
-    answers: { 200: jsonResponse('the rewards overview; the `now` field is null until this peer has received the reward policy', overview) },
+    answers: {
+      200: jsonResponse(
+        'the rewards overview; the `now` field is null until this peer has received the reward policy',
+        overview
+      )
+    },
     failures: off
   },
   rewardsPeer: {
@@ -70,14 +75,20 @@ export const rewardsOperations = {
   },
   rewardsAdmit: {
     ...ofPeer,
-    summary: 'Approve a peer to earn rewards, starting with the next epoch. Only the peer that pays rewards can do this',
+    summary:
+      'Approve a peer to earn rewards, starting with the next epoch. Only the peer that pays rewards can do this',
     parameters: [inQuery('pay-to', 'the payout address, for a peer that has not announced its own', operator)],
     answers: { 200: jsonResponse('the peer was admitted', object({ peer, operator, ...integers('seq', 'fromEpoch') })) }
   },
   rewardsVouch: {
     ...ofPeer,
     summary: 'Confirm that a peer has the same owner as this peer',
-    answers: { 200: jsonResponse('the ownership was confirmed, so the payer can now admit the peer to rewards', object({ peer, operator })) }
+    answers: {
+      200: jsonResponse(
+        'the ownership was confirmed, so the payer can now admit the peer to rewards',
+        object({ peer, operator })
+      )
+    }
   },
   rewardsAudit: {
     ...ofPeer,
