@@ -1,7 +1,5 @@
 /** Tests that configuration settings reach the components of a running peer. */
 import { multiaddr } from '@multiformats/multiaddr'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { runPeer } from '../../node/compose.ts'
@@ -12,6 +10,7 @@ import { silentLogger } from '../../src/component.ts'
 import { defaultConfig } from '../../src/config/config.ts'
 import type { Store } from '../../src/store/store.ts'
 import { testPin } from '../contract/consensus.ts'
+import { temporaryFolder } from './temporary-folder.ts'
 
 /** Spies on the batches of every LevelDB store, because the peer opens its store itself. */
 async function spyOnBatches (path: string) {
@@ -25,8 +24,7 @@ async function spyOnBatches (path: string) {
 it.each([[true, {}], [false, { sync: false }], [false, { leveldbOptions: { no_sync: true } }]] as const)(
   'writes pins with fsync set to %s if the LevelDB settings are %o',
   async (expected, leveldb) => {
-    const path = await mkdtemp(join(tmpdir(), 'pinswarm-compose-'))
-    onTestFinished(() => rm(path, { recursive: true, force: true }))
+    const path = await temporaryFolder()
     const defaults = defaultConfig({ peername: 'alpha', secret: 'ab'.repeat(32), ipfs: 'helia' })
     const config = {
       ...defaults,

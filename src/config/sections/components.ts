@@ -1,6 +1,5 @@
 /** The small sections: tracker, monitor, allocator and informers. */
 import { amount, count, duration, field, hour, second } from '../schema/fields.ts'
-import type { SchemaValues } from '../schema/schema.ts'
 import { schema } from '../schema/schema.ts'
 import { oneOf, sizeKind, textList, textMap } from '../schema/value-types.ts'
 
@@ -27,14 +26,12 @@ export const statelessSchema = schema({
     check: (value) => value >= 0 ? undefined : 'must not be negative'
   })
 })
-export type StatelessConfig = SchemaValues<typeof statelessSchema>
 
 /** The monitor, which exchanges metrics with other peers and raises an alert when one expires. */
 export const pubsubmonSchema = schema({
   /** The interval between checks for expired metrics. */
   checkInterval: duration(15 * second, { required: true })
 })
-export type PubsubmonConfig = SchemaValues<typeof pubsubmonSchema>
 
 /**
  * The [allocator](../replication.md#allocation), which selects the peers that store a pin. Without this section, it
@@ -47,7 +44,6 @@ export const balancedSchema = schema({
    */
   allocateBy: field(textList, ['tag:group', 'freespace'], { zeroIsDefault: true })
 })
-export type BalancedConfig = SchemaValues<typeof balancedSchema>
 
 /** Publishes the free or used space of the IPFS node as a metric. At least one informer must be configured. */
 export const diskSchema = schema({
@@ -59,7 +55,6 @@ export const diskSchema = schema({
    */
   metricType: field(oneOf('freespace', 'reposize'), 'freespace', { required: true })
 })
-export type DiskConfig = SchemaValues<typeof diskSchema>
 
 /** Publishes the number of queued pins as the metric `pinqueue`, which favors peers with short queues. */
 export const pinqueueSchema = schema({
@@ -71,7 +66,6 @@ export const pinqueueSchema = schema({
    */
   weightBucketSize: amount(100_000, { whenMissing: 0 })
 })
-export type PinqueueConfig = SchemaValues<typeof pinqueueSchema>
 
 /** Publishes tags by which the allocator groups peers, for example by site. */
 export const tagsSchema = schema({
@@ -80,4 +74,3 @@ export const tagsSchema = schema({
   /** The peer's tags. Each is published as the metric `tag:NAME`. */
   tags: field<Readonly<Record<string, string>>>(textMap, { group: 'default' }, { whenMissing: {} })
 })
-export type TagsConfig = SchemaValues<typeof tagsSchema>

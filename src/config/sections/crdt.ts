@@ -1,6 +1,5 @@
 /** The `consensus.crdt` section. */
 import { amount, count, duration, field, hour, minute, optionalDuration, text } from '../schema/fields.ts'
-import type { SchemaValues } from '../schema/schema.ts'
 import { schema } from '../schema/schema.ts'
 import type { TrustedPeers } from '../schema/value-types.ts'
 import { trustedPeersKind } from '../schema/value-types.ts'
@@ -43,5 +42,3 @@ export const crdtSchema = schema({
   /** The key prefix of the CRDT state in the datastore. */
   datastoreNamespace: text('/c', { hide: 'at default', zeroIsDefault: true })
 })
-
-export type CrdtConfig = SchemaValues<typeof crdtSchema>

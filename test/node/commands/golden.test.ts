@@ -4,16 +4,16 @@
  * test/node/commands/golden.test.ts -u` and review the diff.
  */
 import { CID } from 'multiformats/cid'
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { hostname, tmpdir } from 'node:os'
+import { mkdir, rm, writeFile } from 'node:fs/promises'
+import { hostname } from 'node:os'
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
-import { createHttpServer } from '../../../node/http/server.ts'
+import { expect, test } from 'vitest'
 import { createApi } from '../../../src/api/api.ts'
-import { silentLogger } from '../../../src/component.ts'
 import { MemoryCluster } from '../../api/memory-cluster.ts'
 import { candidates } from '../../contract/rest-api-cases.ts'
 import { run } from '../../processes.ts'
+import { serveApi } from '../http/serve-api.ts'
+import { temporaryFolder } from '../temporary-folder.ts'
 
 const cid = 'QmT78zSuBmuS4z925WZfrqQ1qHaJ56DQaTfyMUF7F8ff5o'
 
@@ -26,14 +26,6 @@ interface Step {
 /** Splits a command line into words, respecting double quotes. */
 const wordsOf = (line: string): readonly string[] =>
   [...line.matchAll(/"([^"]*)"|(\S+)/g)].map(([, quoted, word]) => quoted ?? word ?? '')
-
-async function temporary (): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-golden-'))
-  onTestFinished(async () => {
-    await rm(folder, { recursive: true, force: true })
-  })
-  return folder
-}
 
 /** Runs the steps in order and returns a terminal-style transcript. */
 async function session (
@@ -69,7 +61,7 @@ const times = (text: string): string =>
   )
 
 test('ipfs-cluster-ctl output matches the golden file', async () => {
-  const cwd = await temporary()
+  const cwd = await temporaryFolder()
   await mkdir(join(cwd, 'd/sub'), { recursive: true })
   await writeFile(join(cwd, 'hello.txt'), 'hello world\n')
   await writeFile(join(cwd, 'd/sub/b.txt'), 'bbb')
@@ -83,15 +75,7 @@ test('ipfs-cluster-ctl output matches the golden file', async () => {
     metadata: { k: 'v' },
     expireAt: Date.parse('2099-01-01T00:00:00Z')
   })
-  const server = createHttpServer(
-    { api: createApi(cluster), logger: silentLogger },
-    { listen: ['/ip4/127.0.0.1/tcp/0'], accessLog: () => {}, stopTimeout: 100 }
-  )
-  await server.start()
-  onTestFinished(async () => {
-    await server.stop()
-  })
-  const host = server.addresses()[0] ?? ''
+  const { host } = await serveApi(createApi(cluster))
   const shown = await session('ipfs-cluster-ctl', [
     'id',
     '--enc json id',
@@ -152,7 +136,7 @@ test('ipfs-cluster-ctl output matches the golden file', async () => {
 }, 300_000)
 
 test('ipfs-cluster-service output matches the golden file', async () => {
-  const cwd = await temporary()
+  const cwd = await temporaryFolder()
   const pin = JSON.stringify({
     cid,
     name: 'n',

@@ -1,13 +1,13 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, existsSync, openSync } from 'node:fs'
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { createPeerProcess, end, programPath } from '../../processes.ts'
+import { temporaryFolder } from '../temporary-folder.ts'
 
 const full = '/dev/full'
 
@@ -22,10 +22,7 @@ test.runIf(existsSync(full))('a command reports the error and fails if stdout is
 })
 
 test.runIf(existsSync(full))('a follower continues starting if stdout is on a full disk', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-streams-'))
-  onTestFinished(async () => {
-    await rm(folder, { recursive: true, force: true })
-  })
+  const folder = await temporaryFolder()
   await mkdir(join(folder, 'cows'))
   // Nothing listens at the configuration URL, so the follower exits right after starting.
   await writeFile(join(folder, 'cows/service.json'), '{"source":"http://127.0.0.1:1/"}')

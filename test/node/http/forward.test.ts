@@ -7,9 +7,8 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
 import { createForwarder } from '../../../node/http/forward.ts'
-import { createHttpServer } from '../../../node/http/server.ts'
-import { silentLogger } from '../../../src/component.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
+import { serveApi } from './serve-api.ts'
 
 /** Starts an upstream server and a forwarding server in front of it. Returns the forwarding server's port. */
 async function serve (listener: RequestListener, socketPath?: string): Promise<number> {
@@ -23,18 +22,12 @@ async function serve (listener: RequestListener, socketPath?: string): Promise<n
       ? { host: '127.0.0.1', port: (upstream.address() as AddressInfo).port, secure: false }
       : { socketPath }
   )
-  const server = createHttpServer(
-    { api: { fetch: forward, close: () => {} }, logger: silentLogger },
-    { listen: ['/ip4/127.0.0.1/tcp/0'], accessLog: () => {}, stopTimeout: 100 }
-  )
-  await server.start()
-  onTestFinished(async () => {
-    await server.stop()
+  onTestFinished(() => {
     close()
     upstream.closeAllConnections()
     upstream.close()
   })
-  return Number(server.addresses()[0]?.split('/')[4])
+  return (await serveApi({ fetch: forward, close: () => {} })).port
 }
 
 async function call (

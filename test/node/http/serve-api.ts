@@ -14,5 +14,5 @@ export async function serveApi (
   await server.start()
   onTestFinished(() => server.stop())
   const port = Number(server.addresses().find((address) => address.includes('/tcp/'))?.split('/')[4])
-  return { server, port, base: `http://127.0.0.1:${port}` }
+  return { server, port, host: `/ip4/127.0.0.1/tcp/${port}`, base: `http://127.0.0.1:${port}` }
 }

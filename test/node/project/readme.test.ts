@@ -2,15 +2,15 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { dirname, join, relative, resolve } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import manifest from '../../../package.json' with { type: 'json' }
 import type { Fields, Schema } from '../../../src/config/schema/schema.ts'
 import { keyOf } from '../../../src/config/schema/schema.ts'
 import { sections } from '../../../src/config/sections.ts'
 import { run } from '../../processes.ts'
+import { temporaryFolder } from '../temporary-folder.ts'
 
 const root = join(import.meta.dirname, '../../..')
 const names = [
@@ -30,10 +30,7 @@ const commands = blocks('sh').flatMap((block) => block.split('\n')).flatMap((lin
 ).map((line) => line.trim()).filter((line) => line !== '')
 
 test('the library example in the docs runs', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-readme-'))
-  onTestFinished(async () => {
-    await rm(folder, { recursive: true, force: true })
-  })
+  const folder = await temporaryFolder()
   const env = { IPFS_CLUSTER_PATH: join(folder, 'peer'), CLUSTER_MDNSINTERVAL: '0s' }
   expect((await run('ipfs-cluster-service', ['init', '--ipfs', 'helia', '--randomports'], { env })).code).toBe(0)
   const example = blocks('ts').find((block) => block.includes("'pinswarm/node'")) ?? ''

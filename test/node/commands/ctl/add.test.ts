@@ -4,18 +4,17 @@
  */
 import { execFileSync } from 'node:child_process'
 import { appendFileSync, rmSync } from 'node:fs'
-import { link, mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { link, mkdir, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { runCtl } from '../../../../node/commands/ctl/program.ts'
 import { entriesAt } from '../../../../node/commands/ctl/upload-files.ts'
-import { createHttpServer } from '../../../../node/http/server.ts'
 import { createApi } from '../../../../src/api/api.ts'
 import type { Peer } from '../../../../src/cluster/peer.ts'
-import { silentLogger } from '../../../../src/component.ts'
 import { runningCluster } from '../../../cluster/test-cluster.ts'
 import { collect } from '../../../contract/values.ts'
+import { serveApi } from '../../http/serve-api.ts'
+import { temporaryFolder } from '../../temporary-folder.ts'
+import { runCtlAt } from './peer.ts'
 
 let folder = ''
 let host = ''
@@ -24,57 +23,20 @@ let peer: Peer
 let onUpload = (): void => {}
 
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'pinswarm-add-'))
+  folder = await temporaryFolder()
   peer = (await runningCluster(1)).at(0).peer
   onUpload = () => {}
   const api = createApi(peer)
-  const server = createHttpServer(
-    {
-      api: {
-        close: () => {},
-        fetch: async (request) => {
-          onUpload()
-          return await api.fetch(request)
-        }
-      },
-      logger: silentLogger
-    },
-    { listen: ['/ip4/127.0.0.1/tcp/0'], accessLog: () => {}, stopTimeout: 100 }
-  )
-  await server.start()
-  host = server.addresses()[0] ?? ''
-  return async () => {
-    await server.stop()
-    await rm(folder, { recursive: true, force: true })
-  }
+  host = (await serveApi({
+    close: () => {},
+    fetch: async (request) => {
+      onUpload()
+      return await api.fetch(request)
+    }
+  })).host
 })
 
-interface CtlResult {
-  readonly code: number
-  readonly out: string
-  readonly error: string
-}
-
-async function add (...args: readonly string[]): Promise<CtlResult> {
-  let [out, error] = ['', '']
-  const code = await runCtl(['--host', host, 'add', ...args], {
-    environment: {},
-    out: (text) => {
-      out += text
-    },
-    write: async (bytes) => {
-      out += Buffer.from(bytes).toString()
-    },
-    err: (text) => {
-      error += text
-    },
-    onSignal: () => () => {},
-    exitNow: (exit) => {
-      throw new Error(`exit ${exit}`)
-    }
-  })
-  return { code, out, error }
-}
+const add = (...args: readonly string[]) => runCtlAt(host, ['add', ...args])
 
 /** Writes files and returns their paths. */
 async function files (contents: Readonly<Record<string, string>>): Promise<readonly string[]> {

@@ -1,41 +1,16 @@
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it } from 'vitest'
 import { runCtl } from '../../../../node/commands/ctl/program.ts'
-import { createHttpServer } from '../../../../node/http/server.ts'
 import { createApi } from '../../../../src/api/api.ts'
 import type { VerifyStep } from '../../../../src/cluster/ipfs/verify.ts'
-import { silentLogger } from '../../../../src/component.ts'
 import { MemoryCluster } from '../../../api/memory-cluster.ts'
+import { serveApi } from '../../http/serve-api.ts'
+import { runInProcess } from '../run-in-process.ts'
 
 const cid = 'bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky'
 
-async function ctl (
-  args: readonly string[],
-  change: Partial<MemoryCluster> = {}
-): Promise<{ readonly code: number, readonly stdout: string, readonly stderr: string }> {
-  const server = createHttpServer(
-    { api: createApi(Object.assign(new MemoryCluster(), change)), logger: silentLogger },
-    { listen: ['/ip4/127.0.0.1/tcp/0'], accessLog: () => {}, stopTimeout: 100 }
-  )
-  await server.start()
-  onTestFinished(async () => {
-    await server.stop()
-  })
-  let [stdout, stderr] = ['', '']
-  const code = await runCtl(['--host', server.addresses()[0] ?? '', ...args], {
-    environment: {},
-    out: (text) => {
-      stdout += text
-    },
-    write: async (bytes) => {
-      stdout += new TextDecoder().decode(bytes)
-    },
-    err: (text) => {
-      stderr += text
-    },
-    onSignal: () => () => {},
-    exitNow: () => {}
-  })
-  return { code, stdout, stderr }
+async function ctl (args: readonly string[], change: Partial<MemoryCluster> = {}) {
+  const { host } = await serveApi(createApi(Object.assign(new MemoryCluster(), change)))
+  return await runInProcess(runCtl, ['--host', host, ...args])
 }
 
 it('lists damaged pins, suggests --repair and exits with 4', async () => {

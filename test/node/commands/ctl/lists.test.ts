@@ -11,14 +11,13 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { remotePins } from '../../../../node/commands/ctl/lists/remote-pins.ts'
 import { runCtl } from '../../../../node/commands/ctl/program.ts'
-import { createHttpServer } from '../../../../node/http/server.ts'
 import { createApi } from '../../../../src/api/api.ts'
 import { createPinsvcApi } from '../../../../src/api/pinsvc/pinsvc.ts'
-import type { Api } from '../../../../src/api/service.ts'
-import { silentLogger } from '../../../../src/component.ts'
 import { MemoryCluster } from '../../../api/memory-cluster.ts'
 import { testCid, testPeer } from '../../../contract/values.ts'
 import { programPath, run } from '../../../processes.ts'
+import { serveApi } from '../../http/serve-api.ts'
+import { runInProcess } from '../run-in-process.ts'
 
 const texts = Array.from({ length: 2500 }, (_, number) => testCid(number).toString())
 const [one = '', two = '', three = ''] = texts
@@ -33,55 +32,12 @@ afterAll(async () => {
   await rm(folder, { recursive: true, force: true })
 })
 
-async function served (api: Api): Promise<string> {
-  const server = createHttpServer(
-    { api, logger: silentLogger },
-    { listen: ['/ip4/127.0.0.1/tcp/0'], accessLog: () => {}, stopTimeout: 100 }
-  )
-  await server.start()
-  onTestFinished(async () => {
-    await server.stop()
-  })
-  return server.addresses()[0] ?? ''
-}
-const urlOf = (address: string): string => `http://127.0.0.1:${address.split('/')[4] ?? ''}`
-
 beforeEach(async () => {
   cluster = new MemoryCluster()
-  const server = createHttpServer(
-    { api: createApi(cluster), logger: silentLogger },
-    { listen: ['/ip4/127.0.0.1/tcp/0'], accessLog: () => {}, stopTimeout: 100 }
-  )
-  await server.start()
-  host = server.addresses()[0] ?? ''
-  return async () => {
-    await server.stop()
-  }
+  host = (await serveApi(createApi(cluster))).host
 })
 
-interface CtlResult {
-  readonly code: number
-  readonly stdout: string
-  readonly stderr: string
-}
-async function ctl (...args: readonly string[]): Promise<CtlResult> {
-  let [stdout, stderr] = ['', '']
-  const code = await runCtl(['--host', host, ...args], {
-    environment: {},
-    out: (text) => {
-      stdout += text
-    },
-    write: async (bytes) => {
-      stdout += new TextDecoder().decode(bytes)
-    },
-    err: (text) => {
-      stderr += text
-    },
-    onSignal: () => () => {},
-    exitNow: () => {}
-  })
-  return { code, stdout, stderr }
-}
+const ctl = (...args: readonly string[]) => runInProcess(runCtl, ['--host', host, ...args])
 
 async function list (name: string, text: string): Promise<string> {
   const file = join(folder, name)
@@ -353,7 +309,7 @@ describe('pin import', () => {
     for (const [number, cid] of texts.entries()) {
       await remote.pin(testCid(number), { name: `pin ${number}`, metadata: { cid } })
     }
-    const service = urlOf(await served(createPinsvcApi(remote)))
+    const service = (await serveApi(createPinsvcApi(remote))).base
     expect(await ctl('pin', 'import', '--service', service, '--token', 'x', '--dry-run')).toMatchObject({
       code: 0,
       stderr: `${service}: 2,500 CIDs\n`
@@ -386,7 +342,7 @@ describe('pin import', () => {
   it('lists the CIDs that no peer could fetch', async () => {
     const remote = new MemoryCluster()
     await remote.pin(testCid(0), { name: 'gone' })
-    const service = urlOf(await served(createPinsvcApi(remote)))
+    const service = (await serveApi(createPinsvcApi(remote))).base
     cluster.statusOfPins = 'pin_error'
     expect(await ctl('pin', 'import', '--service', service, '--token', 'x')).toMatchObject({
       code: 1,

@@ -4,17 +4,16 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import { delimiter, join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { progressBar, waitBar } from '../../../../node/commands/ctl/progress.ts'
-import { createHttpServer } from '../../../../node/http/server.ts'
 import { createApi } from '../../../../src/api/api.ts'
-import { silentLogger } from '../../../../src/component.ts'
 import { MemoryCluster } from '../../../api/memory-cluster.ts'
 import { programPath, run } from '../../../processes.ts'
+import { serveApi } from '../../http/serve-api.ts'
+import { temporaryFolder } from '../../temporary-folder.ts'
 
 const cid = 'QmT78zSuBmuS4z925WZfrqQ1qHaJ56DQaTfyMUF7F8ff5o'
 const isInstalled = (name: string): boolean =>
@@ -56,23 +55,15 @@ test('progress bars show the current progress', () => {
 
 async function prepare (): Promise<{ readonly cluster: MemoryCluster, readonly host: string, readonly file: string }> {
   const cluster = new MemoryCluster()
-  const server = createHttpServer(
-    { api: createApi(cluster), logger: silentLogger },
-    { listen: ['/ip4/127.0.0.1/tcp/0'], accessLog: () => {}, stopTimeout: 100 }
-  )
-  await server.start()
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-progress-'))
-  onTestFinished(async () => {
-    await server.stop()
-    await rm(folder, { recursive: true, force: true })
-  })
+  const { host } = await serveApi(createApi(cluster))
+  const folder = await temporaryFolder()
   await writeFile(join(folder, 'big'), Buffer.alloc(20_000_000))
   cluster.statusOfPins = 'pinning'
   let polls = 0
   cluster.onStatus = () => {
     if (++polls > 1) cluster.statusOfPins = 'pinned'
   }
-  return { cluster, host: server.addresses()[0] ?? '', file: join(folder, 'big') }
+  return { cluster, host: host, file: join(folder, 'big') }
 }
 
 test.skipIf(!isInstalled('script'))('progress bars are shown and cleared on a terminal', async () => {

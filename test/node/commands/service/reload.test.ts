@@ -1,10 +1,9 @@
 /** Tests that a running daemon reloads its trusted peers and API credentials, on SIGHUP or when the file changes. */
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { chmod, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { chmod, readFile, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Reloader } from '../../../../node/commands/service/reloader.ts'
@@ -18,6 +17,7 @@ import { call, freshCid } from '../../../bench/load.ts'
 import { testPeer } from '../../../contract/values.ts'
 import type { PeerProcess, PeerSettings } from '../../../processes.ts'
 import { createPeerProcess, editConfig } from '../../../processes.ts'
+import { temporaryFolder } from '../../temporary-folder.ts'
 
 const waitOptions = { timeout: 30_000, interval: 50 }
 
@@ -135,10 +135,7 @@ test('reloads API credentials, and logs a message if an environment variable ove
 })
 
 test('fileVersion changes when only the file permissions change', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-reload-'))
-  onTestFinished(async () => {
-    await rm(folder, { recursive: true, force: true })
-  })
+  const folder = await temporaryFolder()
   await writeFile(join(folder, 'service.json'), '{}', { mode: 0o200 })
   const version = await fileVersion(join(folder, 'service.json'))
   await chmod(join(folder, 'service.json'), 0o600)
@@ -146,10 +143,7 @@ test('fileVersion changes when only the file permissions change', async () => {
 })
 
 test('stopping the reloader does not wait for an unresponsive configuration source', async () => {
-  const folder = folderAt(await mkdtemp(join(tmpdir(), 'pinswarm-reload-')))
-  onTestFinished(async () => {
-    await rm(folder.path, { recursive: true, force: true })
-  })
+  const folder = folderAt(await temporaryFolder())
   const silent = createServer().listen(0, '127.0.0.1')
   await once(silent, 'listening')
   onTestFinished(() => {
