@@ -82,7 +82,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
   const log = logger.forComponent('service')
   const stack = new StopStack()
   try {
-    // 1. The folder. Reject data that the configured consensus cannot use before opening any store.
+    // 1. Lock the folder. Before opening any store, check that the configured consensus can use the folder's data.
     stack.defer((await lockFolder(folder.path)).release)
     const peerstore = {
       path: folder.at(config.cluster.peerstoreFile || 'peerstore'),
@@ -95,13 +95,13 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     const store = await openLevelStore(folder.at(config.datastore.leveldb.folder))
     stack.defer(async () => await store.close())
 
-    // 2. Metrics and tracing. Tracing stops after the components that it records.
+    // 2. Set up metrics and tracing. Tracing starts early, so that it stops after the components that it records.
     const measures = newMeasures()
     const tracing = await openPeerTracing(options, stack)
     const tracer = tracing?.tracer
 
-    // 3. The network. `members` transfers content between peers. `exchange` transfers the blocks of the CRDT and the
-    // rewards ledger.
+    // 3. Set up the network. `members` transfers pinned content between peers. `exchange` transfers the blocks of the
+    // CRDT and the rewards ledger.
     const transport = await openTransport(options, config)
     const monitor = pubsubMonitor({ transport, logger }, { checkInterval: config.monitor.pubsubmon.checkInterval })
     const contentBlocks = new ServedBlocks()
@@ -109,7 +109,8 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     const stateBlocks = new ServedBlocks()
     const exchange = bitswapExchange({ transport, logger, blocks: stateBlocks })
 
-    // 4. IPFS. Pins from a former cluster are protected until the user keeps or drops them.
+    // 4. Open the IPFS connector. Content pinned for a previous cluster is protected until the user keeps or drops
+    // those pins.
     const { connector, services } = await openConnector(
       { folder, logger, measures, members, sources: () => ipfsSources(monitor, transport.peerId) },
       config.ipfsConnector
@@ -117,7 +118,8 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     contentBlocks.add({ get: async (cid, abort) => await connector.blockGetLocal(cid, abort) })
     const former = await openFormerPins({ store, connector, clock: systemClock, log })
 
-    // 5. The peer, with CRDT or Raft. It starts and stops the network, the connector and the consensus.
+    // 5. Create the peer, with CRDT or Raft consensus. The peer starts and stops the network, the connector and the
+    // consensus.
     const shared = { transport, logger, tracer }
     const peer = new ClusterPeer({
       transport,
@@ -144,7 +146,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     }, peerOptions(config))
     await stack.start(peer, abort)
 
-    // 6. Services that use the running peer. Optional ones are imported only if they are enabled.
+    // 6. Create the services that use the running peer. Optional services are imported only if they are enabled.
     const peerstoreKeeper = keepPeerstore({
       ...peerstore,
       known: async () => (await transport.known()).filter(({ isStranger }) => isStranger !== true),
@@ -160,8 +162,8 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
       await stack.start(rewards, abort)
     }
 
-    // 7. The HTTP APIs. Stop them concurrently: each gives running requests a grace period, and consecutive grace
-    // periods could exceed the `docker stop` timeout.
+    // 7. Create the HTTP APIs. They are stopped concurrently, because each one waits for its running requests, and
+    // waiting in turn could exceed the `docker stop` timeout.
     const apis = options.hasApis ? await openApis({ peer, transport, connector, tracing, rewards }, options) : {}
     stack.defer(async () => {
       await Promise.all(Object.values(apis).map(async (api) => await api?.stop()))
@@ -185,8 +187,8 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
 }
 
 /**
- * Checks the folder for a Go peer's state, which must be neither opened nor silently ignored. Throws if such state
- * exists, unless `resync` is set. With `resync`, renames a Go peer's LevelDB.
+ * Throws if the folder contains state written by a Go peer, so that this state is not silently ignored. With `resync`,
+ * it does not throw, and renames the Go peer's LevelDB so that pinswarm does not open it.
  */
 async function checkForeign ({ folder, config, resync, logger }: RunOptions): Promise<void> {
   const { datastore, consensus: { crdt } } = config()

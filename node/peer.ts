@@ -223,7 +223,8 @@ class FullPeer implements NodePeer {
       resync
     }, abort)
     const { consensus } = this.#peer
-    // Join here only with CRDT. Raft joins by itself, because it must first decide what to do with its existing log.
+    // Join the bootstrap peers here only if the consensus is CRDT. The Raft component joins them itself, because it
+    // must first decide what to do with its existing log.
     if (consensus.name === 'crdt') this.#joining = this.#join()
     consensus.ended?.then(async (reason) => {
       this.#log.warn('stopping the peer:', reason.message)

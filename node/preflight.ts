@@ -93,7 +93,8 @@ async function inspectStore (folder: Folder, config: Config): Promise<void> {
   const { raft } = config.consensus
   if (raft !== undefined) return await new RaftFolder(folder, raft, silentLogger.forComponent('raft')).refuseGoData()
   await refuseForeign(folder, config)
-  // Look for a Go peer's marker in LevelDB's log files. Opening the store would be more reliable, but would modify it.
+  // Detect a Go peer's store by searching LevelDB's LOG files for text that the Go library writes. Opening the store
+  // would be more reliable, but would modify it.
   const path = folder.at(config.datastore.leveldb.folder)
   const logs = await Promise.all(['LOG', 'LOG.old'].map(async (name) => await readIfExists(`${path}/${name}`)))
   if (logs.some((text) => text?.includes('log@legend') === true)) {
@@ -146,12 +147,12 @@ async function tryAddress (key: string, address: Multiaddr, all: readonly Multia
     }
     return
   }
-  // Protocols after the port, such as /ws, run on top of TCP.
+  // Test only TCP ports and Unix sockets. An address with a further protocol, such as /ws, is tested as plain TCP.
   if (host === undefined || (host.name !== 'unix' && port?.name !== 'tcp')) return
   const text = host.name === 'unix' ? address.toString() : `/${host.name}/${host.value}/tcp/${port?.value}`
   const server = createServer()
   const options = await listenOptions(text, key, all.map(String))
-  // libp2p's IPv6 listeners are always IPv6-only.
+  // Test cluster addresses in IPv6-only mode, because libp2p's IPv6 listeners never accept IPv4.
   await listen(server, key === clusterKey ? { ...options, ipv6Only: true } : options, key)
   server.close()
   await once(server, 'close')

@@ -37,8 +37,8 @@ export class FollowerModeError extends Error {
 }
 
 /**
- * A group of peers that share one reason for being eligible, or ineligible, to store a pin. The field names match the
- * REST API.
+ * A group of peers that are all eligible to store a pin, or all ineligible for the same reason. The field names match
+ * the REST API.
  */
 export type Candidates = {
   readonly reason: string,

@@ -75,7 +75,8 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
     const [state, pins, storage] = await openDatabases(options, copies, stack)
     await turn.confirm()
 
-    // 2. The network. `members` transfers content between peers. `exchange` transfers the blocks of the CRDT.
+    // 2. The network. The `members` component transfers content between peers, and the `exchange` component transfers
+    // CRDT blocks.
     const dns = browserDns(dnsResolver)
     const transport = await createLibp2pTransport(
       { privateKey, logger, dns, ...webTransports({ iceServers }) },
@@ -112,7 +113,8 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
     contentBlocks.add({ get: async (cid) => await connector.blockGetLocal(cid) })
     const copying = new IdleReplication(async () => await storage.size(), options.copyMax)
 
-    // 4. The peer, always with CRDT. It starts and stops the network, the connector and the consensus.
+    // 4. The cluster peer, which always uses CRDT consensus. The peer starts and stops the network, the connector and
+    // the consensus.
     /** True while the browser throttles this page's timers. */
     let isThrottled = false
     const peer = createPeer({
@@ -172,7 +174,8 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
       hidden: (isHidden) => {
         if (isThrottled === isHidden) return
         isThrottled = isHidden
-        // Announces the new TTL before timers are throttled, so that peers know how long to wait for the next ping.
+        // Announce the new TTL of the ping metric before the browser throttles timers, so that other peers know how
+        // long to wait for the next ping.
         void announce()
       },
       closing: () => {
@@ -198,8 +201,8 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
       transport,
       api,
       stop: async () => {
-        // Announces the departure only if this tab is still the leader. After a takeover, the same peer keeps running
-        // in another tab.
+        // Tell the cluster that this peer is leaving, but only if this tab is still the leader. If another tab has
+        // taken over, the peer keeps running there.
         if (await turn.confirm().then(() => true, () => false)) await announce({ isLeaving: true })
         await stack.stop()
       }
@@ -235,7 +238,8 @@ async function openDatabases (
   const makeRoom = async (): Promise<boolean> => await freeReserve() || await copies.evict()
   const state = openIdbStore(names.state, { ...lost, makeRoom }).then(closeAtStop)
   const pins = openIdbStore(names.pins, { ...lost, makeRoom: freeReserve }).then(closeAtStop)
-  // Wait for all three even if one fails. A database that opened after the stack had stopped would never be closed.
+  // Wait for all three databases even if one fails to open. Otherwise, a database could open after the cleanup has run,
+  // and would never be closed.
   await Promise.allSettled([state, pins, blocks])
   return await Promise.all([state, pins, blocks])
 }

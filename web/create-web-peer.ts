@@ -30,8 +30,9 @@ const pollInterval = 250
 const leaveTimeout = 10_000
 
 /**
- * Returns the channel and lock names shared by all tabs of one peer. The default store of version 0.1.0 (`firstStore`)
- * can run one peer per cluster, so its leader lock is named after the cluster. Any other store runs a single peer.
+ * Returns the names of the BroadcastChannel and the locks that all tabs of one peer share. Locks are normally named
+ * after the store, because a store runs a single peer. The exception is the default store of version 0.1.0
+ * (`firstStore`). It can run one peer per cluster, so its leader lock is named after the cluster.
  */
 const sharedBy = ({ store, databases }: Profile) => {
   const scope = store === firstStore ? databases : store
@@ -214,8 +215,8 @@ class TabPeer implements WebPeer {
         this.#hasLeft = true
         fail(new LeftError())
       } else if (message.kind === 'leader' && message.cluster !== cluster) {
-        // Another tab leads a different cluster. This is an error if the tabs share a store that runs a single peer, or
-        // if the other tab is a version 0.1.0 page.
+        // Another tab runs the peer of a different cluster. That is an error in two cases: this store can run only one
+        // peer, or the other tab runs pinswarm 0.1.0.
         if (store !== firstStore) fail(new OtherClusterError())
         else {
           void election.isHeldByOlderPage().then((isHeld) => {

@@ -47,7 +47,10 @@ export class LeaderGoneError extends Error {
   }
 }
 
-/** An unresponsive version 0.1.0 page runs the peer or is queued to run it. Such a page cannot be forced to stop. */
+/**
+ * Thrown when an unresponsive page that uses pinswarm 0.1.0 is running the peer or waiting to run it. This tab cannot
+ * take over, because such a page cannot be forced to stop.
+ */
 export class SleepingTabError extends Error {
   override name = 'SleepingTabError'
   constructor () {

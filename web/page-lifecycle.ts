@@ -12,7 +12,10 @@ export interface LifecycleListener {
    * slightly delayed, because a page is also hidden just before it closes.
    */
   readonly hidden: (isHidden: boolean) => void
-  /** Called when the page closes permanently. Only work that starts immediately still runs. */
+  /**
+   * Called when the page closes permanently. The callback must start its work immediately, because deferred work will
+   * not run.
+   */
   readonly closing?: (() => void) | undefined
 }
 

@@ -28,8 +28,8 @@ export interface WebPeerOptions {
   /** Whether to replicate pins that are allocated to all peers, subject to free space and `copyMax`. @default true */
   readonly keepEverywhere?: boolean | undefined
   /**
-   * Stops replicating other peers' pins once this many bytes are stored. Replication is throttled and runs only while
-   * the app makes no requests.
+   * The number of stored bytes at which this peer stops replicating other peers' pins. Replication is throttled and
+   * runs only while the app makes no requests.
    * @default 50 MB
    */
   readonly copyMax?: bigint | undefined

@@ -26,9 +26,9 @@ async function readPem (path: string, key: string): Promise<string> {
 }
 
 /**
- * Reads the certificate and key that the configuration keys `<at>_cert_file` and `<at>_key_file` point to. Returns
- * undefined if no certificate is configured. Throws InvalidConfigError if a file is unreadable or the key does not
- * match the certificate.
+ * Reads a TLS certificate and its private key. `at` is the prefix of the two configuration keys that name the files
+ * (`<at>_cert_file` and `<at>_key_file`). Returns undefined if no certificate is configured. Throws InvalidConfigError
+ * if a file is unreadable or the private key does not match the certificate.
  */
 export async function readCertificate (
   folder: Folder,

@@ -30,7 +30,7 @@ export const withApiFile = (server: HttpServer, folder: Folder, isTls: boolean, 
     try {
       // Remove the file before writing it, because a file left over from a crash may belong to another user.
       rmSync(pathIn(folder), { force: true })
-      // Synchronous, so that the file exists before the first response.
+      // Write synchronously, so that the file exists before the API sends its first response.
       writeFileSync(pathIn(folder), [...isTls ? ['tls'] : [], ...lines, ''].join('\n'))
     } catch (error) {
       // Log a warning instead of throwing, so that the peer can start on a full disk.
@@ -53,8 +53,8 @@ export interface LocalApi {
   /** Multiaddresses, separated by commas. */
   readonly host: string
   /**
-   * Whether to use HTTPS. Clients skip certificate verification: the certificate is issued for the public host name, if
-   * any, and a connection to a local address never leaves the machine.
+   * Whether to use HTTPS. Clients do not verify the certificate, because it is not issued for the local address. This
+   * is safe, because the connection never leaves the machine.
    */
   readonly https: boolean
   readonly credentials: { readonly user: string, readonly password: string } | undefined

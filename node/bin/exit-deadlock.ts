@@ -9,8 +9,8 @@ const isAffected = /^2[456]\./.test(process.versions.node)
 const maglevOnMainThread = '--no-maglev-build-code-on-background'
 
 /**
- * V8 flags that a program passes when it re-executes itself. Setting them at run time would crash V8, because its
- * worker threads read them.
+ * V8 flags that prevent the deadlock. A program passes them when it re-executes itself, because setting them at run
+ * time would crash V8, whose worker threads read them.
  */
 export const startupFlags: readonly string[] = isAffected ? [maglevOnMainThread] : []
 

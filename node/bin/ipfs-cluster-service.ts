@@ -6,7 +6,7 @@ import { checkNode } from './node-version.ts'
 
 checkNode()
 if (process.argv.includes('daemon')) leanHeap()
-else if (process.argv.includes('state')) leanHeap(25) // `state` may process millions of pins, so let the heap grow by only 25 %
+else if (process.argv.includes('state')) leanHeap(25) // The `state` commands may process millions of pins, so limit heap growth to 25 %.
 enableCompileCache()
 const { runService } = await import('../commands/service/program.ts')
 const { finish, processStreams } = await import('./streams.ts')

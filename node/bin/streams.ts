@@ -28,7 +28,7 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
 })
 
 export const processStreams = {
-  /** A getter, so that stdin is only opened by the few commands that read it. */
+  /** This is a getter, so that only the few commands that read stdin open it. */
   get stdin () {
     return process.stdin
   },
@@ -40,8 +40,8 @@ export const processStreams = {
     if (!process.stdout.write(bytes)) await once(process.stdout, 'drain')
   },
   /**
-   * Writes to stderr. Escapes control characters except line feeds, tabs and the progress bar's leading clear-line
-   * sequence.
+   * Writes to stderr, with control characters escaped. Line feeds, tabs and the sequence with which the progress bar
+   * clears its line are not escaped.
    */
   err: (text: string): void => {
     const start = text.startsWith(clearLine) ? clearLine : ''

@@ -143,7 +143,7 @@ async function buildPackage (): Promise<void> {
     }),
     // Build `ctl` separately, so that it has fewer chunks and starts faster. It is run often, including in loops.
     build({ ...forNode, entryPoints: programs([ctl]), chunkNames: 'chunks/ctl/[name]-[hash]' }),
-    // Build the portable entry points a second time, for browser bundlers.
+    // Build the platform-independent entry points a second time, for use by browser bundlers.
     build({
       ...common,
       entryPoints: Object.fromEntries(Object.entries(entries).map(([name, path]) => [`browser/${name}`, path])),

@@ -10,8 +10,8 @@ import type { Plugin } from 'vite'
 const located = /^(.*\/node_modules\/((?:@[^/]+\/)?[^/]+))(\/.*)$/
 
 /**
- * The peer scoring methods that gossipsub calls. They can be stubbed because all weights are zero, as in the Go
- * implementation, so every score is 0.
+ * The peer scoring methods that gossipsub calls. The build replaces them with stubs, because every score is 0: all
+ * score weights are zero, as in the Go implementation.
  */
 export const scoreCalls: readonly string[] = [
   'start',
@@ -69,8 +69,8 @@ const fileImporter = { file: '/ipfs-unixfs-importer/dist/src/index.js', unused: 
 const omitted = '\0left-out:'
 
 /**
- * Marks the shortcut methods and iterators of idb for removal. The stores do not need them, because they use IndexedDB
- * directly once the database is open.
+ * The part of the `idb` package that the build removes: its shortcut methods and iterators. pinswarm does not need
+ * them, because it uses IndexedDB directly once the database is open.
  */
 const idbExtras = { file: '/idb/build/index.js', begin: 'const readMethods = ', end: 'export {' }
 /** Browser replacement for @ipld/dag-json. */
@@ -95,7 +95,7 @@ const markPure = (code: string): string =>
         : `export var ${name} = /* @__PURE__ */ (function (${name}) {\n${body}\nreturn ${name};\n})({});`
   )
 
-/** Matches the unused streaming field decoders of libp2p's messages (4 kB gzipped). */
+/** Matches the streaming decoders in libp2p's protobuf code. They are unused, and removing them saves 4 kB gzipped. */
 const fieldReaders = /^( +)\}, function\* \(reader, length, prefix, opts = \{\}\) \{\n[\s\S]*?\n\1\}\);/gm
 
 /** Matches libp2p's trace-level log statements. No option of pinswarm enables that log level. */

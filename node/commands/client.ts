@@ -25,7 +25,7 @@ export function isClientCommand (args: readonly string[]): boolean {
     return values['help'] !== true && values['version'] !== true
       && clientCommands.has(first === 'help' ? second : first)
   } catch {
-    // Not a client command. The arguments go to the parser that starts a peer, which reports any invalid flags.
+    // Invalid flags are not reported here. The parser for starting a peer receives the same arguments and reports them.
     return false
   }
 }

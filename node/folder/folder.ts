@@ -81,7 +81,7 @@ export interface LoadOptions extends AbortOptions {
 
 /** The configuration and identity of a folder, with all errors and warnings about them. */
 export interface Inspected {
-  /** Only usable if `findings` has no errors. */
+  /** The parsed configuration. It is only usable if `findings` contains no errors. */
   readonly config: Config
   readonly identity: Identity | undefined
   /** Whether the identity is stored in `service.json` (the legacy format) instead of in its own file. */

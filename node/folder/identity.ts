@@ -20,8 +20,8 @@ const identityOf = (privateKey: PrivateKey): Identity => ({ privateKey, peerId: 
 export const createIdentity = async (): Promise<Identity> => identityOf(await generateKeyPair('Ed25519'))
 
 /**
- * Decodes a base64 libp2p private key and checks that it matches the peer ID `id`. Error messages never include the
- * key. They refer to the two values by `names`, which default to `<at>.id` and `<at>.private_key`.
+ * Decodes a base64 libp2p private key and checks that it matches the peer ID `id`. Error messages never include the key
+ * itself. `names` sets what error messages call the ID and the key, by default `<at>.id` and `<at>.private_key`.
  */
 export function decodeIdentity (
   id: string,

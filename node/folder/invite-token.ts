@@ -26,7 +26,7 @@ export async function inviteToken (folder: Folder): Promise<string> {
   return token
 }
 
-/** Extends a token gate to also accept the invite token. */
+/** Wraps the API's token check, so that it also accepts the invite token. */
 export const withInviteToken = (gate: TokenGate, token: string): TokenGate => ({
   ...gate,
   check: async (text, now) => timingSafeEqual(digest(text), digest(token)) ? grant : await gate.check(text, now)

@@ -82,9 +82,9 @@ function ownerOf (text: string): Owner | undefined {
 }
 
 /**
- * Returns true if the machine has rebooted since the lock was taken. After a reboot another process may have the
- * owner's ID. Comparing start times would not always reveal this, because a sandbox such as systemd's `ProtectProc`
- * hides them.
+ * Returns true if the machine has rebooted since the lock was taken, in which case another process may have the owner's
+ * process ID. Process start times cannot always reveal this, because sandboxes such as systemd's `ProtectProc` hide
+ * them.
  */
 async function isFromEarlierBoot ({ started }: Owner): Promise<boolean> {
   const [, boot] = started.split('@')
@@ -186,8 +186,8 @@ async function linkOrWrite (source: string, path: string, content: string): Prom
     await link(source, path)
   } catch (error) {
     if (codeOf(error) === 'EEXIST') throw error
-    // The error code for missing hard link support varies, so fall back to a plain write after any error. If the error
-    // had another cause, this write fails too.
+    // Fall back to a plain write after any error, because file systems without hard links report different error codes.
+    // If the error had another cause, this write fails too.
     await writeFile(path, content, { flag: 'wx', mode: 0o600 })
   }
 }

@@ -119,8 +119,8 @@ export async function takenAddresses (config: Config): Promise<ReadonlyArray<rea
 }
 
 /**
- * Replaces the ports that `replace` selects with free ports. If the peer is named after the host, appends the first new
- * port to the name, so that two peers on one machine have different names.
+ * Assigns a free port to each listen address for which `replace` returns true. If the peer's name is the host name,
+ * also appends the first new port to it, so that two peers on one machine have different names.
  */
 async function withFreePorts (config: Config, replace: (address: Multiaddr) => Promise<boolean>): Promise<Config> {
   // Keep all ports bound until the end, so that they are distinct.

@@ -17,7 +17,7 @@ export interface RepairStoreOptions {
 }
 
 export interface RepairStateOptions extends RepairStoreOptions {
-  /** `crdt.datastore_namespace`. */
+  /** The value of the `crdt.datastore_namespace` setting. */
   readonly namespace: string
   readonly logger: ComponentLogger
 }
@@ -40,7 +40,7 @@ export async function repairState (path: string, options: RepairStateOptions): P
 async function withRepair<T> (path: string, { onDamage }: RepairStoreOptions, use: () => Promise<T>): Promise<T> {
   try {
     await finishReplacing(path)
-    // Check first, because writing to a store with damaged tables can crash the process.
+    // Check the LevelDB tables first, because writing to a store with damaged tables can crash the process.
     await checkTables(path)
     return await use()
   } catch (error) {

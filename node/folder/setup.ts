@@ -84,8 +84,8 @@ async function newDocument (options: SetupOptions): Promise<JsonObject> {
     : defaults
   const withPorts = options.randomPorts === true ? await withRandomPorts(base) : base
   const environment = options.environment ?? {}
-  // Reject an empty CLUSTER_SECRET. In the Go implementation it means an unprotected network, but here each peer would
-  // generate its own secret, and the peers could never connect.
+  // Reject an empty CLUSTER_SECRET. The Go implementation treats it as an unprotected network. In pinswarm, each peer
+  // would instead generate its own secret, so the peers could never connect.
   if (environment['CLUSTER_SECRET'] === '' && options.secret === undefined) {
     throw new InvalidConfigError(
       'CLUSTER_SECRET',

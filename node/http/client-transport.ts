@@ -13,8 +13,8 @@ import { asError, errorText, longestTimer } from '../../src/component.ts'
 import type { ProxiedEndpoint } from './proxied-exchange.ts'
 import { drained, pairsOf } from './request.ts'
 
-// Avoids `import`, which evaluates all exports of `node:http`. One export loads Node's fetch, which would dominate the
-// startup time.
+// Load `node:http` without `import`, because `import` evaluates every export. One of those exports loads Node's fetch,
+// which would take most of the startup time.
 const { request: httpRequest } = process.getBuiltinModule('node:http')
 
 /** An address at which the API can be reached. */
@@ -178,7 +178,8 @@ const unknownSigner =
 
 /**
  * Sends the request. If Node's bundled CA certificates cannot verify the server, retries with the system's CA
- * certificates, which Go programs also trust. They are not used first because loading them is slow.
+ * certificates, which Go programs also trust. The system's certificates are only a fallback, because loading them is
+ * slow.
  */
 async function exchangeWithCaFallback (
   endpoint: Endpoint,

@@ -10,12 +10,15 @@ import { Spool } from './spool.ts'
 import type { Upload } from './upload.ts'
 
 /**
- * How long to hold the response after a proxied upload ends, in ms. A failure during this time can still be sent as an
- * error response. A later failure can only be sent as a trailer, and proxies drop trailers.
+ * How long to delay the response after an upload through a proxy ends, in ms. A failure during this time can still be
+ * sent as an error response. A later failure can only be sent as an HTTP trailer, which proxies drop.
  */
 const failureWait = 1000
 
-/** Buffers a response body ahead of its consumer until `release` is called. After that, backpressure applies. */
+/**
+ * Reads a response body into a buffer without waiting for the consumer. After `release` is called, it reads only as
+ * fast as the consumer does.
+ */
 class ReadAhead {
   readonly #source: AsyncIterator<Uint8Array>
   readonly #spool = new Spool()
@@ -98,10 +101,10 @@ export async function whenUploaded (response: ApiResponse, upload: Upload | null
     ? response
     : { isEarly: false, errorResponse: undefined }
   if (upload === null || !isStream(body)) return response
-  // An upload that arrived together with its headers is complete after one turn of the event loop.
+  // Wait one event loop turn, so that a small upload that arrived together with its headers counts as complete.
   if (upload.isReceiving) await turn()
   const isAwaited = errorResponse !== undefined && upload.isForwarded
-  // Responses forwarded from kubo start immediately, unless the upload comes through a proxy.
+  // Do not delay a response that is forwarded from kubo, unless the client's upload comes through an HTTP proxy.
   const isUploading = upload.isReceiving && (errorResponse !== undefined || (upload.isStarted && upload.isForwarded))
   if (!isUploading && !isAwaited) return response
   const ahead = new ReadAhead(body)

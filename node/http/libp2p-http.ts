@@ -145,7 +145,8 @@ export async function connectLibp2pHttp (
   return {
     open: async (signal) => {
       await starting
-      // Requests share one lookup, so aborting a request must not cancel it. A failed lookup is retried next time.
+      // All requests share one address lookup, so aborting a request must not cancel the lookup. If the lookup fails,
+      // the next request repeats it.
       found ??= find().catch((error: unknown) => {
         found = undefined
         throw error

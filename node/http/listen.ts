@@ -15,11 +15,9 @@ function sharesPort (address: string, all: readonly string[]): boolean {
 }
 
 /**
- * Converts a multiaddr to listen options. Throws an InvalidConfigError that names `key` if the address is unusable.
- *
- * `all` lists every listen address of the server. A listener on `::` also accepts IPv4 connections, unless `all` has an
- * IPv4 address with the same port. The Go implementation never accepts IPv4 on `::`, but existing pinswarm
- * configurations rely on it.
+ * Converts a multiaddr to listen options. Throws an InvalidConfigError that names `key` if the address is unusable. A
+ * listener on `::` also accepts IPv4 connections, unless one of the server's listen addresses (`all`) is an IPv4
+ * address with the same port. This differs from the Go implementation, but existing pinswarm configurations rely on it.
  */
 export async function listenOptions (
   address: string,

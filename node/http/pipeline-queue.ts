@@ -3,8 +3,8 @@ import type { Duplex } from 'node:stream'
 import { setImmediate as turn } from 'node:timers/promises'
 
 /**
- * Maximum number of queued requests per connection. With more, the socket is paused, and the server cannot detect a
- * client disconnect until it resumes.
+ * Maximum number of queued requests per connection. Beyond this limit, the socket is paused. While it is paused, the
+ * server cannot detect that the client has disconnected.
  */
 const maxWaiting = 100
 

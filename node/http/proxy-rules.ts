@@ -59,7 +59,8 @@ export function proxyFor (url: URL, environment: Environment): URL | undefined {
   if (valueOf(environment, 'NO_PROXY').toLowerCase().split(',').some((entry) => matches(entry.trim(), host, port))) {
     return undefined
   }
-  // Refuse HTTP_PROXY in a CGI program: there it holds the request's `Proxy` header, which any client can set.
+  // Reject HTTP_PROXY when running as a CGI program, because CGI fills that variable from the request's `Proxy` header,
+  // which any client can set.
   if (name === 'HTTP_PROXY' && (environment['REQUEST_METHOD'] ?? '') !== '') {
     throw new Error('HTTP_PROXY cannot be used in a CGI environment (REQUEST_METHOD is set)')
   }

@@ -163,7 +163,8 @@ export async function send (
   for (const [name, value] of grouped) outgoing.setHeader(name, value)
   outgoing.statusCode = response.status
   if (body === undefined) {
-    // The headers of a HEAD response describe the body that GET would send.
+    // Do not set `Content-Length: 0` for a HEAD request, because its response headers must describe the body that GET
+    // would send.
     const isEmpty = response.status !== 204 && response.status !== 304 && outgoing.req.method !== 'HEAD'
     if (isEmpty) outgoing.setHeader('Content-Length', 0)
     if (!outgoing.req.complete) outgoing.flushHeaders()
@@ -189,8 +190,8 @@ export async function send (
     const trailers = await response.trailers ?? []
     const failed = trailers.find(([name, value]) => name.toLowerCase() === 'x-stream-error' && value !== '')
     if (isChunked) outgoing.addTrailers(trailers.map(([name, value]) => [name, headerText(value)] as [string, string]))
-    // HTTP/1.0 has no trailers, so signal the failure by breaking the connection. This is not needed for content types
-    // whose last line reports the failure.
+    // HTTP/1.0 has no trailers, so report the failure by breaking the connection. The exception is a content type whose
+    // body already reports the failure in its last line.
     else if (failed !== undefined && !hasStatusLine(String(outgoing.getHeader('content-type')))) {
       throw new Error(failed[1])
     }

@@ -3,12 +3,12 @@ import { setImmediate as turn } from 'node:timers/promises'
 
 export interface TurnsOptions {
   /**
-   * Maximum time that a streamed response waits before each chunk, in ms. It keeps a flood of short requests from
-   * starving the response.
+   * Maximum time that a streamed response waits for other requests before each chunk, in ms. The limit keeps a flood of
+   * short requests from starving the streamed response.
    * @default 2
    */
   readonly patience?: number | undefined
-  /** Streamed responses stop waiting for a request once it has run for this long, in ms. @default 25 */
+  /** How long a running request has priority over streamed responses, in ms. @default 25 */
   readonly short?: number | undefined
 }
 
@@ -22,7 +22,8 @@ export class ResponseScheduler {
   readonly #waiting = new Set<() => void>()
   #running = 0
   /**
-   * The most recently scheduled event loop turn and its remaining capacity in chunks. Cleared after that turn has run.
+   * The latest event loop turn in which chunks are scheduled, and the number of further chunks that it can take. It is
+   * cleared once that turn has run.
    */
   #last: { readonly reached: Promise<void>, slots: number } | undefined
   #newest = 0

@@ -189,7 +189,7 @@ class ApiHttpServer implements HttpServer {
     server.on('clientError', (error, socket) => {
       this.#limits.onClientError(error, socket)
     })
-    // With `Expect: 100-continue`, a request can be refused before the client sends the upload.
+    // Handle `Expect: 100-continue` manually, so that the API can reject a request before the client sends the upload.
     return server.on('checkContinue', (incoming, outgoing) => {
       onRequest(incoming, outgoing, () => {
         outgoing.writeContinue()
@@ -297,7 +297,7 @@ class ApiHttpServer implements HttpServer {
       for (const server of servers) server.closeAllConnections()
     }, this.#options.stopTimeout ?? 5000)
     await Promise.all(this.#running.values())
-    // Only idle connections are left.
+    // All requests have finished, so close the remaining idle connections.
     for (const server of servers) server.closeAllConnections()
     for (const socket of this.#secured) socket.destroy()
     await Promise.all(closed)

@@ -71,7 +71,7 @@ export class StreamSocket extends Duplex {
       this.#stream.abort(new Error('closed'))
     }, lingerTime)
     try {
-      while ((await this.#source.next()).done !== true) { /* discard */ }
+      while ((await this.#source.next()).done !== true) { /* Discard the remaining data. */ }
     } catch {
       /* The stream was reset, so there is nothing left to read. */
     } finally {

@@ -47,8 +47,8 @@ export class Upload implements AsyncIterable<Uint8Array> {
   }
 
   /**
-   * Whether the request came through a proxy. HTTP/1.0 also counts as a proxy, because by default nginx uses that
-   * version and adds no proxy headers.
+   * Whether the request came through a proxy. Every HTTP/1.0 request is assumed to come from a proxy, because by
+   * default nginx uses HTTP/1.0 and adds no proxy headers.
    */
   get isForwarded (): boolean {
     const { httpVersion, headers } = this.#incoming

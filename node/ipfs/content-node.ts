@@ -1,7 +1,8 @@
 /**
- * A second libp2p node, outside the private network, that carries only content (docs/contributors/design.md). In `private` mode it
- * does not listen, dials the kubo nodes of cluster peers, and serves only nodes allocated to a pin. In `public` mode it
- * is a regular Helia node on the public IPFS network and serves any peer.
+ * A second libp2p node that transfers only content and runs outside the cluster's private network
+ * (docs/contributors/design.md). In `private` mode, it does not listen. It dials the kubo nodes of cluster peers, and
+ * serves content only to nodes that are allocated to a pin. In `public` mode, it is a regular Helia node on the public
+ * IPFS network and serves any peer.
  */
 import type { PeerId, PrivateKey } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'

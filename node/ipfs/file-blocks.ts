@@ -31,8 +31,8 @@ const countBatchSize = 64
 /** Maximum number of open files. A batch may contain thousands of blocks, and file descriptors are limited. */
 const maxOpenFiles = 64
 /**
- * Number of unsynced files that triggers a sync. Needed for blocks that are fetched but never pinned, because only pins
- * and uploads call `sync`.
+ * Number of files awaiting fsync at which a sync starts automatically. Only pins and uploads call `sync`, so blocks
+ * that are fetched but never pinned would otherwise stay unsynced.
  */
 const maxUnsynced = 4096
 /** Error codes for a full disk and for an exceeded user quota. */
@@ -82,7 +82,9 @@ export class FileBlocks implements BlockStorage {
    */
   readonly #run = randomBytes(4).toString('hex')
   #serial = 0
-  /** Keys of the files written while the existing files are being counted. */
+  /**
+   * Keys of the block files written while the startup count of stored bytes is running. The count skips these files.
+   */
   #fresh: Set<string> | undefined
   readonly #unsynced: FileSync | undefined
   readonly #small: SmallBlocks | undefined
@@ -218,7 +220,8 @@ export class FileBlocks implements BlockStorage {
     const present = await stat(file).catch(() => undefined)
     // Skip the write if the file already has the right content. A damaged file is overwritten.
     if (present?.size === bytes.length && await hasBytes(file, bytes)) return
-    // Wait for the startup count of stored bytes, so that it includes the old file before the file is replaced.
+    // Wait until the stored bytes have been counted at startup, so that the count includes the old file before it is
+    // replaced.
     if (present !== undefined) await this.#counting
     const added = BigInt(bytes.length - (present?.size ?? 0))
     this.#reserve(added)
@@ -292,7 +295,8 @@ export class FileBlocks implements BlockStorage {
 
   async #count (): Promise<void> {
     const fresh = this.#fresh = new Set<string>()
-    // Start counting the small blocks before anything is written.
+    // Count the bytes of the small blocks in the key-value store first, so that this count starts before any new block
+    // is written.
     let counted = BigInt(await this.#small?.count() ?? 0)
     if (this.#closed) return
     // Remove temporary files left by a killed process.

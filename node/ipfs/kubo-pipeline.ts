@@ -98,7 +98,8 @@ async function dispatchAll (
       },
       onResponseStart: (_, code) => {
         status = code
-        // When another request is cancelled, undici resends partly received requests, so discard any earlier data.
+        // Discard any data received so far, because undici resends a request with a partly received response when
+        // another request is cancelled.
         parts.length = length = 0
       },
       onResponseData: (_, part) => {

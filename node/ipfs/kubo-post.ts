@@ -45,7 +45,7 @@ export function nodeKuboPost (): KuboPoster {
         resolve(attempt(url, init, false))
       } else reject(error)
     })
-    // Cork the request so that small parts are sent together with large ones.
+    // Cork the request, so that small parts of the body are not sent in separate writes.
     request.cork()
     for (const part of body) request.write(part)
     request.uncork()

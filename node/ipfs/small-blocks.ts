@@ -19,7 +19,10 @@ interface PendingPut {
 }
 
 interface Added extends PendingPut {
-  /** Bytes reserved for the block: its length, minus the length of any damaged copy that it replaces. */
+  /**
+   * Number of bytes by which this block grows the store. If the block replaces a damaged copy, the length of that copy
+   * is subtracted.
+   */
   readonly growth: number
 }
 
@@ -38,7 +41,7 @@ export class SmallBlocks {
   #waiting: PendingPut[] = []
   #writing: Promise<void> | undefined
   #isClosed = false
-  /** Keys written while the existing blocks are being counted. */
+  /** Keys of the blocks that are written while `count` is adding up the stored bytes. */
   #fresh: Set<string> | undefined
 
   constructor (store: Store, options: SmallBlocksOptions) {

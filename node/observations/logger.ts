@@ -25,8 +25,8 @@ const colours: Readonly<Record<Level, string>> = {
 }
 
 /**
- * The facilities (logger names) whose level is set by a plain level such as `--loglevel debug`. The facilities in
- * `quiet` below keep their own level unless they are named explicitly.
+ * The logger names ("facilities") that a level without a name, such as `--loglevel debug`, applies to. The facilities
+ * listed in `quiet` keep their own level unless the user names them.
  */
 const clusterFacilities = new Set([
   'cluster',

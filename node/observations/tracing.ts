@@ -125,9 +125,9 @@ function withErrorLog (exporter: SpanExporter, url: string, log: Logger): SpanEx
 class PeerTracer implements Tracer {
   readonly #recorder: Recorder
   /**
-   * Holds the current span. Each peer has its own storage, independent of other tracing in the process. Spans that have
-   * ended are ignored, because code that outlives a request, such as a connection handler, still sees that request's
-   * span here.
+   * Holds the current span. Each peer has its own storage, independent of other tracing in the process. A stored span
+   * is ignored once it has ended, because long-lived code such as a connection handler may still see the span of an
+   * earlier request.
    */
   readonly #storage = new AsyncLocalStorage<PeerSpan>()
 

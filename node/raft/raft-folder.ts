@@ -24,7 +24,10 @@ import { SnapshotFolder } from './snapshot-files.ts'
  * such a loss only once.
  */
 const lostName = 'LOST-WRITES'
-/** File with the membership state. Stored outside the data folder, so that it survives the loss of that folder. */
+/**
+ * Name of the file that records the peer's Raft membership. The file is outside the data folder, so that it survives
+ * the loss of that folder.
+ */
 const membershipName = 'raft-standing'
 
 export class RaftFolder implements RaftStorage {
@@ -126,8 +129,8 @@ export class RaftFolder implements RaftStorage {
     await rm(staging.path, { recursive: true, force: true })
     try {
       const result = await make(staging)
-      // Mark the peer as a voter first, so that it does not found an empty cluster if it crashes between the two
-      // renames.
+      // Mark the peer as a Raft voter first. Otherwise, a crash after the old folder is renamed and before the new one
+      // is in place would make the peer start a new, empty cluster.
       await this.setMembership('voter')
       await this.backUp()
       await rm(path, { recursive: true, force: true })

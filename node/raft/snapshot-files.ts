@@ -1,4 +1,7 @@
-/** Stores snapshots as `<term>-<index>.snapshot` files: the wire format followed by its CRC-32. */
+/**
+ * Stores Raft snapshots as `<term>-<index>.snapshot` files. Each file holds the snapshot as it is sent between peers,
+ * followed by a CRC-32 checksum.
+ */
 import { randomBytes } from 'node:crypto'
 import { type FileHandle, open, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -9,6 +9,7 @@ import { withHandle } from '../system/files.ts'
  */
 export async function flushDrive (folder: string): Promise<void> {
   if (process.platform !== 'darwin') return
-  // Any file of the store will do, except LOCK: closing that would release LevelDB's lock.
+  // Flushing any file of the store flushes the drive. Do not use the LOCK file, because closing it would release
+  // LevelDB's lock.
   await withHandle(open(join(folder, 'CURRENT')), async (file) => await file.sync())
 }

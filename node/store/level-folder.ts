@@ -17,9 +17,15 @@ import { manifestDamage } from './level-manifest.ts'
 
 /** Marker file that exists while the store is open. LevelDB ignores it. */
 const markName = 'RUNNING'
-/** Content of the marker file if write batches may have been lost. In the normal case, the file holds the boot ID. */
+/**
+ * The text that the `RUNNING` marker file contains if write batches may have been lost. Normally, the file contains the
+ * boot ID.
+ */
 const gapsMarker = 'gaps'
-/** Extra free bytes required on top of the data to be written, to allow for table indexes and manifest growth. */
+/**
+ * Free disk space required in addition to the data to be written, in bytes. It leaves room for LevelDB's table indexes
+ * and manifest.
+ */
 const spareBytes = 1 << 20
 
 /** Returns the boot ID, or the boot time in minutes on systems without one. */
@@ -47,8 +53,8 @@ export async function checkFolder (folder: string): Promise<void> {
 }
 
 /**
- * Returns true if the data must be checked: the machine (not just the process) crashed while the store was open, or
- * batches were lost and no check has run since.
+ * Returns true if the store's data must be checked for lost writes. That is the case if the machine (not just the
+ * process) crashed while the store was open, or if an earlier loss has not been checked yet.
  */
 export async function needsCheck (folder: string): Promise<boolean> {
   const text = await readIfExists(join(folder, markName))

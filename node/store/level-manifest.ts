@@ -1,9 +1,7 @@
 /**
  * Validates LevelDB's manifest before LevelDB reads it. LevelDB treats a truncated manifest as complete, and deletes
- * the tables that were listed in the lost part.
- *
- * Truncation is detected by the absence of the log that the manifest lists as current: LevelDB removes a log only after
- * the manifest lists a later one.
+ * the tables that were listed in the lost part. A manifest is considered truncated if the log file that it names as
+ * current is missing, because LevelDB removes a log only after the manifest names a newer one.
  */
 import { varint } from 'multiformats'
 import { readFile } from 'node:fs/promises'
@@ -34,7 +32,10 @@ function* recordsIn (bytes: Uint8Array): Generator<Uint8Array> {
   }
 }
 
-/** The layout that follows each field tag: `n` is a number, `s` a byte string. */
+/**
+ * Maps each field tag of a LevelDB manifest record to the values that follow the tag: `n` is a number, and `s` is a
+ * byte string.
+ */
 const fields: Readonly<Record<number, string>> = {
   1: 's',
   2: 'n',

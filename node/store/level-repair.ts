@@ -28,7 +28,8 @@ export async function repairFolder (folder: string): Promise<void> {
   const lost = join(folder, lostName)
   try {
     await makeFolder(lost)
-    // Move damaged tables to `lost`. Tables left there by an interrupted repair are written back along with them.
+    // Move damaged tables to the `lost` folder. Their intact entries are written back later, along with those of any
+    // tables that an interrupted repair left there.
     for (const name of names.filter(isTable)) {
       if (await tableIn(join(folder, name)).then((table) => table?.isWhole !== true)) {
         await rename(join(folder, name), join(lost, name))
@@ -89,8 +90,8 @@ function* chunksOf (table: Table): Generator<readonly Entry[]> {
 }
 
 /**
- * Writes only keys that are absent, because existing entries may be newer. If a key repeats, its first entry is the
- * newest.
+ * Writes recovered entries whose keys are not in the database. Existing entries are kept, because they may be newer. If
+ * a key occurs more than once, its first entry is the newest.
  */
 async function putMissing (database: ClassicLevel<Uint8Array, Uint8Array>, entries: readonly Entry[]): Promise<void> {
   const existing = await database.getMany(entries.map(([key]) => key))

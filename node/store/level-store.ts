@@ -74,7 +74,7 @@ class LevelStore implements Store {
   readonly #database: Database
   readonly #gets: GroupedGets<string, Uint8Array | undefined>
   readonly #sync: boolean
-  /** Count of the batches written (`#written`), and serial number of the last batch known to be on disk (`#synced`). */
+  /** `#written` counts the batches written so far. `#synced` counts how many of them are known to be on disk. */
   #written = 0
   #synced = 0
   /**
@@ -151,7 +151,7 @@ class LevelStore implements Store {
   async #reopen (): Promise<void> {
     try {
       await checkFreeSpace(this.#folder)
-      await yieldToEventLoop() // lets reads that are already queued run first
+      await yieldToEventLoop() // Let reads that are already queued run before the database closes.
       await this.#database.close()
       await this.#database.open()
       this.#broken = false

@@ -46,8 +46,8 @@ export function readTable (file: Uint8Array): Table {
 }
 
 /**
- * Returns the handles of the metaindex block and of the blocks that it lists (the filter that lets LevelDB skip
- * lookups).
+ * Returns the locations of the table's metaindex block and of the blocks that it lists. Those blocks hold the filter
+ * that LevelDB uses to skip lookups.
  */
 function metaHandles (bytes: Buffer, meta: Handle): readonly Handle[] {
   const block = blockAt(bytes, meta)

@@ -13,7 +13,10 @@ import { namesIn } from './level-folder.ts'
 const makingName = 'new'
 /** Name that the subfolder gets once the new store is complete. After this rename, the old store is deleted. */
 const completeName = 'complete'
-/** Name that the subfolder gets once the old store is deleted, while its files are moved into the parent folder. */
+/**
+ * Name that the new store's subfolder gets after the old store is deleted. It keeps this name while the new files are
+ * moved into the parent folder.
+ */
 const movingName = 'moving'
 
 /** Returns true if the folder holds a store, including one whose replacement was interrupted. */

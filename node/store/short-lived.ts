@@ -43,8 +43,8 @@ export class ShortLived<T> {
   }
 
   /**
-   * Reads one more item before closing, to release the iterator's last chunk, which it would otherwise retain until it
-   * is garbage collected.
+   * Closes the iterator after reading one more item. The extra read makes the iterator release its last chunk, which
+   * would otherwise stay in memory until the iterator is garbage collected.
    */
   async #close (): Promise<void> {
     await this.#iterator.nextv(1).catch(() => {})

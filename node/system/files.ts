@@ -36,8 +36,9 @@ export async function fileVersion (path: string): Promise<string> {
 }
 
 /**
- * Replaces a file atomically: readers see either the old or the new text, even after a crash. If run as root, an
- * existing file keeps its owner, and a new file gets the owner of the path `like`, if that path exists.
+ * Replaces a file atomically: readers see either the old or the new text, even after a crash. When the process runs as
+ * root, an existing file keeps its owner. A new file then gets the same owner as the path given in `like`, if that path
+ * exists.
  */
 export async function writeAtomic (path: string, text: string, mode: number, like = dirname(path)): Promise<void> {
   const owner = await ownerOf(path) ?? await ownerOf(like)

@@ -43,7 +43,10 @@ interface LazyComponents {
   readonly registrar?: Registrar | undefined
 }
 
-/** Loads the real transport on start if it has a listen address, and otherwise on first use. */
+/**
+ * A transport that loads the real WebRTC transport lazily. It loads at startup if there is an address to listen on, and
+ * otherwise on first use.
+ */
 class LazyTransport implements Transport, Startable {
   readonly [transportSymbol] = true
   readonly #components: object
@@ -112,7 +115,8 @@ class LazyTransport implements Transport, Startable {
 
   async #create (): Promise<Transport & Partial<Startable>> {
     const { load, registrar } = this.#config
-    // `start` has already registered the protocol, so only store the library's handler.
+    // Give the library a registrar that only stores its handler, because `start` has already registered the signaling
+    // protocol.
     const own: Registrar | undefined = registrar === undefined ? undefined : {
       handle: async (_, handler) => {
         this.#onSignal = handler

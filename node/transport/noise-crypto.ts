@@ -48,7 +48,7 @@ function encrypt (plaintext: Bytes, nonce: Uint8Array, ad: Uint8Array, key: Uint
   if (ad.length > 0) cipher.setAAD(ad, { plaintextLength: plaintext.byteLength })
   const output = new Uint8ArrayList()
   for (const part of partsOf(plaintext)) output.append(cipher.update(part))
-  // A stream cipher buffers nothing, so `final` has no output.
+  // Ignore the result of `final`. It is always empty, because a stream cipher buffers nothing.
   cipher.final()
   output.append(cipher.getAuthTag())
   return output
@@ -70,8 +70,8 @@ function decrypt (ciphertext: Bytes, nonce: Uint8Array, ad: Uint8Array, key: Uin
       : [joined]
   ) output.append(decipher.update(part))
   decipher.final()
-  // Return a single array for handshake messages, the only ones with additional data. The Noise library keeps their
-  // plaintext and would mutate a Uint8ArrayList.
+  // For handshake messages, return a plain Uint8Array, because the Noise library keeps their plaintext and would mutate
+  // a Uint8ArrayList. Only handshake messages have additional data (`ad`).
   return ad.length > 0 ? output.subarray() : output
 }
 

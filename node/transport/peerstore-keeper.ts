@@ -7,11 +7,11 @@ import { every, systemClock } from '../../src/component.ts'
 import type { KnownPeer } from '../../src/transport/transport.ts'
 import { writePeerstore } from './peerstore-file.ts'
 
-/** Maximum delay between an address change and the write, in ms. */
+/** Interval in ms between checks for changed addresses. */
 const interval = 5_000
 /**
- * Number of checks after which the known addresses are reread even without a change event. This is needed because
- * removing or expiring an address emits no event.
+ * The known addresses are reread after this many checks even if no change was reported, because no event is emitted
+ * when an address is removed or expires.
  */
 const checksPerRefresh = 12
 
@@ -21,8 +21,8 @@ export interface PeerstoreKeeperComponents {
   /** Subscribes to changes of the known addresses. */
   readonly onChange: (listener: () => void) => void
   /**
-   * Returns whether the peer has joined the cluster. Until then, writes are skipped, because the file holds more
-   * addresses than the peer knows.
+   * Returns true once the peer has joined the cluster. The file is not written before then, because the peer does not
+   * yet know all the addresses that are in the file.
    */
   readonly isReady: () => boolean
   readonly log: Logger
@@ -32,8 +32,8 @@ export interface PeerstoreKeeperComponents {
 export function keepPeerstore ({ path, known, onChange, isReady, log }: PeerstoreKeeperComponents): Startable {
   const abort = new AbortController()
   let running = Promise.resolve()
-  // The address list that was last written, as JSON. It starts as an empty list, so that the file is not overwritten
-  // until a peer is known.
+  // The addresses that were last written to the file, as JSON. The initial value is an empty list, so that nothing is
+  // written while no peers are known.
   let written = '[]'
   let checksUntilWrite = 0
   const write = async (): Promise<void> => {

@@ -17,8 +17,8 @@ const unsupportedHash =
 const sha256Code = 0x12
 const digestSize = 32
 /**
- * Size in bytes of a buffer that holds the bytes of many CIDs. One shared buffer is faster than one array per CID,
- * because multiformats reads each array's `buffer` property, which V8 is slow to create for small arrays.
+ * Size in bytes of the shared buffer from which CIDs are allocated. A separate array for each CID would be slower,
+ * because multiformats reads the array's `buffer` property, and V8 is slow to create that for small arrays.
  */
 const poolSize = 8192
 

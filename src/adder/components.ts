@@ -22,8 +22,8 @@ export interface AdderComponents {
   readonly pin: (pin: Pin, options?: AddedPinOptions) => Promise<unknown>
   readonly isPinned: (cid: CID, options?: AbortOptions) => Promise<boolean>
   /**
-   * Unpins what an aborted add operation left behind: a shard, or the node that links the shards. The argument is both
-   * a `Pin` and a `CID`, so that an implementation can accept either type.
+   * Unpins a leftover of an aborted add operation: a shard, or the node that links the shards. `part` is both a `Pin`
+   * and a `CID`, so the function can treat it as either.
    */
   readonly unpinPart: (part: CID & Pin) => Promise<void>
   readonly connector?: Pick<IpfsConnector, 'expectNoPin'> | undefined

@@ -28,7 +28,7 @@ type Node = InProgressImportResult
 /** Maximum length of a symbolic link's target, in characters. */
 const maxTarget = 4096
 
-/** Returns the number of file bytes under a node. */
+/** Returns the size in bytes of the file content in a node and its descendants. */
 const bytesBelow = ({ cid, size, unixfs }: Node): bigint =>
   cid.code === raw.code ? size : unixfs?.data === undefined ? unixfs?.fileSize() ?? 0n : BigInt(unixfs.data.length)
 

@@ -8,8 +8,8 @@ export function linkedSize ({ cid, bytes }: Block): bigint {
   try {
     return dagPb.decode(bytes).Links.reduce((size, { Tsize }) => size + BigInt(Tsize ?? 0), BigInt(bytes.length))
   } catch {
-    // The size is only a hint, so an undecodable block is not an error here. The receiving peer decides how to handle
-    // it.
+    // If the block cannot be decoded, return its own size instead of throwing, because the size is only a hint. The
+    // peer that receives the block decides how to handle it.
     return BigInt(bytes.length)
   }
 }

@@ -19,8 +19,8 @@ import { bufferUpTo, importSmall, smallBlock } from './small-file.ts'
 import { DirectoryTree, segmentsOf } from './tree.ts'
 
 /**
- * A finished node, or a progress update for a file (no `cid`). Has no allocations, because the importer does not know
- * them.
+ * The result of importing a node, or a progress update for a file. A progress update has no `cid`. Allocations are not
+ * included, because the importer does not know them.
  */
 export interface ImportedNode {
   readonly name: string
@@ -71,7 +71,7 @@ export class UnixFsImport {
   readonly #options: AddOptions
   readonly #cidOf: CidMaker
   readonly #layout: Layout
-  /** Maximum size in bytes of a single-node file. */
+  /** Size in bytes of the largest file that fits in a single node. */
   readonly #smallSize: number | undefined
   readonly #put: PutBlock
   readonly #emit: (node: ImportedNode) => Promise<void> | undefined
@@ -101,7 +101,8 @@ export class UnixFsImport {
   add (entry: AddEntry): Promise<void> | undefined {
     if (entry.kind !== 'file' || entry.whole === undefined || !this.#isSmall(entry.whole)) return this.#add(entry)
     const segments = segmentsOf(entry.path)
-    // Use the slow path for a new top-level entry, because the previous top-level folder may have to be stored first.
+    // If this file starts a new top-level entry, import it with the asynchronous `#add`, because the previous top-level
+    // folder may have to be stored first.
     if (segments.length === 0 || segments[0] !== this.#top && this.#options.wrapWithDirectory !== true) {
       return this.#add(entry)
     }
@@ -175,7 +176,7 @@ export class UnixFsImport {
       await this.#put({ cid, bytes })
       return cid
     }
-    // Helia's UnixFS calls only `put` on this blockstore.
+    // The cast is safe, because Helia's UnixFS uses only the `put` method of the blockstore.
     for await (
       const { cid, size } of unixfs({ blockstore: { put } as never }).addAll(
         [{ content }],

@@ -23,7 +23,10 @@ export interface ApiOptions extends ServiceOptions {
   readonly pages?: Pages | undefined
   /** Called once for each new join link, to get the data for the link. If omitted, the peer creates no join links. */
   readonly invitation?: (() => Invitation | Promise<Invitation>) | undefined
-  /** Additional routes, used by server peers but not by browser tabs. @default none */
+  /**
+   * Additional routes to serve. Server peers use this option for routes that peers in browser tabs do not have.
+   * @default none
+   */
   readonly routes?: readonly RestRoute[] | undefined
   /**
    * Builds the `/openapi.json` document. Pass `openApiOf` for the standard document. If omitted, `/openapi.json`

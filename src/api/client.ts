@@ -65,7 +65,8 @@ async function tabsOf (client: Pick<ClusterClient, 'members'>, options: AbortOpt
   try {
     return new Set((await client.members(options)).flatMap(({ id, kind }) => kind === 'tab' ? [id.toString()] : []))
   } catch (error) {
-    // Go peers have no `/members` route and do not distinguish browser tabs from servers, so report no tabs.
+    // A 404 comes from a Go peer, which has no `/members` route. Return an empty set, because Go peers do not
+    // distinguish browser tabs from servers.
     if (error instanceof ApiError && error.code === 404) return new Set()
     throw error
   }
@@ -188,7 +189,8 @@ export class ClusterClient {
     const response = await this.json.content(target, options)
     const node = await nodeOf(response)
     if (node.kind !== 'file') {
-      // Breaking out of the loop cancels the response body. Otherwise the connection would stay open with unread data.
+      // Cancel the response body by starting to read it and breaking out of the loop. Otherwise the unread data would
+      // keep the connection open.
       for await (const _ of response.body) break
       throw new ApiError(0, `${target.toString()} is a ${node.kind}`)
     }

@@ -52,12 +52,15 @@ export function flag (query: URLSearchParams, name: string): boolean | undefined
   return value
 }
 
-/** Returns true if the query has exactly `local=true`. Unlike in `/add`, other spellings of true are not accepted. */
+/**
+ * Returns true if the query contains `local=true`. Other ways to write a true value are not accepted here, although
+ * `/add` accepts them.
+ */
 export const isLocal = (query: URLSearchParams): boolean => query.get('local') === 'true'
 
 /**
- * Returns the pin's expiry time in Unix ms. `expire-at` takes precedence over `expire-in`, even when `expire-at` is
- * Go's zero time, which means no expiry.
+ * Returns the pin's expiry time in Unix ms. If `expire-at` is given, `expire-in` is ignored. This also applies if
+ * `expire-at` is Go's zero time, which means that the pin never expires.
  */
 function expiry (query: URLSearchParams, now: number): number | undefined {
   const at = query.get('expire-at') ?? ''
@@ -180,8 +183,8 @@ export function pinSelection (query: URLSearchParams): PinSelection | undefined 
 }
 
 /**
- * Parses the `cids` parameter, which limits a status list to those CIDs. Throws on an empty item. Skipping it could
- * leave the list empty, and an empty list selects all pins.
+ * Parses the `cids` parameter, which limits a status list to the given CIDs. An empty item throws instead of being
+ * skipped, because skipping could leave no CIDs, and that would select all pins.
  */
 export function cidsParameter (query: URLSearchParams): readonly CID[] {
   const text = query.get('cids') ?? ''

@@ -69,7 +69,7 @@ export async function* batches<T> (
     stopped = true
     taken.resolve()
     const closing = state.ended ? pumping : iterator.return?.()
-    // Do not await `return()` while a `next()` call is pending, because that call may never settle.
+    // If a `next()` call is still pending, do not wait for the source to close, because that call may never settle.
     if (state.pending && !state.ended) closing?.catch(() => {})
     else await closing
   }

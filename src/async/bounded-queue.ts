@@ -18,7 +18,7 @@ export class Channel<T> implements AsyncIterable<T> {
     this.#sizeOf = sizeOf
   }
 
-  /** True once the writer has ended the channel or the reader has stopped. */
+  /** True once the writer has ended the queue or the reader has stopped reading. */
   get ended (): boolean {
     return this.#end !== undefined
   }
@@ -34,7 +34,8 @@ export class Channel<T> implements AsyncIterable<T> {
   }
 
   /**
-   * Enqueues an item. If the channel is then full, returns a promise that resolves when it has capacity or has ended.
+   * Adds an item. If the queue is then full, returns a promise that resolves when the queue has space again or has
+   * ended.
    */
   add (item: T): Promise<void> | undefined {
     if (this.#end !== undefined) return undefined
@@ -44,7 +45,7 @@ export class Channel<T> implements AsyncIterable<T> {
     return this.full ? this.#waitForSpace() : undefined
   }
 
-  /** Enqueues an item, and resolves when the channel has capacity for the next one or has ended. */
+  /** Adds an item, and resolves when the queue has space for the next one or has ended. */
   async push (item: T): Promise<void> {
     await this.add(item)
   }
@@ -56,14 +57,17 @@ export class Channel<T> implements AsyncIterable<T> {
     }
   }
 
-  /** Ends the channel. The reader receives the remaining items, and then the error if one is given. */
+  /** Ends the queue. The reader receives the remaining items, and then the error if one is given. */
   end (...error: [] | [error: unknown]): void {
     this.#end ??= error.length === 0 ? {} : { error: error[0] }
     this.#arrived?.resolve()
     this.#space?.resolve()
   }
 
-  /** Dequeues the next item without waiting, or returns undefined. For readers that consume in batches. */
+  /**
+   * Removes and returns the next item without waiting. Returns undefined if the queue is empty. This lets a reader
+   * collect items into batches.
+   */
   takeReady (): T | undefined {
     if (this.#next === this.#items.length) return undefined
     const item = this.#items[this.#next++] as T

@@ -47,7 +47,10 @@ export async function* mapConcurrently<I, O> (
   for (const { promise } of running) yield await promise
 }
 
-/** Limits how many requests one caller runs concurrently, and how many are sent to one peer at a time. */
+/**
+ * Maximum number of calls that `mapInOrder` runs at a time. It limits the concurrent requests of one caller, and the
+ * concurrent requests to one peer.
+ */
 const maxRequests = 16
 
 /** Like `mapConcurrently`, but yields plain results in input order, and throws when it reaches a failed item. */

@@ -1,7 +1,7 @@
 /**
- * Helpers for timeouts and abort signals. They remove their listeners and timers when the work ends, because most
- * signals live as long as their component. Use them instead of `AbortSignal.any`, which leaks about 2 KB on a
- * long-lived signal in Node 22 (nodejs/node#54614), and instead of `AbortSignal.timeout`, which cannot use the injected
+ * Helpers for timeouts and abort signals. Most signals live as long as their component, so the helpers remove their
+ * listeners and timers when the work ends. Prefer them to `AbortSignal.any`, which leaks about 2 KB on a long-lived
+ * signal in Node 22 (nodejs/node#54614). Also prefer them to `AbortSignal.timeout`, which cannot use the injected
  * clock.
  */
 import { anySignal } from 'any-signal'

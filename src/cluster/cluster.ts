@@ -71,8 +71,8 @@ export interface Cluster {
   pinLines: (filter?: PinsFilter) => AsyncIterable<readonly Uint8Array[]>
   pinCount: () => number
   /**
-   * Resolves when all acknowledged pins and unpins are in the pinset. With batching, a change is acknowledged before it
-   * is written to the pinset.
+   * Resolves when all acknowledged pins and unpins have been written to the pinset. This is useful when batching is
+   * enabled, because changes are then acknowledged before they are written.
    */
   settled: () => Promise<void>
 
@@ -84,8 +84,8 @@ export interface Cluster {
    */
   statusLines: (filter: StatusFilter, options?: PinSelection & LocalOptions) => AsyncIterable<readonly string[]>
   /**
-   * Retries a failed pin or unpin. If the CID is not in the pinset, the call rejects with PinNotFoundError when `local`
-   * is set, and otherwise reports `unpinned` for every peer.
+   * Retries a failed pin or unpin. If the CID is not in the pinset, a call with `local` rejects with PinNotFoundError.
+   * A call without `local` reports `unpinned` for every peer instead.
    */
   recover: (cid: CID, options?: LocalOptions) => Promise<GlobalPinInfo>
   recoverAll: (options?: LocalOptions) => AsyncIterable<GlobalPinInfo>
@@ -95,8 +95,8 @@ export interface Cluster {
    */
   retained?: (() => Iterable<RetainedCopy>) | undefined
   /**
-   * Unpins content that this peer still holds although its pin has moved to other peers (see `retained`), even if no
-   * other peer has it. Returns false if this peer has no such copy of the CID.
+   * Unpins a retained copy: content that this peer still holds although its pin has moved to other peers. The copy is
+   * unpinned even if no other peer has the content. Returns false if there is no retained copy of the CID.
    */
   release?: ((cid: CID, options?: AbortOptions) => Promise<boolean>) | undefined
 

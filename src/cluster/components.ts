@@ -100,8 +100,8 @@ export interface PeerComponents {
    */
   readonly services?: ReadonlyArray<Startable | ((peer: PeerContext) => Startable)> | undefined
   /**
-   * Counters for Prometheus metrics. The peer does not pass them on, so give the same object to the IPFS connector and
-   * the consensus too. If omitted, no counters are exposed.
+   * Counters for Prometheus metrics. Pass the same object to the IPFS connector and the consensus as well, because the
+   * peer does not share it with them. If omitted, no counters are exposed.
    */
   readonly measures?: Measures | undefined
   /** Traces this peer's operations and those of its consensus. If omitted, tracing is disabled. */
@@ -138,8 +138,8 @@ export interface PeerOptions {
   /** Delay before the local IPFS is connected to the IPFS nodes of other peers. 0 disables this. @default 30_000 */
   readonly connectSwarmsDelay?: number | undefined
   /**
-   * Publishes the informer metrics after this many pins, unpins and block puts. With 0, they are published only on a
-   * timer.
+   * Number of pins, unpins and block puts after which the peer publishes its informer metrics. With 0, the metrics are
+   * published only on a timer.
    * @default 0
    */
   readonly informerTriggerInterval?: number | undefined
@@ -150,8 +150,9 @@ export interface PeerOptions {
    */
   readonly leastMetricTtl?: (() => number) | undefined
   /**
-   * If set, this peer is a light peer: a browser tab that other peers do not rely on. With `keepEverywhere`, it also
-   * stores content that is pinned on all peers, as far as space allows. If omitted, this is a full peer.
+   * If set, this peer is a light peer, which runs in a browser tab and which other peers do not rely on. If
+   * `keepEverywhere` is true, the tab also stores content that is pinned everywhere, as long as it has space. If
+   * omitted, this peer is a full peer.
    */
   readonly lightPeer?: Pick<LightOptions, 'keepEverywhere' | 'pace' | 'room'> | undefined
   readonly tracker?: Omit<StatelessTrackerOptions, 'light'> | undefined

@@ -5,9 +5,9 @@ type Detail<K extends keyof ClusterEvents> = ClusterEvents[K] extends CustomEven
 /** A typed event emitter built on `EventTarget`. */
 export class ClusterEmitter {
   /**
-   * One EventTarget per event type and listener. Listeners do not share a target, because Node.js warns of a leak at
-   * more than ten listeners, and every `GET /events` client adds one. If a type has no listeners, `emit` creates no
-   * event object, which matters during an initial sync.
+   * Holds a separate EventTarget for each listener of each event type. A shared target would make Node.js warn of a
+   * leak above ten listeners, and every `GET /events` client adds a listener. The map also lets `emit` skip creating
+   * events that have no listeners, which saves work during an initial sync.
    */
   readonly #targets = new Map<string, Map<unknown, EventTarget>>()
 

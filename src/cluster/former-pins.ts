@@ -30,8 +30,8 @@ const concurrency = 32
 /** Interval in ms between checks for whether the new cluster's pinset has synced. */
 const pollInterval = 1000
 /**
- * How long to wait for CRDT heads after first contact with another peer, in ms. Peers announce their heads once a
- * minute, so if none arrive in this time, the cluster's pinset is empty.
+ * How long to wait for CRDT heads after the first contact with another peer, in ms. Peers announce their heads once a
+ * minute. If no heads arrive within this time, the cluster's pinset must be empty.
  */
 const headsTimeout = 70_000
 /** Initial and maximum delay of the exponential retry backoff, in ms. */
@@ -163,8 +163,8 @@ export class FormerPins {
   }
 
   /**
-   * Waits until this peer has synced the new cluster's pinset, because a former pin must not overwrite a pin in it.
-   * Stops waiting for CRDT heads after `headsTimeout`, because peers with an empty pinset announce none.
+   * Waits until this peer has synced the new cluster's pinset, so that a former pin does not overwrite an existing pin.
+   * The wait for CRDT heads ends after `headsTimeout`, because peers with an empty pinset never announce any heads.
    */
   async #untilSynced (peer: Peer, signal: AbortSignal): Promise<void> {
     const { clock } = this.#components

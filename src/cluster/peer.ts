@@ -223,7 +223,8 @@ export class ClusterPeer implements Peer {
     if (this.context.options.followerMode) throw new FollowerModeError()
     if (options.noPin !== true || !this.isReady) await this.#writable(options)
     yield* tracedEach(this.#components.tracing?.tracer, 'adder/Add', {}, () => this.#parts.adder.add(entries, options))
-    // Free space has changed, so publish new metrics for the next allocation.
+    // The added content has reduced the free space. Publish new metrics, so that the next allocation takes this into
+    // account.
     if (this.context.options.informerTriggerInterval > 0) {
       this.#parts.background.spawn('metrics', async (abort) => {
         await this.#parts.background.publishInformers(abort)
@@ -255,7 +256,7 @@ export class ClusterPeer implements Peer {
     const { background, metrics } = this.#parts
     const { dirty, synced, known } = consensus.progress()
     const lacks: Readonly<Record<Lacking, boolean>> = {
-      // With Raft, `dirty` means that there is no leader.
+      // With Raft, the consensus sets `dirty` while the cluster has no leader.
       consensus: !background.isConsensusReady || (consensus.name === 'raft' && dirty),
       ipfs: !metrics.isIpfsUp || (background.isConsensusReady && !background.isReady),
       sync: dirty || synced < known

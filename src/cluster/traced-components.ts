@@ -14,8 +14,8 @@ import type { RpcCallName, RpcStreamName } from '../rpc/methods.ts'
 import type { RpcClient } from '../rpc/rpc.ts'
 
 /**
- * Maximum number of pinset changes whose trace context is remembered. A context is kept until the IPFS request for its
- * change is made.
+ * Maximum number of trace contexts to keep. The trace context of a pinset change is kept until the resulting IPFS
+ * request is made.
  */
 const maxRemembered = 10_000
 

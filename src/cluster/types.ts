@@ -49,7 +49,10 @@ export interface SyncState extends LogProgress {
   readonly oldestQueued?: number | undefined
 }
 
-/** A reason why a peer is not ready: no consensus, no responsive IPFS, or missing pinset blocks. */
+/**
+ * A reason why a peer is not ready: its consensus is not ready (`consensus`), its IPFS node does not respond (`ipfs`),
+ * or blocks of its pinset are missing (`sync`).
+ */
 export type Lacking = 'consensus' | 'ipfs' | 'sync'
 
 /** The kind and the capacity of this peer's content store. */

@@ -13,8 +13,8 @@ import { clusterSchema } from './sections/cluster.ts'
 import { rewardsSchema } from './sections/rewards.ts'
 
 /**
- * Some components run even if the file has no section for them. Adds a default section for such a component if an
- * environment variable configures it, so that the variable can be applied.
+ * Adds a default section for each component that is configured by an environment variable but has no section in the
+ * file. This applies only to components that can run without a section.
  */
 function withImplied (document: JsonObject, environment: Environment): JsonObject {
   const hasRewards = ['CLUSTER_REWARDS_PAYER', 'CLUSTER_REWARDS_PAYTO'].some((name) => (environment[name] ?? '') !== '')

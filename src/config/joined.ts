@@ -63,8 +63,8 @@ export const withPayer = (document: JsonObject, payer: string | undefined, payTo
     : withSection(document, ['rewards'], { payer, ...payTo === undefined ? {} : { pay_to: payTo } })
 
 /**
- * Sets the storage budget. Also sets the embedded store's own limit to the same value, so that the store does not fill
- * up before the budget is reached.
+ * Sets the storage budget, and sets the size limit of the embedded IPFS store to the same value. The store could
+ * otherwise fill up before the budget is reached.
  */
 const withStorage = (document: JsonObject, bytes: number): JsonObject =>
   replaced(
@@ -74,9 +74,9 @@ const withStorage = (document: JsonObject, bytes: number): JsonObject =>
   )
 
 /**
- * Returns the document with the settings of the cluster to join. If the peer has state from its old cluster, `pinset`
- * names a new datastore folder. The folder changes together with the secret, because the peer would otherwise leak its
- * old pins into the new cluster.
+ * Returns the document with the settings of the cluster to join. If the peer has state from its old cluster, pass the
+ * name of a new datastore folder as `pinset`. The folder must change at the same time as the secret, so that the peer
+ * does not leak its old pins into the new cluster.
  */
 export function joined (
   document: JsonObject,
@@ -100,8 +100,8 @@ export function joined (
       crdt: withKeys(isObject(crdt) ? crdt : {}, { cluster_name: clusterName, trusted_peers: trusted })
     }
   })
-  // Add a datastore section if CRDT consensus or the new folder needs one. It may be missing, because Raft
-  // configurations do not require it.
+  // Add a datastore section if there is none, which is possible in a Raft configuration. The section is needed for CRDT
+  // consensus, and for setting a new datastore folder.
   const whole = spellingOf(consensus, 'datastore') === undefined && (isRaft !== true || pinset !== undefined)
     ? { ...consensus, datastore: { leveldb: {} } }
     : consensus

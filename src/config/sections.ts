@@ -52,7 +52,8 @@ export const groups = {
   },
   pinTracker: { stateless: { schema: statelessSchema, absent: 'defaults' } },
   monitor: { pubsubmon: { schema: pubsubmonSchema, absent: 'defaults' } },
-  // If the section is missing, allocate by free space only, as peers did before this section existed.
+  // If the file has no allocator section, allocate pins by free space only, as peers did before that section was
+  // introduced.
   allocator: { balanced: { schema: balancedSchema, absent: { allocate_by: ['freespace'] } } },
   informer: {
     disk: { schema: diskSchema, absent: 'off' },
@@ -66,7 +67,10 @@ export const groups = {
   datastore: { leveldb: { schema: leveldbSchema, absent: 'refused' } }
 } as const satisfies Readonly<Record<string, Readonly<Record<string, Section>>>>
 
-/** Components of the Go implementation that are not supported yet, by group key. Their sections are preserved. */
+/**
+ * Lists, for each configuration group, the components of the Go implementation that pinswarm does not support yet.
+ * Their sections are kept in the file.
+ */
 export const unsupported: Readonly<Record<string, readonly string[]>> = { informer: ['numpin'] }
 
 export type GroupName = keyof typeof groups

@@ -15,8 +15,8 @@ export interface TakenOver {
 }
 
 /**
- * The maximum number of segments in the dotted name of a changed setting (`group.component.key`). A change nested more
- * deeply is reported under its first three segments.
+ * Changed settings are reported by a dotted name of at most this many parts, such as `group.component.key`. Longer
+ * names are cut to this length.
  */
 const depth = 3
 

@@ -28,8 +28,8 @@ export class DeltaDraft {
   }
 
   /**
-   * Removes a key by adding a tombstone for each of `ids`, the IDs of all known blocks whose value for this key has not
-   * been removed yet.
+   * Removes a key by adding one tombstone per block ID in `ids`. `ids` must list every known block that added a value
+   * for this key, unless that value was already removed.
    */
   delete (key: string, ids: readonly string[]): void {
     this.#forget(key)

@@ -14,8 +14,8 @@ export interface Head {
 export type Heads = ReadonlyMap<string, Head>
 
 /**
- * Returns the new heads after merging `blocks`. A block does not become a head if an already merged block links to it,
- * which `isWanted` reports.
+ * Returns the new heads after merging `blocks`. `isWanted` must return true for a block that an already merged block
+ * links to. Such a block does not become a head.
  */
 export function advanceHeads (
   heads: Heads,

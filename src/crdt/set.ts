@@ -12,8 +12,8 @@ export interface LiveElement {
 
 export interface Winner extends LiveElement {
   /**
-   * If the block wrote several values for this key, the greatest of them in byte order. Undefined if that is `value`
-   * itself.
+   * The greatest value, in byte order, among those that the winning block wrote for this key. It is set only if it
+   * differs from `value`, which can happen if the block wrote the key more than once.
    */
   readonly greatest?: Uint8Array | undefined
 }
@@ -31,7 +31,10 @@ export interface KeyState {
    * tombstones are merged.
    */
   readonly unread: number
-  /** IDs of blocks that have not arrived yet, but whose value for this key a tombstone has already removed. */
+  /**
+   * IDs of blocks that have not arrived yet but are already named in a tombstone for this key. The values that these
+   * blocks add for the key count as removed.
+   */
   readonly early: ReadonlySet<string>
 }
 
@@ -81,8 +84,8 @@ export function mergeKey (state: KeyState, delta: KeyDelta, isMerged: (id: strin
 }
 
 /**
- * Converts a `Winner` to a plain element. If its block wrote several values for the key, the element gets the greatest,
- * because later conflicts are decided by that value.
+ * Converts a `Winner` to a plain `LiveElement`. If the winning block wrote several values for the key, the result holds
+ * the greatest of them, because that value is used to resolve later conflicts.
  */
 const settled = ({ id, priority, value, greatest }: Winner): LiveElement => ({ id, priority, value: greatest ?? value })
 
@@ -105,8 +108,8 @@ function addElement (state: KeyState, { id, priority, values }: KeyDelta): KeySt
   )
   if (greatest === undefined) return state
   if (state.early.has(id)) return { ...state, early: new Set([...state.early].filter((other) => other !== id)) }
-  // If the block has several values for this key, take the last one that beats the previous winner. The block's values
-  // are not compared with each other.
+  // A block may set the same key several times. Take the last of its values that beats the key's current value, even if
+  // an earlier value in the block is greater.
   const taken = values.findLast((value) => state.winner === undefined || beats(priority, value, state.winner))
   if (taken === undefined) return { ...state, others: [...state.others, { id, priority, value: greatest }] }
   return {

@@ -9,8 +9,8 @@ const pairs = Array.from(
   (_, index) => `${alphabet[Math.floor(index / 58)] ?? ''}${alphabet[index % 58] ?? ''}`
 )
 /**
- * The radix for groups of four base58 digits (58^4). It is small enough that multiplying by 65,536 stays within the
- * safe integer range.
+ * 58^4, the radix used to compute four base58 digits at a time. A value of this size can be multiplied by 65,536 and
+ * remain a safe integer.
  */
 const base = pairs.length ** 2
 

@@ -77,8 +77,8 @@ export function plainCid (given: string): CID {
   const text = !isV0 && caseless.test(given) ? given.toLowerCase() : given
   const decoder = decoders.get(text.charAt(0))
   try {
-    // Use `CID.parse` for a CIDv0, because it caches the input as the CID's string form. That is safe here, since a
-    // CIDv0 has only one valid spelling.
+    // Use `CID.parse` for a CIDv0, because it caches the input text for later `toString` calls. The cached text is
+    // always canonical, since a CIDv0 has only one valid spelling.
     if (isV0) return CID.parse(text)
     if (decoder !== undefined) {
       if (text.endsWith('=') && !padded.test(text)) throw new Error('unexpected padding')
@@ -112,7 +112,10 @@ function named (namespace: Namespace, [root = '', ...segments]: readonly string[
   }
 }
 
-/** Decodes a domain name that a gateway inlined into one DNS label, such as `en-wikipedia--on--ipfs-org`. */
+/**
+ * Decodes a domain name that a subdomain gateway has packed into one DNS label. For example,
+ * `en-wikipedia--on--ipfs-org` becomes `en.wikipedia-on-ipfs.org`.
+ */
 const domainOf = (label: string): string =>
   label.includes('.') ? label : label.replaceAll(/--|-/g, (dashes) => dashes === '--' ? '-' : '.')
 
@@ -163,8 +166,8 @@ export function readContentName (given: string): ContentName {
     return isNamespace(first) ? named(first, below, text) : named(kind, [first, ...below], text)
   }
   if (kind === 'dweb') return parsePath(rest)
-  // Detect a gateway URL without a scheme, as browsers display it: a host name or IPv4 address, with `/ipfs/`,
-  // `/ipns/`, `.ipfs.` or `.ipns.` in the text.
+  // Recognize a gateway URL that lacks `https://`, as browsers display it. The text must start with a host name or IPv4
+  // address, and contain `/ipfs/`, `/ipns/`, `.ipfs.` or `.ipns.`.
   const isHost = /^(?:localhost|[\w.-]+\.[a-z]{2,}|\d+(?:\.\d+){3})(?::\d+)?\//i.test(`${text}/`)
     && /\/ip[fn]s\/|\.ip[fn]s\./.test(text)
   return isHost ? parseGatewayUrl(`https://${text}`) : parsePath(text)

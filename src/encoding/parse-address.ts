@@ -14,8 +14,9 @@ const maxHashLength = 256
 const maxInlineKey = 42
 
 /**
- * Returns true if a peer ID is a public key or a valid hash of one. libp2p also accepts URLs, padded keys and hashes of
- * the wrong length, but it cannot parse those IDs back from their string form.
+ * Returns true if a peer ID is a public key or a valid hash of one. The check is needed because libp2p also accepts
+ * URLs, padded keys and hashes of the wrong length as peer IDs, although it cannot parse such IDs once they are
+ * converted to strings.
  */
 export function identifiesKey (peer: PeerId): boolean {
   const { size } = peer.toMultihash()

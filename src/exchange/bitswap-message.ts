@@ -139,7 +139,10 @@ export function decodeMessage (bytes: Uint8Array): BitswapMessage {
   }
 }
 
-/** Checks the number of entries before decoding, because decoding allocates an object even for a two-byte entry. */
+/**
+ * Enforces the limits on the number of entries in a message. This must happen before decoding, because the decoder
+ * allocates an object for every entry, even one of only two bytes.
+ */
 function checkCounts (bytes: Uint8Array): void {
   const few = countFields(bytes, [1], 1) <= 1 && countFields(bytes, [2, 3, 4], maxBlocks) <= maxBlocks
   if (!few || countWants(bytes) > maxEntries) throw new DecodeError('bitswap message: too many entries')

@@ -28,11 +28,12 @@ const idleTime = 5000
 /** More than this many messages within `burstTime` ms count as a burst. */
 const burstMessages = 4
 const burstTime = 10
-/** How long entries are batched during a burst, in ms. */
+/** Time in ms for which a message is delayed during a burst, so that more wants and responses can be added to it. */
 const batchDelay = 3
 /**
- * Number of consecutive batching delays that may pass without a new entry arriving. After that, only one in
- * `probeEvery` messages is delayed, until an entry arrives during a delay again.
+ * Messages are delayed so that more wants and responses can be batched into them. Once this many delays in a row have
+ * added nothing, only one in `probeEvery` messages is delayed. Normal batching resumes when a delay adds something
+ * again.
  */
 const maxEmptyWaits = 3
 const probeEvery = 32
@@ -59,7 +60,7 @@ export class BitswapPeer {
   readonly #due = new Set<string>()
   #protocol: BitswapProtocol | undefined
   #burst = { since: 0, messages: 0 }
-  /** Counts the messages sent during bursts. It is reset when a batching delay collects a new entry. */
+  /** The number of messages sent during bursts since delaying a message last allowed more to be batched into it. */
   #emptyWaits = 0
   #stream: ByteStream | undefined
   #idleTimer: ReturnType<typeof setTimeout> | undefined
@@ -151,8 +152,7 @@ export class BitswapPeer {
         this.#closeStream()
       }, idleTime)
     } catch (error) {
-      // Drop the unsent entries. They need not be resent, because the remote peer repeats its own wants and this peer
-      // retries its wants later.
+      // Drop the unsent wants and responses. This is safe, because both peers repeat their unfulfilled wants later.
       this.#outgoing.clear()
       this.#due.clear()
       this.#drop(error)
@@ -161,8 +161,8 @@ export class BitswapPeer {
   }
 
   /**
-   * Delays the next message during a burst, so that several entries can share it. If recent delays collected no
-   * entries, most further delays are skipped. That happens when a peer fetches a chain one block at a time.
+   * Delays the next message during a burst, so that more wants and responses can be batched into it. Most delays are
+   * skipped once waiting has stopped adding anything, as happens when a peer fetches a chain of blocks one at a time.
    */
   async #pace (): Promise<void> {
     const { clock, signal } = this.#components
@@ -229,8 +229,8 @@ export class BitswapPeer {
       this.#due.delete(key)
       const wanted = this.#ledger.get(key)
       const data = wanted && await this.#components.blocks.get(wanted.cid, { signal: this.#components.signal })
-      // Read the want again, because it may have changed from `have` to `block` during the lookup. Kubo would not
-      // resend the changed want after it has received a response.
+      // Read the want again, because the peer may have changed it from `have` to `block` during the blockstore lookup.
+      // The response must match the new want, because kubo does not resend a want that has been answered.
       const entry = this.#ledger.get(key)
       if (entry === undefined) continue
       if (data === undefined) {

@@ -34,7 +34,10 @@ interface PeerState {
 interface Want {
   readonly cid: CID
   readonly waiters: Set<PromiseWithResolvers<Uint8Array>>
-  /** Waiters that are rejected as soon as all peers report that they lack the block. */
+  /**
+   * Promises of the callers that do not want to keep waiting. They are rejected as soon as all peers report that they
+   * lack the block.
+   */
   readonly failFast: Set<PromiseWithResolvers<Uint8Array>>
   /** Peers that the caller suggested or that reported having the block. */
   readonly likely: Set<string>
@@ -78,14 +81,17 @@ class BlockNotFoundError extends Error {
   }
 }
 
-/** Wants are keyed by multihash, because a block satisfies every CID with the same hash. */
+/**
+ * Returns the map key for a wanted block. The key is the multihash, because one block satisfies every CID with the same
+ * hash.
+ */
 const keyOf = (multihash: Uint8Array): string => base64.baseEncode(multihash)
 
 export class BitswapWants {
   readonly #options: BitswapWantsOptions
   readonly #peers = new Map<string, PeerState>()
   readonly #wants = new Map<string, Want>()
-  /** Wants for which all candidate peers are busy. */
+  /** Wanted blocks that are waiting to be requested, because all suitable peers are busy. */
   readonly #queue = new Set<Want>()
   #watching = false
 
@@ -307,8 +313,8 @@ export class BitswapWants {
   }
 
   /**
-   * Records that a request to the peer timed out. This increases the peer's backoff, unless the request was sent before
-   * the peer's previous timeout.
+   * Records that a block request timed out, and increases the peer's backoff. The backoff is not increased again for a
+   * request that was already pending at the peer's previous timeout.
    */
   #missed (state: PeerState, want: Want): void {
     const { clock } = this.#options

@@ -166,7 +166,7 @@ class Bitswap implements BitswapExchange {
   }
 
   async #read (stream: ByteStream): Promise<void> {
-    // Close the write side, because bitswap sends responses on separate outbound streams.
+    // Close the write side of this inbound stream, because bitswap sends its responses on separate outbound streams.
     await stream.closeWrite()
     for await (const bytes of readMessages(stream.source, maxMessageSize, (bytes) => {
       this.#held.hold(stream.remotePeer, bytes)

@@ -26,11 +26,11 @@ interface PendingRequest {
 const maxOutstanding = 32
 const minRequest = 8
 /**
- * Maximum size in bytes of a received chunk that is assumed to contain only answers to `have` requests. Larger chunks
- * are assumed to contain block data.
+ * Size threshold in bytes for guessing what a received chunk contains. A larger chunk is assumed to carry block data,
+ * and any other chunk only answers to `have` requests.
  */
 const maxPresenceBytes = 5 * maxOutstanding
-/** How often the peer may send a corrupt block. If it exceeds this rate, all requests of the session fail. */
+/** Rate limit for corrupt blocks received from the peer. If the peer exceeds it, all requests of the session fail. */
 const damagedBlocks = { perSecond: 1 / 30, burst: 3 }
 /** Maximum delay before requesting a corrupt block from this peer again, in ms. */
 const maxBackoff = 600_000
@@ -151,8 +151,8 @@ export class ContentSession {
   }
 
   /**
-   * Yields the received chunks and restarts the response timeout on each one. Every chunk counts as progress for all
-   * pending requests, because responses arrive in order.
+   * Yields the received chunks, and restarts the response timeout after each one. One timeout covers all pending
+   * requests, because their responses arrive in order.
    */
   async *#watched (source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     for await (const chunk of source) {
@@ -199,8 +199,8 @@ export class ContentSession {
   }
 
   /**
-   * Dequeues up to `limit` requests of the same kind (`block` or `have`). Returns no requests if `limit` is less than
-   * `minRequest` and too small to empty the queue. This avoids sending many small batches.
+   * Dequeues up to `limit` requests of the same kind (`block` or `have`). To avoid sending many small batches, it
+   * returns nothing if the batch would have fewer than `minRequest` requests while others remain queued.
    */
   #pick (limit: number): PendingRequest[] {
     const picked: PendingRequest[] = []

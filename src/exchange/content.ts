@@ -39,8 +39,8 @@ export interface ContentOptions {
 }
 
 /**
- * Number of preferred peers from which a block is requested directly. If they lack it, all other peers are asked
- * whether they have it.
+ * Maximum number of preferred peers that are asked to send a block without first being asked whether they have it. If
+ * they lack the block, all other peers are asked whether they have it.
  */
 const directRequests = 2
 const longestRetry = 10_000

@@ -33,8 +33,8 @@ export interface DiskInformerComponents {
 const maxWeight = 2n ** 63n - 1n
 
 /**
- * Publishes `freespace` or `reposize` in bytes. The metric is invalid while the store is full, so that nothing is
- * allocated to this peer.
+ * Publishes the `freespace` or `reposize` metric, in bytes. While the IPFS repository is full, the metric is marked
+ * invalid, so that no pins are allocated to this peer.
  */
 export function diskInformer (
   { connector, budgetLeft, measures = newMeasures() }: DiskInformerComponents,

@@ -12,7 +12,7 @@ export interface MetricValue {
 }
 
 export interface Informer {
-  /** Config name: disk, tags, pinqueue… */
+  /** The informer's name in the configuration, such as `disk`, `tags` or `pinqueue`. */
   readonly name: string
   /** How long the informer's metrics stay valid, in ms. */
   readonly metricTtl: number

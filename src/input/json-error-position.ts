@@ -7,8 +7,8 @@ import { Tokenizer, TokenParser } from '@streamparser/json'
 const pieceBytes = 4096
 
 /**
- * Returns the offset of the first byte that the JSON parser rejects, accurate to `step` bytes. For an unexpected token,
- * returns the offset at which the token starts. The bytes before `from` must be known to be valid.
+ * Returns the offset of the first JSON syntax error, accurate to `step` bytes. If the error is an unexpected token, the
+ * offset is that of the token's start. The caller must ensure that the bytes before `from` contain no error.
  */
 function errorOffset (bytes: Uint8Array, from: number, step: number): number {
   const tokenizer = new Tokenizer()

@@ -32,7 +32,8 @@ export interface RefusedRow {
 
 export interface UnexplainedCid extends RefusedRow {
   /**
-   * The field that contains the CID. Set only if the user could include the CID in the pins by selecting this field.
+   * The name of the field in which the CID was found. It is set only if selecting that field would add the CID to the
+   * list of pins.
    */
   readonly field: string | undefined
 }
@@ -227,8 +228,8 @@ class Ledger {
       const reason = unresolved?.reason ?? error ?? 'outside any readable entry'
       result.set(cid, { number: line, text: cid.slice(0, maxExcerpt), reason, field: unresolved?.field })
     }
-    // Also report the unresolved CIDs from the parsed entries. The scan of the raw text misses a CID that is written
-    // with JSON escapes.
+    // Also report the CIDs that were found in parsed entries but were neither accepted nor ignored. The scan of the raw
+    // text above would miss them if they are written with JSON escapes.
     for (const [cid, { line: number, reason, field }] of this.#unresolved) {
       if (!isSettled(cid)) result.set(cid, { number, text: cid.slice(0, maxExcerpt), reason, field })
     }
@@ -271,8 +272,8 @@ function nameOf ({ values }: Entry, own: ReadonlySet<Value>): Value | undefined 
  * Parses a pin list in linear time and memory. Problems in the list are reported in the result instead of being thrown.
  */
 export function readPinList (input: string, { fields = [], purpose = 'add' }: PinListOptions = {}): PinList {
-  // Normalize line breaks and remove byte-order marks and color codes. In concatenated files, each part can have its
-  // own line breaks and byte-order mark.
+  // Normalize line breaks, and remove byte-order marks and color codes. Do so throughout the text, because it may
+  // consist of several concatenated files.
   const text = input.replaceAll(/\r\n?/g, '\n').replaceAll(/(?<=^|[\n\]}])\uFEFF/g, '').replaceAll(colorCode, '')
   const isRemoval = purpose === 'remove'
   // Parse the entries twice, first to choose the CID fields and then to collect the pins, so that the entries are not

@@ -64,8 +64,8 @@ export class TextPieces {
   /** Decodes the next chunk. Throws InvalidValueError with the line number if it is not valid UTF-8. */
   next (piece: Uint8Array): string {
     const bytes = this.#waiting.length === 0 ? piece : concat([this.#waiting, piece])
-    // Choose the decoder now, unless the only byte so far could start a UTF-16 byte-order mark. Do not wait for a
-    // second byte otherwise, because an interactive user may have typed just one character.
+    // Choose between UTF-8 and UTF-16 as early as possible, because an interactive user may have typed just one
+    // character. Wait for a second byte only if the first could start a UTF-16 byte-order mark.
     if (bytes.length > 1 || (bytes[0] ?? 0xff) < 0xfe) this.#decoder ??= decoderOf(bytes)
     const end = this.#decoder === undefined
       ? 0
@@ -115,8 +115,8 @@ export function decodeText (bytes: Uint8Array, name?: string): string {
 }
 
 /**
- * Parses one JSON value. The InvalidValueError gives the position of a syntax error but never the content, which may be
- * secret. `start` is the position of the text in its file.
+ * Parses one JSON value. On a syntax error, throws an InvalidValueError that gives the position but does not quote the
+ * text, which may be secret. `start` is the position of the text in its file.
  */
 export function parseJsonText (text: string, name = unnamed, start?: TextPosition): unknown {
   // Strip the byte-order mark that Windows editors add.

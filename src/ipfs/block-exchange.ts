@@ -1,6 +1,6 @@
 /**
- * Fetches blocks from other cluster peers. There are two exchanges, which never share a store: bitswap for CRDT blocks
- * (compatible with Go peers), and pinswarm's own protocol for content.
+ * The interface for fetching blocks from other cluster peers. It has two implementations, which never share a store.
+ * Bitswap transfers CRDT blocks and is compatible with Go peers. Pinswarm's own protocol transfers content.
  */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'

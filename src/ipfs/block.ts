@@ -27,7 +27,9 @@ export async function matchesCid (cid: CID, bytes: Uint8Array): Promise<boolean>
 export const inlineBlock = (cid: CID): Uint8Array | undefined =>
   cid.multihash.code === 0 ? cid.multihash.digest : undefined
 
-/** The link decoders of the codecs whose links kubo follows. */
+/**
+ * Maps a codec to the function that extracts a block's links. It covers the same codecs in which kubo follows links.
+ */
 const linkDecoders = new Map<number, (bytes: Uint8Array) => readonly CID[]>([
   [dagPb.code, (bytes) => dagPb.decode(bytes).Links.map((link) => link.Hash)],
   [dagCbor.code, (bytes) => cidsIn(dagCbor.decode(bytes))],
@@ -77,7 +79,10 @@ function distinct (cids: readonly CID[]): readonly CID[] {
   return [...seen.values()]
 }
 
-/** Protobuf key of the Data field of a DAG-PB node. Links are encoded before it. */
+/**
+ * The protobuf tag byte that starts the `Data` field of a DAG-PB node. If the node has links, they are encoded before
+ * this field.
+ */
 const dataKey = 0x0a
 /** Returns true if the block is a DAG-PB node with links. Checks only the first byte. */
 export const hasPbLinks = ({ cid, bytes }: Block): boolean => cid.code === dagPb.code && bytes[0] !== dataKey

@@ -1,8 +1,8 @@
 /** Multicodec names of the IPLD codecs that neither kubo nor the embedded store can decode, for error messages. */
 
 /**
- * Each element holds a multicodec code and a space-separated list of names. The first name belongs to that code, and
- * each further name to the next code.
+ * Each row lists codecs with consecutive multicodec codes. It holds the first code, followed by the codec names
+ * separated by spaces.
  */
 const rows: ReadonlyArray<readonly [first: number, names: string]> = [
   [0x7b, 'torrent-info torrent-file'],

@@ -64,7 +64,7 @@ export interface GcOptions extends AbortOptions {
 
 export interface BlockPutOptions extends AbortOptions {
   /**
-   * Set if the blocks belong to an add operation. Identifies the peer that sends them.
+   * The peer that sends the blocks. Set only if the blocks belong to an add operation.
    * @default the blocks are not part of an add
    */
   readonly caller?: PeerId | undefined
@@ -112,9 +112,9 @@ export interface IpfsConnector extends Startable {
   repoStat: (options?: AbortOptions) => Promise<RepoStat>
   repoGc: (options?: GcOptions) => AsyncIterable<RepoGcKey>
   /**
-   * Registers a function that returns the root CIDs that are waiting to be pinned. `repoGc` keeps the DAG of such a
-   * root if all its blocks are stored, because the content may have been added on this peer. If a connector omits this
-   * method, only pinned content is protected.
+   * Registers a function that lists the root CIDs that are waiting to be pinned. Garbage collection then keeps each of
+   * these DAGs that is completely stored, because its content may have been added on this peer. This method is
+   * optional: without it, garbage collection keeps only pinned content.
    */
   awaits?: ((roots: () => Iterable<CID>) => void) | undefined
   /**

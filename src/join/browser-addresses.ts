@@ -16,8 +16,8 @@ const isUseless = (address: Multiaddr): boolean =>
     address.toString()
   ) || /\/(tcp|udp)\/0(\/|$)/.test(address.toString())
 /**
- * Returns the sort order of an address's transport; lower is better. WebSocket over TLS (0) works from any page. Plain
- * WebSocket (1) works from plain HTTP pages and to localhost. WebRTC Direct (2) works from any page, but is slower.
+ * Ranks an address by its transport, with lower ranks preferred. Secure WebSocket (0) works from any web page. Plain
+ * WebSocket (1) works only from HTTP pages or to localhost. WebRTC Direct (2) works from any web page, but is slower.
  */
 const kindOf = (address: Multiaddr): number => has(address, 'wss', 'tls') ? 0 : has(address, 'webrtc-direct') ? 2 : 1
 

@@ -24,7 +24,7 @@ export interface JoinLink {
   readonly trustedPeers: '*' | readonly PeerId[]
   /** The `cluster.allow_light_peers` setting: whether pins may be allocated to browser tabs. */
   readonly allowLightPeers: boolean
-  /** The cluster has Raft consensus, so only servers can join. @default false */
+  /** Whether the cluster uses Raft consensus, in which case only servers can join. @default false */
   readonly isRaft?: boolean | undefined
   /** The `rewards.payer` setting: the ID of the peer that pays the rewards. Absent if the cluster has no rewards. */
   readonly payer?: string | undefined
@@ -76,8 +76,8 @@ export function encodeJoinFragment (
  * InvalidJoinLinkError if the link is invalid. If `assumeLink` is true, `text` is treated as a link even without `join=`.
  */
 export function decodeJoinLink (text: string, assumeLink = false): JoinLink | undefined {
-  // Remove percent escapes, HTML entities and all characters outside the base64url alphabet. Quoted-printable escapes
-  // are only partly removed, so the check below allows a leftover `3D` from `=3D`.
+  // Undo changes that mail and chat programs make to a link: remove percent escapes, HTML entities and all
+  // non-base64url characters. Quoted-printable mail encodes `=` as `=3D`, so the check below allows a leftover `3D`.
   const letters = text.replace(/%[\da-f]{2}|&\w+;|[^\w-]/gi, '')
   const at = letters.indexOf(begin)
   if (!assumeLink && (at < 0 ? !/(?:^|#)join=/.test(text) : !/join[-\dD]*$/i.test(letters.slice(0, at).slice(-16)))) {

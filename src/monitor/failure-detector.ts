@@ -10,8 +10,8 @@ export class FailureDetector {
   #failures = new Map<string, number>()
 
   /**
-   * Returns alerts for the metrics in `newest` that have newly expired. Forgets earlier failures of metrics that are no
-   * longer in `newest`.
+   * Returns an alert for each metric in `newest` that has newly expired. If a metric is no longer in `newest`, its
+   * earlier expiry is forgotten.
    */
   check (newest: Iterable<Metric>, nowMs: number): readonly Alert[] {
     const alerts: Alert[] = []

@@ -14,8 +14,8 @@ interface Span {
 const maxPeers = 1024
 const maxInstances = 4
 /**
- * Time in ms for which pings from two instances must overlap to count as a duplicate. A shorter overlap can be a
- * restart, because pings from a stopped process can arrive seconds late.
+ * How long two processes must both send pings with the same peer ID before the ID counts as duplicated, in ms. A
+ * shorter overlap can be a restart, because pings from a stopped process can arrive seconds late.
  */
 const overlap = 15_000
 /** Time in ms without a ping after which an instance counts as stopped. */

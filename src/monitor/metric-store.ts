@@ -65,8 +65,8 @@ export class MetricStore {
   #length = 0
   #names = 0
   /**
-   * No peer's metrics will all have expired before this Unix time in ms. Until then, a full store need not search for
-   * an expired peer to evict.
+   * The earliest time (Unix ms) at which all metrics of some peer can have expired. Before this time, there is no point
+   * in searching for an expired peer to evict.
    */
   #allCurrentUntil = -Infinity
   readonly #connected: () => readonly PeerId[]
@@ -90,7 +90,7 @@ export class MetricStore {
     if (entry === undefined) return false
 
     const before = entry.length
-    // If the store is full, the total length of this peer's metrics may not grow.
+    // Limit the total length of this peer's metrics, so that they can only grow by as much as the store has room for.
     const maxLength = Math.min(lengthPerPeer, before + Math.max(0, this.#limits.length - this.#length))
     const namesBefore = entry.byName.size
     const kept = this.#put(entry, metric, window, maxLength)
@@ -204,8 +204,8 @@ export class MetricStore {
   }
 
   /**
-   * Returns a peer whose metrics have all expired, if any. The search is skipped until the time `#allCurrentUntil`,
-   * because no such peer can exist before then.
+   * Returns a peer whose metrics have all expired, if there is one. Skips the search if it is too early for such a peer
+   * to exist.
    */
   #findGone (nowMs: number): string | undefined {
     if (nowMs < this.#allCurrentUntil) return undefined

@@ -1,4 +1,4 @@
-/** A named value with weight and expiry that a peer publishes. */
+/** A metric is a named value that a peer publishes. It has a weight and an expiry time. */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 

@@ -10,7 +10,10 @@ import type { PeerClock } from './peer-clocks.ts'
 export interface Monitor extends Startable {
   /** Broadcasts a local metric and stores it. Invalid metrics are not published. */
   publish: (metric: Metric, options?: AbortOptions) => Promise<void>
-  /** Stores a metric without publishing it. Used for the placeholder pings of peers reached during bootstrap. */
+  /**
+   * Stores a metric without publishing it. During bootstrap, this is used to store a placeholder ping for each peer
+   * that was reached.
+   */
   log: (metric: Metric) => void
   /** The latest metric of each peer that is valid and not expired, sorted by peer ID bytes. */
   latestValid: (name: string) => readonly Metric[]

@@ -1,7 +1,7 @@
 /**
- * Estimates the clock offsets of other peers from their pings. A ping carries only its expiry time, which is two ping
- * intervals after it was sent. Each peer can configure its own ping interval, so the interval is derived from the
- * expiry times of successive pings.
+ * Estimates the clock offsets of other peers from their pings. A ping has no send time, only an expiry time, which is
+ * two ping intervals later. Because each peer configures its own interval, the interval is inferred by comparing
+ * successive pings.
  */
 import type { PeerId } from '@libp2p/interface'
 import { LruMap } from '../collections/bounded-map.ts'
@@ -23,7 +23,7 @@ interface Sample {
 const samples = 5
 const maxPeers = 1024
 /**
- * Ping TTL in ms that is assumed when only one ping was received. It is the TTL of a peer with the default
+ * The ping TTL in ms to assume for a peer that has sent only one ping so far. This is the TTL in the default
  * configuration.
  */
 const defaultTtl = 30_000
@@ -69,8 +69,8 @@ export class PeerClocks {
 }
 
 /**
- * Estimates how far a peer's clock is ahead, in ms. The estimate can be too high for a clock that is behind, because
- * the extra pings that a peer sends for new connections make its ping interval look too short.
+ * Estimates how far a peer's clock is ahead, in ms. If the clock is behind, the estimate can be too high. This is
+ * because a peer sends extra pings when it makes new connections, so its ping interval looks shorter than it is.
  */
 function aheadBy (pings: readonly Sample[]): number {
   const expiries = pings.map(({ expire }) => expire).toSorted((one, other) => one - other)

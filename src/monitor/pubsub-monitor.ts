@@ -68,7 +68,7 @@ class PubsubMonitor implements Monitor {
   readonly #listeners = new Set<(alert: Alert) => void>()
   /** Caches parsed ping values, which are read often. */
   readonly #pings = new WeakMap<Metric, { readonly value: PingValue | undefined }>()
-  /** Maps a peer ID to the last time that a warning was logged about already expired metrics from that peer. */
+  /** For each peer ID, the time of the last warning that the peer's metrics arrived already expired. */
   readonly #late = new Map<string, number>()
   readonly #clocks: PeerClocks
   readonly #instances = new Instances()
@@ -191,8 +191,8 @@ class PubsubMonitor implements Monitor {
   }
 
   /**
-   * Validates a pubsub message: it must be a metric about its own sender, as all metrics from Go peers are. Rejected
-   * messages are not forwarded.
+   * Accepts a pubsub message only if it is a metric that describes its own sender. All metrics from Go peers meet this
+   * rule. Rejected messages are not forwarded.
    */
   #isMetric ({ from, data }: PubSubMessage): boolean {
     try {

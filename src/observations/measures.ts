@@ -4,7 +4,9 @@ export interface Measures {
   /** Number of IPFS pin requests. */
   pinRequests: number
   pinErrors: number
-  /** Number of items pinned on IPFS. Set by each full listing, and adjusted by each pin and unpin in between. */
+  /**
+   * Number of items pinned on IPFS. It is reset whenever all IPFS pins are listed, and updated on each pin and unpin.
+   */
   ipfsPins: number
   /** Number of IPFS block put requests. */
   blockPuts: number

@@ -88,7 +88,7 @@ export function tracedEach<T> (
   return { [Symbol.asyncIterator]: () => insideSpan(tracer.start(name, options), source) }
 }
 
-/** Runs each step of the source in the span, and ends the span when the source ends. */
+/** Wraps an async iterable so that each iteration runs inside the span. Ends the span when the iterable ends. */
 export function insideSpan<T> (
   span: Span,
   source: () => AsyncIterable<T>

@@ -73,7 +73,7 @@ export const pinToJson = (pin: Pin): PinJson => ({
   cid: pin.cid.toString(),
   type: pin.type,
   allocations: texts(pin.allocations),
-  // All negative depths mean recursive, and clients expect -1.
+  // Report every negative depth as -1. All negative depths mean a recursive pin, but clients expect -1.
   max_depth: Math.max(-1, pin.maxDepth),
   reference: pin.reference?.toString() ?? null,
   timestamp: formatGoTime(pin.timestamp)
@@ -124,8 +124,8 @@ export function parseLines (lines: readonly Uint8Array[]): readonly PinJson[] {
 }
 
 /**
- * Builds a pin's summary from its stored JSON. `now` (Unix ms) is used if the pin has no timestamp. This runs for
- * millions of pins in a list, so it validates less than `pinFromJson`.
+ * Extracts the pin fields of a status response from a pin's stored JSON. `now` (Unix ms) is used if the pin has no
+ * timestamp. This function validates less than `pinFromJson`, because one listing may call it millions of times.
  */
 export const summaryOfPinJson = (pin: PinJson, now: number): PinSummary => ({
   cid: cidOfBytes(textBytes(pin.cid)),

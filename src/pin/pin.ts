@@ -4,7 +4,10 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
 import { nilList } from '../encoding/go/nil.ts'
 
-/** Pin type names as used by the REST API. RPC uses a bit flag and protobuf an index: see `pinTypes`. */
+/**
+ * The pin type names that the REST API uses. RPC encodes the type as a bit flag, and protobuf encodes it as an index
+ * (see `pinTypes`).
+ */
 export type PinType = 'bad-type' | 'pin' | 'meta-pin' | 'clusterdag-pin' | 'shard-pin'
 
 /** The pin types in protobuf index order. The in-memory and RPC flag is `1 << index`. */
@@ -26,7 +29,7 @@ export interface PinOptions {
   readonly mode: PinMode
   /** Shard size in bytes. Only used for sharded adds. */
   readonly shardSize: number
-  /** The peers that the user prefers as allocations. Part of the request only; not stored. */
+  /** The peers that the user would prefer to hold the pin. This list is only used for the request and is not stored. */
   readonly userAllocations: readonly PeerId[]
   /** The time at which the cluster unpins the CID, in Unix ms. Undefined means never. */
   readonly expireAt?: number | undefined
@@ -64,7 +67,7 @@ export const depthOf = (mode: PinMode): number => mode === 'direct' ? 0 : -1
 /** Derives the pin mode from the depth. Stored pins need this, because the pinset does not store the mode. */
 export const modeOf = (maxDepth: number): PinMode => maxDepth === 0 ? 'direct' : 'recursive'
 
-/** Creates a data pin for `cid` with these options. */
+/** Creates an ordinary pin (type `pin`) for `cid` with the given options. */
 export const pinWith = (cid: CID, options: Partial<PinOptions> = {}): Pin => {
   const merged = { ...defaultPinOptions, ...options }
   return { ...merged, cid, type: 'pin', allocations: [], maxDepth: depthOf(merged.mode) }

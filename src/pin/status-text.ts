@@ -16,8 +16,8 @@ export interface StatusText {
   /** The JSON object of one entry in `peer_map`. */
   readonly short: string
   /**
-   * True if the peer could not report a status. When the statuses of several peers are merged, a `summary` without this
-   * flag is preferred.
+   * True if the peer could not report a status. When the statuses of several peers are merged, the pin's fields are
+   * preferably taken from a peer without this error.
    */
   readonly isError?: boolean | undefined
 }

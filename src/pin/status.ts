@@ -33,8 +33,8 @@ export const matchesFilter = (status: TrackerStatus, filter: StatusFilter): bool
 const settledBits = trackerStatusBits.pinned | trackerStatusBits.unexpectedly_unpinned | trackerStatusBits.sharded
   | trackerStatusBits.remote
 /**
- * Checks whether a filter matches only the statuses of pending or failed operations. For such a filter, a tracker does
- * not need to scan the pinset.
+ * Checks whether a filter matches only pins with a pending or failed operation. If so, the pin tracker can answer
+ * without scanning the pinset.
  */
 export const isOfOperations = (filter: StatusFilter): boolean => filter !== 0 && (filter & settledBits) === 0
 

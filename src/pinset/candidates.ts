@@ -1,4 +1,4 @@
-/** Finds the pins that a listing must read, using an index if possible. */
+/** Narrows down which pins must be read to answer a filtered listing, using an index if possible. */
 import { cidKey } from '../pin/keys.ts'
 import { spellings } from '../pin/names.ts'
 import { allPinTypes, pinTypeFlag, pinTypes } from '../pin/pin.ts'
@@ -78,8 +78,8 @@ async function* inOrder (streams: readonly Keys[]): AsyncGenerator<readonly stri
       for (const reader of readers) if (reader.keys.length === 0) reader.keys = (await reader.chunks.next()).value ?? []
       const open = readers.filter(({ keys }) => keys.length > 0)
       if (open.length === 0) return
-      // Take the last key of each stream's current chunk, and yield only keys up to the smallest of them. Larger keys
-      // must wait, because that stream's next chunk may contain keys that sort before them.
+      // Find the smallest of the keys that end each stream's current chunk. Only keys up to that one can be yielded
+      // now, because a later chunk may still contain keys that sort before the rest.
       const end = open.map(({ keys }) => keys.at(-1) ?? '').reduce((one, other) => one < other ? one : other)
       const next = open.flatMap(({ keys }) => keys.filter((key) => key <= end)).sort()
       for (const reader of open) reader.keys = reader.keys.filter((key) => key > end)

@@ -1,4 +1,7 @@
-/** Decodes log values as pins, and derives the data that listings need: each pin's JSON line and its index entries. */
+/**
+ * Decodes the values of the CRDT or Raft log as pins. Also derives each pin's JSON line and index entries, which are
+ * used to list pins.
+ */
 import { keyToCid } from '../pin/keys.ts'
 import { encodePinLine } from '../pin/pin-json.ts'
 import { decodePin } from '../pin/pin-proto.ts'
@@ -30,7 +33,7 @@ export const expiredRange = (indexes: string, now: number): { readonly gte: stri
   lt: `${indexes}e/${expiryText(Math.max(0, Math.ceil(now / 1000)))}`
 })
 
-/** Returns the index prefix of a pin type. Plain pins are not indexed by type. */
+/** Returns the index key prefix for pins of this type. Ordinary pins (type `pin`) are not indexed by type. */
 export const typePrefix = (type: number): string => `t/${type}/`
 
 /** Returns the index key prefix for all pin names that start with `beginning`. The index is sorted by name. */
@@ -43,7 +46,10 @@ export const beginningPrefix = (beginning: string): string =>
  */
 export const namePrefix = (name: string): string => `${beginningPrefix(name)}/`
 
-/** Returns a pin's index entries. Each ends with the pin's key, which starts at the last slash. */
+/**
+ * Returns the keys under which a pin is indexed by expiry time, type and name. Each has the form `<index
+ * prefix>/<encoded CID>`.
+ */
 function indexEntries (key: string, pin: Pin): readonly string[] {
   const entries: string[] = []
   if (pin.expireAt !== undefined) entries.push(`e/${expiryText(Math.floor(pin.expireAt / 1000))}${key}`)
@@ -56,8 +62,8 @@ function indexEntries (key: string, pin: Pin): readonly string[] {
 export const keyOfEntry = (entry: string): string => entry.slice(entry.lastIndexOf('/'))
 
 export const pinView: View<Pin> = {
-  // Version 1 could store a CID or an origin address in the form that the user entered. Version 2 always stores the
-  // canonical form.
+  // Version 2 of the stored listing data always has CIDs and origin addresses in canonical form. Version 1 could keep
+  // them as the user entered them.
   version: 2,
   read: pinOf,
   part: (pin) => ({ tag: pinTypes.indexOf(pin.type), bytes: encodePinLine(pin, { fromState: true }) }),

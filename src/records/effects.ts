@@ -21,13 +21,13 @@ export interface ItemChange<T> {
   readonly key: string
   /** Undefined if the item was removed. */
   readonly item: T | undefined
-  /** True if the value changed, and false if another writer only rewrote the same value. */
+  /** False if the item was written again with the same value, and true otherwise. */
   readonly isChanged: boolean
 }
 
 export interface RecordEffects<T> {
   readonly operations: readonly StoreOperation[]
-  /** Change in the number of listed items. */
+  /** The amount by which the number of items in a listing changes. */
   readonly count: number
   readonly change: ItemChange<T> | undefined
 }
@@ -35,8 +35,8 @@ export interface RecordEffects<T> {
 const none = { operations: [], count: 0, change: undefined }
 
 /**
- * Computes the store operations for one change. The caller writes them in one batch together with its own bookkeeping:
- * blocks and heads for the CRDT, or the applied index for Raft.
+ * Computes the store operations for one change. The caller writes them in the same batch as its own state. That state
+ * is the blocks and heads for the CRDT, and the applied index for Raft.
  */
 export function recordEffects<T extends object> (
   view: View<T>,

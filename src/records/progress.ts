@@ -1,7 +1,7 @@
 /** The sync progress of the local log, counted in DAG blocks or log entries. */
 export interface LogProgress {
   readonly heads: number
-  /** Priority of the highest head, or the last index of the log. */
+  /** The height of the DAG (CRDT), or the index of the last log entry (Raft). */
   readonly height: number
   /** Number of blocks merged, or entries applied, locally. */
   readonly synced: number

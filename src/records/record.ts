@@ -14,17 +14,15 @@ export interface Stored {
   readonly priority: number
   readonly value: Uint8Array
   /**
-   * If the block wrote several values for this key, this is the greatest of them in byte order. It is omitted if it
-   * equals `value`.
+   * The greatest value, in byte order, that the same block wrote for this key. It is set only if the block wrote
+   * several values and the greatest differs from `value`.
    */
   readonly greatest?: Uint8Array | undefined
 }
 
 export interface KeyRecord {
   readonly winner: Stored
-  /**
-   * Number of other values (live CRDT elements) that exist for this key but lost the conflict resolution to `winner`.
-   */
+  /** Number of other values of this key that lost a CRDT conflict to `winner` but have not been removed. */
   readonly others: number
   /** The precomputed listing data. Undefined if the value is left out of listings. */
   readonly part: Part | undefined
@@ -56,8 +54,8 @@ export function encodeRecord ({ winner, others, part }: KeyRecord): Uint8Array {
 }
 
 /**
- * Returns a record's precomputed listing data without decoding the record. Returns undefined if there is no such data,
- * or if its tag is not in the bit mask `tags`.
+ * Returns the precomputed listing data of a record, without decoding the record. Returns undefined if the record has
+ * none, or if the bit mask `tags` does not include the record's category.
  */
 export function partOf (record: Uint8Array, tags = -1): Uint8Array | undefined {
   const flags = record[0] ?? 0

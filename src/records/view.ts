@@ -11,8 +11,8 @@ export interface Part {
 }
 
 /**
- * Decodes the values of a replicated log. Its functions must be pure and synchronous, because reading the store would
- * add one lookup per record to a bulk merge.
+ * Decodes the values of a replicated log. The functions must be pure and synchronous. They must not read the store,
+ * because that would add one lookup per record to a bulk merge.
  */
 export interface View<T extends object> {
   /**

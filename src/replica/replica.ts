@@ -1,6 +1,6 @@
 /**
  * A persistent, eventually consistent map shared by all peers. Any trusted peer may change it at any time, and
- * announces its changes on a pubsub topic. The replica interprets values only through a view.
+ * announces its changes on a pubsub topic. Values are opaque bytes that a `View` decodes.
  */
 import type { PeerId } from '@libp2p/interface'
 import type { Clock, Logger, Startable } from '../component.ts'
@@ -41,8 +41,8 @@ export interface ReplicaComponents {
   /** Optional tracer. Without it, tracing is disabled. */
   readonly tracer?: Tracer | undefined
   /**
-   * Registers a listener that is called for each connected peer that subscribes to the topic. Only subscribers can
-   * receive this peer's heads. Returns a function that removes the listener.
+   * Registers a listener that is called when a connected peer subscribes to the topic, and so can receive this peer's
+   * heads. Returns a function that removes the listener.
    */
   readonly onConnect?: ((listener: (peer: PeerId) => void, topic: string) => () => void) | undefined
   /**
@@ -151,7 +151,8 @@ export class Replica<T extends object> implements Startable {
       tracer,
       clock,
       logger,
-      // Peers that have already requested this block get it immediately. All others learn of it from the broadcast.
+      // Announce a new block: send it to the peers that have already requested it, and broadcast its CID to everyone
+      // else.
       announce: async ({ cid }) => {
         this.#components.exchange.offer?.(cid)
         await this.#broadcaster.announce(cid, abort.signal)
@@ -196,8 +197,8 @@ export class Replica<T extends object> implements Startable {
   }
 
   /**
-   * Resolves when the change is stored locally and announced, or with batching, when it is queued. Throws
-   * ChangeRefusedError if the change is invalid.
+   * Applies a change. Resolves when the change is stored locally and announced. If batching is enabled, resolves as
+   * soon as the change is queued. Throws ChangeRefusedError if the change is invalid.
    */
   async write (change: Change<T>): Promise<void> {
     const { key, value } = change
@@ -262,8 +263,8 @@ export class Replica<T extends object> implements Startable {
   }
 
   /**
-   * Fetches the heads that were ignored because their sender was untrusted, if that sender is trusted now. Call this
-   * when the set of trusted peers may have grown.
+   * Fetches previously ignored heads whose sender has since become trusted. Call this when the set of trusted peers may
+   * have grown.
    */
   fetchIgnored (): void {
     if (this.#running === undefined) return

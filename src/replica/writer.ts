@@ -1,6 +1,6 @@
 /**
- * Turns changes into CRDT deltas. Without batching, changes that arrive during a commit are committed together next.
- * With batching, changes are collected until the batch is large or old enough.
+ * Turns changes into CRDT deltas. Without batching, the changes that arrive during one commit all go into the next
+ * commit. With batching, changes are collected until the batch is large or old enough.
  */
 import type { Clock, Logger } from '../component.ts'
 import { errorText } from '../component.ts'
@@ -134,7 +134,7 @@ class GroupWriter<T extends object> implements ReplicaWriter<T> {
         for (const { reject } of this.#queue.splice(0, Math.max(1, window.length))) reject(error)
       }
     }
-    this.#draining = undefined // the queue is still empty, because nothing was awaited since it was checked
+    this.#draining = undefined // No change is lost here, because nothing was awaited since the queue was found empty.
   }
 
   /** Announces the block, then resolves the writes. Announcements stay in order, but do not delay the next commit. */
@@ -165,16 +165,13 @@ class BatchWriter<T extends object> implements ReplicaWriter<T> {
   readonly #batching: Batching
   readonly #queue: Array<Operation<T>> = []
   /**
-   * The queued deletions, each with the IDs of the CRDT elements that it will remove. When a write that was queued
-   * before a deletion of the same key is committed, its element ID is added to that deletion.
+   * The queued deletions, each with the IDs of the CRDT elements that it will remove. If an earlier queued write to the
+   * same key is committed first, its element is added to the list.
    */
   readonly #deletions = new Set<{ readonly key: string, readonly ids: string[] }>()
   /** The traced requests that caused the queued changes. */
   readonly #causes: TracePlace[] = []
-  /**
-   * `#committed` counts the committed operations. `#waiters` holds the callers that are waiting for this number to
-   * reach their `count`.
-   */
+  /** The number of operations committed so far. Each entry in `#waiters` waits for this number to reach its `count`. */
   #committed = 0
   #waiters: ReadonlyArray<{ readonly count: number, readonly resolve: () => void }> = []
   #age: AbortController | undefined
@@ -271,7 +268,7 @@ class BatchWriter<T extends object> implements ReplicaWriter<T> {
     }
     this.#committing = undefined
     if (!failed) this.#next()
-    else if (!this.#stopped) this.#commitLater() // the changes stay queued for the retry
+    else if (!this.#stopped) this.#commitLater() // Retry the failed commit later. Its changes are still queued.
   }
 
   /**

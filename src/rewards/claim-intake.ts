@@ -18,9 +18,9 @@ import type { Policy } from './policy.ts'
 import { adapters } from './settle/payout.ts'
 
 /**
- * Maximum number of new claims and vouches that one ledger writer accepts per day. A claim asks for rewards, and a
- * vouch confirms that two peers have the same owner. The limit is needed because identities are free to create and
- * records are never deleted.
+ * Maximum number of records that the payer or an auditor accepts from other peers per day. It covers claims (requests
+ * for rewards) and vouches (confirmations that two peers have the same owner). The limit is needed because identities
+ * are free to create and records are never deleted.
  */
 export const claimsPerDay = 500
 

@@ -1,4 +1,4 @@
-/** A rewards request failed for a reason that the caller can act on. */
+/** Thrown when a rewards request fails for a reason that the caller can act on. */
 export class RewardsError extends Error {
   override name = 'RewardsError'
 }

@@ -24,8 +24,8 @@ export function rewardsHandlers (
 ): Handlers {
   const cooldown = new Backoff(clock, auditPause, auditPause)
   /**
-   * Throws unless the caller is the payer or an auditor. The auditors of all policy versions are accepted, because
-   * selecting the current version would depend on this peer's clock.
+   * Throws unless the caller is the payer or an auditor. Auditors from any version of the reward policy are accepted,
+   * so that the check does not depend on this peer's clock.
    */
   const requireAuditor = async (caller: string): Promise<void> => {
     const { policies } = await ledger.roster()
@@ -38,8 +38,8 @@ export function rewardsHandlers (
       await requireAuditor(caller)
       if (!isReady()) throw new RewardsError('the peer is still starting')
       const cids: string[] = []
-      // Also count pins with the status `remote` as not held. A peer with a storage budget reports this status for a
-      // pin that it should store but has no room for.
+      // Report pins with the status `remote` as missing too. A peer with a storage budget uses this status for a pin
+      // that it should store but has no room for.
       for await (const { cid, allocations } of tracker.statusAll(troubledBits | trackerStatusBits.remote, options)) {
         const isExpected = allocations.length === 0 || allocations.some((peer) => peer.toString() === self)
         if (isExpected && cid.bytes.length <= 100 && cids.push(cid.toString()) === cidsInFrame) yield cids.splice(0)

@@ -19,7 +19,7 @@ import { Roster } from './ledger/roster.ts'
 import { epochAt, type Policy } from './policy.ts'
 import { judgeEpoch, type Outcome } from './settle/outcome.ts'
 
-/** An empty view: records are read by key, so they need no derived data or index. */
+/** The ledger's view derives no data and builds no index, because ledger records are only read by key. */
 const view: View<object> = {
   version: 1,
   read: () => ({}),
@@ -88,7 +88,9 @@ export class Ledger implements Startable {
     this.blocks = this.#replica.blocks
   }
 
-  /** The newest policy as of the last `roster` call. This policy may not take effect until the next epoch. */
+  /**
+   * The newest reward policy that was found by the last call to `roster`. It may not take effect until the next epoch.
+   */
   get policy (): Policy | undefined {
     return this.#roster.policies[0]?.body
   }
@@ -121,7 +123,7 @@ export class Ledger implements Startable {
     await this.#replica.write({ key: keyOf(record), value: record.bytes })
   }
 
-  /** Returns records in key order, so one signer's versions are sorted by CID. */
+  /** Returns the records of this type in key order. Conflicting records from one signer are therefore sorted by CID. */
   async list<T extends RecordType> (type: T, subject?: string | number): Promise<ReadonlyArray<LedgerRecord<T>>> {
     const { store, layout, onDamage } = this.#replica.records
     const records: LedgerRecord[] = []

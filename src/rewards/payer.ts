@@ -46,8 +46,8 @@ export async function publishTerms ({ ledger, clock, log }: RewardsContext, term
 }
 
 /**
- * Admits a peer. With `payTo`, the payer supplies the payout address itself, as required for a Go peer, which cannot
- * send a claim.
+ * Admits a peer to earn rewards. If `payTo` is given, it is used instead of the payout address in the peer's claim. Go
+ * peers need this, because they cannot send a claim.
  */
 export async function admit (
   context: RewardsContext,
@@ -100,8 +100,8 @@ export async function admit (
 }
 
 /**
- * Writes the result of an epoch (a Close record) when it is due. If that record gets too few signatures and an
- * auditor's epoch summary arrives late, writes a second Close record that includes it.
+ * Writes the result of an epoch (a Close record) when it is due. If the result gets too few signatures and an auditor's
+ * summary arrives late, writes a second result that includes that summary.
  */
 export async function closeEpoch ({ ledger, community, clock, log }: RewardsContext, epoch: number): Promise<void> {
   const roster = await ledger.roster()

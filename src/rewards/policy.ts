@@ -86,7 +86,9 @@ export function contentOf (text: string): string | undefined {
   }
 }
 
-/** The terms that define epochs and slots. They never change within a ledger. */
+/**
+ * The policy fields that define the reward periods (epochs) and their time slots. They never change within a ledger.
+ */
 export type Calendar = Pick<Terms, 'start' | 'slots' | 'slotSeconds'>
 
 export const sameCalendar = (one: Calendar, other: Calendar): boolean =>

@@ -52,7 +52,7 @@ const methods = {
     v.object({ cid: cidText, index: whole() }),
     v.object({ piece: bytesOf(1024), path: listOf(bytesOf(32), 53) })
   ],
-  /** Returns the position of a block in the pin's Merkle tree, as the index of the block's first piece. */
+  /** Returns the index of a block's first piece among the leaves of the pin's Merkle tree. */
   Locate: [v.object({ cid: cidText, block: cidText }), v.nullable(whole())]
 } as const
 

@@ -134,7 +134,10 @@ export class RewardsReader {
     return bundleOf(this.#context.community, epoch, await this.#context.ledger.recordsOf(epoch))
   }
 
-  /** Returns one of an epoch's files. The `payout` format uses the adapter named in the policy. */
+  /**
+   * Returns an epoch's file in the given format. For the `payout` format, the reward policy decides which kind of
+   * payout file is generated.
+   */
   async file (epoch: number, format: typeof fileFormats[number]): Promise<FileJson> {
     const { state, report, signers, remarks } = await this.#outcome(epoch)
     if (report === undefined) throw new RewardsError([`epoch ${epoch} is ${state}.`, ...remarks].join(' '))

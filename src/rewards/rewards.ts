@@ -199,8 +199,8 @@ export class Rewards implements Startable {
   }
 
   /**
-   * Dials the payer and the auditors. This peer must open these connections itself, because an auditor cannot dial it
-   * if it is behind NAT. It also needs them to receive the ledger, which Go peers do not relay.
+   * Dials the payer and the auditors. An auditor cannot dial this peer if this peer is behind NAT. This peer also needs
+   * these direct connections to receive the ledger, because Go peers do not relay it.
    */
   async #reachWriters (): Promise<void> {
     const { self, community: { payer }, ledger, transport, clock, log } = this.context
@@ -214,7 +214,8 @@ export class Rewards implements Startable {
           this.#stopped,
           async (limited) => await transport.connect(peerIdOfText(writer), limited)
         )
-        // Report only an unreachable payer as a problem. Auditors are dialed again in the next round.
+        // Wait only for the dial to the payer, so that only its failure is reported. Unreachable auditors are dialed
+        // again in the next round.
         if (writer === payer) await dial
         else await dial.catch((error: unknown) => log.debug(`failed to dial auditor ${writer}:`, errorText(error)))
       })

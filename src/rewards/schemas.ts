@@ -15,8 +15,8 @@ export const bytesOf = (max: number) =>
   v.custom<Uint8Array>((value) => value instanceof Uint8Array && value.length <= max, `must be at most ${max} bytes`)
 
 /**
- * Checks a peer ID against a pattern only, because decoding the thousands of IDs in an auditor's epoch summary would be
- * slow. An invalid ID that passes is harmless, because it is never looked up.
+ * Schema for a peer ID string. It only matches a pattern, because decoding the thousands of IDs in an auditor's summary
+ * would be slow. An invalid ID that passes is harmless, because it is never looked up.
  */
 export const peerText = v.pipe(
   v.string(),

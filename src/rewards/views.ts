@@ -57,8 +57,8 @@ export type OwnerJson = {
   readonly peer: string,
   readonly name: string,
   /**
-   * `operator` is the payout address that the payer has admitted, and `claimed` is an address awaiting admission. Each
-   * is an empty string if there is no such address.
+   * `operator` is the payout address that the payer has approved. `claimed` is an address that still awaits approval.
+   * Each is an empty string if there is no such address.
    */
   readonly operator: string,
   readonly claimed: string,

@@ -12,8 +12,8 @@ export type Arguments<M extends RpcStreamName> =
   | AsyncIterable<RpcMethods[M]['argument']>
 
 /**
- * How long a peer may stay silent after receiving all arguments, in ms. It is long because the peer's IPFS node may be
- * slow to list its pins.
+ * How long a peer may stay silent after receiving all arguments, in ms. The timeout is long because the peer may be
+ * waiting for IPFS to list its pins.
  */
 const idleTimeout = 300_000
 /** Number of argument bytes that the peer must read within `idleTimeout`. */
@@ -59,8 +59,8 @@ export class ArgumentSender<M extends RpcStreamName> {
         : undefined
     this.#iterator = Symbol.asyncIterator in args ? args[Symbol.asyncIterator]() : args[Symbol.iterator]()
     this.outcome = this.#run(method).then(() => ({}), (error: unknown) => {
-      // If reading the arguments failed, reset the stream to notify the peer. If writing to the stream failed, no reset
-      // is needed, because the reading side will receive the peer's reply or reset.
+      // If the argument source failed, reset the stream to notify the peer. A failed write needs no reset, because the
+      // peer's reply or reset will still be received.
       if (!this.#writer.failed && !this.#stopped) {
         this.#sourceFailure = error
         stream.abort(asError(error))

@@ -5,7 +5,7 @@ import { concat } from '../encoding/bytes.ts'
 import type { ByteStream } from '../transport/transport.ts'
 
 const flushBytes = 16 * 1024
-/** Parts are written without being concatenated if their average size is at least this many bytes. */
+/** Average buffer size in bytes at which buffers are written one by one instead of being concatenated. */
 const largePart = 4096
 
 /** Writes values from one producer to a stream. Flushes after `flushBytes` bytes or one event loop turn. */

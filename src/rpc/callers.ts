@@ -43,8 +43,8 @@ const heavyMethods: ReadonlySet<RpcMethodName> = new Set<RpcMethodName>([
 ])
 
 /**
- * How long a call may hold its concurrency permit while it waits for the remote caller, in ms. After that, it releases
- * the permit until the wait ends.
+ * How long a call may keep its concurrency slot while it waits for the remote caller, in ms. After this time, other
+ * calls may use the slot until the wait ends.
  */
 const lendAfter = 10_000
 
@@ -94,8 +94,8 @@ export class Permit {
 }
 
 /**
- * The permits that a call may temporarily release. `receiving` is released while the call waits for arguments, and
- * `sending` while it waits for the caller to read replies.
+ * The semaphore permits that a call may give up while it waits for the remote caller. `receiving` applies while it
+ * waits for arguments, and `sending` while it waits for replies to be read.
  */
 export interface Lent {
   readonly receiving?: Permit
@@ -151,9 +151,9 @@ export class Callers {
   }
 
   /**
-   * Runs an RPC method. An expensive method needs a `heavy` permit in addition to its normal permit. While such a call
-   * waits for the remote caller, it releases only the `heavy` permit. If it released both, two calls could each
-   * reacquire one permit and deadlock.
+   * Runs an RPC method. An expensive method needs a permit from the `heavy` semaphore as well as the normal one. While
+   * it waits for the remote caller, it releases only the `heavy` permit. If calls released both, two of them could each
+   * reacquire one and deadlock.
    */
   async runMethod (
     caller: Caller,

@@ -123,8 +123,8 @@ class Client implements RpcClient {
   }
 
   /**
-   * Sends the arguments and reads a single reply in parts. There is no timeout, because a garbage collection may send
-   * nothing for hours.
+   * Sends the arguments, and yields one large reply in parts. There is no timeout, because a peer that runs a garbage
+   * collection may send nothing for hours.
    */
   async *#partsFrom<M extends RpcStreamName> (
     peer: PeerId,
@@ -230,7 +230,10 @@ function failureIn (header: Uint8Array): RpcError | undefined {
   return error !== '' || errorType !== 0 ? new RpcError(error, kinds[errorType] ?? 'application') : undefined
 }
 
-/** Appends the already buffered replies to `replies`. Returns the error that follows them, if any. */
+/**
+ * Appends to `replies` all replies that can be read without waiting. Returns the error if one of them is an error
+ * reply.
+ */
 async function readReady<M extends RpcStreamName> (
   reader: ValueReader,
   schema: MethodSchema<M>,

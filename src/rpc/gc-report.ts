@@ -107,7 +107,7 @@ export async function wholeReports (parts: AsyncIterable<RepoGc>, from?: PeerId)
   return whole
 }
 
-/** Maximum size of a key with its error, or of any other field, in bytes. */
+/** Maximum size in bytes of one value in a report, such as a freed key together with its error. */
 const maxValue = 256 * 1024
 const maxFields = 64
 /** Maximum number of keys per part. */

@@ -31,8 +31,8 @@ type Unary<Argument, Reply> = Call<'unary', Argument, Reply>
 type Stream<Argument, Reply> = Call<'stream', Argument, Reply>
 
 /**
- * The methods that another peer may call, which have the access level `open` or `trusted`. Methods with the level
- * `closed` never cross the network, so `ClosedMethodName` lists only their names.
+ * The methods that other peers may call (access level `open` or `trusted`). Methods with the access level `closed` are
+ * listed in `ClosedMethodName` instead.
  */
 export interface RpcMethods {
   'Cluster.ID': Unary<Empty, PeerInfo>
@@ -50,14 +50,14 @@ export interface RpcMethods {
   /** pinswarm only: returns one status per CID, in order. */
   'PinTracker.StatusMany': Stream<CID, PinInfo>
   /**
-   * pinswarm only: returns whether the CID's status is `pinned`. Untrusted peers may call it too, so that a peer in
-   * follower mode can verify that another peer has taken over a pin.
+   * pinswarm only: returns whether the CID's status is `pinned`. Untrusted peers may call it too, because a follower
+   * peer uses it to verify that another peer has taken over a pin.
    */
   'PinTracker.Holds': Unary<CID, boolean>
   'PinTracker.Recover': Unary<CID, PinInfo>
   /**
-   * pinswarm only: checks whether another process uses the caller's peer ID. The caller passes its own instance ID,
-   * because the called peer may receive pings from only one of the two processes.
+   * pinswarm only: checks whether another process uses the caller's peer ID. The argument is the random ID of the
+   * caller's process. It is needed because the called peer may receive pings from only one of the two processes.
    */
   'PeerMonitor.IsDoubled': Unary<string, boolean>
   'IPFSConnector.BlockStream': Stream<NodeWithMeta, Empty>
@@ -74,8 +74,8 @@ type OfKind<Kind> = { [M in RpcMethodName]: RpcMethods[M]['kind'] extends Kind ?
 export type RpcUnaryName = OfKind<'unary'>
 export type RpcStreamName = OfKind<'stream'>
 /**
- * Methods that send a single reply on the wire. For garbage collection, `call` returns the whole report, and `stream`
- * yields it in parts.
+ * The methods that send a single reply. This includes `Cluster.RepoGCLocal`, whose report can be read whole with `call`
+ * or in parts with `stream`.
  */
 export type RpcCallName = RpcUnaryName | 'Cluster.RepoGCLocal'
 

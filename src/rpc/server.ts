@@ -313,7 +313,7 @@ const spanOf = ({ caller }: Call): SpanOptions => ({
 
 const services = new Set(Object.keys(rpcPolicy).map((name) => name.slice(0, name.indexOf('.'))))
 
-/** Returns the handler. A known method without a handler fails with the same error as an unknown method. */
+/** Returns `handler`, or throws if it is undefined. The error is the same as for an unknown method. */
 function served<T> (handler: T | undefined, { service }: Call): T {
   if (handler === undefined) throw serverError(`rpc: can't find method ${service.method}`)
   return handler

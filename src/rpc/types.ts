@@ -25,7 +25,7 @@ import { type Pin, type PinMode, type PinType, pinTypeFlag, pinTypes } from '../
 import { statusFromBits, type TrackerStatus, trackerStatusBits } from '../pin/status.ts'
 import type { NodeWithMeta, PeerInfo } from './methods.ts'
 
-/** Encoded as a single bit flag. Unknown values decode as `bad-type`. */
+/** Wire schema of a pin type, which is encoded as a single bit flag. Unknown values decode as `bad-type`. */
 const pinType: Schema<PinType> = {
   zero: { value: 'bad-type' },
   isZero: () => false,
@@ -91,7 +91,7 @@ export const ipfsId: Schema<IpfsId> = struct<IpfsId>('IPFSID', {
   error: ['e', str]
 })
 
-/** The `light` flag is not part of this reply; it is sent in the peer's pings. */
+/** Wire schema of a peer's identity. It has no `light` flag, because peers send that flag in their pings. */
 export const peerInfo: Schema<PeerInfo> = struct<Omit<PeerInfo, 'light'>>('ID', {
   id: ['i', peerId],
   addresses: ['a', list(multiaddr)],

@@ -45,8 +45,8 @@ export interface Store {
    */
   readonly mayHaveGaps?: boolean | undefined
   /**
-   * Recovers from a failed batch, so that the batch ends up either fully written or not written at all. After a failed
-   * batch, call this before reading the data on which the next batch is based. Custom stores may omit this method.
+   * Recovers from a failed batch, so that the batch ends up either fully written or not written at all. Call this after
+   * a batch fails, before reading data for the next batch. Custom stores may omit this method.
    */
   readonly mend?: (() => Promise<void>) | undefined
   close: () => Promise<void>

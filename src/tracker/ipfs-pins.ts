@@ -1,6 +1,6 @@
 /**
- * A compact set of an IPFS node's pins, used during status listings. It uses only 17 bytes per pin, because a node can
- * have millions of pins.
+ * A compact set of an IPFS node's pins, used to compute the status of all pins. It takes only 17 bytes per pin, which
+ * matters because a node can have millions of pins.
  */
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../component.ts'
@@ -13,8 +13,8 @@ const tailLength = words * 4
 /** Matches the keys of common SHA-256 CIDs (v0, or v1 with raw, dag-pb or dag-cbor), which need no decoding. */
 const commonKey = /^\/(?:CIQ[A-Z2-7]{53}|AF(?:KREI|YBEI|YREI)[A-Z2-7]{52})$/
 /**
- * Maps the key prefix of each common CID type to a number. The number is mixed into the fingerprint, so that CIDs of
- * different types with the same digest stay distinct.
+ * Maps the key prefix of each common CID type to a number. The number is mixed into the 16 bytes that identify a CID,
+ * so that CIDs with the same digest but different types stay distinct.
  */
 const kindLetters: Readonly<Record<string, number>> = { '/CIQ': 0, '/AFK': 1, '/AFYB': 2, '/AFYR': 3 }
 /** Number of base32 characters per word (30 bits). */

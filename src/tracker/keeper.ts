@@ -22,8 +22,8 @@ export type Task = 'pin' | 'remote'
 
 export interface Keeper {
   /**
-   * True if the cluster relies on this peer to store the pins that are replicated on every peer. If false, such a pin
-   * never gets an error status here. Its status is `remote` until it is stored locally.
+   * True if the cluster relies on this peer to store the pins that are replicated on every peer. If false, this peer
+   * reports such a pin as `remote` until it has stored it, and never as failed.
    */
   readonly isCountedOn: boolean
   /** Bytes that can still be allocated to this peer. Undefined if it has no storage budget. */
@@ -34,7 +34,10 @@ export interface Keeper {
   has: (cid: string) => boolean
   /** Returns the error message for a pin that is allocated to this peer, but that the keeper will not store. */
   refusal?: (cid: CID) => string
-  /** Handles a new or changed pin. Returns the tracker's task, or undefined if the keeper handles the pin itself. */
+  /**
+   * Handles a new or changed pin. Returns the action that the tracker should take, or undefined if the tracker need not
+   * act.
+   */
   offer: (pin: Pin) => Task | undefined
   /** Handles the removal of a pin from the pinset. */
   drop: (cid: CID) => void
@@ -43,8 +46,8 @@ export interface Keeper {
   /** Loads the persisted state. Called before `run`. */
   load?: () => Promise<void>
   /**
-   * Cancels the keeper's work on a pin, so that the tracker can take over. The promise resolves when that work has
-   * ended.
+   * Cancels any work on the pin outside the tracker, so that the tracker can take over. The promise resolves when that
+   * work has ended.
    */
   makeWay?: (cid: CID) => Promise<void> | undefined
   /**
@@ -73,9 +76,12 @@ export interface KeeperComponents {
     IpfsConnector,
     'pin' | 'unpin' | 'pins' | 'pinnedKeys' | 'blockGet' | 'blockGetLocal'
   >
-  /** Persists the set of stored pins. If omitted, it is not persisted. */
+  /** The store in which the list of locally kept pins is saved. If omitted, the list is not saved. */
   readonly store?: Store | undefined
-  /** Frees space when the content store is full. It is shared with the tracker, which pins into the same store. */
+  /**
+   * Frees space when the content store is full. The tracker uses the same instance, because it pins into the same
+   * store.
+   */
   readonly roomMaker: SpaceReclaimer
   readonly clock: Clock
   readonly log: Logger

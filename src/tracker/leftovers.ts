@@ -1,7 +1,7 @@
 /**
- * Finds leftover pins: pins that are allocated to other peers but are still in the local IPFS node. Listing the IPFS
- * pins once avoids sending an unpin request for every pin allocated elsewhere, of which a new peer can receive a
- * million.
+ * Finds leftover pins, which are allocated to other peers but are still pinned in the local IPFS node. A new peer can
+ * receive a million pins that are allocated elsewhere. Listing the IPFS pins once is cheaper than sending an unpin
+ * request for each.
  */
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions, Clock, Logger } from '../component.ts'
@@ -17,7 +17,7 @@ export interface LeftoversComponents {
   readonly log: Logger
 }
 
-/** Minimum number of queued operations for which one listing of the IPFS pins is cheaper than individual requests. */
+/** Minimum queue length at which it is cheaper to list all IPFS pins once than to send one request per operation. */
 const minQueued = 1000
 /**
  * `maxListingShare` is the maximum fraction of time spent listing IPFS pins. `failureDelay` is the delay in ms after a
@@ -29,8 +29,8 @@ const failureDelay = 60_000
 export class Leftovers {
   readonly #components: LeftoversComponents
   /**
-   * The IPFS pins from the last listing, plus the CIDs that were queued for removal since then. A queued CID that is
-   * absent from this set cannot be pinned, because the tracker never pins a CID while its removal is queued.
+   * The CIDs that may be pinned in IPFS: those in the last pin listing, plus those queued for removal since then. Any
+   * other queued CID is certainly not pinned, because the tracker never pins a CID while its removal is queued.
    */
   #held: IpfsPins | undefined
   #added = 0
@@ -63,8 +63,8 @@ export class Leftovers {
     const held = this.#held
     if (waiting === 0) this.#held = undefined
     const key = cidKey(cid)
-    // Do not trust the listing if an earlier operation on the CID was cancelled, because that operation may have pinned
-    // it since.
+    // If the CID had an earlier, cancelled operation, assume that it may be pinned. That operation may have pinned it
+    // after the IPFS pins were listed.
     return after === undefined && held !== undefined && !held.includes(key)
   }
 

@@ -2,7 +2,10 @@
 import type { PinJson } from '../pin/pin-json.ts'
 import type { OperationState } from './operation.ts'
 
-/** The status of a pin that has no tracker operation. It is derived from the pinset and the IPFS pins. */
+/**
+ * The status of a pin that has no queued, running or failed operation. It is derived by comparing the pinset with the
+ * pins in IPFS.
+ */
 export interface Derived {
   readonly status: 'sharded' | 'remote' | 'pin_queued' | 'pinned' | 'unexpectedly_unpinned'
   readonly error: string

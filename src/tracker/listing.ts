@@ -35,8 +35,8 @@ const ipfsBits = trackerStatusBits.pinned | trackerStatusBits.unexpectedly_unpin
 const lostBits = trackerStatusBits.pin_error | trackerStatusBits.unexpectedly_unpinned
 
 /**
- * Maps a pin's key to the result of an operation that ended after a listing began. These results are newer than the
- * listing's snapshot of the IPFS pins, and so override it.
+ * Maps a pin's key to the result of an operation that ended while the pin statuses were being listed. The result
+ * overrides the snapshot of the IPFS pins, which is older.
  */
 type Recent = Map<string, 'pinned' | 'unpinned'>
 
@@ -44,8 +44,8 @@ export class StatusListing {
   readonly #components: ListingComponents
   readonly #self: string
   /**
-   * Holds one map of recent operation results for each running listing. The maps are separate so that a listing whose
-   * reader is paused cannot affect later listings.
+   * One map of recent pin and unpin results for each status listing in progress. Each listing has its own map, so that
+   * a paused reader cannot affect later listings.
    */
   readonly #running = new Set<Recent>()
 
@@ -54,14 +54,14 @@ export class StatusListing {
     this.#self = components.peerId.toString()
   }
 
-  /** Records a completed pin or unpin in all running listings. */
+  /** Records a completed pin or unpin, so that status listings that are in progress report it. */
   ended (pin: Pick<Pin, 'cid'>, result: 'pinned' | 'unpinned'): void {
     for (const recent of this.#running) recent.set(cidKey(pin.cid), result)
   }
 
   /**
-   * Yields chunks of the pins that match the filter, in key order. A pin's status is computed only when the caller
-   * iterates to that pin, so that it is current even for a slow caller.
+   * Yields chunks of the pins that match the filter, in key order. Each status is computed only when the caller reaches
+   * that pin, so that even a slow caller sees current statuses.
    */
   async *pins (filter: StatusFilter, options: PinRange & AbortOptions): AsyncGenerator<Iterable<Listed>> {
     if (isOfOperations(filter)) {
@@ -124,7 +124,7 @@ export class StatusListing {
     return everywhere && !keeper.isCountedOn ? remote : lost
   }
 
-  /** Lists the IPFS pins if the filter needs them. */
+  /** Returns the pins in IPFS, unless the status filter can be answered without them. */
   async #held (filter: StatusFilter, options: AbortOptions): Promise<IpfsPins | undefined> {
     if (filter === 0 || (filter & ipfsBits) !== 0) return await listIpfs(this.#components.connector, options)
     if (this.#components.keeper.isCountedOn || (filter & trackerStatusBits.remote) === 0) return undefined

@@ -28,7 +28,7 @@ const statuses: Readonly<Record<OperationType, Readonly<Record<OperationPhase, T
 export const statusOf = ({ type, phase }: Pick<OperationState, 'type' | 'phase'>): TrackerStatus =>
   statuses[type][phase]
 
-/** An operation that a worker has taken. */
+/** A pin or unpin operation that a worker has taken from the queue. */
 export class Operation implements OperationState {
   readonly type: OperationType
   readonly cid: CID

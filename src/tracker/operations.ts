@@ -31,7 +31,8 @@ const queueFull = 'pin/unpin operation queue is full. Try increasing max_pin_que
 /** Maximum number of pins cached for queued operations, to avoid reading them again. */
 const maxPins = 1000
 /**
- * Replaces the CID in stored error messages. Most messages are then identical, so they can share one string in memory.
+ * A placeholder for the CID in stored error messages. Without the CID, most messages are identical and can share one
+ * string in memory.
  */
 const cidMark = '\u0000'
 
@@ -149,8 +150,8 @@ export class Operations {
   }
 
   /**
-   * Takes the next operation of this type, waiting for one if the queue is empty. After such a wait, it also awaits
-   * `gather`, which gives more operations time to arrive for a batch. Returns undefined once the signal aborts.
+   * Takes the next operation of this type, or returns undefined once the signal aborts. If the queue is empty, waits
+   * for an operation and then awaits the `gather` callback, so that more operations can arrive for a batch.
    */
   async take (type: OperationType, signal: AbortSignal, gather?: () => Promise<void>): Promise<Operation | undefined> {
     while (!signal.aborted) {

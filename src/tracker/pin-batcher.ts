@@ -13,7 +13,7 @@ import type { Operations } from './operations.ts'
 export interface PinBatcherComponents {
   readonly operations: Operations
   readonly pinLocal: (cids: readonly CID[], options: AbortOptions) => Promise<void>
-  /** Returns the operation's current pin, or undefined if it is no longer wanted. */
+  /** Returns the current version of the operation's pin, or undefined if this peer should no longer pin it. */
   readonly wanted: (operation: Operation) => Promise<Pin | undefined>
   /**
    * Returns false for a pin that does not fit in the storage budget. Such a pin is left out of the batch, so that it
@@ -64,7 +64,7 @@ export class PinBatcher {
       if (started.length > 0) await pinLocal(started.map(({ cid }) => cid), { signal: abort.signal })
       if (started.length > 1) this.#size.succeeded()
       for (const operation of started) {
-        // Check the pin again, because its options may have changed during the IPFS call.
+        // Check again that the pin can be batched, because its options may have changed during the IPFS call.
         if (operation.pin === undefined || !isPlain(operation.pin)) operations.putBack(operation, true)
         else if (!operation.cancelled) pinned(operation)
       }

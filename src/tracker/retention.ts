@@ -20,7 +20,7 @@ export interface RetentionComponents {
    * may unpin the copy. This function is optional: without it, no copies are retained.
    */
   readonly reasonToRetain?: ((pin: Pin, options: AbortOptions) => Promise<string | undefined>) | undefined
-  /** Keeps the list of retained copies across restarts. */
+  /** The store that saves which local copies may not be unpinned yet, so that the list survives a restart. */
   readonly store?: Store | undefined
   /** Queues another attempt to unpin a retained copy. */
   readonly retry: (cid: CID) => void
@@ -40,7 +40,7 @@ const longestDelay = 3_600_000
 
 export class Retention {
   readonly #components: RetentionComponents
-  /** The reason for each retained copy, by CID. */
+  /** Maps the CID of each pin that may not be unpinned yet to the reason why. */
   readonly #copies = new Map<string, string>()
   #unchangedRounds = 0
   #timer: AbortController | undefined

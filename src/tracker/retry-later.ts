@@ -90,8 +90,8 @@ export class RetryLater {
   }
 
   /**
-   * Returns the pins that are due. Each is postponed by the maximum delay, so that it is not returned again while it is
-   * being retried.
+   * Returns the pins that are due for a retry. Their next retry is postponed by the maximum delay, so that they are not
+   * returned again while this retry runs.
    */
   due (): readonly Pin[] {
     const now = this.#clock.now()
@@ -101,8 +101,8 @@ export class RetryLater {
   }
 
   /**
-   * Returns the time in ms until `at`. Returns 0 if that time exceeds the maximum delay, because the clock must then
-   * have been set back.
+   * Returns the time in ms until `at`. If `at` is further away than the maximum retry delay, the clock must have been
+   * set back, so this returns 0.
    */
   #left (at: number): number {
     const left = at - this.#clock.now()

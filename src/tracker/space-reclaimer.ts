@@ -1,5 +1,6 @@
 /**
- * Handles a full store: removes the blocks left by failed attempts, and delays pins until space may be available again.
+ * Handles a block store that is full. It removes the blocks that failed pin attempts left behind, and delays further
+ * attempts until space may be available.
  */
 import { backoffTime } from '../async/backoff.ts'
 import { Mutex } from '../async/mutex.ts'
@@ -24,7 +25,7 @@ export class SpaceReclaimer {
   readonly #lackedSpace = new Set<string>()
   readonly #mutex = new Mutex()
   #reclaiming: Promise<void> | undefined
-  /** How many times in a row space was reclaimed without any pin fitting afterwards. */
+  /** Number of consecutive retry delays since a pin was last stored successfully. It determines the next delay. */
   #failures = 0
   #triedAgain = false
   /** True if something was unpinned and its blocks may not have been collected yet. */
@@ -56,8 +57,8 @@ export class SpaceReclaimer {
   }
 
   /**
-   * Runs a pin attempt. Pins that failed for lack of space run one at a time, because running them together would fill
-   * the store again before any of them completes.
+   * Runs `make`, which attempts to store the pin identified by `key`. Pins that previously failed for lack of space are
+   * attempted one at a time, because together they would fill the store again before any of them completed.
    */
   async fit (key: string, make: () => Promise<void>): Promise<void> {
     try {

@@ -74,7 +74,7 @@ export interface StatelessTrackerComponents {
 
 /** Options of the tracker; `pin_tracker.stateless` in the configuration. */
 export interface StatelessTrackerOptions {
-  /** Operations that each queue may hold. @default 1_000_000 */
+  /** Maximum number of operations in each queue. @default 1_000_000 */
   readonly maxPinQueueSize?: number | undefined
   /** @default 10 */
   readonly concurrentPins?: number | undefined
@@ -83,9 +83,10 @@ export interface StatelessTrackerOptions {
   /** Number of attempts after which a pin loses its priority. @default 5 */
   readonly priorityPinMaxRetries?: number | undefined
   /**
-   * Limits the stored pins to a storage budget; pass the result of `shareWithin`. A pin that does not fit has the
-   * status `pin_error` if it is allocated to this peer, and `remote` if its replication factor is -1. The keeper is
-   * injected so that its code stays out of the browser bundle. Ignored on a light peer. If omitted, there is no limit.
+   * Creates the `Keeper`, which limits the stored pins to a storage budget. Pass the result of `shareWithin`. A pin
+   * that does not fit has the status `pin_error` if it is allocated to this peer, and `remote` if its replication
+   * factor is -1. The caller supplies this function so that the budget code stays out of the browser bundle. A light
+   * peer ignores this option. If it is omitted, there is no limit.
    */
   readonly share?: ((components: KeeperComponents) => Keeper) | undefined
   /**
@@ -216,8 +217,8 @@ class StatelessTracker implements PinTracker {
     }
     const task = this.#keeper.offer(pin)
     if (task === undefined) {
-      // The keeper decides when to pin this CID, so drop any existing pin operation. For example, a failed operation
-      // remains if the pin did not fit earlier.
+      // The keeper, which chooses the pins that this peer stores, will queue this CID later. Drop any existing pin
+      // operation, such as one that failed earlier because the pin did not fit.
       if (this.#operations.get(pin.cid)?.type === 'pin') void this.#operations.drop(pin.cid)
     } else if (task === 'remote' && this.#hasNothingOf(pin.cid)) this.#reports.announce(pin, 'remote')
     else this.#workers.enqueue(task, pin)
@@ -360,8 +361,8 @@ class StatelessTracker implements PinTracker {
   }
 
   /**
-   * Yields the CIDs that this peer has yet to pin. The connector needs this list because the content of these CIDs may
-   * already have been added locally, without being pinned.
+   * Yields the CIDs that this peer still has to pin. The IPFS connector needs this list, because their content may
+   * already be stored locally although it is not pinned yet.
    */
   *#awaited (): Generator<CID> {
     yield* this.#operations.awaited()

@@ -21,12 +21,15 @@ export interface PinProgress {
  */
 export interface RetainedCopy {
   readonly cid: CID
-  /** Describes how many replicas are confirmed, and why each remaining holder has not confirmed. */
+  /**
+   * Explains why the copy is kept: how many replicas are confirmed, and why each of the other allocated peers has not
+   * confirmed its replica.
+   */
   readonly reason: string
 }
 
 export interface RecoverOptions extends AbortOptions {
-  /** Skips pins that failed at or after this time (Unix ms). By default none are skipped. */
+  /** If set, only pins that failed before this time (Unix ms) are recovered. */
   failedBefore?: number | undefined
 }
 

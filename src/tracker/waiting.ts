@@ -30,7 +30,7 @@ interface Queue {
 export class WaitingOperations {
   #capacity = firstCapacity
   #size = 0
-  /** Index of the first slot that has never been used. */
+  /** Index of the first slot that has never been used. A slot holds one operation. */
   #end = 0
   #free = none
   #ids = new Uint8Array(firstCapacity * slotSize)
@@ -81,8 +81,8 @@ export class WaitingOperations {
   }
 
   /**
-   * Sets or replaces the state for a CID. A queued operation goes to the back of its queue, or to the front with
-   * `first`.
+   * Sets or replaces the state for a CID. A queued operation goes to the back of its queue, or to the front if `first`
+   * is true.
    */
   set (id: Uint8Array, { type, phase, priority, attempts, timestamp, error }: OperationState, first = false): void {
     this.delete(id)
@@ -184,8 +184,8 @@ export class WaitingOperations {
   }
 
   /**
-   * Hashes all CID bytes with a random seed. The digest itself is not a safe hash, because the author of a pin can
-   * choose it to cause collisions.
+   * Hashes all bytes of the CID with a random seed. The CID's own digest is not used as the hash, because the author of
+   * a pin could choose digests that collide in the table.
    */
   #hash (bytes: Uint8Array, start: number, end: number): number {
     let hash = this.#seed

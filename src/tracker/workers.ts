@@ -105,7 +105,7 @@ export class Workers {
   }
 
   /**
-   * Retries the failed unpins of content that is allocated to other peers. This includes the copies that were kept
+   * Retries the failed unpins of content that is allocated to other peers. This includes unpins that were refused
    * because too few other peers had the content.
    */
   retryRemote (): void {
@@ -232,10 +232,10 @@ export class Workers {
   }
 
   /**
-   * Unpins a CID. Does nothing if the pinset now assigns the CID to this peer, which can happen because pinset hooks
-   * can arrive late. Once the unpin request is sent, this method waits for the response even if a new pin replaces the
-   * operation. The reason is that kubo delays unpins during garbage collection and runs them later, even if the client
-   * has disconnected, so an abandoned unpin could remove the new pin.
+   * Unpins a CID, unless the pinset now assigns it to this peer. That can happen because pinset change notifications
+   * can arrive late. After sending the unpin request, this method waits for the response even if the CID is pinned
+   * again meanwhile. Abandoning the request could remove the new pin, because kubo delays unpins during garbage
+   * collection and runs them even after the client has disconnected.
    */
   async #unpin (operation: Operation, signal: AbortSignal, stopped: AbortSignal): Promise<'unpinned' | undefined> {
     const { cid, type } = operation

@@ -136,9 +136,9 @@ export function hiddenBy (entries: readonly Multiaddr[]): (address: Multiaddr) =
 export const withoutPeer = (address: Multiaddr): string => address.toString().replace(/\/p2p\/[^/]+$/, '')
 
 /**
- * Sorts listen addresses as the transports require, and drops QUIC addresses. All webrtc-direct listeners on a port
- * share one socket, which the first listener binds. The listener on `::` goes first because its socket also accepts
- * IPv4, whereas a socket on `0.0.0.0` would exclude IPv6.
+ * Sorts the listen addresses into the order in which they must be bound, and drops QUIC addresses. The order matters
+ * because all webrtc-direct listeners on a port share the socket of the first listener. The address `::` goes first,
+ * because its socket also accepts IPv4, whereas a socket on `0.0.0.0` would exclude IPv6.
  */
 export function listenOrder (listen: readonly Multiaddr[]): readonly Multiaddr[] {
   const usable = listen.filter((address) => !isQuic(address))

@@ -105,7 +105,8 @@ export class Connections {
 
   /**
    * Closes connections when their number exceeds the high watermark, until it reaches the low watermark. Protected
-   * peers and recent connections are skipped. Hosts with the most connections lose theirs first, oldest first.
+   * peers and recent connections are skipped. Trimming starts with the oldest connections of the hosts that have the
+   * most connections.
    */
   #trim (): void {
     const all = [...this.#byPeer.values()].flatMap((connections) => [...connections])

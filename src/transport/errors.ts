@@ -10,7 +10,7 @@ export class UnsupportedProtocolError extends Error {
   override name = 'UnsupportedProtocolError'
 }
 
-/** The protocol already has a handler. A second handler would take over the first one's streams. */
+/** Thrown when a handler is registered for a protocol that already has one. */
 export class DuplicateProtocolHandlerError extends Error {
   override name = 'DuplicateProtocolHandlerError'
   constructor (protocol: string) {

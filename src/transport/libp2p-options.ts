@@ -1,6 +1,6 @@
 /**
- * Components and options of a peer's libp2p node. The package's type declarations import this file, so it must not
- * import types from a library that is bundled into the package.
+ * Types for the components and options of a peer's libp2p node. This file must not import types from bundled libraries,
+ * because it is part of the package's published type declarations.
  */
 import type { MultiaddrResolveOptions, PeerDiscovery, PrivateKey, Transport } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
@@ -82,7 +82,7 @@ export interface Libp2pTransportOptions {
   readonly announce?: readonly Multiaddr[] | undefined
   /** Addresses never to announce: exact addresses, or ranges such as `/ip4/10.0.0.0/ipcidr/8`. @default [] */
   readonly noAnnounce?: readonly Multiaddr[] | undefined
-  /** 64 hex characters, or the empty string for an open swarm. */
+  /** The cluster secret as 64 hex characters. An empty string lets any peer connect. */
   readonly secret: string
   /**
    * Older secrets that are still accepted, and tried when dialing, while the cluster switches to `secret`.

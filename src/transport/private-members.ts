@@ -10,8 +10,9 @@ export const testedVersions = {
 } as const
 
 /**
- * Returns true if the object has a property path such as `mcache.msgs`. Each property is both tested with `in` and
- * read. `in` finds properties that have no value yet, but libp2p's components can only be found by reading them.
+ * Returns true if the object has a property path such as `mcache.msgs`. A property exists if `in` finds it or if
+ * reading it gives a value. Both checks are needed, because some properties have no value yet, and `in` does not find
+ * libp2p's components.
  */
 const has = (owner: unknown, [name = '', ...rest]: readonly string[]): boolean =>
   typeof owner === 'object' && owner !== null && (name in owner || Reflect.get(owner, name) !== undefined)

@@ -33,7 +33,10 @@ export class RetainedAddresses {
     })
   }
 
-  /** Adds addresses to keep for a peer. If there are too many, the earlier ones take precedence. */
+  /**
+   * Adds addresses to keep for a peer. If the peer then has too many addresses, the ones that were added last are
+   * dropped.
+   */
   add (peer: PeerId, addresses: readonly Multiaddr[]): void {
     this.#set(peer, [...this.#of(peer), ...addresses.filter((address) => !isRelayed(address))])
   }

@@ -80,7 +80,8 @@ export class SendWindow {
     // more.
     const allowed = this.#minRtt + Math.max(targetDelay, this.#minRtt / 2)
     const ideal = ping.inFlight * Math.min(2, allowed / rtt) + fairShare
-    // Do not shrink the window after a fast response, even if few bytes were in flight.
+    // If the round-trip time is within the allowed delay, never shrink the window. `ideal` may be small only because
+    // few bytes were in flight.
     this.#size = Math.max(minSize, rtt > allowed ? ideal : Math.max(this.#size, ideal))
     this.onSent(0)
     return true

@@ -63,8 +63,8 @@ export interface Transport extends Startable {
   addressesOf: (peers: readonly PeerId[]) => Promise<readonly Multiaddr[]>
   connect: (target: PeerId | Multiaddr, options?: AbortOptions) => Promise<PeerId>
   /**
-   * Returns the connected peers. A peer with only a relayed connection is included once attempts to find a better
-   * connection have failed.
+   * Returns the connected peers. A peer that has only a relayed connection is included only after the attempts to open
+   * a better connection have failed.
    */
   connectedPeers: () => readonly PeerId[]
   onConnect: (listener: (peer: PeerId) => void) => () => void
@@ -83,7 +83,8 @@ export interface Transport extends Startable {
    */
   penalize: (peer: PeerId, offence: string, points: number) => void
   /**
-   * Returns the previously connected or configured peers that use a different cluster secret. This method is optional.
+   * Returns the known peers that use a different cluster secret. Only peers that were configured or previously
+   * connected are included. This method is optional.
    */
   refusals?: () => Promise<readonly PeerId[]>
   /**

@@ -1,6 +1,6 @@
 /**
- * Counts the statuses that peers report for one pin; the result is called a tally. Only copies on reachable servers
- * count as durable. A tab's failures never make a pin look unhealthy.
+ * Counts the statuses that peers report for one pin. The result is called a tally. A copy counts as durable only if it
+ * is on a reachable server. Failures on browser peers never make a pin look unhealthy.
  */
 import type { PinInfoShort } from '../../src/pin/pin-info.ts'
 import type { TrackerStatus } from '../../src/pin/status.ts'
@@ -45,7 +45,7 @@ export function kindOf (
 
 type Known = Pick<Members, 'isTab' | 'isSilent' | 'fullCount' | 'silentCount'>
 
-/** Returns the required number of copies, resolving -1 to the number of servers. */
+/** Returns the required number of copies. A replication factor of -1 means one copy per server. */
 export const wantedOf = (wanted: number, members: Pick<Known, 'fullCount'>): number =>
   wanted < 0 ? members.fullCount : wanted
 

@@ -1,6 +1,6 @@
 /**
- * Finds servers with little or no free space, on which pins will fail. Tabs are excluded because they report their own
- * storage.
+ * Finds servers that have so little free space that pins will fail. Browser peers are excluded, because they report
+ * their own storage.
  */
 import type { StorageState } from '../../src/cluster/types.ts'
 import type { Metric } from '../../src/monitor/metric.ts'

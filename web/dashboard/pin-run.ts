@@ -19,7 +19,10 @@ export interface RunState {
   /** Number of CIDs that were already pinned and are left unchanged. */
   readonly before: number
   readonly failed: readonly FailedPin[]
-  /** `stopped` means that the user stopped the run, or that the error in `reason` did. A stopped run can be resumed. */
+  /**
+   * The state of the bulk pin. It is `stopped` if the user stopped it or if an error occurred (see `reason`). A stopped
+   * run can be resumed.
+   */
   readonly kind: 'running' | 'ended' | 'stopped'
   readonly reason: string | undefined
   /** Time in ms since the run started or resumed. */

@@ -33,7 +33,7 @@ const explanations: ReadonlyArray<readonly [RegExp, string | ((...found: readonl
     (_, copies = '', needed = '') =>
       `the content is pinned, but so far stored on only ${copies} of ${peers(needed)}. The cluster keeps retrying`
   ],
-  // "forbidden: quota exceeded" refers to a user's pin limit, not to storage.
+  // Do not match "forbidden: quota exceeded", because that error refers to a user's pin limit rather than to storage.
   [/(?:store|storage|disk.*) is full|no space left|ENOSPC|(?<!forbidden: )quota.*exceeded/i, noSpace],
   [/follower mode/, 'this peer is a follower and cannot change the pinset. Use a trusted peer instead'],
   [/pin is not part of the pinset/, 'the CID is no longer pinned'],

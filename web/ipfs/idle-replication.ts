@@ -1,6 +1,6 @@
 /**
- * Throttles the replication of other peers' pins: one block at a time, only while the app is idle, and up to a size
- * limit.
+ * Throttles the replication of other peers' pins. Blocks are fetched one at a time while the app is idle, until a size
+ * limit is reached.
  */
 import type { AbortOptions } from '../../src/component.ts'
 import { systemClock } from '../../src/component.ts'

@@ -43,9 +43,8 @@ export function isBrowserDialable (
 }
 
 /**
- * Creates the network that exchanges blocks with kubo nodes. Its libp2p node starts lazily, when a block is not
- * available from any cluster peer and a kubo address can be dialed. The node's identity lasts for the lifetime of the
- * page.
+ * Creates the network that exchanges blocks with kubo nodes. Its libp2p node starts only when it is first needed: when
+ * no cluster peer has a block and a kubo address can be dialed. The node keeps the same peer ID until the page closes.
  */
 export async function kuboNetwork (
   { sources, logger, blocks = { get: async () => undefined }, ...given }: KuboNetworkOptions

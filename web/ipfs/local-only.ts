@@ -1,7 +1,7 @@
 /**
- * Tracks content that was added in this page and has not reached a server in the cluster yet. Such content is shared
- * only while a page of the app is open and is lost if the user clears the site data, so the browser asks for
- * confirmation before the page closes.
+ * Tracks content that was added in this page and has not yet reached a server in the cluster. While there is such
+ * content, the browser asks for confirmation before the page closes. This is because the content is available only
+ * while a page of the app is open, and is lost if the user clears the site data.
  */
 import type { Added } from '../../src/adder/adder.ts'
 import type { AddCallOptions, ClusterClient, UploadEntry } from '../../src/api/client.ts'
@@ -23,8 +23,8 @@ export interface AddHereOptions extends AddCallOptions {
 }
 
 /**
- * `interval` is the time between status requests. `roundTimeout` is the time after which the peer checks again that the
- * pin still exists. Both are in ms.
+ * Timing of the wait for a server to store the content, in ms. The pin's status is requested every `interval`. Every
+ * `roundTimeout`, the peer also checks that the pin still exists.
  */
 const interval = 500
 const roundTimeout = 30_000
@@ -51,8 +51,8 @@ export class LocalOnlyContent {
     const release = this.#hold()
     let last: Added | undefined
     try {
-      // Holds each entry back until the next entry arrives. The last entry is therefore yielded only after the pin is
-      // created, so the caller can safely stop iterating at the last entry.
+      // Yield each entry only when the next one arrives, so that the last entry is yielded after the pin has been
+      // created. The caller can then safely stop iterating at the last entry.
       for await (const added of this.#client.add(entries, options)) {
         if (last !== undefined) yield last
         last = added
@@ -64,8 +64,8 @@ export class LocalOnlyContent {
       }
       yield { ...last, durable: wanted !== undefined }
     } catch (error) {
-      // Yields the last entry before rethrowing. If the add failed because too few other peers stored the content, the
-      // pin was still created.
+      // Yield the last entry before rethrowing, because the pin may exist despite the error. That happens if the add
+      // failed only because too few other peers stored the content.
       if (last !== undefined) yield { ...last, durable: false }
       throw error
     } finally {
@@ -86,7 +86,8 @@ export class LocalOnlyContent {
         )
         return
       } catch {
-        // A server's failure may be temporary, so the status is checked again in the next round.
+        // The server's failure may be temporary, so wait until `roundTimeout` has passed and then check the status
+        // again.
         await round
       }
     }

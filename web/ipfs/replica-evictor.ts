@@ -28,12 +28,15 @@ export class ReplicaEvictor {
     this.#components = components
   }
 
-  /** Frees space for a block that did not fit, but only during a local upload. Returns true to retry the write. */
+  /**
+   * Tries to free space for a block that did not fit, and returns true if the write should be retried. Does nothing
+   * unless content is being added in this browser.
+   */
   async evictForBlock (isFirst: boolean): Promise<boolean> {
     if (this.#components?.connector.isAdding !== true) return false
     if (await this.evict()) return true
-    // Waits one second before the only retry. For that long after a rejected write, the storage is treated as full
-    // without checking the browser's estimate.
+    // Nothing was evicted, so retry only once. Wait a second first, because the store assumes that it is still full for
+    // one second after a rejected write.
     if (isFirst) await systemClock.sleep(1000)
     return isFirst
   }
@@ -56,8 +59,8 @@ export class ReplicaEvictor {
       if (++count === batchSize) break
     }
     const removed = await evictUnpinned(connector, {}).catch((error: unknown) => {
-      // Frees nothing if a pin is unreadable. The connector has already logged that pin, and the pin's status shows the
-      // error.
+      // If a pin cannot be read, report that no blocks were removed. The error needs no further handling, because the
+      // connector has logged it and the pin's status shows it.
       if (error instanceof UnreadablePinError) return 0
       throw error
     })

@@ -12,8 +12,8 @@ import type { Store } from '../../src/store/store.ts'
 /** Key prefix for pins whose content was added in this browser. */
 const ownPrefix = 'web/own/'
 /**
- * Number of recently added block keys to remember, so that `pin` can recognize locally added content. This suffices
- * because a root block is added last and is pinned soon afterwards.
+ * Number of recently added blocks to remember, so that `pin` can tell whether content was added in this browser. Recent
+ * blocks are enough, because the root block is added last and is pinned soon afterwards.
  */
 const maxRecent = 10_000
 

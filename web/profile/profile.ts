@@ -45,8 +45,8 @@ async function isEmpty (profile: Store): Promise<boolean> {
 }
 
 /**
- * Runs `work` with the profile's store open under a lock, so that concurrent tabs create only one identity. Deletes the
- * database afterwards if it is empty.
+ * Opens the profile's store and runs `work` on it. A lock is held meanwhile, so that concurrent tabs do not each create
+ * an identity. Afterwards, the database is deleted if it is empty.
  */
 export async function inProfile<T> (store: string, work: (profile: Store) => Promise<T>): Promise<T> {
   return await navigator.locks.request(databaseOf(store), async () => {
@@ -88,8 +88,8 @@ export const encodeLink = (link: JoinLink, { keepSecret }: Pick<WebPeerOptions, 
   encoder.encode(encodeJoinFragment(keepSecret === false ? { ...link, secret: undefined } : link))
 
 /**
- * Writes the entries that have changed. Quota errors are thrown only if `isNeeded` is set, so that a browser with full
- * storage can still open its existing data.
+ * Writes the entries that have changed. Unless `isNeeded` is true, quota errors are ignored, so that a browser with
+ * full storage can still open its existing data.
  */
 export async function saveChanges (
   profile: Store,
@@ -159,8 +159,9 @@ export function givenLink (join: WebPeerOptions['join']): JoinLink | undefined {
 }
 
 /**
- * Returns the invitation link with its secret. Without the `join` option, returns `before`, the previously used link.
- * A link without a secret gets the secret of `before` if both links name the same cluster.
+ * Returns the join link to use, including the cluster secret. If the `join` option is not set, this is the previously
+ * used link (`before`). If the link has no secret, the secret is taken from `before`, provided that both links name the
+ * same cluster.
  */
 export function withSecret ({ join, secret }: ProfileOptions, before: JoinLink | undefined): FullLink {
   const link = join ?? before

@@ -25,8 +25,8 @@ import {
 } from './profile.ts'
 
 /**
- * The store name used by version 0.1.0. This store also holds two indexes: the joined clusters by database prefix, and
- * the cluster last joined from each directory of the site.
+ * The name of the store that version 0.1.0 used. This store also lists the joined clusters, and records which cluster
+ * was last joined from each directory of the site.
  */
 export const firstStore = 'pinswarm'
 const clusterPrefix = 'web/cluster/'
@@ -36,7 +36,10 @@ const encoder = new TextEncoder()
 const decoder = new TextDecoder()
 
 interface Known {
-  /** The link last joined from this page's path. Falls back to the link that version 0.1.0 last joined. */
+  /**
+   * The join link that was last used from this page's URL path. If there is none, this is the last link used by version
+   * 0.1.0.
+   */
   readonly before: JoinLink | undefined
   /** The joined clusters, keyed by database prefix. */
   readonly clusters: ReadonlyMap<string, JoinLink>
@@ -116,7 +119,10 @@ export async function forget (profile: Profile): Promise<void> {
   })
 }
 
-/** Returns the link, without its secret, that `createWebPeer` would use by default, or undefined if there is none. */
+/**
+ * Returns the saved join link that `createWebPeer` would use by default, or undefined if there is none. The returned
+ * link does not include the secret.
+ */
 export async function joinedBefore (
   store: string = firstStore
 ): Promise<{ readonly link: Omit<JoinLink, 'secret'>, readonly hasSecret: boolean } | undefined> {

@@ -15,9 +15,9 @@ export interface Migration {
   /** Runs atomically in the version change transaction, after missing object stores have been created. */
   readonly change?: (transaction: IDBTransaction) => void
   /**
-   * Migrates one batch of data that is too large for a single transaction. It is called repeatedly after the version
-   * change, each time in a new transaction. `from` is the key that the previous call returned, or '' on the first call.
-   * Returns undefined when done.
+   * Migrates the next batch, for data that is too large to migrate in one transaction. It is called repeatedly after
+   * the version change, each time in a new transaction. It returns the key to continue from, or undefined when done.
+   * `from` is the key that the previous call returned, or '' on the first call.
    */
   readonly batch?: (transaction: IDBTransaction, from: string) => Promise<string | undefined>
 }
@@ -46,11 +46,15 @@ export class LeadershipLostError extends StoreError {
 }
 
 /**
- * The key of a fencing counter, stored in the last object store. A tab increments the counter when it takes over as
- * leader. Every write checks that the counter has not changed since the database was opened.
+ * The key of a counter that stops a former leader tab from writing. A tab increments the counter when it takes over as
+ * leader, and every write checks that the counter has not changed since the database was opened. The counter is kept in
+ * the last of the database's object stores.
  */
 const fenceKey = 'web/turn'
-/** The key that stores where an unfinished migration resumes. It is in the last object store. */
+/**
+ * The key that records where an unfinished migration should resume. It is kept in the last of the database's object
+ * stores.
+ */
 const resumeKey = 'web/piece'
 
 export class Database {
@@ -70,8 +74,8 @@ export class Database {
   }
 
   /**
-   * Opens the database with these object stores, creating it or migrating it to the current version. In every version,
-   * the last store also holds the database's own metadata.
+   * Opens the database with the given object stores, creating or migrating it as needed. The last store in `stores`
+   * also holds the database's metadata, and this must be true in every version.
    */
   static async open (name: string, stores: readonly string[], options: DatabaseOptions = {}): Promise<Database> {
     const database = new Database(name, stores.at(-1) ?? '', options)
@@ -101,9 +105,9 @@ export class Database {
   }
 
   /**
-   * Calls `write` within the transaction, unless another tab has taken over as leader. `write` must make all its
-   * requests synchronously. When it is called, the earlier requests of the transaction have succeeded. Use `committed`
-   * to get the outcome.
+   * Calls `write` within the transaction, unless another tab has taken over as leader. `write` is called after the
+   * transaction's earlier requests have succeeded, and it must make all its own requests synchronously. Pass the
+   * transaction to `committed` to learn whether it succeeded.
    */
   ifLeader (transaction: IDBTransaction, write: () => void): void {
     const fence = transaction.objectStore(this.#metaStore).get(fenceKey)
@@ -215,8 +219,8 @@ export class Database {
     }, timeout)
     const opening = openDB(this.name, version, {
       upgrade: (created, _from, to, wrapped) => {
-        // A failed upgrade already rejects the open request. idb also rejects `done`, which would otherwise be
-        // unhandled.
+        // Ignore the rejection of the transaction's `done` promise, because a failed upgrade also rejects the open
+        // request.
         wrapped.done.catch(() => {})
         for (const store of stores) if (!created.objectStoreNames.contains(store)) created.createObjectStore(store)
         const step = steps[(to ?? 0) - 2]

@@ -1,6 +1,6 @@
 /**
- * Groups the items that arrive while a transaction runs into the next transaction, because the fixed cost of a
- * transaction is higher than the cost of its items.
+ * Combines concurrent operations into shared transactions. Items that arrive while one transaction runs all go into the
+ * next one. This is faster because starting a transaction costs more than processing its items.
  */
 
 interface Waiting<Item, Result> {

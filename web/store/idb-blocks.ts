@@ -251,8 +251,8 @@ class IdbBlocks implements IdbBlockStorage {
     const broken = await this.#broken(changes)
     const outcomes = await this.#write(changes, broken).catch(async (error: unknown) => {
       if (adding > 0 || !(error instanceof StorageFullError)) throw error
-      // Retries with deletions only. When storage is full, the browser rejects transactions that write but accepts
-      // transactions that only delete.
+      // Retry without updating the stored byte count, so that the transaction only deletes. When storage is full, the
+      // browser rejects transactions that write but accepts those that only delete.
       return await this.#write(changes, broken, true)
     })
     const unverified = await this.#unverified(changes, outcomes)
@@ -271,7 +271,7 @@ class IdbBlocks implements IdbBlockStorage {
     return outcomes
   }
 
-  /** Verifies the blocks named by `check` changes and returns the keys of the corrupt blocks. */
+  /** Verifies the block of each change whose type is `check`, and returns the keys of the corrupt blocks. */
   async #broken (changes: readonly Change[]): Promise<ReadonlySet<string>> {
     const checks = changes.filter((change) => change.type === 'check')
     if (checks.length === 0) return new Set()

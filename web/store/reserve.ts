@@ -1,7 +1,7 @@
 /**
- * Reserves storage space for the pinset by writing filler bytes, called the reserve. Browsers report more free space
- * than they grant, so content could fill the storage, and only space that is already written is guaranteed. Content is
- * stored only while the reserve exists. The reserve is deleted when the pinset needs the space.
+ * Reserves storage space for the pinset by writing filler bytes, called the reserve. This is needed because browsers
+ * report more free space than they grant, so content could otherwise fill the storage. Content may be stored only while
+ * the reserve exists. When the pinset needs the space, the reserve is deleted.
  */
 import { systemClock, timeSince } from '../../src/component.ts'
 import type { Database } from './database.ts'
@@ -74,8 +74,8 @@ export class Reserve {
 
   /** Deletes the reserve. Returns true if space may now be available. */
   async free (database: Database): Promise<boolean> {
-    // Awaiting the removal also waits for any content write in progress, whose bytes may be the reason that storage is
-    // full.
+    // Remove the reserve even if it does not exist. This waits for any content write in progress, which may be what
+    // filled the storage.
     await this.#remove(database, key)
     if (!this.exists) return timeSince(Date, this.#refusedAt) < interval || await this.#freed.waitForRetry()
     this.exists = false
@@ -84,9 +84,9 @@ export class Reserve {
   }
 
   /**
-   * Commits a no-op deletion after the browser has rejected a content write. Chromium counts the bytes of a rejected
-   * write against the quota, sometimes until the next commit, and meanwhile rejects all other writes. A deletion always
-   * commits, even if the key does not exist.
+   * Makes the browser accept writes again after it has rejected a content write. Chromium may count the rejected bytes
+   * against the quota until the next commit, and rejects all other writes meanwhile. This method therefore commits a
+   * deletion that changes nothing, because a deletion always succeeds.
    */
   async refused (database: Database): Promise<void> {
     this.#refusedAt = Date.now()

@@ -1,4 +1,4 @@
-/** A BroadcastChannel that carries tab messages only. */
+/** Wraps a BroadcastChannel so that it carries only the messages defined in messages.ts. */
 import type { TabMessage } from './messages.ts'
 import { decodeTabMessage } from './messages.ts'
 

@@ -19,8 +19,8 @@ export interface TabClient {
   /** Fails all pending requests. */
   readonly fail: (error: Error) => void
   /**
-   * Closes the client once no other tab is the leader. Pending requests that can be retried are sent to `next`, and all
-   * other pending requests fail. If `next` is omitted, every pending request fails.
+   * Closes the client when there is no longer a leader tab to forward requests to. Pending requests that can be retried
+   * are sent to the `next` transport, and the others fail. If `next` is omitted, every pending request fails.
    */
   readonly close: (next?: Transport) => void
 }
@@ -36,7 +36,10 @@ const noLeader: Transport = async () => {
   throw new LeaderGoneError()
 }
 
-/** Creates a client whose requests wait for a leader. An unanswered GET is resent to the next leader. */
+/**
+ * Creates a client that sends requests to the leader tab, waiting until there is one. If the leader changes, unanswered
+ * GET requests are resent to the new leader.
+ */
 export function tabClient (channel: TabChannel, { cluster, locks }: TabClientOptions): TabClient {
   const tab = crypto.randomUUID()
   const present = holdPresence(tab, locks)
@@ -87,7 +90,7 @@ export function tabClient (channel: TabChannel, { cluster, locks }: TabClientOpt
       successor = next
       stopListening()
       for (const call of calls.values()) call.handOver(next)
-      // If the presence lock was never acquired, there is nothing to release.
+      // Release this tab's presence lock. Ignore a rejection, which means that the lock was never acquired.
       present.then((leave) => {
         leave()
       }, () => {})
@@ -175,7 +178,8 @@ class Call {
         header: (name) => reply.headers.find(([known]) => known === name.toLowerCase())?.[1] ?? null
       })
     } else if (reply.kind === 'data') {
-      // Cancels the request if the leader exceeds the flow-control window, which a correct leader never does.
+      // Cancel the request if the leader has sent more unacknowledged chunks than allowed. A correctly working leader
+      // never does this.
       if (this.#chunks.length >= window) {
         this.#cancel(new Error('the leader tab sent more data than the flow-control window allows'))
       } else this.#chunks.push(reply.bytes)

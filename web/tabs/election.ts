@@ -1,10 +1,8 @@
 /**
- * Uses a Web Lock to elect the leader tab, which runs the peer. When the leader goes away for any reason, the browser
- * grants the lock to another tab. Another tab may also steal the lock from an unresponsive leader, because phones
- * freeze hidden pages.
- *
- * Pages that run pinswarm 0.1.0 use a single legacy lock and write without checking that they are still the leader. The
- * leader therefore also holds the legacy lock in shared mode, which blocks 0.1.0 pages but not newer tabs.
+ * Elects the leader tab, which runs the peer, by using a Web Lock. When the leader goes away, the browser grants the
+ * lock to another tab. A tab may also steal the lock from an unresponsive leader, because phones freeze hidden pages.
+ * The leader also holds the lock of pinswarm 0.1.0 (the legacy lock) in shared mode, which blocks 0.1.0 pages but not
+ * newer tabs. Those pages must be blocked because they write without checking that they are still the leader.
  */
 import { LeadershipLostError } from '../store/database.ts'
 import type { HeldLock, Locks } from './locks.ts'
@@ -106,8 +104,8 @@ export class Election {
       isContested: held.filter(({ name }) => name === this.#names.older).length > 1,
       lost: turn.lost,
       confirm: async () => {
-        // Waits for a query to the lock manager. The manager responds in order, so `isLost` is up to date once the
-        // query resolves.
+        // This query only makes sure that `isLost` is up to date. The lock manager responds in order, so any loss of
+        // the lock is reported before the query resolves.
         await this.#locks.query()
         if (isLost) throw new LeadershipLostError()
       },

@@ -15,7 +15,8 @@ export type TabMessage =
   | { readonly kind: 'leader', readonly leader: string, readonly cluster: string }
   | { readonly kind: 'who' }
   /**
-   * Answers a `who` message while the sender's peer is starting or stopping. It means that a leader will respond soon.
+   * The reply to a `who` message from a tab whose peer is starting or stopping. It tells the asking tab that a leader
+   * will respond soon.
    */
   | { readonly kind: 'soon', readonly cluster: string }
   /**

@@ -26,8 +26,8 @@ interface Resumer {
 }
 
 /**
- * Returns a Resumer for downloads. Because content is immutable, it can request the remaining byte range, or skip the
- * bytes already received if the server ignores the range.
+ * Returns a Resumer for downloads. It resumes a download by requesting the remaining byte range, which is safe because
+ * content is immutable. If the server ignores the range, it skips the bytes that were already received.
  */
 function content (): Resumer {
   let read = 0
@@ -91,7 +91,8 @@ const events = (): Resumer =>
   records('\n\n', () => encodeSentEvent({ type: 'events:dropped', data: '0' }), () => true, true)
 
 /**
- * Returns a Resumer for uploads. It adds the same files again and omits the result lines that were already reported.
+ * Returns a Resumer for uploads. It resumes an upload by sending all the files again, and omits the response lines that
+ * the caller has already received.
  */
 function added (): Resumer {
   const reported = new Set<string>()
@@ -119,7 +120,7 @@ export interface ResumableOptions {
    * resent.
    */
   readonly isHere: () => boolean
-  /** Returns true if the session has ended, so no new leader will follow. */
+  /** Returns true if this tab's session has ended, in which case there will be no new leader to resume with. */
   readonly isOver: () => boolean
 }
 
@@ -140,7 +141,7 @@ export const resumable = ({ send, isHere, isOver }: ResumableOptions): Transport
   const first = await sendWithRetry(request)
   if (first.status >= 300) return first
   const trailers = Promise.withResolvers<HeaderList>()
-  // Avoids an unhandled rejection, because the body throws the same error.
+  // Ignore this rejection, because the caller gets the same error from reading the response body.
   trailers.promise.catch(() => {})
   const body = async function* (): AsyncGenerator<Uint8Array> {
     try {

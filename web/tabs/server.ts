@@ -42,7 +42,8 @@ export function serveTabs (channel: TabChannel, api: Api, { leader, cluster, con
     for (const responder of running.values()) if (responder.tab === tab) responder.abort()
   }
   /**
-   * True if another tab is the leader of a different cluster. In that case, requests without a `to` field are ignored.
+   * True if another tab is the leader of a different cluster. Requests that do not name their leader in `to` are then
+   * ignored, because they may be meant for that tab.
    */
   let hasOtherLeader = false
   const accept = (request: TabRequest): void => {
@@ -70,8 +71,8 @@ export function serveTabs (channel: TabChannel, api: Api, { leader, cluster, con
   }
   let confirming: Promise<void> | undefined
   const stopListening = channel.listen((message) => {
-    // Confirms that this tab is still the leader before handling the message. If another tab took over while this tab
-    // was frozen, the new leader has already received the same messages.
+    // Confirm that this tab is still the leader before handling the message. Otherwise, a message could be handled
+    // twice if another tab took over while this tab was frozen.
     confirming ??= confirm?.()?.finally(() => {
       confirming = undefined
     })

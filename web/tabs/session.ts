@@ -45,8 +45,8 @@ export interface SessionComponents<R extends Running> {
 }
 
 /**
- * Timeout in ms for the leader tab to answer a liveness probe. A tab takes over only after two unanswered probes and
- * one final probe.
+ * How long the leader tab has to answer a liveness probe, in ms. Another tab takes over only after three unanswered
+ * probes.
  */
 const probeTimeout = 750
 /** Interval in ms between leader probes while requests are pending. */
@@ -120,7 +120,8 @@ export class TabSession<R extends Running> {
   }
 
   readonly transport: Transport = async (request) => {
-    // Ignores the rejection, because `#confirm` then steps down and the request is forwarded to the new leader.
+    // Ignore a failed leadership check. If it fails, this tab stops being the leader and the request is forwarded to
+    // the new leader below.
     if (this.running !== undefined) await this.#confirm()?.catch(() => {})
     const { running } = this
     if (running !== undefined) {
@@ -268,8 +269,8 @@ export class TabSession<R extends Running> {
   }
 
   /**
-   * Probes the leader up to `times` times and returns true if it responds. More than one probe is needed because, if
-   * this page was frozen, the first timeout may fire before the response is delivered.
+   * Probes the leader up to `times` times and returns true if it responds. A single probe is not reliable: if this page
+   * was frozen, the probe may time out before the leader's response is delivered.
    */
   async #probe (times: number): Promise<boolean> {
     for (let left = times; left > 0; left--) {
@@ -289,14 +290,15 @@ export class TabSession<R extends Running> {
     const { election, takeOverLock, log } = this.#components
     const lock = await hold(takeOverLock, { signal: this.signal })
     try {
-      // Checks again, because another tab may have taken over while this tab waited for the lock.
+      // Probe the leader again, because another tab may have taken over while this tab waited for the lock.
       if (this.#client !== client || await this.#probe(1)) return
       if (await election.isOlderPageThere()) {
         this.#ready.resolve()
         return client.fail(new SleepingTabError())
       }
       log.info('taking over the peer because the tab that runs it is not responding')
-      // Holds the lock until the takeover completes, after which this tab answers the probes of other tabs.
+      // Keep holding the takeover lock until this tab is the leader, so that it can answer the probes of any other tab
+      // that wants to take over.
       await Promise.race([election.takeOver(), systemClock.sleep(probeTimeout)])
     } finally {
       await lock?.release()

@@ -1,7 +1,7 @@
 /**
- * Resolves `/dnsaddr/<name>` multiaddrs, but only if the app configures a resolver. Pages cannot query DNS directly,
- * and libp2p's default resolvers (Cloudflare and Google) must not learn about private clusters. Join links need no
- * resolver, because they contain resolved addresses.
+ * Resolves `/dnsaddr/<name>` multiaddrs, but only if the app configures a resolver. There is no default, because pages
+ * cannot query DNS directly, and libp2p's default resolvers (Cloudflare and Google) must not learn about private
+ * clusters. Join links need no resolver, because they contain resolved addresses.
  */
 import type { DNS } from '@multiformats/dns'
 import { dns } from '@multiformats/dns'

@@ -6,7 +6,10 @@ import type { Libp2pComponents } from '../../src/transport/libp2p/libp2p.ts'
 import type { WebRtcOptions } from '../../src/transport/webrtc/webrtc.ts'
 import { webRtcTransports } from '../../src/transport/webrtc/webrtc.ts'
 
-/** False in workers, which lack WebRTC. Enabling the transport there would announce addresses that cannot be dialed. */
+/**
+ * Whether WebRTC is available; it is not in workers. Without it, the WebRTC transport must stay disabled, or the peer
+ * would announce addresses that cannot be dialed.
+ */
 const hasWebRtc = typeof RTCPeerConnection !== 'undefined'
 
 /**

@@ -44,15 +44,15 @@ export interface Program<C = never> extends Command<C> {
   /** The output of `--version`, without a line break. */
   readonly version: string
   /**
-   * Extends Go's syntax: `-ab` means `-a -b`, `-cvalue` means `-c value`, and `--flag=false` is ignored if only another
-   * command has that boolean flag.
+   * Whether the program accepts more than Go's flag syntax. If true, `-ab` means `-a -b`, and `-cvalue` means `-c
+   * value`. Also, `--flag=false` is ignored if that boolean flag belongs to a different command.
    */
   readonly hasExtendedSyntax?: boolean
   /** Accepts the global flags after the command, too. */
   readonly hasFlagsAnywhere?: boolean
   /** Ignores arguments to a command that takes none, as the Go implementation does. */
   readonly ignoresArguments?: boolean
-  /** Shows the help of a group if any flag follows its name. */
+  /** If true, a flag after the name of a command group makes the program show the help of that group. */
   readonly showsGroupHelpOnFlag?: boolean
 }
 

@@ -19,7 +19,10 @@ export interface ParseOptions {
   readonly leading?: boolean
   /** Values that replace the flags' defaults. */
   readonly initial?: Parsed['values']
-  /** Looks up a flag in all commands of the program. Enables the extended syntax: see `Program.hasExtendedSyntax`. */
+  /**
+   * Looks up a flag in all commands of the program. Passing this function also enables combined short flags such as
+   * `-ab` (see `Program.hasExtendedSyntax`).
+   */
   readonly findFlag?: ((name: string) => Flag<unknown> | undefined) | undefined
 }
 
@@ -33,7 +36,10 @@ export const byName = (flags: Flags): Known =>
     )
   )
 
-/** Splits `dcfolder` into `-d` and `-c=folder`. Returns undefined if a letter is not a flag. */
+/**
+ * Splits combined short flags: the letters of `-dcfolder` become `-d` and `-c=folder`. Returns undefined if a letter is
+ * not a flag.
+ */
 function splitShortFlags (letters: string, known: Known): readonly string[] | undefined {
   const [first, rest] = [letters.slice(0, 1), letters.slice(1)]
   const flag = known.get(first)?.[1]
@@ -53,7 +59,7 @@ export function parseFlags (words: readonly string[], flags: Flags, options: Par
   }
   const given = new Set<string>()
   const args: string[] = []
-  // Reversed, so that taking the next word is cheap even with many thousands of arguments.
+  // Store the words in reverse order, because popping from the end stays fast even with thousands of arguments.
   const left = words.toReversed()
   for (let word = left.pop(); word !== undefined && word !== '--'; word = left.pop()) {
     const [, name, assigned] = /^(?:--|-(?!\d))([^-=][^=]*)(?:=([^]*))?$/.exec(word) ?? []

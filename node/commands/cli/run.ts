@@ -12,8 +12,8 @@ export interface Invocation<C> {
   /** The words that name the command, such as `pin add`. */
   readonly words: readonly string[]
   /**
-   * The selected command. If the subcommand is missing or unknown, this is its parent group, and the unknown word is
-   * the first of `args`.
+   * The selected command. If the subcommand is missing or unknown, this is the enclosing command group. An unknown
+   * subcommand name is then the first element of `args`.
    */
   readonly command: Command<C>
   readonly args: readonly string[]

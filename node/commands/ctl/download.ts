@@ -23,8 +23,8 @@ export interface Destination {
   /** The CID or path of the content. */
   readonly source: string
   /**
-   * Whether an entry with exactly this name existed before the download. It is used to detect name conflicts: on a
-   * file system that ignores case or Unicode normalization, `path` can also refer to an entry with a different name.
+   * Whether a file or folder with exactly this name existed before the download. If it did not, anything found at
+   * `path` is a name conflict, which can occur on file systems that ignore case or Unicode normalization.
    */
   readonly existed: boolean
 }
@@ -50,7 +50,7 @@ async function writeAtomically (
   try {
     await make(onDisk(partial))
     await restore(partial, node)
-    // Synchronous, so that no other entry can take the name between the check and the rename.
+    // Check and rename synchronously, so that no other downloaded file can take the name in between.
     if (!existed && lstatSync(onDisk(path), { throwIfNoEntry: false }) !== undefined) return false
     renameSync(onDisk(partial), onDisk(path))
     isWritten = true
@@ -65,7 +65,7 @@ async function writeAtomically (
  * name conflicts with another entry.
  */
 async function makeFolder ({ path, existed }: Destination, { mode }: FileMetadata): Promise<Set<string> | undefined> {
-  // The owner needs full access until the entries are written.
+  // Give the owner full access to the directory until its entries are written.
   const writable = (mode ?? 0o777) & 0o777 | 0o700
   try {
     await mkdir(onDisk(path), writable)
@@ -97,7 +97,8 @@ export async function download (
   const links: Array<readonly [Destination, Extract<RemoteNode, { kind: 'symlink' }>]> = []
   const folders: Array<readonly [string, FileMetadata]> = []
   const skipped: Destination[] = []
-  // The caller's timeout applies only to the root. Entries below the root may take as long as the peer allows.
+  // The caller's timeout applies only to the request for the root. Requests for the entries below the root are limited
+  // only by the peer's own timeout.
   const nodeAt = async (remote: string, timeout: number | undefined): Promise<RemoteNode> =>
     await nodeOf(await client.content(remote, { signal, timeout }))
 
@@ -117,7 +118,7 @@ export async function download (
     const present = await makeFolder(to, node)
     if (present === undefined) {
       skipped.push(to)
-      // Abandon the listing to release the connection.
+      // Stop reading the directory's entries, so that the HTTP connection is released.
       for await (const _ of node.entries) break
       return
     }
@@ -138,8 +139,8 @@ export async function download (
     }
     folders.push([to.path, { mode: node.mode, mtime: node.mtime }])
   }
-  // If the peer could not read a subdirectory in time, it lists that subdirectory as a file. The worker that fetches
-  // such an entry then downloads its children too.
+  // Downloads one directory entry. An entry that is listed as a file may be a subdirectory that the peer could not read
+  // in time. In that case, this function downloads its children too.
   const fetchEntry = async (to: Destination): Promise<void> => {
     for await (const child of write(await nodeAt(to.source, 0), to)) await fetchEntry(child)
   }
@@ -147,8 +148,8 @@ export async function download (
   if (await lstat(path).then((found) => found.isDirectory(), () => false) && root.kind !== 'directory') {
     throw new UsageError(`error : cannot save the file as ${path}: a directory with that name exists`)
   }
-  // Abort the signal on an error instead of rejecting, so that all workers remove their partial files before `download`
-  // throws.
+  // Yields the entries to download. On an error, it aborts the `failed` signal instead of throwing, so that the running
+  // downloads remove their partial files before `download` throws.
   async function* entries (): AsyncGenerator<Destination> {
     try {
       yield* write(root, { path, source: target, existed: true })
@@ -166,8 +167,8 @@ export async function download (
     })
     if (!isWritten) skipped.push(to)
   }
-  // Restore directory metadata last, children first: writing an entry changes its directory's mtime, and a mode may
-  // deny access.
+  // Restore the mode and mtime of directories last, because writing an entry changes its directory's mtime. Restore
+  // children before parents, because a parent's mode may deny access to them.
   for (const [folder, metadata] of folders.toSorted(([a], [b]) => b.length - a.length)) {
     await restore(folder, { kind: 'directory', ...metadata })
   }

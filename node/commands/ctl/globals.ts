@@ -2,7 +2,8 @@
 import { integer, text, toggle, versionFlag, withDefault } from './command.ts'
 
 export const globalFlags = {
-  // An empty value, for example from an unset shell variable, is rejected instead of selecting the local peer.
+  // An empty `--host` is rejected instead of selecting the local peer, because it may come from an unset shell
+  // variable.
   host: withDefault(
     '/ip4/127.0.0.1/tcp/9094',
     text('multiaddr', 'API address; a comma-separated list is tried in order', 'l')

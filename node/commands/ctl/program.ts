@@ -92,8 +92,8 @@ function encodingOf (flags: Globals): Encoding {
 }
 
 /**
- * Formats the allocation candidates of an API error. Prints one line for each peer that the error names, and for each
- * reason a line with the number of further peers.
+ * Formats the peers that an API error lists as candidates for a pin, grouped by reason. Each named peer gets one line.
+ * Peers that the error only counts are summarized as "N more".
  */
 const formatCandidates = (candidates: readonly Candidates[] = []): string =>
   candidates.length === 0 ? '' : `  Peers:\n${
@@ -166,7 +166,7 @@ async function runCommand (
     return exitCodes.cancelled
   } finally {
     stopListening()
-    for (const close of closing) await close().catch(() => {}) // the command has already finished
+    for (const close of closing) await close().catch(() => {}) // Ignore errors, because the command has already finished.
   }
 }
 

@@ -23,7 +23,7 @@ function nameOfUrl (url: string): string {
   let path = pathname
   try {
     path = decodeURIComponent(pathname)
-  } catch { /* invalid escapes: keep the path undecoded */ }
+  } catch { /* The path has invalid percent escapes, so use it undecoded. */ }
   return basename(path) || hostname
 }
 

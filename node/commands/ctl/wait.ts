@@ -51,8 +51,8 @@ async function settledStatus (
 }
 
 /**
- * Waits until the pin reaches the target status on `limit` peers (0 for all). Shows a progress bar unless `isAlone` is
- * false, which means that several pins are awaited at once. Throws WaitTimeoutError on timeout.
+ * Waits until the pin reaches the target status on `limit` peers (0 for all). Throws WaitTimeoutError on timeout. Pass
+ * false for `isAlone` when waiting for several pins at once, to hide the progress bar.
  */
 export async function waitUntil (
   { client, signal, err }: Pick<CommandContext<Flags>, 'client' | 'signal' | 'err'>,

@@ -54,7 +54,7 @@ const followLogger = (environment: Environment): NodeLogger =>
 /** Runs the follower and returns the exit code. */
 export async function run (context: FollowContext, flags: RunFlags): Promise<number> {
   const { folder, name, out, environment } = context
-  // Ignore output errors from here on, so that a failure to print the startup messages does not end the process.
+  // Ignore errors on stdout from here on, so that a failure to print the startup messages does not end the process.
   context.serving?.()
   if (flags.init === undefined || flags.init === '') await confirmMissingUnit(context, flags)
   else await init(context, flags.init, flags, true)
@@ -68,8 +68,8 @@ export async function run (context: FollowContext, flags: RunFlags): Promise<num
   const load = async (abort?: AbortOptions): Promise<Loaded> =>
     await loadFollower(context, flags, logger.forComponent('config'), abort)
   try {
-    // Ignore a failure here and retry below: a configuration served by kubo's gateway cannot be loaded until kubo is
-    // running.
+    // Ignore a failure here, because the configuration may come from kubo's gateway, and kubo may not be running yet.
+    // Loading is retried below.
     loaded = await load().catch((error: unknown) => {
       logger.forComponent('config').debug('failed to load the configuration, retrying once IPFS is online:', error)
       return undefined

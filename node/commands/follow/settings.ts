@@ -18,7 +18,10 @@ import type { FollowContext } from './context.ts'
 import { FollowError } from './context.ts'
 
 const followSchema = schema({
-  /** `config` uses the IPFS connector from the configuration. `helia` uses the embedded store and needs no kubo. */
+  /**
+   * Which IPFS node the follower uses. The value `config` selects the connector named in the configuration. The value
+   * `helia` selects the embedded store, which needs no kubo.
+   */
   ipfs: field(oneOf('config', 'kubo', 'helia'), 'config', { hide: 'at default' }),
   /** Storage budget for this cluster, in bytes. 0 uses the value from the configuration. */
   maxStorage: field(sizeKind, 0, {
@@ -73,7 +76,7 @@ export function settingsOf (flags: SettingFlags): FollowSettings {
 export const storedSettings = (document: JsonObject): FollowSettings =>
   decodeSection(followSchema, lowerFields(document)['follow'] ?? {}, 'follow', () => {})
 
-/** Encodes the settings to store next to `source`. */
+/** Encodes the follower's local settings, which are stored next to the `source` key in service.json. */
 export function besideSource (settings: FollowSettings): JsonObject {
   const follow = encodeSection(followSchema, settings)
   return Object.keys(follow).length === 0 ? {} : { follow }

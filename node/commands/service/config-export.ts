@@ -35,7 +35,7 @@ export async function configExport (context: ServiceContext, { for: program, fil
     await doing('exporting the configuration', async () => {
       const source = sourceOf(document)
       if (source === undefined) return configForGo(document)
-      // If a Go peer would accept the remote configuration unchanged, export the reference to it instead of its
+      // If a Go peer would accept the remote configuration unchanged, export only its `source` URL instead of its
       // content.
       const fetched = await fetchSource(source, { fetch: proxiedFetch })
       const changed = configForGo(fetched)

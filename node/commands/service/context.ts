@@ -24,7 +24,10 @@ export interface ServiceContext extends Streams {
   readonly hasTerminal?: boolean | undefined
   /** True if `out` writes to a terminal rather than a pipe or file. @default false */
   readonly outIsTerminal?: boolean | undefined
-  /** True if only the user at the terminal sees `out`, and no journal or container log records it. @default false */
+  /**
+   * True if only the user at the terminal sees the output of `out`, because no journal or container log records it.
+   * @default false
+   */
   readonly outIsPrivate?: boolean | undefined
   /** Exits the process immediately. */
   readonly exitNow: (code: number) => void

@@ -14,7 +14,10 @@ export const loadConfig = async ({ folder, environment, logger }: ServiceContext
     async () => await loadFolder(folder, environment, logger.forComponent('config'))
   )
 
-/** Reads service.json for editing. If it refers to a remote source, fails the step `what` and suggests `remedy`. */
+/**
+ * Reads service.json for editing. Throws CommandError if the file only refers to a remote configuration. In the error
+ * message, `what` names the failed action, and `remedy` tells the user what to do instead.
+ */
 export const localDocument = async (folder: Folder, what: string, remedy: string): Promise<JsonObject> =>
   await doing('loading configurations', async () => {
     const document = await readDocument(folder)

@@ -14,7 +14,8 @@ import { withLock } from './folder-access.ts'
 
 /** Rewrites `service.json` if it lists ports that another program is using. */
 export async function takeFreePorts ({ folder, err }: Pick<ServiceContext, 'folder' | 'err'>): Promise<void> {
-  // Take the lock first. It fails if this folder's peer is running, so that peer's own ports are never replaced.
+  // Lock the folder first. Locking fails if this folder's peer is running, which prevents replacing the ports that this
+  // same peer is using.
   await withLock(folder, async () => {
     await doing('looking for free ports', async () => {
       const document = await readDocument(folder)
@@ -34,9 +35,9 @@ export async function takeFreePorts ({ folder, err }: Pick<ServiceContext, 'fold
 }
 
 /**
- * Returns a function that extends a startup error with the ports that are already in use, because some libraries do not
- * name the port in their errors. Call `startErrors` before starting the peer, so that the peer's own ports are not
- * reported.
+ * Finds the configured ports that are in use, and returns a function that adds them to a startup error. This is needed
+ * because some libraries do not name the port in their errors. Call `startErrors` before starting the peer, so that the
+ * peer's own ports are not reported.
  */
 export async function startErrors (
   config: Config,

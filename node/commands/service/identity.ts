@@ -33,7 +33,8 @@ export async function newIdentity (context: ServiceContext): Promise<void> {
     const { config, identity: former } = await loadConfig(context)
     const next = await createIdentity()
     const { ipfsConnector: ipfs } = config
-    // The embedded store generates a new identity at the next start.
+    // The embedded IPFS node has its own identity file. Once that file is moved to a backup, the node generates a new
+    // identity at the next start.
     const storeIdentity = ipfs.kind === 'helia' ? join(ipfs.helia.folder, 'identity.json') : undefined
     await doing(creating, async () => {
       if (storeIdentity !== undefined && await exists(folder.at(storeIdentity))) await backUp(folder, storeIdentity)

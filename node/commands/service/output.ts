@@ -9,7 +9,7 @@ async function writeFile (path: string, chunks: AsyncIterable<Uint8Array>): Prom
   const failed = once(file, 'error').then(([error]: unknown[]) => {
     throw error
   })
-  failed.catch(() => {}) // the error is thrown by the races below
+  failed.catch(() => {}) // Avoid an unhandled rejection. The `Promise.race` calls below throw the error.
   await Promise.race([once(file, 'open'), failed])
   for await (const chunk of chunks) if (!file.write(chunk)) await Promise.race([once(file, 'drain'), failed])
   file.end()

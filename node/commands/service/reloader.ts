@@ -49,7 +49,7 @@ function trustText (before: TrustedPeers, now: TrustedPeers): string {
 export class Reloader implements Startable {
   readonly #components: ReloaderComponents
   readonly #abort = new AbortController()
-  /** File versions at the last reload and at the last poll. */
+  /** The version of the configuration file at the last reload (`#read`) and at the last poll (`#seen`). */
   #read: string
   #seen: string
   #polling = Promise.resolve()

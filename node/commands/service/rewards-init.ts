@@ -54,7 +54,8 @@ export async function rewardsInit (context: ServiceContext, flags: RewardsInitFl
       poolMicro: readAmount(flags.pool),
       start: Math.floor(Date.now() / day) * day
     }
-    // Omit `closes` from the terms file, so that its value is derived from the number of auditors.
+    // Leave the `closes` setting out of the reward terms file, so that its value is derived from the number of
+    // auditors.
     const terms = { ...readTerms(given, payer), closes: undefined }
     const changed = withPayer(flags.onlyThisPeerPins === true ? withTrusted(document, [payer]) : document, payer)
     decoded(applyEnvironment(changed, environment))

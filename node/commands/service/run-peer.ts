@@ -20,8 +20,8 @@ import { Reloader } from './reloader.ts'
 
 export interface RunOptions {
   /**
-   * The command that starts this peer. If a port is in use, the error suggests running it with `--randomports`. By
-   * default, the error has no suggestion.
+   * The command line that starts this peer. If it is set, the error for a port in use suggests running that command
+   * with `--randomports`.
    */
   readonly command?: string | undefined
   /** Addresses of the peers to join through. */

@@ -37,8 +37,8 @@ const dashboardRow = (rest: readonly string[], isTls: boolean, token: string | u
     : 'not built. Run: npm run build:webui'
 
 /**
- * Returns the invite token to include in the printed dashboard URL. Returns undefined unless the output goes to a
- * terminal that is not logged and the API has no credentials configured.
+ * Returns the invite token to include in the printed dashboard URL. The token is returned only if the API has no
+ * credentials configured and the output goes to a terminal that is not logged.
  */
 export const shownToken = async (
   { outIsPrivate, folder }: Pick<ServiceContext, 'outIsPrivate' | 'folder'>,
@@ -107,7 +107,7 @@ async function start (context: ServiceContext, flags: StartFlags, onReady?: (pee
   }
   // A new peer automatically picks free ports if another peer already uses the default ports.
   if (isNew || flags.randomports) await takeFreePorts(context)
-  // Omit `-c` from the suggested commands only if they would find this folder both in this shell and in a shell without
+  // Suggested commands can omit `-c <folder>` only if this folder is the default, both with and without
   // IPFS_CLUSTER_PATH.
   const isDefaultFolder = [environment, { HOME: environment['HOME'] }].every((each) =>
     folder.path === folderAt(defaultFolder(each)).path
@@ -156,7 +156,7 @@ async function joinAndStart (
       peer = ready
     })
   } catch (error) {
-    // A Raft peer stops if the cluster does not admit it.
+    // If a Raft peer stopped because the cluster did not admit it, print troubleshooting hints.
     if (errorText(error).includes('could not join')) context.err(unreachedText(options))
     throw error
   } finally {
@@ -166,8 +166,8 @@ async function joinAndStart (
 }
 
 /**
- * Creates a placeholder that lists a client command (see ../client.ts) in the help. The placeholder is selected only if
- * the command follows an option for starting a peer, which is a usage error.
+ * Creates a placeholder so that a client command (see ../client.ts) appears in the help. The placeholder runs only if
+ * the user puts an option for starting a peer before the command, so it reports a usage error.
  */
 const listed = (name: string, client: Command): Command<ServiceContext> => ({
   summary: summaryOf(client),
@@ -201,7 +201,7 @@ The IPFS Cluster programs are available as \`pinswarm service\`, \`pinswarm ctl\
     join: command({
       ...joinDefinition,
       summary: 'Join a cluster permanently, and start the peer',
-      // With `hasFlagsAnywhere`, the flags of a command include the global flags.
+      // The cast is safe, because this program sets `hasFlagsAnywhere`, so `context.flags` includes the global flags.
       run: async (context) => await joinAndStart(context, context.args[0], context.flags as StartFlags & JoinFlags)
     }),
     ...Object.fromEntries([...clientCommands].map(([name, client]) => [name, listed(name, client)]))

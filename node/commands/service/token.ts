@@ -29,7 +29,7 @@ function expiryOf (text: string, now: number): number {
   let at = Number.NaN
   try {
     at = now + parseDuration(text)
-  } catch { /* reported below */ }
+  } catch { /* An invalid duration leaves `at` as NaN, which is reported below. */ }
   return at > now && Number.isSafeInteger(at) ? at : fail(`--expires ${text}: expected a duration such as 720h`)
 }
 

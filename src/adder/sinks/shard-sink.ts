@@ -32,8 +32,8 @@ interface Shard extends OpenStream {
 }
 
 /**
- * A pin that a running add operation has created for a shard, for the node that links the shards, or for the content
- * root.
+ * A pin that was created by an add operation that has not finished yet. The pinned CID is a shard, the node that links
+ * the shards, or the root of the content.
  */
 interface PendingPart {
   /** Number of running add operations that have pinned this CID. */
@@ -173,7 +173,10 @@ export class ShardSink implements BlockSink {
     if (this.#copiesError !== undefined) throw this.#copiesError
   }
 
-  /** Commits a pin. If too few peers have a shard, the error is saved and thrown after everything is pinned. */
+  /**
+   * Commits a pin. If too few peers have received a shard, the resulting error is not thrown until all other pins have
+   * been committed.
+   */
   async #commit (pin: Pin, delivery?: Delivery): Promise<void> {
     this.#signal.throwIfAborted()
     this.#options.beforePins?.([pin.cid])
@@ -195,7 +198,7 @@ export class ShardSink implements BlockSink {
       if (!(error instanceof Error && error.name === 'FewerCopiesError')) throw error
       this.#copiesError ??= error
     }
-    // Record the pin here too, because a custom `pin` function may not call `onCommitted`.
+    // Record the pin if `onCommitted` has not done so. A custom `pin` function might never call that callback.
     if (part !== undefined) part.pin ??= pin
   }
 

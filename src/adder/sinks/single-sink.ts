@@ -70,8 +70,8 @@ export class SingleSink implements BlockSink {
       try {
         await this.#components.pin({ ...options, cid }, { signal: this.#signal, delivery })
       } catch (error) {
-        // Continue with the other roots after a FewerCopiesError, because that error is thrown after the root was
-        // pinned.
+        // A FewerCopiesError means that the root was pinned, but on too few peers. In that case, go on to pin the other
+        // roots.
         if (!(error instanceof Error && error.name === 'FewerCopiesError')) throw error
         copiesError ??= error
       }

@@ -44,9 +44,9 @@ export function streamTo (
 }
 
 /**
- * Allocates peers and opens block streams to them. If `local` is set, the blocks are streamed only to this peer. This
- * peer then also takes the place of the last allocated peer, unless it is already allocated or the user chose the
- * allocations.
+ * Allocates peers for the content and opens a block stream to each. With `local`, the blocks are streamed only to the
+ * local peer, which replaces the last peer in the allocations. No peer is replaced if the local peer is already
+ * allocated, or if the user chose the allocations.
  */
 export async function openStream (
   components: AdderComponents,

@@ -90,7 +90,8 @@ export const loginWith = (given: Credentials | (() => Credentials)): Login => (p
       const algorithm = algorithms.find((known) => known === header.alg)
       const user = payload.iss
       if (algorithm === undefined || typeof user !== 'string' || user === '') return undefined
-      // Verify against a random key for unknown users, so that timing does not reveal which users exist.
+      // If the user is unknown, still verify the token, using a random key. The response time then does not reveal
+      // which users exist.
       await verify(token, passwordOf(user) || crypto.randomUUID(), algorithm)
       return user
     } catch {

@@ -43,8 +43,8 @@ export interface QuotaReservation {
    */
   readonly take: (cids: readonly CID[]) => void
   /**
-   * Releases the reservation. If the request created a pin, pass its CID as `made`. The reservation then lasts until
-   * that pin has been written to the pinset.
+   * Releases the reserved quota. If the request created a pin, pass its CID as `made`, so that the quota stays reserved
+   * until the pin has been written to the pinset.
    */
   readonly release: (made?: CID) => void
 }

@@ -47,8 +47,9 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
     metadata: { ...options.metadata, [ownerKey]: owner }
   })
   /**
-   * Returns the options for a request that copies an existing pin (`pinUpdate`). A copy would inherit the owner of that
-   * pin. So if the pin has another owner, the returned options describe an ordinary new pin with the same settings.
+   * Adjusts the options of a request that copies an existing pin (`pinUpdate`). If that pin belongs to another owner,
+   * the copy would inherit that owner. To prevent this, the request is turned into an ordinary pin request with the
+   * same settings.
    */
   const updating = async (options: Partial<PinOptions>, { signal }: AbortOptions): Promise<Partial<PinOptions>> => {
     if (options.pinUpdate === undefined) return options

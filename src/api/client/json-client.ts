@@ -169,8 +169,8 @@ export class JsonClient {
       query,
       headers: { Accept: statusLineType, ...call.headers }
     })
-    // Go peers ignore the filter and paging parameters, so the client applies them itself. Go peers are recognized by
-    // their content type, which lacks the `status=line` parameter.
+    // Check whether the server has already filtered and paged the list. Go peers ignore those parameters, so the client
+    // must then apply them. A Go peer's content type lacks the `status=line` parameter.
     const isSelected = selecting.size === 0 || hasStatusLine(response.header('content-type'))
     try {
       const lines = isSelected ? linesOf(response) : selectLines(linesOf(response), selection)

@@ -39,7 +39,7 @@ async function failureOf ({ status, body }: ClientResponse): Promise<ApiError> {
   try {
     const error = errorOf({ code: status, ...asObject(parseJson(text), 'error') })
     if (error.message !== '') return error
-  } catch { /* The body is not an API error, so use its text below. */ }
+  } catch { /* The body is not an API error. Its raw text becomes the error message below. */ }
   return new ApiError(status, text.trim() === '' ? `HTTP status ${status}` : text.trim().slice(0, 2000))
 }
 

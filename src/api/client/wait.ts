@@ -8,8 +8,8 @@ export interface WaitOptions extends AbortOptions {
   /** Number of peers that must reach the status; 0 means all allocated peers. @default 0 */
   readonly limit?: number | undefined
   /**
-   * If true, waits only for servers and ignores peers that run in browser tabs. The wait ends once `limit` servers, and
-   * at least one, report the status.
+   * If true, peers that run in browser tabs are ignored. The wait then ends when `limit` servers report the status, or
+   * when one server does if `limit` is 0.
    * @default false
    */
   readonly durable?: boolean | undefined

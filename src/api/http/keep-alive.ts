@@ -18,7 +18,8 @@ export async function* withKeepAlive (
   const ended = new AbortController()
   let last = clock.now()
   let wake = (): void => {}
-  // Use a single timer, because a timer per fragment would cost more than encoding the fragment.
+  // Check for idle periods in one long-running loop, because starting a timer for each fragment would cost more than
+  // encoding the fragment.
   const watch = async (): Promise<void> => {
     for (;;) {
       await clock.sleep(Math.max(1, interval - timeSince(clock, last)), { signal: ended.signal })

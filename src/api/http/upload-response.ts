@@ -1,6 +1,6 @@
 /**
- * A streaming response to an upload. Over a network it starts only after the last byte of the upload, because proxies
- * stop forwarding an upload once the response has started.
+ * A streaming response to an upload request. If the client is connected over a network, the response is held back until
+ * the whole upload has arrived, because proxies stop forwarding an upload once the response starts.
  */
 import type { Body, HeaderList } from './response.ts'
 import { ApiResponse } from './response.ts'
@@ -10,8 +10,8 @@ export interface UploadResponseInit {
   /** If true, the response starts while the upload is still in progress. */
   readonly isEarly: boolean
   /**
-   * If the upload failed before this response started, returns an error response to send instead. Pass `error` if the
-   * failure was not thrown by the response body.
+   * Returns the error response to send in place of this one if the upload failed before the response started. The
+   * `error` argument is needed only for a failure that did not come from reading the response body.
    */
   readonly errorResponse: (error?: unknown) => ApiResponse | undefined
 }

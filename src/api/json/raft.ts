@@ -8,8 +8,9 @@ export type RaftVoterJson = {
   readonly term: number | null,
   readonly last_index: number | null,
   /**
-   * The term of the voter's last log entry. Null if the voter does not respond or does not report this term (Go peers
-   * and pinswarm 0.2.0). Absent if the peer that serves the API runs pinswarm 0.2.0.
+   * The term of the voter's last log entry. It is null if the voter does not respond, or if the voter is a Go peer or
+   * runs pinswarm 0.2.0, since those do not report it. The field is absent if the API itself is served by pinswarm
+   * 0.2.0.
    */
   readonly last_term?: number | null,
   /**

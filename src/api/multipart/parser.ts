@@ -202,8 +202,8 @@ async function* withoutFirst (source: AsyncIterable<Uint8Array>, count: number):
 }
 
 /**
- * Yields the parts of a body in order, grouped as they arrive. Throws DecodeError if the body is malformed or
- * truncated.
+ * Yields the parts of a multipart body in order, in arrays. Consecutive parts that have already arrived in full share
+ * one array. Throws DecodeError if the body is malformed or truncated.
  */
 export async function* partGroups (body: AsyncIterable<Uint8Array>, boundary: string): AsyncGenerator<readonly Part[]> {
   const source = body[Symbol.asyncIterator]()

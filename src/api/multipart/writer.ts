@@ -4,7 +4,10 @@ import { bytesOfName, percentEncode } from '../../encoding/file-names.ts'
 
 export type Content = Blob | Uint8Array | AsyncIterable<Uint8Array>
 
-/** One entry of an upload, in depth-first order. `source` is the URL that the file was downloaded from. */
+/**
+ * A file, directory or symbolic link to upload. Entries must be listed in depth-first order. `source` is the URL from
+ * which a file was downloaded.
+ */
 export type UploadEntry =
   | { readonly kind: 'file', readonly path: string, readonly content: Content, readonly source?: string | undefined }
   | { readonly kind: 'directory', readonly path: string }
@@ -40,7 +43,10 @@ export const contentTypeOf = (boundary: string): string => `multipart/form-data;
 
 const encoder = new TextEncoder()
 
-/** Target chunk size in bytes. Small files are coalesced to reduce the number of packets. */
+/**
+ * Target size of a body chunk, in bytes. Small files are combined into one chunk, so that fewer network packets are
+ * sent.
+ */
 const packet = 65_536
 
 /** Yields the multipart body in chunks, reading the content on demand. */

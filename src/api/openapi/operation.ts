@@ -35,7 +35,7 @@ export interface RequestBody {
   readonly content: Readonly<Record<string, Media>>
 }
 
-/** The error statuses that a route can document. Their body is an `Error`. */
+/** The HTTP error statuses that a route can document. The body of each such response follows the `Error` schema. */
 type Failure = 400 | 401 | 404 | 406 | 409 | 500 | 504
 
 export interface Operation {
@@ -49,7 +49,7 @@ export interface Operation {
   readonly body?: RequestBody | undefined
   /** Responses by status code. */
   readonly answers: Readonly<Record<number, Answer>>
-  /** The cause of each error status. */
+  /** Maps each HTTP error status to a description of what causes it. */
   readonly failures: Readonly<Partial<Record<Failure, string>>>
   /** The route never requires authentication. @default false */
   readonly isOpen?: boolean | undefined

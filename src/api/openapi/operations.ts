@@ -1,6 +1,6 @@
 /**
- * The OpenAPI description of each endpoint, by operation name. Route modules import only the type of the names, so that
- * the descriptions are left out of bundles that do not serve `/openapi.json`.
+ * The OpenAPI description of each endpoint, by operation name. Route modules import only the type that lists these
+ * names. This keeps the descriptions out of bundles that do not serve `/openapi.json`.
  */
 import type { Operation } from './operation.ts'
 import { contentOperations } from './operations/content.ts'

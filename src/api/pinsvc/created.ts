@@ -1,14 +1,17 @@
 /**
- * Creation timestamps for the Pinning Service API. The pinset stores only whole seconds, so the fractional part is
- * derived from a hash of the CID. Pins created in the same second therefore sort identically on every peer and in every
- * response, and a client can resume paging after any pin.
+ * Creation timestamps for the Pinning Service API. The pinset stores only whole seconds, so the fraction of a second is
+ * derived from a hash of the CID. Pins created in the same second therefore have the same order on every peer and in
+ * every response, which lets a client resume paging after any pin.
  */
 import { formatGoTime, parseGoTime } from '../../encoding/go/time.ts'
 
 const fractionLength = 9
 const secondsLength = '0000-00-00T00:00:00'.length
 
-/** Number of characters at the end of a CID string that are hashed. These characters belong to the CID's digest. */
+/**
+ * Number of characters to hash, taken from the end of the CID string. The end is used because it holds the CID's
+ * digest.
+ */
 const hashedLength = 16
 
 /** Computes FNV-1a with a final mixing step, so that similar strings get very different hashes. */

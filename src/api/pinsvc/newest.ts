@@ -34,9 +34,9 @@ export class Newest<T extends Created> {
   }
 
   /**
-   * Returns the page, newest first. The page never ends in the middle of a run of entries with the same timestamp, even
-   * if that makes it shorter. Otherwise the rest of the run would be skipped, because clients request the next page
-   * with `before` set to the last timestamp. Timestamps are compared in milliseconds where possible, because some
+   * Returns the page, newest first. Entries with the same timestamp are kept on the same page, even if that shortens
+   * this page. Clients request the next page with `before` set to the last timestamp, so they would otherwise miss the
+   * remaining entries with that timestamp. Where possible, timestamps are compared in milliseconds, because some
    * clients have no finer precision.
    */
   page (): readonly T[] {

@@ -136,7 +136,8 @@ export function listOptions (given: URLSearchParams): ListOptions {
   ]
   const wantedName = query.get('name') ?? ''
   if (isLongName(wantedName)) throw badRequest(`error in 'name' query param: longer than ${maxNameLength} chars`)
-  // An unknown match strategy falls back to `exact`. Without a name, the strategy is ignored.
+  // `match` selects how `name` is compared with pin names. An unknown value means `exact`. `match` is ignored if no
+  // name is given.
   const match = query.get('match') ?? ''
   const isPart = wantedName !== '' && Object.hasOwn(nameMatchers, match) ? nameMatchers[match] : undefined
   const conditions: PinConditions = {

@@ -92,8 +92,8 @@ const add: Handler = async (context) => {
 }
 
 /**
- * Handles a request to replace a pin with a pin of the same CID. Options in the request override those of the old pin,
- * and its other options are kept.
+ * Handles a replace request in which the new CID is the same as the old one. Options given in the request override
+ * those of the existing pin. The pin keeps all its other options.
  */
 async function renew ({ cluster, request }: PinsvcContext, old: Pin, { cid, options }: PinBody): Promise<Pin> {
   const { replicationFactorMin, replicationFactorMax, mode, expireAt } = old

@@ -8,9 +8,9 @@ import { metadataOf, metadataToJson } from '../json/status.ts'
 import { createdOf } from './created.ts'
 
 /**
- * Maps each Pinning Service API status to its tracker statuses. If peers report different statuses, the first entry
- * that matches wins, so one failed peer makes the pin `failed`. `unexpectedly_unpinned` maps to `queued`, because a
- * lost copy is pinned again.
+ * Maps each Pinning Service API status to the pin tracker statuses that it covers. Earlier entries take precedence if
+ * peers report different statuses, so a failure on one peer makes the whole pin `failed`. `unexpectedly_unpinned`
+ * counts as `queued`, because the content will be pinned again.
  */
 const trackerStatuses = {
   failed: 'error',
@@ -25,9 +25,9 @@ const bits: ReadonlyMap<Status, StatusFilter> = new Map(
 )
 
 /**
- * Returns the tracker filter that finds the pins with the `wanted` Pinning Service API statuses. The filter also
- * includes all statuses of higher precedence (such as `failed`), because one peer with such a status decides the status
- * of the whole pin.
+ * Returns the tracker status filter for finding pins that have one of the `wanted` Pinning Service API statuses. The
+ * filter also matches statuses that take precedence over the wanted ones, such as `failed`. They are needed because a
+ * single peer with such a status determines the status of the whole pin.
  */
 export function trackerFilter (wanted: ReadonlySet<Status>): StatusFilter {
   const last = statuses.findLastIndex((status) => wanted.has(status))

@@ -21,7 +21,10 @@ const addedToKubo = ({ name, cid, bytes, size }: Added): JsonObject => ({
   Size: size === undefined || size === 0 ? undefined : String(size)
 })
 
-/** Yields from the source, and drains it in the background if the consumer stops early. */
+/**
+ * Yields the items of `source`. If the consumer stops early, the remaining items are read and discarded in the
+ * background.
+ */
 async function* drained (source: AsyncIterable<Added>, log: Logger): AsyncGenerator<Added> {
   const iterator = source[Symbol.asyncIterator]()
   let ended = false
@@ -30,7 +33,8 @@ async function* drained (source: AsyncIterable<Added>, log: Logger): AsyncGenera
   }
   try {
     for (;;) {
-      // Set `ended` before calling `next`, so that the `finally` block does not drain a source that has thrown.
+      // Mark the source as ended in advance, in case `next` throws. The `finally` block must not keep reading from a
+      // source that has failed.
       ended = true
       const next = await iterator.next()
       if (next.done === true) return

@@ -5,8 +5,8 @@ import type { AbortOptions, Clock, Logger } from '../../component.ts'
 import type { ApiRequest, ApiResponse } from '../http/response.ts'
 
 /**
- * Passes a request to the IPFS node (kubo or the embedded store) if the cluster does not handle it. Rejects if the node
- * does not respond.
+ * Forwards a request that the cluster does not handle to the IPFS node (kubo or the embedded store). Rejects if the
+ * node does not respond.
  */
 export type Forward = (request: ApiRequest) => Promise<ApiResponse>
 

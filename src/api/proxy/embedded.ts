@@ -54,8 +54,8 @@ function signalOf (request: ApiRequest, query: URLSearchParams): AbortSignal {
     throw new KuboApiError(400, `invalid timeout ${JSON.stringify(text.slice(0, 64))}`, { cause })
   }
   if (ms <= 0 || ms > longestTimer) return request.signal
-  // The timer is left running, because the timeout also covers the response body, and this function cannot tell when
-  // the client has read it all.
+  // Do not cancel the timer. The timeout must also cover the response body, and this function cannot tell when the
+  // client has finished reading it.
   const limit = new AbortController()
   startTimer(systemClock, ms, () => {
     limit.abort(new TimeoutError())

@@ -9,11 +9,14 @@ import type { ApiRequest, ApiResponse, HeaderList } from '../http/response.ts'
 import type { Forward } from './context.ts'
 
 export interface HeaderOptions {
-  /** Headers to copy in addition to `Access-Control-Expose-Headers`. @default none */
+  /**
+   * Names of the headers to copy from kubo's responses, in addition to `Access-Control-Expose-Headers`.
+   * @default none
+   */
   readonly extractHeadersExtra?: readonly string[] | undefined
   /** @default '/api/v0/version' */
   readonly extractHeadersPath?: string | undefined
-  /** How long extracted headers are cached, in ms; 0 means forever. @default 300_000 */
+  /** How long the headers copied from kubo are cached, in ms. 0 means forever. @default 300_000 */
   readonly extractHeadersTtl?: number | undefined
 }
 

@@ -23,7 +23,8 @@ export const forbidden = (): ApiResponse =>
 const originOf = (referer: string): string => URL.canParse(referer) ? new URL(referer).origin : 'null'
 
 /**
- * Checks whether the request comes from a web page that is not allowed. `allows` checks whether kubo accepts an origin.
+ * Returns true if the request comes from a web page that may not use the proxy. The `allows` callback reports whether
+ * kubo accepts a given origin.
  */
 export async function isForbidden (
   { headers }: ApiRequest,
@@ -31,7 +32,8 @@ export async function isForbidden (
 ): Promise<boolean> {
   const [origin, referer, host] = [headers.get('origin'), headers.get('referer'), headers.get('host') ?? '']
   const pages = new Set([...origin === null ? [] : [origin], ...referer === null ? [] : [originOf(referer)]])
-  // Some browser requests have neither Origin nor Referer, so fall back to the user agent.
+  // Some browser requests have neither an Origin nor a Referer header. Recognize them by their user agent, and forbid
+  // them.
   if (pages.size === 0) return /^Mozilla(?!.*Electron)/s.test(headers.get('user-agent') ?? '')
   for (const page of pages) if (!(isOwnName(host) && page === `http://${host}`) && !await allows(page)) return true
   return false

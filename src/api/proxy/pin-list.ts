@@ -81,8 +81,8 @@ async function* allListed ({ cluster, request }: ProxyContext, { isListed }: Lis
 }
 
 /**
- * Returns the pin for each argument, without duplicates. Throws if an argument is not pinned with the requested type.
- * As in kubo, the name filter does not apply to arguments.
+ * Returns the pins that the command's arguments refer to, without duplicates. Throws if an argument is not pinned with
+ * the requested pin type. As in kubo, these pins are not filtered by name.
  */
 async function named (context: ProxyContext, args: readonly string[], { mode }: Listing): Promise<readonly Pin[]> {
   const pins = new Map<string, Pin>()

@@ -58,9 +58,9 @@ const decoded = (text: string): string => {
 }
 
 /**
- * Returns the handler for a command that the cluster intercepts, or undefined for any other command. The spellings
- * `pin/add/<arg>` (sent by old clients) and `pin%2Fadd` are intercepted too, because kubo would otherwise pin the
- * content without the cluster knowing.
+ * Returns the handler for a command that the cluster intercepts, or undefined for any other command. Also recognizes
+ * `pin/add/<arg>`, which old clients send, and `pin%2Fadd`. If those were forwarded, kubo would pin the content without
+ * the cluster's knowledge.
  */
 function hijacked (method: string, escaped: string): Hijacked | undefined {
   const path = decoded(escaped)

@@ -24,8 +24,8 @@ export const repoGc: ProxyHandler = ({ cluster, request, query }) => {
   const errors: string[] = []
   const pieces = async function* (): AsyncGenerator<string> {
     for await (const { peer, keys, error } of gcPartsOf(cluster, { signal: request.signal, force })) {
-      // Report a peer whose garbage collection failed in a trailer, even with `stream-errors`. Otherwise the client
-      // would report success.
+      // If garbage collection failed on a peer, report the error in an HTTP trailer even if `stream-errors` is set. The
+      // client would otherwise report success.
       if (error !== '') errors.push(`${peer.toString()}: ${error}; `)
       if (!withErrors) { for (const { error } of keys) if (error !== '') errors.push(`${error}; `) }
       if (keys.length > 0) yield keys.map((key) => lineOf(key, withErrors)).join('')

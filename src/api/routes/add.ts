@@ -127,8 +127,8 @@ export async function addUpload (
 const maxBatch = 256
 
 /**
- * Merges the results from `added` and `reported`, and yields them in batches. Batching reduces the number of response
- * writes when there are thousands of small files.
+ * Yields the results of an add operation in batches. Results come both from the `added` iterator and from the
+ * `reported` queue. Batching reduces the number of response writes when there are thousands of small files.
  */
 async function* inBatches (added: AsyncIterable<Added>, reported: Channel<Added>): AsyncGenerator<readonly Added[]> {
   const passOn = async (): Promise<void> => {

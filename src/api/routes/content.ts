@@ -30,8 +30,8 @@ import { carOf, formatOf } from './content-formats.ts'
 import type { Handler, RestRoute, RouteContext } from './route.ts'
 
 /**
- * Returns the content type for a file name. JavaScript is served as plain text so that browsers do not run it, because
- * the dashboard and the content opened from it may load scripts from this origin.
+ * Returns the content type for a file name. JavaScript is served as plain text so that browsers do not run it. This is
+ * needed because the dashboard, and any content opened from the dashboard, is allowed to load scripts from this origin.
  */
 const typeOf = (name: string): string => contentTypeOf(name).replace('javascript', 'plain')
 
@@ -186,8 +186,8 @@ async function unixFsResponse (path: string, context: RouteContext, signal: Abor
 }
 
 /**
- * Waits for the first chunk of the body before the HTTP status is sent, so that a file can still be reported as missing
- * if only its root block is available.
+ * Delays the response until the first chunk of its body is ready. If only the root block of a file is available, the
+ * HTTP status can then still report the file as missing.
  */
 async function withFirstChunk (response: ApiResponse): Promise<ApiResponse> {
   const { status, headers, body } = response
@@ -233,8 +233,8 @@ async function* followedBy<T> (items: AsyncIterable<T>, end: () => void): AsyncG
 }
 
 /**
- * Handles `GET /ipfs/…`. The request's timeout ends when the response headers are sent. From then on, only the IPFS
- * connector's timeout applies.
+ * Handles `GET /ipfs/…`. The `timeout` parameter applies only until the response headers are sent. While the body is
+ * sent, only the IPFS connector's timeout applies.
  */
 const content: Handler = async (context) => {
   const { request, query, clock } = context

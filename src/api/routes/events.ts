@@ -20,7 +20,7 @@ import type { RestRoute, RouteContext } from './route.ts'
  * notified.
  */
 const maxWaiting = 10_000
-/** Keep-alive interval for proxies and for clients that detect idle connections, in ms. */
+/** Interval between keep-alive messages, in ms. They stop proxies and clients from treating the connection as idle. */
 const heartbeat = 15_000
 
 type Listeners = { readonly [K in keyof ClusterEvents]: (event: ClusterEvents[K]) => ApiEvent }
@@ -57,7 +57,7 @@ class Outbox {
     this.#wake()
   }
 
-  /** Wakes the reader so that it notices an aborted signal. */
+  /** Wakes the `read` loop, so that it can check whether its signal has aborted. */
   wake (): void {
     this.#wake()
   }

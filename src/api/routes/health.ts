@@ -26,8 +26,8 @@ const collect: Handler = ({ cluster, clock, request, query }) => {
 }
 
 /**
- * Handles `POST /ipfs/verify`. The HTTP status is sent once verification has produced its first result or error, which
- * takes at most a second.
+ * Handles `POST /ipfs/verify`. The response starts once the verification has produced its first result or error. That
+ * takes at most one second.
  */
 const verify: Handler = async ({ cluster, request, query }) => {
   const options = { signal: request.signal, full: flag(query, 'full'), repair: flag(query, 'repair') }

@@ -6,12 +6,12 @@ import { json } from '../http/response.ts'
 import type { RestRoute, RouteContext } from './route.ts'
 
 /**
- * Returns true if the caller may receive the cluster secret. Connecting from a loopback address is not enough, because
- * external requests also come from there if a reverse proxy runs on this machine.
+ * Returns true if the caller may receive the cluster secret. A loopback address is not enough to qualify, because a
+ * reverse proxy on this machine makes external requests appear to come from loopback too.
  */
 async function mayHaveSecret ({ request, isAuthenticated, grant, tokens, clock }: RouteContext): Promise<boolean> {
   if (isAuthenticated || request.isInProcess === true) return true
-  // An API without authentication does not look at bearer tokens, so check the token here.
+  // Check the bearer token here, because an API that has authentication disabled has not checked it yet.
   const [, token = ''] = /^bearer\s+(\S+)\s*$/i.exec(request.headers.get('authorization') ?? '') ?? []
   const found = grant ?? await tokens?.check(token, clock.now())
   return found?.scopes.some((scope) => scope === 'invite' || scope === 'admin') === true

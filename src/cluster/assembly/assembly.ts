@@ -136,8 +136,8 @@ export function assemblePeer (components: PeerComponents, chosen: PeerOptions): 
       monitor,
       rpcService({ context, handlers, logger, tracer: tracing?.tracer }),
       connector,
-      // This entry only stops the tracker. The tracker is started separately once the IPFS node has responded, and it
-      // queues pins until then.
+      // Only register the tracker's shutdown here. The tracker is started elsewhere, once the IPFS node has responded.
+      // Until then, it queues the pins that it receives.
       onStop(async () => await tracker.stop()),
       consensus,
       peerEvents({ context, background, events }),
@@ -146,7 +146,10 @@ export function assemblePeer (components: PeerComponents, chosen: PeerOptions): 
   }
 }
 
-/** Builds the metrics publisher, the replica check, and the context that all other components share. */
+/**
+ * Creates the metrics publisher, the service that checks which peers have a pin's content, and the context that all
+ * other components share.
+ */
 function createContext (
   components: PeerComponents,
   options: ResolvedPeerOptions,
@@ -216,8 +219,8 @@ const adderComponents = (
   isPinned: async (cid, options) => await log.pinset.has(cid, options),
   unpinPart: async (part) => {
     if (!('cid' in part)) return await log.delete(part)
-    // Unpin only if the stored pin still equals `part`. If `part` has no timestamp, it was not committed and cannot be
-    // compared, so unpin unconditionally.
+    // Unpin only if the pin in the pinset has not changed since `part` was committed. A `part` without a timestamp was
+    // never committed, so it cannot be compared and is unpinned unconditionally.
     await log.delete(part.cid, { unlessChanged: part.timestamp === undefined ? undefined : part })
   }
 })

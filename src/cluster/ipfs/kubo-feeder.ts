@@ -26,7 +26,7 @@ const maxAddresses = 32
 
 interface Member {
   readonly peer: PeerId
-  /** The contents of the peer's ping when its identity was last requested. */
+  /** The value that the peer's ping had when the peer was last asked for its identity. */
   readonly ping: string
   readonly queriedAt: number
   /** The kubo node of a Go peer. `none` for a pinswarm peer, and `unknown` if the peer or its kubo did not respond. */
@@ -34,8 +34,8 @@ interface Member {
   /** True if a pin is allocated to this peer. */
   isHolder: boolean
   /**
-   * True once the pinset has been scanned for pins allocated to this peer. One scan is enough, because `pinned()` is
-   * called for all later pins.
+   * True once the pinset has been scanned for pins allocated to this peer. The scan is not repeated, because `pinned()`
+   * is notified of all later pins.
    */
   isSearched: boolean
 }
@@ -102,9 +102,9 @@ export class KuboFeeder {
   }
 
   /**
-   * Returns the identity of a peer's kubo node. It is requested from the peer, because pings omit loopback addresses,
-   * and those are usable if both peers run on one machine. No request is sent if the ping shows a pinswarm peer, so
-   * that browser tabs do not connect to every peer.
+   * Asks a peer for the identity of its kubo node. The peer's ping is not enough, because it omits loopback addresses,
+   * which work if both peers run on one machine. If the ping shows that the peer runs pinswarm, no request is sent, so
+   * that browser tabs do not have to connect to every peer.
    */
   async #kuboOf (peer: PeerId, ping: string, options: AbortOptions): Promise<Member['kubo']> {
     const { monitor, rpc, clock, log } = this.#components

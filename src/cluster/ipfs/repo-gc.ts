@@ -14,7 +14,7 @@ import type { RepoGcOptions } from '../types.ts'
 
 type Components = Pick<PeerContext, 'self' | 'options' | 'connector' | 'consensus' | 'monitor' | 'rpc' | 'log'>
 
-/** Number of keys per report part. */
+/** Number of removed CIDs in each part of a garbage collection report. */
 const partKeys = 1000
 
 type Waiting = Channel<readonly RepoGcKey[] | Uint8Array>
@@ -45,8 +45,8 @@ async function takeAll (keys: AsyncIterable<RepoGcKey>, waiting: Waiting): Promi
 
 /**
  * Runs garbage collection on the local IPFS node, and yields the report in parts. The last part carries the error, if
- * any. Kubo's response is read at full speed even if the caller is slow, because kubo suspends pins and adds until it
- * has been read.
+ * any. Kubo blocks all pin and add operations until its response has been read, so the response is read at full speed
+ * even if the caller is slow.
  */
 export async function* repoGcHere (
   { self, options: { peername }, connector }: Pick<Components, 'self' | 'options' | 'connector'>,

@@ -21,7 +21,7 @@ import { BlockRepair } from './block-repair.ts'
 type Components = Pick<PeerContext, 'self' | 'connector' | 'consensus' | 'tracker' | 'clock'>
 
 export interface VerifyOptions extends AbortOptions {
-  /** Also reads every block of the content that is pinned. @default false */
+  /** If true, verification also reads every block of the pinned content. @default false */
   readonly full?: boolean | undefined
   /** @default false */
   readonly repair?: boolean | undefined
@@ -76,8 +76,8 @@ interface Repair {
 const pinConcurrency = 8
 const blockConcurrency = 8
 /**
- * Maximum number of repairs to wait for at the same time. It is higher than the number of concurrent pins, so that a
- * few repairs that wait for unavailable content do not hold up the results of the others.
+ * Maximum number of repairs that are awaited at the same time. The limit is higher than `pinConcurrency`, so that a few
+ * repairs that are stuck on unavailable content do not delay the results of the others.
  */
 const repairConcurrency = 64
 /** Timeout in ms for fetching a missing block. */
@@ -188,11 +188,11 @@ class Verification {
       return
     }
     const isRecovering = repair && found.status !== 'pinned'
-    // Pin the content again right away, because garbage collection may remove its remaining blocks while it is
-    // unpinned.
+    // Start repinning before the blocks are checked, because garbage collection could remove the remaining blocks while
+    // the content is unpinned.
     if (isRecovering) await tracker.recover(pin.cid, { signal: this.#signal })
-    // If the content is being pinned again, its blocks need not be read here, provided that the IPFS node checks them
-    // while pinning. Connectors for such nodes have no `markDamaged`.
+    // Skip reading the blocks if the content is being repinned and the IPFS node checks blocks while it pins. A
+    // connector without a `markDamaged` method indicates such a node.
     const damage: Damage = isRecovering && connector.markDamaged === undefined ? { error: '' } : await this.#read(pin)
     if (found.status === 'pinned' && damage.block === undefined) return
     this.#damaged++
@@ -250,7 +250,8 @@ class Verification {
     for (let polls = 1;; polls++) {
       const { status, error } = await tracker.status(pin.cid, { signal: this.#signal })
       if (status !== 'pinning' && status !== 'pin_queued') {
-        // A status such as `unpinned` also counts as repaired, because the CID may have been unpinned in the meantime.
+        // The CID may have been unpinned during the repair. Count the repair as successful if the status shows that
+        // this peer no longer needs the content.
         await this.#report(pin, { ...counts, status, mended: status === 'pinned' || settled.has(status), error })
         return
       }
@@ -322,7 +323,7 @@ class Verification {
             yield { cid, bytes }
           })(),
           options
-        )) { /* Read the stream to its end. */ }
+        )) { /* Drain the stream. Its results are not needed. */ }
       } else {
         replaced.push(cid)
         await this.#blocks.add({ cid, bytes })

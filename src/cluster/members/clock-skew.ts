@@ -7,7 +7,8 @@ import type { PeerContext } from '../components.ts'
 type Components = Pick<PeerContext, 'self' | 'consensus' | 'monitor' | 'log'>
 
 /**
- * Clock differences up to this many ms are ignored, because they may only reflect ping latency or an unknown ping TTL.
+ * Clock differences of up to this many ms are ignored. Clocks are estimated from pings, so a small difference may be
+ * due to network latency or to a ping whose TTL is unknown.
  */
 const tolerance = 60_000
 const kind = 'clock'

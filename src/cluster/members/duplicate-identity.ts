@@ -1,6 +1,7 @@
 /**
- * Detects when two machines use the same peer identity. Neither can see the other: they cannot connect, and gossip
- * reaches only one of them. Each machine therefore asks other peers whether they see its identity twice.
+ * Detects when two machines use the same peer identity. The two machines cannot detect each other directly, because
+ * they cannot connect and pubsub messages reach only one of them. Each machine therefore asks other peers whether they
+ * see its identity twice.
  */
 import { shuffled } from '../../collections/shuffle.ts'
 import type { AbortOptions } from '../../component.ts'

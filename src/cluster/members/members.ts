@@ -35,11 +35,11 @@ export type MembersComponents =
   }
 
 const prefix = '/member/'
-/** Interval in ms between checks of the pings. */
+/** Interval in ms at which the member list is updated from the peers' pings. */
 const pollInterval = 1_000
 /** Number of ping intervals to wait for a previously known peer before marking it as `silent` (unresponsive). */
 const awaitedPings = 3
-/** Time in ms that a disconnected peer has to reconnect before it is probed. */
+/** Time in ms to wait for a disconnected peer to reconnect before checking whether it is still alive. */
 const reconnectGrace = 2_000
 /** Time in ms after which an unresponsive full peer is forgotten, unless pins are allocated to it. */
 const retention = 7 * 24 * 3_600_000
@@ -281,8 +281,8 @@ export class Members {
     // allocations in the pinset.
     if (!isFirst) return
     await this.#search(options)
-    // Write an empty record to show that the scan is done. Otherwise a peer that has no other members to store would
-    // scan all pins at every start.
+    // Write an empty record to remember that the pinset has been scanned. Without it, a peer that knows no other
+    // members would scan the pinset again at every start.
     this.#unsaved.set('', { type: 'put', key: prefix, value: new Uint8Array(0) })
   }
 }

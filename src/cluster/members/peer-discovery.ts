@@ -60,7 +60,10 @@ export class PeerDiscovery {
     }))
   }
 
-  /** Returns the live full peers that are not connected, and resets the backoff of all other peers. */
+  /**
+   * Returns the live full peers that this peer is not connected to. Also resets the dial backoff of every peer that is
+   * not in the result.
+   */
   #unconnected (connected: readonly PeerId[]): readonly PeerId[] {
     const { self, monitor } = this.#components
     const connectedIds = new Set(connected.map(String))

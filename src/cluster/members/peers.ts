@@ -56,8 +56,9 @@ export class PeersService {
   }
 
   /**
-   * Yields information about each peer as soon as that peer responds. Peers that deny the call are left out. If this
-   * peer is alone in its cluster, the peers that rejected its cluster secret are listed too.
+   * Yields information about each peer as soon as that peer responds. Peers that deny the request are left out. If the
+   * local peer has no other cluster members, the list also includes peers that rejected the local peer's cluster
+   * secret.
    */
   async *all (options: AbortOptions = {}): AsyncGenerator<PeerInfo> {
     const members = await this.#components.consensus.peerset.peers()

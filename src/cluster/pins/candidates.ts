@@ -14,7 +14,8 @@ const maxNamed = 20
 
 /**
  * Groups peers by the reason why they can or cannot hold the pin. The result covers all known peers and any peers that
- * the request names. `unfit` returns why this peer's settings rule out a given peer, or undefined if they do not.
+ * the request names. The `unfit` callback returns the reason why the local settings exclude a peer, or undefined if the
+ * peer is allowed.
  */
 export function candidatesFor (
   { monitor, allocator }: Components,

@@ -8,9 +8,9 @@ import { closestAmong } from '../../pin/distance.ts'
 import type { PeerContext } from '../components.ts'
 
 /**
- * Returns a function that tests whether this peer is responsible for a CID, which it is if no other trusted peer is
- * closer to that CID. Peers in `except` are not considered, nor are browser tabs, which may be asleep or read-only.
- * With Raft, a leader that runs pinswarm is responsible for every CID.
+ * Returns a function that tests whether this peer is responsible for a CID. The trusted peer that is closest to the CID
+ * is responsible. Peers in `except` are ignored. Browser tabs are ignored too, because they may be asleep or read-only.
+ * If a Raft cluster's leader runs pinswarm, that leader is responsible for every CID.
  */
 export async function closestFor (
   { self, consensus, monitor }: Pick<PeerContext, 'self' | 'consensus' | 'monitor'>,

@@ -14,9 +14,9 @@ export class NoDestinationsError extends Error {
 }
 
 /**
- * Throws FewerCopiesError if fewer peers have the content than the pin's minimum replication factor. For content that
- * is pinned everywhere, two copies are enough, so that one broken peer cannot make every add fail. One copy is enough
- * if all other peers are offline, because they fetch the content when they return.
+ * Throws FewerCopiesError if fewer peers have the content than the pin's minimum replication factor. Content that is
+ * pinned everywhere needs only two copies, so that one broken peer cannot make every add operation fail. Such content
+ * needs only one copy if all other peers are offline, because they will fetch it when they return.
  */
 export function requireCopies (pin: Pin, { delivered, failed }: Delivery, nameOf: (peer: PeerId) => string): void {
   const needed = isEverywhere(pin)

@@ -178,8 +178,8 @@ export class PinPipeline {
       peer.equals(self) || !this.#isLight(peer)
     )
     if (alive.length === 0) {
-      // A browser tab can store the blocks itself before it has published its first ping, as happens just after it
-      // becomes the leader tab.
+      // If this peer is a browser tab, let it store the blocks itself. It may not have published its first ping yet,
+      // for example if it has only just been chosen as the tab that runs the peer.
       if (options.lightPeer !== undefined) return [self]
       throw new NoDestinationsError(`${this.#nameOf(self)}: not ready, because its IPFS node has not responded`)
     }

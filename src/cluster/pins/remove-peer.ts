@@ -21,6 +21,7 @@ export async function removePeer (
   if (!followerMode) await repinner.vacate(peer, options)
   // Check again, because moving the pins can take a long time, and another voter may have failed meanwhile.
   await check?.(peer, options)
-  // With CRDT consensus, an unresponsive peer is removed by deleting it from the local list of members.
+  // With CRDT consensus, first try to delete the peer from the local member list. If the peer is unresponsive, nothing
+  // more is needed.
   if (consensus.name === 'raft' || !await members.forget(peer, options)) await consensus.peerset.remove(peer, options)
 }

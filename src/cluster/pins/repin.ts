@@ -37,7 +37,10 @@ type Components = Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor'
   readonly replicas: ReplicaCheck
 }
 
-/** The state of one pass over the pinset. `lost` is a function, because offline peers may come back during the pass. */
+/**
+ * The state of one pass over the pinset. `lost` returns the peers that are currently offline. It is a function because
+ * peers may come back during the pass.
+ */
 interface Round {
   readonly lost: () => readonly PeerId[]
   scanned: number
@@ -60,11 +63,11 @@ export class Repinner {
   #next: Promise<boolean> | undefined
   #isRetrying = false
   /**
-   * Peers that went offline and have not returned. Another peer may be responsible for moving their pins now, but if
-   * that peer also goes offline, this peer may have to take over.
+   * Peers that went offline and have not returned. They are remembered even if another peer is responsible for moving
+   * their pins, because this peer may have to take over if that peer goes offline too.
    */
   readonly #gone = new LruMap<string, PeerId>(maxGone)
-  /** Peers that have or had allocations. Complete only after the first full scan of the pinset. */
+  /** Peers to which pins are or were allocated. The set is incomplete until the pinset has been fully scanned once. */
   readonly #holders = new Set<string>()
   #isScanned = false
 
@@ -198,8 +201,8 @@ export class Repinner {
       if (pin === undefined || !pin.allocations.some((holder) => lost.some((peer) => peer.equals(holder)))) return
       const moved = pipeline.reallocate(pin, lost)
       if (moved === undefined) return
-      // Do not move the pin if no peer with the content is reachable. The new peers could not fetch the content, and if
-      // the offline peer is a Go peer, it would unpin the only copy when it returns.
+      // Do not move the pin if no peer with the content is reachable, because the new peers could not fetch it. Moving
+      // it could also lose data: an offline Go peer would unpin the only copy when it returns.
       if (!await replicas.canReallocate(pin, options)) {
         throw new Error('no reachable peer has confirmed that it stores the content')
       }

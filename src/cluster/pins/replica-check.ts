@@ -16,8 +16,8 @@ type Components = Pick<PeerContext, 'monitor' | 'rpc' | 'clock' | 'log'>
 type Replica = { readonly pinned: boolean } | { readonly unknown: string }
 
 /**
- * How long to stop querying a peer after a request to it has failed, in ms. Thousands of pins may have moved to that
- * peer, and each would otherwise cause another failing request.
+ * Time in ms during which a peer is not queried after a request to it has failed. Without this pause, a failing request
+ * would be sent for each pin that has moved to that peer, and there may be thousands.
  */
 const failureBackoff = 60_000
 const maxPeers = 4096

@@ -8,12 +8,12 @@ import type { PeerContext } from '../components.ts'
 
 type Monitor = Pick<PeerContext['monitor'], 'latestPing'>
 
-/** Statuses that do not count as a peer's report on its own copy of the content. */
+/** Statuses that tell nothing about the peer's own copy of the content. */
 const elsewhere: ReadonlySet<string | undefined> = new Set([undefined, 'remote', 'unpinned', 'cluster_error'])
 
 /**
- * Returns the entries of `failed`, without those of browser tabs if a full peer has reported on its copy of the pin.
- * `responses` returns the status from each peer that responded.
+ * Returns the failures to include in a pin's status. Failures of browser tabs are left out if a full peer has reported
+ * the status of its own copy. `responses` returns the status from each peer that responded.
  */
 export function reportedFailures<T> (
   monitor: Monitor,

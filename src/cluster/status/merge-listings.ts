@@ -5,7 +5,7 @@
 import type { PeerId } from '@libp2p/interface'
 import { isAuthorizationError } from '../errors.ts'
 
-/** One peer's entry for one pin. `key` is the pin's `cidKey`. */
+/** One entry in a peer's status list. `key` is the sort key that `cidKey` computes from the pin's CID. */
 export interface Keyed {
   readonly key: string
 }
@@ -14,7 +14,7 @@ export interface Listing<T extends Keyed> {
   readonly peer: PeerId
   /** The entries, in chunks. */
   readonly items: AsyncIterable<readonly T[]>
-  /** If false, the entries arrive in any order and are buffered until the listing is complete. */
+  /** Whether the entries arrive sorted by key. If not, they are buffered until the peer's whole list has arrived. */
   readonly sorted: boolean
   /** A listing with more entries than this is rejected. */
   readonly limit: number
@@ -28,7 +28,9 @@ export interface MergeOptions<T extends Keyed, R> {
    * errors of the peers whose lists failed.
    */
   readonly join: (entries: PeerEntries<T>, failures: ReadonlyMap<PeerId, unknown>) => R
-  /** Called when a peer's listing fails, unless the peer denied authorization. */
+  /**
+   * Called when reading a peer's status list fails. It is not called if the peer denied the request as unauthorized.
+   */
   readonly onFailure: (peer: PeerId, error: unknown) => void
 }
 
@@ -36,7 +38,7 @@ export interface MergeOptions<T extends Keyed, R> {
 const chunkSize = 1000
 const noFailures: ReadonlyMap<PeerId, unknown> = new Map()
 
-/** A position in one peer's listing. */
+/** The current read position in one peer's status list. */
 class Cursor<T extends Keyed> {
   readonly peer: PeerId
   readonly #chunks: AsyncIterator<readonly T[]>
@@ -93,8 +95,8 @@ class Cursor<T extends Keyed> {
 }
 
 /**
- * Merges the listings, and yields chunks with one result per CID. Once a peer's listing fails, that peer is reported as
- * failed in every later result. Throws if all listings fail.
+ * Merges the peers' status lists, and yields chunks with one result per CID. If reading a peer's list fails, that peer
+ * is reported as failed in every later result. Throws if this happens for all peers.
  */
 export async function* mergeListings<T extends Keyed, R> (
   listings: ReadonlyArray<Listing<T>>,
@@ -102,7 +104,7 @@ export async function* mergeListings<T extends Keyed, R> (
 ): AsyncGenerator<readonly R[]> {
   const [only] = listings
   if (only !== undefined && listings.length === 1) {
-    // A single listing needs no merging, so its order does not matter.
+    // If there is only one status list, there is nothing to merge, so it does not have to be sorted.
     for await (const chunk of only.items) yield chunk.map((item) => join([[only.peer, item]], noFailures))
     return
   }

@@ -17,7 +17,10 @@ export interface PinTotalsComponents {
 
 export class PinTotals {
   readonly #components: PinTotalsComponents
-  /** Total bytes by CID. Undefined while the root is being read, or if it states no size. */
+  /**
+   * The total DAG size in bytes for each CID. The value is undefined while the root block is being read, or if that
+   * block declares no size.
+   */
   readonly #totals = new LruMap<string, number | undefined>(maxKnown)
 
   constructor (components: PinTotalsComponents) {

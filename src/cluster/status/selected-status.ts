@@ -1,6 +1,6 @@
 /**
- * Gets the status of a subset of the pins. If the subset is small, its pins are queried individually, because a status
- * listing makes every peer send all of its pins.
+ * Gets the status of selected pins. A small selection is queried pin by pin, because requesting a status list makes
+ * every peer send the status of all its pins.
  */
 import { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../component.ts'
@@ -19,7 +19,7 @@ export interface SelectedComponents {
   readonly list: (range: PinRange) => AsyncIterable<readonly string[]>
 }
 
-/** Relative cost of a query: querying one pin takes as long as listing this many pins. */
+/** Querying the status of a single pin takes about as long as receiving this many pins in a full status list. */
 const listedPerQuery = 20
 const queryBatchSize = 100
 
@@ -33,8 +33,8 @@ export async function* selectedLines (
   let left = limit
   let queried = 0
   const maxQueries = Math.floor(pinset.count() / listedPerQuery)
-  // Query pins individually, unless the filter matches only queued, running or failed operations. For those, a full
-  // listing is cheap, because there are few of them and IPFS is not involved.
+  // Query the pins individually, unless the filter matches only queued, running or failed operations. Listing all such
+  // operations is cheap, because there are few of them and no IPFS request is needed.
   while (!isOfOperations(filter)) {
     // Double the total number of queried pins in each round, so that few rounds are needed even if most pins do not
     // match the filter.

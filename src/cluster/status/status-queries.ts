@@ -24,7 +24,7 @@ interface Query {
 }
 /** One peer's response: the statuses by CID of the pins that it should hold, or the error if the request failed. */
 type PeerResponse = { readonly infos: ReadonlyMap<CID, PinInfo> } | { readonly error: unknown }
-/** The errors of peers that did not respond, by peer ID. These peers are not queried again in the same listing. */
+/** The errors of peers that did not respond, by peer ID. These peers are skipped for the rest of the status request. */
 export type LostPeers = Map<string, unknown>
 
 const has = (peers: readonly PeerId[], peer: PeerId): boolean => peers.some((each) => each.equals(peer))

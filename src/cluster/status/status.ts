@@ -26,8 +26,8 @@ import { StatusQueries } from './status-queries.ts'
 type Components = Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'tracker' | 'rpc' | 'clock' | 'log'>
 
 /**
- * Lower bound for the number of entries accepted in another peer's status list. The actual limit is higher if the local
- * pinset is large.
+ * Another peer's status list may always have this many entries. Longer lists are accepted only if the local pinset is
+ * large.
  */
 const minListed = 100_000
 
@@ -168,8 +168,9 @@ export class StatusService {
       signals.push(signal)
       try {
         const sorted = await this.#versions.isPinswarm(peer, { signal })
-        // The size limit is based on the local pin count, which is too low while the pinset is still syncing. Lift the
-        // limit in that case, but only for sorted lists, which are not held in memory.
+        // The limit on the length of a peer's list is derived from the local pin count, so it is too low while the
+        // pinset is still syncing. During the sync, accept sorted lists of any length, because they are not held in
+        // memory.
         return { peer, items: listRemote(peer, { signal }), sorted, limit: sorted && synced < known ? Infinity : limit }
       } catch (error) {
         return { peer, items: failed(error), sorted: true, limit }
@@ -216,7 +217,10 @@ const textOf = (info: PinInfo): StatusText => ({
   isError: info.status === 'cluster_error'
 })
 
-/** Filters a remote listing by range, because peers always send all their pins. */
+/**
+ * Yields the entries of another peer's status list that are within `range`. The filtering is done here, because peers
+ * always send all their pins.
+ */
 async function* textsOf (
   chunks: AsyncIterable<readonly PinInfo[]>,
   range: PinRange

@@ -1,4 +1,4 @@
-/** Returns this peer's progress in syncing the pinset and in pinning its own pins. */
+/** Returns how far this peer has got with syncing the pinset and with pinning the content allocated to it. */
 import type { PeerContext } from '../components.ts'
 import type { SyncState } from '../types.ts'
 

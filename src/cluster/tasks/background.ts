@@ -78,8 +78,8 @@ export class Background implements Startable {
     const { bootstrap, members, metrics, context: { monitor, transport, tracker, options } } = this.#components
     this.#undo.push(
       monitor.onAlert(({ name, peer, value }) => {
-        // Start repinning only when a real ping expires. A ping with an empty value is a placeholder from
-        // `logFakePing`, and the peer's first real ping may still be on its way.
+        // Start repinning only if the expired ping was a real one. A ping with an empty value is a placeholder that
+        // `logFakePing` stored, so its expiry only means that the peer's first ping has not arrived yet.
         if (name === 'ping' && value !== '') {
           this.spawn('repinning', async (abort) => {
             await this.#components.repinner.peerLost(peer, abort)
@@ -137,8 +137,8 @@ export class Background implements Startable {
   }
 
   /**
-   * Adds `count` to the number of pins, unpins and block puts. Once that number reaches `informerTriggerInterval`,
-   * publishes the informer metrics.
+   * Counts `count` more pins, unpins or block puts. When the total reaches `informerTriggerInterval`, publishes the
+   * informer metrics and resets the total.
    */
   trigger (count: number): void {
     const { context: { options: { informerTriggerInterval } } } = this.#components
@@ -147,8 +147,8 @@ export class Background implements Startable {
     if (this.#triggers < informerTriggerInterval || this.#isPublishing) return
     this.#isPublishing = true
     this.spawn('metrics', async (abort) => {
-      // Publishing can be slow, because it asks IPFS for its free space. If enough further changes happen in the
-      // meantime, publish again.
+      // Publish again if the count has reached the threshold again in the meantime. This can happen because publishing
+      // has to ask IPFS for its free space, which may be slow.
       while (this.#triggers >= informerTriggerInterval && !abort.signal.aborted) {
         this.#triggers = 0
         await this.publishInformers(abort)
@@ -293,8 +293,8 @@ export class Background implements Startable {
     })
     if (options.connectSwarmsDelay > 0) {
       this.spawn('swarm connect', async (abort) => {
-        // Keep waiting while this peer is alone in the peerset, as it is if it started before the machine's network was
-        // up.
+        // Wait until the peerset contains another peer. This peer may be alone at first, for example if it started
+        // before the machine's network was up.
         do await clock.sleep(options.connectSwarmsDelay, abort)
         while ((await consensus.peerset.peers()).length === 1)
         await peers.connectSwarms(abort)

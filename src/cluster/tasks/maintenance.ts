@@ -22,8 +22,9 @@ export interface MaintenanceOptions {
 /** Interval in ms between checks of the pin queue length. */
 const pollInterval = 5000
 /**
- * Timeout in ms for unpinning one expired pin. It is needed for sharded content, where unpinning reads the block that
- * lists the shards, and that block may be unavailable. The shards are then removed when the block becomes available.
+ * Timeout in ms for unpinning one expired pin. Unpinning sharded content could otherwise hang, because it reads the
+ * block that lists the shards, and that block may be unavailable. In that case, the shards are unpinned later, once the
+ * block is available.
  */
 const unpinTimeout = 15_000
 
@@ -46,8 +47,8 @@ export class Maintenance {
   }
 
   /**
-   * Retries all local pins that have failed or are missing from IPFS. Large numbers of pins are queued in batches. If
-   * an earlier call is still waiting to start, this call shares its run.
+   * Retries all local pins that have failed or are missing from IPFS. If there are many, they are queued in batches. If
+   * a recovery is already waiting to start, this call waits for it instead of scheduling another.
    */
   async recover (options: AbortOptions = {}): Promise<void> {
     if (this.#nextRecovery === undefined) {
@@ -129,7 +130,8 @@ export class Maintenance {
       signal?.throwIfAborted()
       return await work()
     })
-    // Ignore the error in this chain, so that the next task still runs. The caller gets the error from `task`.
+    // Store a promise that never rejects, so that the next task runs even if this one fails. The caller still gets the
+    // error from `task`.
     this.#lastTask = task.catch(() => {})
     return await task
   }

@@ -17,8 +17,8 @@ export interface Kind<T> {
 }
 
 /**
- * The effect of an empty environment variable: `refused` prevents startup, `kept` keeps the value from the file, and
- * `taken` uses the empty value.
+ * What happens if an environment variable is set but empty. With `refused`, the peer does not start. With `kept`, the
+ * value from the file stays in effect. With `taken`, the empty value replaces it.
  */
 export type EmptyVariable = 'refused' | 'kept' | 'taken'
 
@@ -30,9 +30,9 @@ export interface FieldOptions<T> {
    */
   readonly zeroIsDefault?: boolean
   /**
-   * What happens if the key's environment variable is set but empty. By default, this follows from `required`,
-   * `zeroIsDefault` and the type. Set it for keys that the Go implementation treats differently from others of their
-   * type.
+   * What happens if the key's environment variable is set but empty. The default is derived from the `required` and
+   * `zeroIsDefault` options and from the value type. Set this option only if the Go implementation handles the key
+   * differently from other keys of the same type.
    */
   readonly emptyVariable?: EmptyVariable
   /**
@@ -44,7 +44,10 @@ export interface FieldOptions<T> {
   readonly secret?: boolean
   /** When to omit the key from the written file. By default, it is always written. */
   readonly hide?: 'at default' | 'when zero'
-  /** The value to use if the section exists but lacks the key. Only needed if that value differs from the default. */
+  /**
+   * The value to use if the file has this section but not this key. If `whenMissing` is not set, the field's default
+   * value is used.
+   */
   readonly whenMissing?: T
   /** If true, a section without this key is an error. @default false */
   readonly required?: boolean

@@ -81,8 +81,8 @@ export interface CrdtConsensusOptions {
    */
   readonly repairInterval?: number | undefined
   /**
-   * Interval in ms at which this peer rebroadcasts its heads, varied by up to 30 %. Heads that another peer has
-   * announced are left out.
+   * Interval in ms at which this peer rebroadcasts its CRDT heads. The actual interval varies by up to 30 %. A
+   * rebroadcast omits the heads that another peer has already announced.
    * @default 60_000
    */
   readonly rebroadcastInterval?: number | undefined

@@ -31,8 +31,8 @@ const maxRefusals = 3
  */
 const rateLimit = { burst: 3, perSecond: 1 / 600 }
 /**
- * Time in ms after which messages from a newly connected Go peer are sure to reach this peer. Go's gossipsub adds new
- * peers to its mesh only on its heartbeat, which is every 10 s by default.
+ * Time in ms that a newly connected Go peer may need before its pubsub messages reach this peer. Go's gossipsub adds
+ * new peers to its mesh only on a heartbeat, which occurs every 10 s by default.
  */
 const heartbeat = 11_000
 /** Interval in ms for checking whether an announcement has arrived. */
@@ -46,8 +46,9 @@ const lifetime = 60_000
  */
 const dummyCid = CID.parse('bafyqaefbnbygs3tto5qxe3lfnbswy3dp')
 /**
- * Builds the dummy pin. Its type is `meta-pin`, so that no peer tries to pin it in IPFS. Go can remove a meta pin only
- * if it references a list of shards, so the pin references its own CID, which lists none.
+ * Builds the dummy pin that is added and removed to make a Go peer announce its heads. It is a `meta-pin`, so that no
+ * peer tries to pin it in IPFS. A Go peer can remove a meta pin only if the pin references a list of shards. This pin
+ * references its own CID, which serves as an empty list.
  */
 const dummyPin = (now: number): Pin => ({
   ...pinWith(dummyCid, {
@@ -151,8 +152,8 @@ export class HeadsRequester implements Startable {
     const pin = dummyPin(clock.now())
     const isGo = await within(clock, responseTimeout, options, async (limited) => {
       if (isOwnVersion(await rpc.call(peer, 'Cluster.Version', {}, limited))) return false
-      // Make sure that the Go peer has loaded its pinset, which this status call waits for. Judging by the Go source, a
-      // write before then would make it panic.
+      // This status call returns only after the Go peer has loaded its pinset. Wait for that, because the Go source
+      // suggests that an earlier write would make the peer panic.
       const { status } = await rpc.call(peer, 'PinTracker.Status', dummyCid, limited)
       if (status === 'cluster_error') throw new Error('the peer has not loaded its pinset yet')
       log.info('no peer has announced the pinset, requesting it from %s', peer)
@@ -160,8 +161,8 @@ export class HeadsRequester implements Startable {
       return true
     })
     if (!isGo) return false
-    // Removing the dummy pin makes the Go peer announce its heads a second time. Wait until the first announcement has
-    // arrived, or long enough that the second one is sure to reach this peer.
+    // Wait before removing the dummy pin. The wait ends when the Go peer's heads arrive, or when its messages are sure
+    // to reach this peer. If the first announcement was lost, the removal then triggers a second one that does arrive.
     const since = clock.now()
     while (isQuiet() && timeSince(clock, since) < heartbeat) await clock.sleep(pollInterval, options)
     await timedCall(this.#components, peer, 'Consensus.LogUnpin', pin, options)

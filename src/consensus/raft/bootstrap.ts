@@ -32,8 +32,8 @@ export class RaftBootstrap {
   readonly #damaged: RaftLog | undefined
 
   /**
-   * Starts Raft right away if there is a stored state. The exception is a peer started with `--bootstrap` whose log has
-   * never been used. Throws if the log is damaged, unless `--bootstrap` is given.
+   * Starts Raft right away if this peer has stored Raft data, except when `--bootstrap` is given and the stored log has
+   * never been used. Throws if the log is damaged and `--bootstrap` is not given.
    */
   constructor (components: BootstrapComponents, { state, damage }: LoadedLog) {
     const shouldJoin = components.options.joinThrough.length > 0
@@ -63,7 +63,8 @@ export class RaftBootstrap {
         return await (options.joinThrough.length > 0 ? this.#joinNamed(abort) : this.#joinOrFound(abort))
       } catch (error) {
         abort.signal?.throwIfAborted()
-        // If a leader is known, this peer has been added to the cluster even though the call failed.
+        // Ignore the error if this peer now knows a leader, because that means that it has become a cluster member
+        // anyway.
         if (voter.running?.node.raft.leader !== undefined) return
         if (error instanceof FoundersMissingError) begin = clock.now()
         if (timeSince(clock, begin) > options.waitForLeaderTimeout) throw error
@@ -73,9 +74,9 @@ export class RaftBootstrap {
   }
 
   /**
-   * Returns true if a peer that already has a log should stay in its cluster although it was started with
-   * `--bootstrap`. It stays unless the voters confirm that it was removed, because the flag may simply have been left
-   * in a systemd unit. The Go implementation clears the log on every such start.
+   * Decides whether a peer that has a Raft log but was started with `--bootstrap` stays in its current cluster. Returns
+   * true unless the voters confirm that the peer was removed, because the flag may simply have been left in a systemd
+   * unit. By contrast, the Go implementation clears the log on every start with this flag.
    */
   async #staysMember (abort: AbortOptions): Promise<boolean> {
     const { self, clock, options, voter, limitedLog } = this.#components

@@ -10,8 +10,9 @@ import { exportFirst, LostLogError, MembershipError, recoveryGuide, rejoinAdvice
 import { pollVoters, survey } from './survey.ts'
 
 /**
- * Connects to all voters, and asks the leader for their addresses if needed. This is done in advance, because followers
- * first need each other in an election, when the leader is gone and can no longer supply the addresses. Never rejects.
+ * Connects to all voters, and asks the leader for their addresses if needed. Followers need these connections only for
+ * an election. They connect in advance, because by then the leader is gone and cannot supply the addresses. Never
+ * rejects.
  */
 export async function connectToVoters (components: BootstrapComponents, abort: AbortOptions): Promise<void> {
   const { self, voter, transport, addressBook, rpc, clock, options, log } = components

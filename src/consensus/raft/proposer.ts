@@ -60,8 +60,8 @@ export class Proposer {
       await this.#whileLeading(leader, () => leader.mayChangeVoters)
       this.#requireOpen(leader)
       const { voters } = this.#node.raft.log.configuration
-      // No change seems necessary. Confirm with a read that this member is still the leader, because otherwise its list
-      // of voters may be outdated.
+      // The list of voters already matches the request, but it may be outdated if this member is no longer the leader.
+      // Perform a read to confirm the leadership.
       if (voters.includes(peer) === isVoter) return await this.read()
       if (!isVoter && voters.length === 1) throw new MembershipError('cannot remove ourselves from a 1-peer cluster')
       if (isVoter && voters.length >= maxVoters) {

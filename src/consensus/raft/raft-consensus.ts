@@ -119,8 +119,8 @@ export class RaftConsensus implements Consensus {
       },
       remove: async (peer, abort) => await this.#redirect.setVoter(peer, false, abort),
       checkRemoval: async (peer, abort = {}) => {
-        // Catch up with the leader first, to update the list of voters and to report a missing leader before any other
-        // error.
+        // Catch up with the leader before checking the removal. This brings the list of voters up to date, and ensures
+        // that a missing leader is the first error reported.
         await this.#confirm(abort)
         await requireMajorityWithout(this.#components, peer.toString(), abort)
       }
@@ -254,14 +254,15 @@ export class RaftConsensus implements Consensus {
     await this.#follow(() => voter.running?.node.raft.leader, (leader) => {
       if (leader === undefined) return log.info('there is no leader')
       log.info(`${leader === self ? 'this peer' : leader} is the leader for term ${voter.running?.node.raft.term}`)
-      // Send a read request to detect whether the new leader is a Go peer. If it fails, the next request detects that.
+      // Send a read request now to find out whether the new leader is a Go peer. A failure is harmless, because the
+      // next request to the leader reveals the same.
       this.#redirect.confirm(this.#stopped).catch((error: unknown) =>
         log.debug('failed to reach the leader:', errorText(error))
       )
     })
   }
 
-  /** Calls `act` for each new value of `read` until the peer stops. */
+  /** Watches the value that `read` returns, and calls `act` whenever it changes. Runs until the peer stops. */
   async #follow<T> (read: () => T | undefined, act: (value: T | undefined) => void | Promise<void>): Promise<never> {
     for (let seen: T | undefined;;) {
       await this.#components.conditions.until(() => read() !== seen, this.#stopped)

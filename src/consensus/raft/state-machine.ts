@@ -96,7 +96,7 @@ export class StateMachine implements Records {
     }
   }
 
-  /** Marks all records to be rebuilt by the next call to `repair`. */
+  /** Marks the stored pinset as invalid, so that the next call to `repair` rebuilds it. */
   async markForRedo (committed = this.applied): Promise<void> {
     await this.store.batch([{ type: 'put', key: redoKey, value: encode(uint, committed) }], { sync: true })
   }

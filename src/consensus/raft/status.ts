@@ -57,7 +57,8 @@ export async function requireMajorityWithout (
   abort: AbortOptions
 ): Promise<void> {
   const { voters } = components.voter
-  // No check is needed here: the leader ignores the removal of a non-voter, and refuses to remove the last voter.
+  // Skip the quorum check if the peer is not a voter or is the last voter. The leader handles both cases itself: it
+  // ignores the first request and refuses the second.
   if (!voters.includes(removed) || voters.length === 1) return
   const remaining = (await statusOf(components, abort)).voters.filter(({ id }) => id !== removed)
   abort.signal?.throwIfAborted()

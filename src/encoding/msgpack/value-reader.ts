@@ -11,8 +11,8 @@ export class ValueReader {
   readonly #onHeld: (bytes: number) => void
 
   /**
-   * `onHeld` lets the caller track memory use: it is called whenever the number of bytes buffered for an incomplete
-   * value changes, with the difference. It may throw.
+   * `onHeld` lets the caller track the memory used for an incomplete value. It is called with each increase or decrease
+   * in the number of buffered bytes, and may throw.
    */
   constructor (source: AsyncIterable<Uint8Array>, onHeld: (bytes: number) => void = () => {}) {
     this.#source = source[Symbol.asyncIterator]()

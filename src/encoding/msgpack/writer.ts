@@ -1,6 +1,6 @@
 /**
- * Writes msgpack as Go peers do: strings and bytes use the raw type of the old msgpack specification, and signed
- * integers use the signed integer formats.
+ * Writes msgpack in the same way as Go peers. Strings and byte arrays are both written as `raw`, the single string type
+ * of the old msgpack specification. Signed integers are written in the signed formats.
  */
 
 import { concat } from '../bytes.ts'
@@ -25,7 +25,7 @@ export class Writer {
     this.#parts = []
   }
 
-  /** Returns the bytes written since the last message. */
+  /** Finishes the current message and returns its bytes. */
   take (): Uint8Array {
     return concat(this.takeParts())
   }

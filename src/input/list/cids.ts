@@ -19,7 +19,8 @@ export interface FoundCid {
 }
 
 /**
- * Maps the multicodecs that do not identify content to their kind: libp2p-key, car and the two Filecoin commitments.
+ * Maps each multicodec that does not denote pinnable content to the kind of CID that it indicates. These codecs are
+ * libp2p-key, car and the two Filecoin commitments.
  */
 const kindByCodec: ReadonlyMap<number, FoundCid['kind']> = new Map([
   [0x72, 'peer'],

@@ -82,8 +82,8 @@ export function* entriesIn (text: string): Generator<Entry> {
       const { place, isEnd } = locateJsonError(json, { line, column: start - lineStart + 1 })
       const error = `not valid JSON: ${isEnd ? 'unexpected end of input at' : 'syntax error at'} ${place}`
       yield { line, group: '', values: [], error }
-      // Skip to the next JSON value, so that the remainder of the invalid JSON is not parsed as a table. CIDs in the
-      // skipped text are later reported to the user as not accounted for.
+      // After invalid JSON, skip ahead to the next JSON value, so that the rest of the invalid text is not parsed as a
+      // table. Any CIDs in the skipped text are later reported to the user as unexplained.
       at = matchEnd(jsonOnLaterLine, text, at) ?? text.length
     } else if (isObject(value) && Boolean(value['error']) && !('cid' in value)) {
       yield { line, group: '', values: [], error: `expected a list, but got an error response: ${json.slice(0, 200)}` }

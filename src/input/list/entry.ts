@@ -16,8 +16,8 @@ export interface Value {
   /** True if this value is used as the pin's name even though its key is not a recognized name field. */
   readonly isLabel?: boolean
   /**
-   * Restricts the use of this value's CIDs, unless the user selected the field explicitly. With `add`, the CIDs may be
-   * pinned but not unpinned. With `never`, they are ignored.
+   * Limits how the CIDs in this value may be used. `add` allows them to be pinned but not unpinned, and `never` means
+   * that they are ignored. The limit does not apply if the user selects this field explicitly.
    */
   readonly byDefault?: 'add' | 'never'
 }
@@ -35,7 +35,10 @@ export interface Entry {
    * Whether the entry is commented out. `maybe` means that the line begins with `#` but otherwise looks like an entry.
    */
   readonly comment?: 'yes' | 'maybe' | undefined
-  /** True if the entry comes from a cluster's own pin listing. Its CID can then be unpinned regardless of its codec. */
+  /**
+   * True if the entry comes from a pin listing that a cluster produced. Such an entry's CID may be unpinned whatever
+   * its codec is.
+   */
   readonly isClusterPin?: boolean | undefined
   readonly options?: PinRequest | undefined
   /** The error message if the entry could not be parsed. */

@@ -3,7 +3,10 @@ import { cidsIn } from './cids.ts'
 import type { Entry, Value } from './entry.ts'
 import { isCidKey, isDescriptive, isMainCidKey, isPeerKey, storageKindOf } from './entry.ts'
 
-/** Ranks the kinds of field name by how likely the field is to hold the CID to pin. A lower rank is preferred. */
+/**
+ * Priorities for choosing the field that holds the CID to pin, based on the field's name. The field with the lowest
+ * number is preferred.
+ */
 const ranks = { main: 0, cid: 1, other: 2, descriptive: 3, none: 4 } as const
 
 function rankOf (value: Value): number {
@@ -17,8 +20,8 @@ interface Field {
   /** The number of values in this field that contain a CID. */
   count: number
   /**
-   * True if some entry has a CID both in this field and in a higher-priority field. This field is then not used as a
-   * fallback when an entry lacks its main CID.
+   * True if at least one entry has a CID both in this field and in a preferred field. If so, this field is not used as
+   * a fallback for entries whose preferred field has no CID.
    */
   isSecondary: boolean
 }
@@ -57,8 +60,8 @@ export class FieldChoice {
     for (const entry of entries) if (entry.comment !== 'yes') this.#count(entry)
     for (const field of this.#fields.values()) if (isBetter(field, this.#best)) this.#best = field
     for (const given of wanted) {
-      // If several fields match, prefer the least nested: `cid` selects the record's own `cid` field and not also
-      // `parent.cid`.
+      // If the user's selector matches several fields, prefer the least nested one. For example, `cid` selects the
+      // top-level `cid` field but not `parent.cid`.
       const names = [...this.#fields.keys()].filter((name) => matches(name, given))
       const depthOf = (name: string): number => name.startsWith('column ') ? 0 : name.split('.').length
       const depth = names.reduce((least, name) => Math.min(least, depthOf(name)), Infinity)

@@ -45,8 +45,8 @@ function clusterValues (text: string): Pick<Entry, 'values'> | undefined {
 export function listingEntry (text: string, line: number): Entry | undefined {
   if (isClusterLine(text)) {
     const read = clusterValues(text)
-    // A line without a name column is the rest of a pin name that contained a line break. CIDs in such a line are
-    // ignored by default, because they are part of the name.
+    // A pin name that contains a line break continues on the next line of the listing, which then has no name column.
+    // Ignore the CIDs in such a line by default, because they are part of the name.
     return { line, group, isClusterPin: true, values: [{ ...cidValue(text), byDefault: 'never' }], ...read }
   }
   if (statusLine.test(text)) return { line, group: 'status', values: [{ field: 'peer', key: 'peer', text }] }

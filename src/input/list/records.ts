@@ -49,8 +49,8 @@ const hasOwnCid = (object: Fields): boolean =>
   })
 
 /**
- * Returns true if the object describes one pin: the CID is either in one of its own fields or in exactly one nested
- * object, such as `pin`.
+ * Returns true if the object describes a single pin. Such an object holds the CID either in one of its own fields or in
+ * exactly one nested object, such as `pin`.
  */
 function isRecord (object: Fields, isItem: boolean): boolean {
   if (hasOwnCid(object)) return true
@@ -64,7 +64,7 @@ function clusterOptions (record: Fields): PinRequest {
   return {
     replicationFactorMin: pin.replicationFactorMin,
     replicationFactorMax: pin.replicationFactorMax,
-    // The root pin of a sharded add has depth 0, but represents all of the content, so treat it as recursive.
+    // Treat the root pin of sharded content as recursive. It has depth 0, but it stands for all of the content.
     mode: pin.type === 'meta-pin' ? 'recursive' : pin.mode,
     shardSize: pin.shardSize,
     userAllocations: (pin.userAllocations.length > 0 ? pin.userAllocations : pin.allocations).map(String),
@@ -118,8 +118,8 @@ function* objectEntries (object: Fields, path: string, line: number, depth: numb
   const hasName = scalars.some(([key, text]) => isNameKey(key) && !isCid(text))
   const hasList = nested.some(([, value]) => Array.isArray(value) && value.some(isObject))
   if (cids > 0 && !isItem && hasList) {
-    // Ignore these CIDs by default. If an object also holds an array of records, a CID in its own fields is probably a
-    // page cursor or a summary.
+    // Ignore the CIDs in this object's own fields by default. Because the object also holds an array of records, they
+    // are probably page cursors or summaries and not pins.
     const values = scalars.map(([key, text]) => ({ field: join(path, key), key, text, byDefault: 'never' as const }))
     yield { line, group: join(path, '*'), values }
   } else if (cids > 1 && !isItem && !hasName && cids * 2 >= scalars.length) {

@@ -141,8 +141,8 @@ class Columns {
       const title = this.#header[column] ?? ''
       if (text === '' && title === '' && column !== this.cid) continue
       const field = `column ${column + 1}${title === '' ? '' : ` (${title})`}`
-      // A row whose width differs from the header's may belong to another table. If such a row has a CID in the "name"
-      // column, ignore the column title, so that the CID is not mistaken for a name.
+      // Ignore the title of a "name" column if the cell holds a CID and the row has a different number of cells than
+      // the header. The row may belong to another table, so the CID must not be mistaken for a pin name.
       const key = cells.length !== this.#header.length && isNameKey(title) && isCid(text) ? '' : title
       // Two stray quotation marks can turn several rows into one multi-line cell. Never treat such a cell as a name,
       // because that would hide its CIDs.

@@ -110,7 +110,7 @@ async function entryOf (link: FolderLink, blockGet: BlockGet, options: AbortOpti
   }
 }
 
-/** A file, directory or symbolic link under a CID that the cluster stores. */
+/** A file, directory or symbolic link in the content that the cluster stores. */
 export type ContentNode =
   & FileMetadata
   & (

@@ -23,8 +23,8 @@ interface Step {
 }
 
 /**
- * Walks a DAG depth first, which keeps the queue short, and stops at the first failure. Skips a block if `get` returns
- * undefined. The `followsLinks` argument of `get` is false for blocks at the depth limit.
+ * Walks a DAG and stops at the first failure. The walk is depth first, to keep the queue of blocks short. `get` loads
+ * each block, and may return undefined to skip it. Its `followsLinks` argument is false for blocks at the depth limit.
  */
 export async function walkDag (
   root: CID,

@@ -13,7 +13,7 @@ export type BlockGet = (cid: CID, options: AbortOptions) => Promise<Uint8Array>
 
 /** The path does not exist. The REST API responds with 404. */
 export class PathNotFoundError extends Error {
-  /** The error has the same name as the corresponding error of the UnixFS exporter. */
+  /** Use the same error name that ipfs-unixfs-exporter uses for a missing path. */
   override name = 'NotFoundError'
   constructor (path: string, options?: ErrorOptions) {
     super(`${path} was not found`, options)

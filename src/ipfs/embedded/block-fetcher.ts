@@ -32,7 +32,7 @@ export class BlockFetcher {
     this.#components = components
   }
 
-  /** Returns a block of a pin, fetching and storing it if necessary. */
+  /** Returns a block that is needed for `pin`. If the block is not stored yet, it is fetched and stored. */
   async forPin (pin: Pin, cid: CID, wanted: RemoteFetchOptions): Promise<Uint8Array> {
     await this.#components.guard.deleted(blockKey(cid))
     const local = await localBlock(this.#components.storage, cid)

@@ -11,7 +11,10 @@ export interface Protection {
 
 export interface Sweep {
   readonly keep: (key: string) => void
-  /** Removes a block unless it is needed. Returns false if it was kept or did not exist. */
+  /**
+   * Calls `remove` to delete a block, unless the block must be kept. Returns false if the block was kept or did not
+   * exist.
+   */
   readonly remove: (key: string, remove: () => Promise<boolean>) => Promise<boolean>
   readonly end: () => void
 }

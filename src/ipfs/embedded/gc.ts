@@ -16,13 +16,13 @@ export interface GcComponents {
   readonly storage: BlockStorage
   readonly records: PinRecords
   readonly guard: GcGuard
-  /** Returns the keys of uploaded blocks whose pins may not exist yet. */
+  /** Returns the block keys of each upload that may not have been pinned yet. */
   readonly uploads: () => Iterable<ReadonlySet<string>>
   /** Returns the roots that are waiting to be pinned. */
   readonly awaited: () => Iterable<CID>
   /**
-   * Fetches a missing block of a pin. The block is not stored, because a write could wait for this garbage collection
-   * to free space. It is stored later, when the pin is repaired.
+   * Fetches a block that is missing from a pinned DAG, without storing it. Storing it could deadlock, because the write
+   * might wait for this garbage collection to free space. The block is stored later, when the pin is repaired.
    */
   readonly fetch: (cid: CID, options: AbortOptions) => Promise<Uint8Array>
   readonly markIncomplete: (cid: CID, reason: string) => Promise<void>

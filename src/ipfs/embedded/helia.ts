@@ -61,7 +61,10 @@ export interface HeliaOptions {
   readonly unpinDisable?: boolean | undefined
 }
 
-/** How long newly stored blocks are protected from a garbage collection that runs with `keepRecent`, in ms. */
+/**
+ * Time in ms for which a block counts as recently stored. Garbage collection keeps such blocks if its `keepRecent`
+ * option is set.
+ */
 const putGrace = 60_000
 /** Maximum bytes of blocks written concurrently. */
 const putBatch = 8 * 1024 * 1024
@@ -208,8 +211,8 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
       // protected.
       await this.#pins.put(pin.cid, maxDepth, unsupported?.message ?? (fault === undefined ? undefined : null))
       if (held === undefined) this.#measures.ipfsPins++
-      // Request another integrity check if one was requested while this DAG was being fetched. The earlier check
-      // skipped this pin because it had no record yet, so it could have missed a lost block.
+      // If an integrity check was requested while this DAG was being fetched, request another one. The first check
+      // skipped this pin, which had no record yet, so it would not have noticed if one of the pin's blocks was lost.
       if (this.#check.requests !== checks) await this.#check.request()
       if (unsupported !== undefined) throw unsupported
     } catch (error) {

@@ -49,8 +49,8 @@ export interface LostPinSearch extends Startable {
 }
 
 /**
- * Creates a search for pins with missing blocks. The search runs in the background. Call `start` only after the
- * components that its callbacks use are running.
+ * Creates a background search for pins with missing blocks. Call `start` only after everything that the callbacks in
+ * `components` depend on is running.
  */
 export const lostPinSearch = (components: LostPinSearchComponents, options: LostPinSearchOptions = {}): LostPinSearch =>
   new Search(components, options)

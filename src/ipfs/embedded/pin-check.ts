@@ -1,8 +1,8 @@
 /**
  * Checks all pins of the embedded store in the background, and marks each pin that lacks a block as incomplete. The
  * check runs whenever the storage finds a damaged block. It covers all pins, because there is no index from blocks to
- * pins. It also runs once on a store from an earlier version, because that version did not follow the links of all
- * codecs. An interrupted check resumes after a restart.
+ * pins. It also runs once on a store written by an earlier pinswarm version, because that version did not follow the
+ * links of all codecs. An interrupted check resumes after a restart.
  */
 import type { CID } from 'multiformats/cid'
 import type { Logger } from '../../component.ts'
@@ -72,8 +72,8 @@ export class PinCheck {
     try {
       await remove?.()
     } finally {
-      // Reset the saved progress again, because a pass that started before the removal may have seen the block as
-      // present.
+      // Reset the saved progress again now that the damaged block is deleted. A check that started before the deletion
+      // may have counted the block as present.
       if (remove !== undefined) await this.#invalidate()
       this.#requests++
       this.#running ??= this.#run('')

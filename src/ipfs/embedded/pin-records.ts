@@ -57,7 +57,10 @@ export class PinRecords {
     this.#store = store
   }
 
-  /** Loads the recorded keys for `mayHave`. Returns the number of records. */
+  /**
+   * Loads the keys of all pin records into memory, so that `mayHave` need not query the store. Returns the number of
+   * records.
+   */
   async load (options: AbortOptions = {}): Promise<number> {
     const keys = new Set<string>()
     for await (const chunk of this.#store.keys({ ...prefixRange(prefix), signal: options.signal })) {
@@ -97,7 +100,10 @@ export class PinRecords {
     return true
   }
 
-  /** Deletes a record and returns true if it existed. Skips the store if `mayHave` is false. */
+  /**
+   * Deletes the pin record of a CID, and returns true if it existed. Does not access the store if the CID is known to
+   * have no record.
+   */
   async delete (cid: CID): Promise<boolean> {
     if (!this.mayHave(cid)) return false
     const { maxDepth, fault } = await this.get(cid)

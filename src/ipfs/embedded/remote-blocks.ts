@@ -57,8 +57,8 @@ export async function fetchRemote (
   if (now !== undefined) return now
   const either = new AbortController()
   const detach = abortWith(either, signal)
-  // Fetching from the IPFS network also stores the block, so it fails if the store is full. If that happens, stop the
-  // search among cluster peers too.
+  // A fetch from the IPFS network stores the block, so it fails if the store is full. Remember that error, so that the
+  // search among cluster peers is stopped too.
   let full: unknown
   const fromNetwork = network.fetch(cid, { signal: either.signal, origins }).catch((error: unknown) => {
     if (error instanceof StorageFullError) either.abort(full = error)

@@ -83,7 +83,7 @@ export class SourceNetwork implements ContentNetwork {
   readonly #failed = new Map<string, number>()
   readonly #dialling = new Map<string, Promise<void>>()
   #fed: ReadonlyMap<string, PeerId> = new Map()
-  /** IDs of the nodes passed to `feed` that have already been logged as unreachable. */
+  /** IDs of the IPFS nodes for which an "unreachable" warning has already been logged. */
   readonly #unreachable = new Set<string>()
   #starting: Promise<ContentLink> | undefined
 
@@ -183,7 +183,7 @@ export class SourceNetwork implements ContentNetwork {
     }
   }
 
-  /** Sets the nodes to serve, and dials those that are not connected. */
+  /** Sets the IPFS nodes that may fetch blocks from this node, and dials those that are not connected. */
   feed (nodes: readonly IpfsId[]): void {
     const before = this.#fed
     this.#fed = new Map(nodes.flatMap(({ id }) => id === undefined ? [] : [[id.toString(), id]]))
@@ -199,7 +199,7 @@ export class SourceNetwork implements ContentNetwork {
   }
 
   /**
-   * Logs one warning if a node passed to `feed` is unreachable, because that node then cannot fetch content that only
+   * Warns once that an IPFS node that this peer should serve is unreachable. That node cannot fetch content that only
    * this peer has.
    */
   #warnUnreachable (name: string, reason: unknown): void {

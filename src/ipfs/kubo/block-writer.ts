@@ -22,8 +22,8 @@ interface Components {
   /** Adds the request timeout to the options. */
   readonly call: (options?: AbortOptions) => KuboCall
   /**
-   * Returns true while a pin is in progress. CAR imports are avoided during that time, because they do not wake a pin
-   * that is waiting for a block. Only `block/put` does.
+   * Returns true while any pin is being fetched. CAR imports are avoided during that time, because kubo notifies a
+   * waiting pin of a new block only if the block arrives through `block/put`.
    */
   readonly isPinning: () => boolean
 }

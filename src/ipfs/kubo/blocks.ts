@@ -60,9 +60,9 @@ export const importPath = 'dag/import?pin-roots=false'
 const smallBlock = 16_384
 
 /**
- * Returns true for a small block without links. Only such leaves are uploaded in a CAR, because a CAR import does not
- * wake pins that are waiting for a block. This is safe for a leaf, because the pin is woken when the parent block
- * arrives and then finds the leaf already stored.
+ * Returns true for a small block without links. Only such leaves are uploaded in a CAR, because kubo does not notify a
+ * waiting pin of imported blocks. A leaf needs no notification: the pin continues when the parent block arrives, and
+ * then finds the leaf already stored.
  */
 export const isSmallLeaf = ({ cid, bytes }: Block): boolean =>
   bytes.length <= smallBlock && (cid.code === raw.code || cid.code === dagPb.code && !hasPbLinks({ cid, bytes }))

@@ -47,8 +47,8 @@ export class DamagedPins {
   }
 
   /**
-   * Returns the roots of damaged pins in which the corrupt or missing block may have children. kubo's garbage
-   * collection could delete those children.
+   * Returns the roots of the damaged pins whose corrupt or missing block may link to other blocks. kubo's garbage
+   * collection could delete those blocks, because it cannot read the links.
    */
   withBadLinks (): readonly string[] {
     return [...this.#marks].flatMap(([root, { block }]) => block.code === raw.code ? [] : [root])
@@ -86,8 +86,8 @@ export class DamagedPins {
  * refuses `block/rm` for pinned blocks and `block/put` does not overwrite. Scans the repository twice.
  */
 export async function deleteCorruptBlocks (http: KuboHttp, call: KuboCall, log: Logger): Promise<void> {
-  // Run a read-only scan first to detect read errors. With `heal`, kubo deletes a block on any read error, even a
-  // temporary one.
+  // Run a read-only scan first to detect read errors. This is needed because a scan with the `heal` option deletes a
+  // block on any read error, even a temporary one.
   for await (const problem of scan(http, '', call)) {
     if (isHashMismatch(problem) || isNotFound(problem)) continue
     throw new Error(
@@ -106,8 +106,8 @@ export async function deleteCorruptBlocks (http: KuboHttp, call: KuboCall, log: 
     }
   }
   try {
-    // Use a short timeout for kubo's attempt to refetch the deleted blocks from its network. This peer is about to
-    // upload those blocks anyway.
+    // After deleting the corrupt blocks, kubo tries to fetch them from its network. Give that attempt a short timeout,
+    // because this peer is about to upload the blocks anyway.
     await deleteWith('?heal=true&heal-timeout=1s')
   } catch (error) {
     if (!(error instanceof IpfsError && error.reason.includes('online mode'))) throw error

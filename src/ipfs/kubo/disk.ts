@@ -39,8 +39,9 @@ const isSameFolder = (folder: string, other: string): boolean =>
 const absentFile = 'pinswarm-no-such-file'
 
 /**
- * Returns the repository folder that kubo is using. The folder is read from the error message for a nonexistent
- * configuration file. `diag/sys` and `repo/stat` cannot be used, because they ignore `--repo-dir`.
+ * Returns the repository folder that kubo is using. To find it, this function asks kubo for a configuration file that
+ * does not exist, and reads the folder from the error message. `diag/sys` and `repo/stat` cannot be used, because they
+ * ignore `--repo-dir`.
  */
 async function repositoryFolder (getJson: GetJson): Promise<string | undefined> {
   const error = await getJson(`config/show?config-file=${absentFile}`).catch((error: unknown) => error)

@@ -30,7 +30,7 @@ export class GcRefusedError extends Error {
   }
 }
 
-/** Blocks of an add were deleted before the add was complete. */
+/** Garbage collection deleted blocks of an add operation before that operation was complete. */
 export class BlocksCollectedError extends Error {
   override name = 'BlocksCollectedError'
   constructor (cause: string) {
@@ -88,8 +88,8 @@ export class KuboGcGuard {
   }
 
   /**
-   * Waits until no garbage collection is running, then stores each batch of an add operation with `put`. Rejects if
-   * stored blocks disappear.
+   * Stores the blocks of an add operation by calling `put` for each batch. It first waits for any running garbage
+   * collection to finish. Rejects if blocks that it has stored disappear from kubo.
    */
   async *upload (
     batches: AsyncIterable<readonly Block[]>,
@@ -203,9 +203,10 @@ export class KuboGcGuard {
   }
 
   /**
-   * Returns true if the CID is unpinned content that may have been added on this peer. This is the case if its upload
-   * was recorded, which is the only way to recognize a shard. It is also the case if its DAG is complete, because it
-   * may have been uploaded before a restart. A partial download does not count, because it can be fetched again.
+   * Returns true if the CID is unpinned content that may have been added on this peer. Content counts as added if its
+   * upload was recorded; shards can be recognized only in this way. It also counts as added if its whole DAG is stored,
+   * because it may have been uploaded before a restart. A partial download does not count, because it can be fetched
+   * again.
    */
   async #isAdded (cid: CID, options: AbortOptions): Promise<boolean> {
     const { isPinned, isWhole } = this.#components

@@ -29,8 +29,8 @@ export interface KuboResponse {
 }
 
 /**
- * Sends a POST request. The default uses `fetch`. A platform whose `fetch` times out on slow responses provides its own
- * implementation.
+ * A function that sends a POST request. The default implementation uses `fetch`. Platforms whose `fetch` times out on
+ * slow responses supply their own.
  */
 export type KuboPost = (url: string, request: KuboRequest) => Promise<KuboResponse>
 
@@ -104,7 +104,10 @@ export const fetchPost: KuboPost = async (url, request) => {
   return { status: response.status, body: response.body ?? emptyBody }
 }
 
-/** Concurrent requests per batch. Kept low because several batches run at once, and each request uses a connection. */
+/**
+ * Maximum number of concurrent requests in one batch. The number is low because several batches run at once and each
+ * request needs its own connection.
+ */
 const batchConcurrency = 4
 
 const batchWith = (post: KuboPost): KuboPostAll => async (urls, request) => {
@@ -129,7 +132,7 @@ export interface KuboHttpOptions {
 }
 
 export interface KuboCall extends AbortOptions {
-  /** Timeout for the response and between its chunks, in ms. */
+  /** How long to wait for the response to start, and then for each further chunk, in ms. */
   readonly timeout: number
   readonly body?: readonly Uint8Array[] | undefined
   readonly contentType?: string | undefined
@@ -202,7 +205,7 @@ export class KuboHttp {
     for await (const values of this.valueChunks(path, call)) yield* values
   }
 
-  /** Like `values`, but yields the values in batches as they arrive. */
+  /** Like `values`, but yields an array of JSON values for each chunk of the response. */
   async *valueChunks (path: string, call: KuboCall): AsyncGenerator<readonly unknown[]> {
     for await (const lines of lineChunks(this.bytes(path, call))) {
       const values = lines.map(parse)
@@ -279,14 +282,14 @@ export class KuboHttp {
   }
 
   /**
-   * Throttles requests after repeated connection failures, by waiting until the next request may be sent. Waiting
-   * callers do not reserve a send time, because that time would go unused if the caller aborted.
+   * Waits until the next request may be sent. This throttles requests after repeated connection failures. Callers do
+   * not reserve a turn in advance, because the turn would be wasted if the caller aborted.
    */
   async #throttle (signal: AbortSignal): Promise<void> {
     while (this.#failures > this.#failuresBeforeBrake) {
       const now = this.#clock.now()
-      // Send now if the next send time has been reached. Also send if that time is more than one interval away, which
-      // means that the clock was set back.
+      // Send the request now if it is due. Also send it if it is due more than one throttle interval from now, because
+      // that means that the clock was set back.
       if (now >= this.#nextSlot || this.#nextSlot - now > throttleInterval) {
         this.#nextSlot = now + throttleInterval
         return
@@ -358,7 +361,10 @@ async function collect (source: AsyncIterable<Uint8Array>, limit: number): Promi
   return concat(chunks)
 }
 
-/** Yields lines of text in batches as they arrive. Throws DecodeError if a line exceeds the limit. */
+/**
+ * Splits a byte stream into lines, and yields the complete lines of each chunk as one array. Throws DecodeError if a
+ * line is too long.
+ */
 export async function* lineChunks (source: AsyncIterable<Uint8Array>): AsyncGenerator<readonly string[]> {
   const decoder = new TextDecoder()
   let rest = ''

@@ -1,5 +1,6 @@
 /**
- * Controls a kubo daemon over its HTTP API. Uses `fetch`, because kubo-rpc-client adds 25 MB and hides pin progress.
+ * Controls a kubo daemon over its HTTP API. It does not use kubo-rpc-client, because that package adds 25 MB and does
+ * not report pin progress.
  */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
@@ -39,7 +40,7 @@ import {
 
 /** All durations are in milliseconds. */
 export interface KuboOptions {
-  /** Longest time a pin may go without a new block. @default 2 minutes */
+  /** How long pinning may go without receiving a new block before it times out. @default 2 minutes */
   readonly pinTimeout?: number | undefined
   /** @default 3 hours */
   readonly unpinTimeout?: number | undefined
@@ -254,7 +255,10 @@ export class KuboConnector implements IpfsConnector {
     }
   }
 
-  /** Yields the `pin/ls` lines of all pins in batches. Updates the pin count at the end. */
+  /**
+   * Lists all pins with `pin/ls`, and yields the response lines in batches. Updates the pin count when the listing
+   * ends.
+   */
   async *#pinLines (
     options?: AbortOptions
   ): AsyncGenerator<{ readonly lines: readonly unknown[], readonly status: IpfsPinStatus }> {
@@ -321,8 +325,8 @@ export class KuboConnector implements IpfsConnector {
 
   async *blockPutStream (blocks: AsyncIterable<Block>, options: BlockPutOptions = {}): AsyncGenerator<CID> {
     const source = batches(blocks, ({ bytes }) => bytes.length, putBatch)
-    // Write blocks that were fetched for a pin directly, without waiting for garbage collection. Waiting would
-    // deadlock, because kubo's garbage collection itself waits for that pin.
+    // If the blocks were fetched for a pin, write them without waiting for garbage collection to finish. Waiting would
+    // deadlock, because kubo's garbage collection waits for that pin.
     if (options.caller === undefined) { for await (const batch of source) yield* this.#writer.write(batch, options) }
     else yield* this.#guard.upload(source, (batch) => this.#writer.write(batch, options), options)
   }

@@ -25,7 +25,11 @@ export interface WithMembersComponents {
 export interface WithMembersOptions {
   /** How long to let IPFS fetch a pin on its own before cluster peers are asked for the blocks, in ms. @default 200 */
   readonly patience?: number | undefined
-  /** If the root is stored locally, how long a pin may stall before cluster peers are queried, in ms. @default 1_500 */
+  /**
+   * How long a pin whose root block is stored locally may make no progress before cluster peers are asked for its
+   * blocks, in ms.
+   * @default 1_500
+   */
   readonly quiet?: number | undefined
   /** Number of blocks of one pin fetched concurrently. @default 16 */
   readonly concurrency?: number | undefined
@@ -104,8 +108,8 @@ class Feeder {
   }
 
   /**
-   * Waits until the pin stops making progress. Returns immediately if IPFS lacks the root block. The caller waits
-   * before it walks the DAG, because the walk reads every stored block.
+   * Waits until the pin stops making progress, or returns immediately if IPFS lacks the root block. This postpones the
+   * DAG walk, which is expensive because it reads every stored block of the pin.
    */
   async #waitForStall (pin: Pin, progressAt: () => number, signal: AbortSignal): Promise<void> {
     if (await this.#read(pin.cid, { signal }) === undefined) return

@@ -41,8 +41,8 @@ export class KuboPins {
   readonly #components: KuboPinsComponents
   readonly #options: KuboPinsOptions
   /**
-   * CIDs of batch pin requests that failed. kubo may have pinned some of these CIDs before the failure, and the pin
-   * metrics do not count them yet.
+   * The CIDs that were part of a failed batch pin request. kubo may have pinned some of them before the failure, and
+   * those pins are not yet counted in the metrics.
    */
   readonly #uncounted = new Set<string>()
   /**

@@ -24,7 +24,7 @@ export async function readBlock (
   }
 }
 
-/** Returns the blocks that kubo does not report as missing. */
+/** Returns the given CIDs, except those whose block kubo reports as missing. */
 export async function storedBlocks (http: KuboHttp, cids: readonly CID[], call: KuboCall): Promise<readonly CID[]> {
   const results = await http.batch(cids.map((cid) => `block/stat?arg=${cid}&offline=true`), call)
   return cids.filter((_, index) => !isNotFound(results[index]?.refused ?? ''))

@@ -55,8 +55,9 @@ export const decodeRepoStat = (value: unknown): RepoStat => ({
 })
 
 /**
- * Decodes the repository path and its free disk space from `diag/sys`. Despite its name, `total_space` is the space
- * available to unprivileged users. It is less than `free_space` if some space is reserved for root.
+ * Decodes the repository path and the free disk space from a `diag/sys` response. The free space is read from
+ * `total_space`, which despite its name is the space available to unprivileged users. `free_space` also includes space
+ * that is reserved for root.
  */
 export function decodeSystem (value: unknown): { readonly repo: string, readonly free: bigint } {
   const disk = field(value, 'diskinfo')
@@ -76,7 +77,10 @@ export function decodeBlocksFolder (value: unknown): string | undefined {
   return pathIn(store)
 }
 
-/** Returns a datastore's path, looking through wrappers such as `measure` and `log`. */
+/**
+ * Returns the path in a datastore's configuration. If the datastore is a wrapper such as `measure` or `log`, returns
+ * the path of the wrapped datastore.
+ */
 function pathIn (store: unknown): string | undefined {
   const path = field(store, 'path')
   if (typeof path === 'string') return path

@@ -50,7 +50,10 @@ export async function updatePin (
   }
 }
 
-/** Resolves once kubo has wanted a block for `pinTimeout` without receiving any. Rejects when the signal aborts. */
+/**
+ * Resolves when kubo has been waiting for blocks for `pinTimeout` ms without receiving one. Rejects when the signal
+ * aborts.
+ */
 async function waitForStall (
   { http, clock, log }: KuboUpdateComponents,
   { pinTimeout, requestTimeout, signal }: KuboUpdateOptions

@@ -39,16 +39,18 @@ export class Upload {
     this.#tail = [...this.#tail, ...batch.slice(-2)].slice(-2)
   }
 
-  /** Returns the CIDs of evenly spaced blocks of the stream, excluding the most recent batch. */
+  /**
+   * Returns a sample of the uploaded CIDs, taken at regular intervals. Blocks of the most recent batch are left out.
+   */
   get sample (): readonly CID[] {
     return this.#sample.filter(({ index }) => index < this.#lastBatchStart).map(({ cid }) => cid)
   }
 
   /**
-   * Returns the CIDs that may be the root of the upload. The root has to be guessed, because the protocol does not
-   * identify it. It is the first block of most CARs, the first DAG-CBOR block of a shard, and otherwise the last block.
-   * It can also be the second-to-last block, because the Go implementation sends an unpinned directory after a single
-   * file. Call this method only once, at the end of the upload, because it discards the remembered blocks.
+   * Returns the CIDs that may be the root of the upload, since the protocol does not identify the root. In most CAR
+   * files, the root is the first block. In a shard, it is the first DAG-CBOR block. Otherwise it is the last block, or
+   * the one before it, because the Go implementation follows a single file with a directory that it does not pin. Call
+   * this method only once, at the end of the upload, because it discards the remembered blocks.
    */
   roots (): readonly string[] {
     const [last, previous] = this.#tail.toReversed()

@@ -41,10 +41,7 @@ export interface BulkSyncComponents {
   readonly logger: Logger
 }
 
-/**
- * Minimum transfer rate in bytes per second. Each received chunk extends the timeout by the time that the chunk would
- * take to transfer at this rate.
- */
+/** Minimum transfer rate in bytes per second. Every `minRate` bytes received extend the timeout by one second. */
 const minRate = 16 * 1024
 /** Maximum number of streams served concurrently. Further requesters are refused and try another peer. */
 const maxServed = 16
@@ -64,10 +61,7 @@ export class BulkSync {
   readonly #serving = new Map<ByteStream, Promise<void>>()
   /** Counts each peer's requests in the current rate limit window, which started at the timestamp `since`. */
   #requests = { since: -Infinity, times: new Map<string, number>() }
-  /**
-   * `#tried` holds the peers already tried in the current sync. `#sending` is the stream from the peer that is sending
-   * now.
-   */
+  /** The peers that the current sync has already tried. */
   readonly #tried = new Set<string>()
   #sending: ByteStream | undefined
   #stopped = new AbortController()
@@ -246,9 +240,9 @@ export class BulkSync {
 }
 
 /**
- * Yields a stream's chunks, and aborts the stream if it is too slow. The stream has a time budget of `idleTimeout` ms,
- * which shrinks while waiting and is refilled as bytes arrive. The budget is refilled per chunk and not per frame,
- * because one large frame may take longer than the whole budget.
+ * Yields a stream's chunks, and aborts the stream if it is too slow. The stream may keep the reader waiting for
+ * `idleTimeout` ms, and earns time back with every chunk that arrives. Chunks count rather than frames, because one
+ * large frame may take longer than the timeout.
  */
 async function* timed (stream: ByteStream, idleTimeout: number, clock: Clock): AsyncGenerator<Uint8Array> {
   const tooSlow = new Error('the remote peer is sending too slowly')

@@ -1,9 +1,8 @@
 /**
- * Frames of `/pinswarm/sync/1.0.0`, with which a pinswarm peer sends another the missing part of the DAG in one stream.
- *
- * The requester sends one frame that summarizes its blocks as priority ranges. Each range has an end, a block count and
- * the XOR of the block hashes. The requester has no blocks beyond the last range. The response is either a refusal, or
- * a plan followed by blocks in ascending priority and an end frame.
+ * The frames of the `/pinswarm/sync/1.0.0` protocol, which transfers the missing part of the CRDT DAG in one stream.
+ * The requester sends one frame that summarizes its blocks, grouped into ranges by priority (height in the DAG). For
+ * each range, it gives the upper bound, the block count and the XOR of the block hashes. The sender either refuses, or
+ * sends a block count, the blocks in ascending priority and an end frame.
  */
 import { maxBlockBytes } from '../../crdt/limits.ts'
 import { concat } from '../../encoding/bytes.ts'
@@ -12,7 +11,7 @@ import { DecodeError } from '../../errors.ts'
 
 export const syncProtocol = '/pinswarm/sync/1.0.0'
 
-/** Summarizes the blocks with a priority up to `upTo` that are not in an earlier range. */
+/** Summarizes the blocks in one range of priorities. The range starts after the previous range and ends at `upTo`. */
 export interface RangeSummary {
   readonly upTo: number
   readonly blocks: number

@@ -14,8 +14,8 @@ import type { SyncResponse } from './frames.ts'
 /** A batch is merged once its blocks total this many bytes. */
 const maxGroupBytes = 4 * 1024 * 1024
 /**
- * Maximum number of received blocks that are held back because no later block links to them yet. An honest sender
- * causes one such block for each peer that wrote concurrently.
+ * Maximum number of received blocks that are held back because no later block links to them yet. With an honest sender,
+ * there is one such block per concurrent writer.
  */
 const maxUnlinked = 512
 const maxUnlinkedBytes = 16 * 1024 * 1024
@@ -43,10 +43,7 @@ export class BulkReceiver {
   readonly #replica: BlockMerger
   readonly #groupBlocks: number
   readonly #blocksBefore: number
-  /**
-   * IDs of the missing blocks that the heads at the start of the stream link to. The stream must deliver all of these
-   * blocks.
-   */
+  /** IDs of the blocks that the stream must deliver: those that the sender's heads link to and that this peer lacks. */
   readonly #promised: string[] = []
   /** Blocks that nothing links to yet, by id. */
   readonly #unlinked = new Map<string, DeltaBlock>()
@@ -87,8 +84,8 @@ export class BulkReceiver {
   }
 
   /**
-   * Merges the sender's heads before any other block. Local writes can then build on these heads immediately. It also
-   * records that their ancestors are missing, so that the replica still knows this after a restart.
+   * Merges the sender's heads before any other block, so that local writes can build on them immediately. The merge
+   * also stores which of their ancestors are missing, so that a restart does not lose track of them.
    */
   async #takeHeads (blocks: readonly DeltaBlock[]): Promise<void> {
     if (this.#received > 0) throw new DecodeError('received CRDT heads after other blocks')
@@ -96,8 +93,8 @@ export class BulkReceiver {
     this.#headLinks += blocks.reduce((sum, { links }) => sum + links.length, 0)
     if (this.#heads > maxHeads || this.#headLinks > maxLinks) throw new DecodeError('too many heads')
     await this.#replica.merge(blocks)
-    // Expect the stream to deliver only the missing blocks that these heads link to. The sender may not have the other
-    // blocks that the replica is missing.
+    // Require the stream to deliver the missing blocks that these heads link to. Other missing blocks are not required,
+    // because the sender may not have them.
     this.#promised.push(
       ...blocks.flatMap(({ links }) => links.map(multihashKey)).filter((id) => this.#replica.wanted.has(id))
     )

@@ -92,13 +92,15 @@ async function respond (
 }
 
 /**
- * Caps the priority ranges at the height of the heads that were sent. Blocks above that height were added after the
- * sync began, and are announced over pubsub as usual.
+ * Trims the ranges so that no block above the announced heads is sent. Such blocks were added after the sync began, and
+ * are announced over pubsub as usual.
  */
 const upToHeads = (ranges: readonly PriorityRange[], height: number): readonly PriorityRange[] =>
   ranges.map(({ from, upTo }) => ({ from, upTo: Math.min(upTo, height) }))
 
-/** Sends the blocks in these priority ranges, including blocks merged after the `plan` frame was sent. */
+/**
+ * Sends the blocks in these priority ranges. This includes blocks that were merged after the block count was announced.
+ */
 async function sendBlocks (
   replica: BlockMerger,
   ranges: readonly PriorityRange[],

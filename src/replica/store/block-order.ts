@@ -1,7 +1,7 @@
 /**
- * An index of the merged blocks, sorted by priority and then by hash, so that parents come before children. The index
- * consists of sorted arrays of sort keys, called runs. Each merge adds its blocks as new runs. Each run takes one store
- * entry, which avoids one entry per block.
+ * An index of the merged blocks, sorted by priority (height in the DAG) and then by hash, so that parents come before
+ * children. Each merge adds its blocks to the index as sorted arrays, called runs. A run is stored as a single entry,
+ * which is cheaper than one entry per block.
  */
 import { base16 } from 'multiformats/bases/base16'
 import { base32upper } from 'multiformats/bases/base32'
@@ -43,7 +43,7 @@ export function sortKeyOf (priority: number, hash: Uint8Array): SortKey {
   return sortKey
 }
 
-/** Returns the store operations that add these blocks to the order index. */
+/** Returns the store operations that add these blocks to the index of blocks by priority. */
 export const orderOperations = (layout: Layout, blocks: readonly DeltaBlock[]): StoreOperation[] =>
   runs(layout, blocks.map(({ cid, delta }) => sortKeyOf(delta.priority, cid.multihash.digest)))
 
@@ -61,7 +61,10 @@ function runs (layout: Layout, sortKeys: SortKey[]): StoreOperation[] {
   return operations
 }
 
-/** Rebuilds the order index from the stored blocks, for stores that were written without it. */
+/**
+ * Rebuilds the index of blocks by priority from the stored blocks. This is needed for stores that were written without
+ * that index.
+ */
 export async function rebuildOrder (store: Store, layout: Layout): Promise<void> {
   for await (const keys of store.keys(prefixRange(layout.order))) {
     await store.batch(keys.map((key) => ({ type: 'del', key })))
@@ -80,7 +83,10 @@ export async function rebuildOrder (store: Store, layout: Layout): Promise<void>
   for (let from = 0; from < operations.length; from += 100) await store.batch(operations.slice(from, from + 100))
 }
 
-/** Yields the sort keys of all merged blocks in order, in chunks. Only overlapping runs are held in memory. */
+/**
+ * Yields the sort keys of all merged blocks in ascending order, in chunks. The index is streamed, so only stored arrays
+ * whose key ranges overlap are in memory together.
+ */
 export async function* blockOrder (
   store: Store,
   layout: Layout,
@@ -90,8 +96,8 @@ export async function* blockOrder (
   for await (const chunk of store.values({ ...prefixRange(layout.order), signal: options.signal })) {
     const sortKeys: SortKey[] = []
     for (const run of chunk) {
-      // Emit all pending sort keys that are smaller than this run's first key. This is safe because runs are ordered by
-      // their first key, so later runs contain only larger keys.
+      // Emit the pending sort keys that are smaller than the first key of this stored array. No smaller key can follow,
+      // because the arrays are read in order of their first keys.
       merger.take(sortKeys, run.subarray(0, sortKeyLength))
       merger.add(run)
     }
@@ -108,7 +114,10 @@ interface Cursor {
   sortKey: SortKey
 }
 
-/** Merges sorted runs into one sequence. `#open` holds a cursor for each run, with the smallest sort key last. */
+/**
+ * Merges several sorted arrays of sort keys into one sorted sequence. `#open` holds one cursor per array, and the
+ * cursor with the smallest key comes last.
+ */
 class RunMerger {
   readonly #open: Cursor[] = []
 

@@ -26,8 +26,8 @@ export class BloomFilter {
   }
 
   /**
-   * Builds a filter from the keys in the store. `has` is their number, and `more` is the number of new keys to allow
-   * for. Nothing may be written to the store until the promise resolves.
+   * Builds a filter from the keys in the store. `has` is the number of stored keys, and `more` is the number of new
+   * keys expected. Nothing may be written to the store until the promise resolves.
    */
   static async of (store: Store, layout: Layout, has: number, more: number): Promise<BloomFilter> {
     const filter = new BloomFilter(layout, 2 * (has + more))
@@ -58,7 +58,7 @@ export class BloomFilter {
     return true
   }
 
-  /** Wraps the store so that it is only queried for keys that it may have. */
+  /** Wraps the store so that lookups are skipped for keys that the filter rules out. */
   reading (store: Store): Pick<Store, 'getMany' | 'hasMany' | 'entries'> {
     return {
       getMany: async (keys, options) =>

@@ -1,4 +1,7 @@
-/** Computes the store changes that merged blocks cause for each key: its record and the CRDT's additional metadata. */
+/**
+ * Computes the store writes that merging blocks requires. For each affected key, they update the key's record and its
+ * CRDT metadata.
+ */
 import type { KeyChange } from '../../crdt/merge.ts'
 import type { LiveElement } from '../../crdt/set.ts'
 import { type ItemChange, recordEffects } from '../../records/effects.ts'
@@ -13,10 +16,7 @@ export interface Effects<T> {
   readonly changes: Array<ItemChange<T>>
   /** Change in the number of listed items. */
   items: number
-  /**
-   * Change in the number of early tombstones. A tombstone is early if it arrives before the block that adds the element
-   * that it removes.
-   */
+  /** Change in the number of early tombstones, which are deletions that arrived before the value they delete. */
   early: number
 }
 

@@ -1,6 +1,6 @@
 /**
- * The storage format of a CRDT element that has not been removed, but lost the conflict resolution to another value of
- * the same key.
+ * The storage format of a CRDT element (one value of a key) that lost a conflict to another value but has not been
+ * removed.
  */
 import type { LiveElement } from '../../crdt/set.ts'
 import { concat } from '../../encoding/bytes.ts'

@@ -62,8 +62,8 @@ interface Format {
   readonly store: number
   readonly view: number
   /**
-   * Version of the validation rules with which the state was built. If absent, it is 1. This includes stores written
-   * before rules existed.
+   * The version of the validation rules that were used to build the state. Stores that predate the rules lack this
+   * field. A missing field means version 1.
    */
   readonly rules?: number | undefined
   readonly clearing?: boolean
@@ -206,7 +206,10 @@ export async function clearReplica<T extends object> (storage: ReplicaStorage<T>
   await store.batch([formatOperation(layout, current(storage))])
 }
 
-/** Rebuilds the precomputed listing data, the index entries and the item count from the stored values. */
+/**
+ * Recomputes everything that is derived from the stored values: the data used to list items, the index entries and the
+ * item count.
+ */
 async function renewView<T extends object> (storage: ReplicaStorage<T>, state: ReplicaState): Promise<ReplicaState> {
   const { store, layout, view } = storage
   for await (const keys of store.keys(prefixRange(layout.indexes))) {

@@ -48,9 +48,8 @@ export async function mergeBatch<T extends object> (
 ): Promise<MergeBatch<T>> {
   const { reads, layout, state: before, wanted } = known
   const ids = new Set(blocks.map(({ id }) => id))
-  // Each tombstone names the block that added the element that it removes. Find out which of these blocks are already
-  // merged. If the block is merged, the tombstone just removes the element. If not, the tombstone must be stored until
-  // the block arrives.
+  // Find out whether the block that each tombstone refers to is already merged. If it is, the tombstone removes the
+  // block's element now. If it is not, the tombstone must be stored until the block arrives.
   const live = new Set([...states.values()].flatMap(liveIdsOf))
   const named = blocks.flatMap(({ delta }) => delta.tombstones.map(({ id }) => id)).filter((id) => !ids.has(id))
   const merged = await mergedAmong(reads, layout, named, (id) => live.has(id))

@@ -10,7 +10,7 @@ import type { Layout } from './layout.ts'
 import { mergedAmong, type Reads } from './reads.ts'
 import type { ReplicaState } from './state.ts'
 
-/** Maximum number of blocks known to be missing. A wider DAG is rejected. */
+/** Maximum number of blocks that may be recorded as missing. A DAG that would exceed this limit is rejected. */
 const maxWanted = 200_000
 
 /** The blocks that a replica has, and those that it already knows to be missing. */
@@ -45,8 +45,8 @@ export async function newlyMissing (
 }
 
 /**
- * Checks these stored blocks and returns the CIDs that must be fetched. These are the blocks that are damaged, and the
- * missing blocks that the intact blocks link to. CIDs that are already known to be missing are omitted.
+ * Checks these stored blocks, and returns the CIDs that must be fetched: damaged blocks, and missing blocks that intact
+ * ones link to. Omits CIDs that are already known to be missing.
  */
 export async function missingOrDamaged (
   known: KnownBlocks,

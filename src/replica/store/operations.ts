@@ -28,7 +28,8 @@ export interface Operation<T> extends Change<T> {
 type Read<T> = (key: string, value: Uint8Array) => T | undefined
 
 /**
- * Maximum number of old elements that are removed when a key's value is replaced, starting with the winning element.
+ * Maximum number of a key's old values (CRDT elements) that are removed when the key is overwritten. The current value
+ * is removed first.
  */
 const maxReplaced = 100
 
@@ -43,7 +44,7 @@ export function draftOf<T> (
   replaces?: (key: string) => boolean
 ): { readonly draft: DeltaDraft, readonly done: number } {
   const draft = new DeltaDraft()
-  /** The value of each key in the draft, or undefined if the draft deletes it. */
+  /** Maps each key in the delta being built to its new value, or to undefined if the delta deletes the key. */
   const drafted = new Map<string, Uint8Array | undefined>()
   const itemOf = (key: string): T | undefined => {
     const value = drafted.has(key) ? drafted.get(key) : states.get(key)?.winner?.value

@@ -25,8 +25,8 @@ export class DamagedRecordsError extends DecodeError {
 export interface KeyReads {
   readonly records: ReadonlyMap<string, KeyRecord>
   /**
-   * The state of each key. All of a key's live CRDT elements are loaded only if some are about to be removed. For other
-   * keys, the winning element is loaded and the others are only counted.
+   * The CRDT state of each key. If some of a key's values are about to be removed, the state holds all of them.
+   * Otherwise it holds only the winning value and a count of the others.
    */
   readonly states: Map<string, KeyState>
 }
@@ -71,9 +71,7 @@ async function readRecords (store: Reads, layout: Layout, keys: readonly string[
   return { records, states }
 }
 
-/**
- * Loads the remaining live elements, besides the winning one, for the keys from which elements are about to be removed.
- */
+/** Loads the non-winning values of each key that is about to have values removed. */
 async function readOthers (
   store: Reads,
   layout: Layout,
@@ -96,10 +94,7 @@ async function readOthers (
   }
 }
 
-/**
- * Looks up whether a tombstone for any of these elements arrived before the element itself, and adds such tombstones to
- * `states`.
- */
+/** Finds the tombstones that arrived before the given elements did, and adds them to `states`. */
 export async function earlyTombstones (
   store: Reads,
   layout: Layout,

@@ -60,8 +60,8 @@ export async function repairKeys<T extends object> (
   const effects = noEffects<T>()
   for (const key of keys) {
     effects.early -= await forget(store, layout, key, effects.operations)
-    // Assume that the damaged record was included in the item count. Only records with undecodable values are not
-    // counted, and only faulty writers store those.
+    // Assume that the damaged record was included in the item count. That is true unless its value was undecodable,
+    // which only a faulty writer can cause.
     if (await store.has(layout.record(key))) effects.items--
     effects.operations.push({ type: 'del', key: layout.record(key) })
     const change = changes.get(key)
@@ -87,8 +87,8 @@ async function among (
 }
 
 /**
- * Returns the blocks that change any of these keys, parents first. Changes to other keys are removed from the returned
- * blocks.
+ * Returns the blocks that change any of these keys, parents first. Each returned block contains only its changes to
+ * these keys.
  */
 async function blocksOf (
   store: Store,
@@ -125,8 +125,8 @@ function blockIn (bytes: Uint8Array): DeltaBlock | undefined {
 }
 
 /**
- * Adds operations that delete a key's losing CRDT elements and its early tombstones, which are tombstones for blocks
- * that are not merged yet. Returns the number of tombstones deleted.
+ * Adds operations that delete a key's CRDT metadata: the values that lost a conflict, and the tombstones whose target
+ * block has not arrived. Returns the number of tombstones deleted.
  */
 async function forget (store: Store, layout: Layout, key: string, operations: StoreOperation[]): Promise<number> {
   let early = 0

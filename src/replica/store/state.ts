@@ -59,8 +59,8 @@ export async function readState (store: Store, layout: Layout): Promise<ReplicaS
 }
 
 /**
- * Returns true if the index of blocks by priority (block-order.ts) is complete. An older version that does not maintain
- * the index can be detected because it omits the `ordered` field.
+ * Returns true if the index of blocks by priority (block-order.ts) is complete. Older pinswarm versions do not update
+ * the index, and are detected because they do not write the `ordered` field.
  */
 export async function isOrdered (store: Store, layout: Layout): Promise<boolean> {
   const fields = await readJson(store, layout.state)

@@ -1,6 +1,6 @@
 /**
- * The storage layer of a replica: blocks, set, records, heads and counters. Each merge or commit updates them in one
- * atomic batch. Does no networking.
+ * The storage layer of a replica. It holds the blocks, the key-value records, the heads and the counters, and updates
+ * them in one atomic batch per merge or commit. It does no networking.
  */
 import type { CID } from 'multiformats/cid'
 import { Mutex } from '../../async/mutex.ts'
@@ -28,7 +28,7 @@ import { blocksAside, setAside } from './rebuild.ts'
 import { damagedKeys, repairKeys } from './repair.ts'
 import { emptyState, stateOperation } from './state.ts'
 
-/** Number of stored blocks checked per lock acquisition. Commits can run in between. */
+/** Number of stored blocks that a scan checks before it releases the lock to let commits run. */
 const scanBatchSize = 100
 
 export interface StoredReplicaOptions<T extends object> {
@@ -54,11 +54,10 @@ export interface StoredReplicaOptions<T extends object> {
 
 export interface Commit {
   /**
-   * Number of operations, from the start of the list, that were committed. The remaining operations did not fit into
-   * the delta.
+   * Number of operations that were committed, counted from the start of the list. The rest did not fit into the delta.
    */
   readonly done: number
-  /** Absent when nothing changed. */
+  /** The committed block, or undefined if nothing changed. */
   readonly block: DeltaBlock | undefined
 }
 
@@ -252,8 +251,8 @@ export class StoredReplica<T extends object> {
   }
 
   /**
-   * Prepares for merging about this many blocks: until `expectFew` is called, a Bloom filter avoids store lookups for
-   * new keys.
+   * Prepares the store to merge about `blocks` blocks. Until `expectFew` is called, a Bloom filter is used to avoid
+   * store lookups for new keys.
    */
   async expectMany (blocks: number): Promise<void> {
     await this.#mutex.run(async () => {
@@ -283,8 +282,8 @@ export class StoredReplica<T extends object> {
         if (value !== undefined && item !== undefined) view.remember(value, item)
       }
       const priority = nextPriority(this.#state.heads)
-      // Once the maximum priority is reached, a new value cannot outrank the old ones. The delta must therefore remove
-      // the old values explicitly.
+      // A new value normally wins because its block has a higher priority. At the maximum priority that no longer
+      // works, so the delta must remove the old values explicitly.
       const replaces = (key: string): boolean => priority === maxPriority && rules.refusal(key) === undefined
       const losing = operations.filter(({ key, value }) => value === undefined || replaces(key)).map(({ key }) => key)
       const reads = await this.#withRepair(async () =>

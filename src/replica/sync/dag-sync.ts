@@ -32,8 +32,8 @@ export interface DagSyncOptions {
    */
   readonly fetchTimeout?: number | undefined
   /**
-   * Number of attempts to fetch a block. If all attempts fail, a head is not fetched until it is announced again. Any
-   * other block is fetched again at the next retry of missing blocks.
+   * Number of attempts to fetch a block. After the last failure, a head is dropped until it is announced again, and any
+   * other block waits until missing blocks are next retried.
    * @default 3
    */
   readonly fetchAttempts?: number | undefined
@@ -64,9 +64,9 @@ const longestWait = 5_000
  */
 const bulkGap = 32
 /**
- * Thresholds for using a Bloom filter instead of one store lookup per new block. The filter is used if more than
- * `missing` blocks are missing below a head. It is not used if the store has more than `here` blocks, because building
- * it reads every stored key. It is sized for at most `most` new blocks.
+ * Thresholds for using a Bloom filter to avoid store lookups during a large sync. `missing` is the number of missing
+ * blocks above which the filter is used. `here` is the number of stored blocks above which it is not used, because
+ * building it reads every stored key. `most` is the maximum number of new blocks that it is sized for.
  */
 const manyBlocks = { missing: 1_000, most: 1_000_000, here: 20_000 }
 
@@ -220,8 +220,8 @@ export class DagSync {
     const scheduler = this.#scheduler
     if (scheduler === undefined || this.#abort.signal.aborted || !scheduler.mayRun(first)) return
     this.#run(scheduler.run(first, () => {
-      // When the bulk sync ends, record that the Bloom filter is no longer in use. The bulk sync has already dropped
-      // the filter by calling `expectFew`.
+      // If the bulk sync has ended, it has dropped the Bloom filter, so clear the flag that says that the filter is in
+      // use.
       if (!scheduler.isRunning) this.#expectsMany = false
       // Resume the queued fetch jobs. A job whose block arrived through the bulk sync ends without fetching it.
       this.#pump()
@@ -289,7 +289,8 @@ export class DagSync {
     const abort = new AbortController()
     job.abort = abort
     job.since = this.#clock.now()
-    // Check the store only if the block may have been merged since it was found missing, because lookups are expensive.
+    // Store lookups are expensive, so look for the block in the store only if it could have been merged since it was
+    // queued.
     const mayBeMerged = job.isHead || job.attempts > 0 || this.#scheduler?.isRunning === true
       || job.foundIn !== this.#bulkRuns()
     try {
@@ -384,7 +385,7 @@ export class DagSync {
         throw error
       }
       settle()
-      // Reset the backoff only when a block arrives that was known to be missing, so that other peers cannot force a
+      // Reset the backoff only if a block that was known to be missing has arrived. Otherwise other peers could force a
       // reset by sending arbitrary blocks.
       if (wereWanted.length > 0) this.#retry.reset()
       this.#logger.debug('merged blocks', jobs.length, 'missing', wanted.size)

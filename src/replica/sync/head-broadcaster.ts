@@ -19,7 +19,7 @@ const jitter = 0.3
  * drops announcements that overflow its queue.
  */
 const burst = 8
-/** Delays in ms after the last announcement of a burst at which the heads are announced again. */
+/** When to announce the heads again after a burst of announcements, in ms since the end of the burst. */
 const afterBurst = [2_000, 6_000, 18_000] as const
 /**
  * Delay in ms between a new connection and announcing the heads, so that one message reaches several new peers. If

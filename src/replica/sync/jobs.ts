@@ -20,15 +20,15 @@ export interface Job {
    */
   readonly isHead: boolean
   /**
-   * How many bulk syncs had started when the block was found to be missing. If another has started since, it may
-   * already have delivered the block.
+   * The number of bulk syncs that had started when this job was created. If that number has grown since, a bulk sync
+   * may already have delivered the block.
    */
   readonly foundIn: number
   attempts: number
-  /** The start time of the current fetch, and the controller that aborts it. */
+  /** The time at which the current fetch started. */
   since: number
   abort: AbortController | undefined
-  /** Set once fetched. */
+  /** The block, once it has been fetched. */
   block: DeltaBlock | undefined
   /** IDs of the unmerged ancestors that the block waits for. */
   readonly below: Set<string>
@@ -47,13 +47,19 @@ const maxHeadsOfOwner = 2048
 const minShare = 4
 /** Maximum number of parallel fetches for one announcing peer while jobs of other peers are waiting. */
 const fairShare = 16
-/** Fraction of all parallel fetches that one peer's heads may use while no jobs of other peers are waiting. */
+/**
+ * Fraction of the parallel fetch limit that may be used for one peer's announcements when no other peer's blocks are
+ * queued.
+ */
 const loneShare = 0.8
 
 export class SyncJobs {
   readonly #parallel: number
   readonly #all = new Map<string, Job>()
-  /** Queues by owner, in round-robin order. An owner moves to the end when one of its jobs is taken. */
+  /**
+   * The fetch queue of each announcing peer, in round-robin order. A peer moves to the end when one of its jobs is
+   * taken.
+   */
   readonly #queues = new Map<string, Job[]>()
   readonly #heads = new Tally()
   readonly #fetches = new Tally()
@@ -106,8 +112,8 @@ export class SyncJobs {
   }
 
   /**
-   * Makes room for one more head from the peer `owner`. If necessary, drops that peer's oldest queued head, skipping
-   * heads that a fetched block is waiting for. Returns false if no head can be dropped.
+   * Makes room in the queue for one more head from the peer `owner`. If necessary, drops that peer's oldest queued head
+   * that no fetched block depends on. Returns false if no head can be dropped.
    */
   freeSlot (owner: string, isNeeded: (id: string) => boolean): boolean {
     if (this.#heads.of(owner) < maxHeadsOfOwner && this.#all.size < maxJobs) return true

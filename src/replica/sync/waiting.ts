@@ -28,10 +28,7 @@ export class WaitingBlocks {
   get size (): number {
     return this.#jobs.size
   }
-  /**
-   * The time since which at least one block has been waiting without interruption. It need not have been the same block
-   * throughout.
-   */
+  /** The time at which the set of waiting blocks last became non-empty. */
   get since (): number {
     return this.#since
   }

@@ -26,8 +26,8 @@ export class Auditor {
   readonly #examiner: Examiner
   readonly #scans = new Mutex()
   /**
-   * Tracks the time slots whose audits or retries are still running. Maps the promise for a slot's work to the slot's
-   * epoch.
+   * The audits and retries that are still running, as one promise per time slot. Each promise maps to the epoch of its
+   * slot.
    */
   readonly #running = new Map<Promise<void>, number>()
   /** Start time of the most recently started slot. */
@@ -101,8 +101,8 @@ export class Auditor {
     const policy = (await ledger.roster()).policyOf(epoch)?.body
     this.#round = undefined
     if (policy?.auditors.includes(self) !== true) {
-      // If this peer will be an auditor in a later epoch, scan the pinset now. A pin's age counts from when the auditor
-      // first sees it, and a pin earns rewards only after a minimum age.
+      // If this peer will be an auditor in a later epoch, scan the pinset now so that the pins are old enough by then.
+      // A pin earns rewards only some time after the auditor first sees it.
       if (newest.auditors.includes(self)) await this.#prepare(newest, epoch, options)
       return
     }
@@ -115,7 +115,7 @@ export class Auditor {
       one.at - other.at
     )
     const retries: Array<Promise<void>> = []
-    /** Audits one peer. Resolves to whether this auditor's own network connection was up. */
+    /** Audits one peer. Returns false if this auditor itself appears to be offline. */
     const audit = async (peer: string): Promise<boolean> => {
       if (await this.journal.has(epoch, slot, peer)) return true
       const { audit: first, retry } = await this.#examiner.audit(peer, round, options)

@@ -26,11 +26,14 @@ interface Facts {
 
 export interface PaidPin extends Facts {
   readonly cid: string
-  /** Identifies the pin's content. CIDs with the same multihash have the same value. */
+  /** A key derived from the pin's multihash, so that different CIDs of the same content compare equal. */
   readonly content: string
 }
 
-/** The pins that earn rewards in one audit slot: those allocated to each peer, and those pinned on all peers. */
+/**
+ * The pins that earn rewards during one round of audits. Pins allocated to specific peers are kept apart from pins
+ * replicated on all peers.
+ */
 export interface Holdings {
   readonly allocated: ReadonlyMap<string, readonly PaidPin[]>
   readonly everywhere: readonly PaidPin[]

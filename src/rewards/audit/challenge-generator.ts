@@ -51,8 +51,9 @@ export class ChallengeGenerator {
     const { clock, random } = this.#context
     const tree = await this.#treeOf(subject, options)
     if (tree === undefined) return this.#forBlock(subject, undefined)
-    // The Merkle tree may cover fewer bytes than the pin declares. If the random offset lies beyond the tree, challenge
-    // a whole block. Only that can tell whether the extra bytes are duplicated content or do not exist.
+    // The Merkle tree may cover fewer bytes than the pin's declared size. If the random offset lies beyond the tree,
+    // ask for a whole block instead. Only a block can show whether the extra bytes are duplicated content or do not
+    // exist.
     if (random() * (subject.pin.size ?? 0) >= tree.bytes) return this.#forBlock(subject, undefined)
     if (timeSince(clock, this.#spottedAt) < spotInterval) return this.#forPiece(subject, tree)
     this.#spottedAt = clock.now()
@@ -114,8 +115,8 @@ export class ChallengeGenerator {
             await prover.withBlocks(limited, async (fetch) => await walkTo(CID.parse(cid), bytes, offset, fetch))
         )
         if (reached === undefined) return { kind: 'false size', cid, bytes, peers: [] }
-        // Also ask the peers that signed the Merkle root for the inclusion proof. Otherwise the audited peer could make
-        // their root look false by withholding the proof.
+        // Request the inclusion proof from the signers of the Merkle root as well as from the audited peer. Otherwise
+        // the audited peer could discredit the signers by withholding the proof.
         if (
           tree !== undefined
           && !await isProvenInTree(

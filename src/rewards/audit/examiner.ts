@@ -25,7 +25,7 @@ import type { Prover, Provers } from './provers.ts'
 const maxDraws = 16
 const rootsAtOnce = 8
 
-/** State shared by all audits of a slot. */
+/** State shared by all audits in one time slot. */
 export interface Round {
   readonly policy: Policy
   readonly holdings: Holdings
@@ -46,9 +46,9 @@ export class Examiner {
   readonly #provers: Pick<Provers, 'reach'>
   readonly #challenges: ChallengeGenerator
   /**
-   * Maps each peer to the pins that it last reported as missing, or to `absent`. Content that a peer lacks may be
-   * credited to another peer of the same operator. An absent peer counts as lacking everything. Only operators with
-   * several peers are tracked.
+   * Maps each peer to the pins that it last reported as missing, or to `absent` if it could not be reached. This lets
+   * another peer of the same operator be credited for those pins (all pins, if absent). Only operators with several
+   * peers are tracked.
    */
   readonly #reported = new Map<string, Holder[1] | 'absent'>()
 
@@ -89,8 +89,8 @@ export class Examiner {
   }
 
   /**
-   * Contacts a peer. Returns a prover through which the peer can be challenged, or the reason why the peer counts as
-   * absent. Also returns how many bytes of each pin the peer is paid for.
+   * Contacts a peer. Returns either an object for sending it challenges, or the reason why it counts as absent. Also
+   * returns how many bytes of each pin the peer is paid for.
    */
   async #contact (
     peer: string,

@@ -44,8 +44,8 @@ export class Journal {
   }
 
   /**
-   * Builds the Day record (this auditor's summary of an epoch) from the slots in which the auditor was active. If a
-   * restart left a challenge without a verdict, the challenge counts as late rather than missed.
+   * Builds this auditor's summary of an epoch (a Day record) from the recorded audits. A challenge that a restart left
+   * without a verdict counts as late rather than missed.
    */
   async dayOf (epoch: number): Promise<Body<'day'>> {
     const slots = await this.#all(epoch, 's/')

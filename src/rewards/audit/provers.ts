@@ -1,6 +1,6 @@
 /**
- * Lets an auditor request data from exactly one peer: a pinswarm peer over the cluster protocols, or a Go peer over RPC
- * and through its kubo node.
+ * Lets an auditor request data from one specific peer. A pinswarm peer is queried over the cluster protocols. A Go peer
+ * is queried over RPC and through its kubo node.
  */
 import { CODE_P2P as p2pCode, type Multiaddr } from '@multiformats/multiaddr'
 import { CID } from 'multiformats/cid'
@@ -123,8 +123,8 @@ export class Provers {
   }
 
   /**
-   * Uploads a random block to the peer, which no other node can have. Fetching that block from a kubo node then proves
-   * that the node belongs to the peer. The block is not pinned, so the next garbage collection removes it.
+   * Uploads a newly generated random block to the peer. No other node has this block, so a kubo node that serves it
+   * must belong to the peer. The block is not pinned, so the next garbage collection removes it.
    */
   async #plant (peer: string, options: AbortOptions): Promise<CID> {
     const bytes = crypto.getRandomValues(new Uint8Array(32))
@@ -138,8 +138,8 @@ export class Provers {
   }
 
   /**
-   * Returns a prover for a kubo node. Each challenge uses a new libp2p node, because bitswap queries every connected
-   * peer.
+   * Returns an object that sends audit challenges to a kubo node. Each challenge uses a new libp2p node, because
+   * bitswap would otherwise also ask other connected peers.
    */
   #kubo (addresses: readonly Multiaddr[]): Prover {
     return {

@@ -1,6 +1,6 @@
 /**
- * Writes an auditor's records after an epoch: its audit summary (Day record), and a check of the payer's result for the
- * epoch (Close record).
+ * Writes the two records that an auditor signs after an epoch (reward period): a summary of its audits, and its verdict
+ * on the payer's result.
  */
 import type { RewardsContext } from '../context.ts'
 import { type LedgerRecord, ofType } from '../ledger/records.ts'
@@ -37,9 +37,9 @@ export async function checkCloses ({ self, ledger, community, log }: RewardsCont
 }
 
 /**
- * Checks that a Close record references the epoch's policy, all admitted peers and this auditor's epoch summary. This
- * check is needed because recomputing the result uses the same references, and so cannot show that they are wrong.
- * Returns a description of the discrepancy, or an empty string.
+ * Checks that the payer's result (a Close record) is based on the right inputs: the epoch's policy, all admitted peers
+ * and this auditor's summary. Recomputing the result cannot detect wrong inputs, because it uses the same ones. Returns
+ * a description of the discrepancy, or an empty string.
  */
 function omissionOf (
   { body }: LedgerRecord<'close'>,

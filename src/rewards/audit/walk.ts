@@ -8,14 +8,17 @@ import { inlineBlock } from '../../ipfs/block.ts'
 import { dagSize } from '../../ipfs/dag/dag-size.ts'
 import type { Block } from '../../ipfs/ipfs.ts'
 
-/** Maximum path depth. An honest holder could not serve a longer path in time. */
+/**
+ * Maximum depth of the walk from the root. An honest peer could not serve a deeper path before the challenge's
+ * deadline.
+ */
 const maxDepth = 64
 
 export interface Reached {
   readonly block: Block
   /** The offset at which the block starts. */
   readonly start: number
-  /** True if some node on the path from the root has more than one link to the next block on the path. */
+  /** True if the block occurs more than once in the pin, because a node on its path links to the same child twice. */
   readonly isRepeated: boolean
 }
 

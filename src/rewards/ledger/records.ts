@@ -26,8 +26,8 @@ import {
 
 export const maxRecordBytes = 1 << 20
 /**
- * Maximum number of admitted peers. An auditor's epoch summary (Day record) has one row per peer and must fit within
- * `maxRecordBytes`.
+ * Maximum number of peers that can be admitted to earn rewards. An auditor's summary has one entry per peer, and must
+ * fit within `maxRecordBytes`.
  */
 export const maxAdmitted = 10_000
 export const maxFindings = 100
@@ -57,7 +57,8 @@ const bodies = {
     epoch: whole(),
     slots: count,
     /**
-     * Maps each audited peer to its totals: [bytes summed over passed audits, challenges sent, missed, late, absent].
+     * Maps each audited peer to its totals: the bytes summed over its passed audits, followed by the numbers of
+     * challenges sent, challenges missed, late responses and absences.
      */
     rows: v.record(
       peerText,
@@ -179,8 +180,8 @@ export function subjectOf ({ type, body }: LedgerRecord): string {
 }
 
 /**
- * Returns a record's ledger key. It includes the CID, so conflicting versions remain as evidence and never overwrite
- * each other.
+ * Returns a record's ledger key. The key includes the record's CID, so that conflicting records do not overwrite each
+ * other and remain as evidence.
  */
 export const keyOf = (record: LedgerRecord): string =>
   `/${record.type}/${subjectOf(record)}/${record.signer}/${record.cid.toString()}`

@@ -3,8 +3,8 @@ import { sameCalendar } from '../policy.ts'
 import type { LedgerRecord } from './records.ts'
 
 /**
- * Returns each peer's record with the highest `seq`. A tie goes to the record that comes first in the list, which has
- * the lowest CID.
+ * Returns the record with the highest sequence number for each peer. A tie goes to the record that comes first in the
+ * list, which is the one with the lowest CID.
  */
 export function newestByPeer<R extends LedgerRecord<'claim' | 'admission'>> (
   records: readonly R[]

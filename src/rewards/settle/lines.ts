@@ -60,8 +60,8 @@ function linesOfOperator (
 const maxNamed = 10
 
 /**
- * Lists the missed challenges that one auditor reported but that did not reduce pay, because pay is based on the median
- * of the auditors' results. Such misses may indicate a small data loss or a dishonest auditor.
+ * Lists the missed challenges that did not reduce pay. Pay is based on the median of the auditors' results, so a miss
+ * that only one auditor saw may have no effect. Such misses can indicate a small data loss or a dishonest auditor.
  */
 export function outvotedMisses (report: Report): readonly string[] {
   const unblamed = linesOf(report).filter(({ missed }) => missed === 0).map(({ peer }) => peer)

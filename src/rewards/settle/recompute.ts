@@ -5,7 +5,10 @@ import type { EpochJson, RecordsJson } from '../views.ts'
 import { linesOf } from './lines.ts'
 import { verifyBundle } from './outcome.ts'
 
-/** Rejects with the discrepancy if the reported epoch does not match the records. */
+/**
+ * Recomputes an epoch from its records and compares the result with `shown`. Rejects with a description of the
+ * difference if they do not match.
+ */
 export async function recomputeShown (shown: EpochJson, records: RecordsJson): Promise<void> {
   const { close: { body }, report, state, remarks } = await verifyBundle(records)
   if (report === undefined) throw new RewardsError(remarks.join(' '))

@@ -1,4 +1,7 @@
-/** The report of an epoch: its inputs and its settlement, serialized identically on every peer. */
+/**
+ * The report of an epoch (reward period), which holds its inputs and the resulting pay. Every peer serializes it
+ * identically.
+ */
 import canonicalize from 'canonicalize'
 import { ascending } from '../amounts.ts'
 import type { Finding, LedgerRecord } from '../ledger/records.ts'

@@ -13,8 +13,8 @@ import { isInTree, pieceCount, pieceOf, pieceSize, type Tree } from './tree.ts'
 
 /**
  * Returns true if a Merkle tree's byte and piece counts are plausible for a pin of `size` bytes. The number of pieces
- * is limited, because padding a tree with fake pieces would weaken the challenges. An honest tree over very small
- * blocks also exceeds the limit, so such a pin is audited by whole blocks instead.
+ * is limited, because fake pieces would make challenges easier to pass. A pin with very small blocks can exceed the
+ * limit honestly, and is then audited by whole blocks instead.
  */
 export const isPlausible = ({ pieces, bytes }: Tree, size: number): boolean =>
   bytes <= size && pieces <= 1.1 * size / pieceSize + 1

@@ -14,7 +14,7 @@ import type { TreeStore } from './tree-store.ts'
 export interface SlicerComponents extends RewardsContext {
   readonly trees: TreeStore
   readonly intake: ClaimIntake
-  /** Returns true if, as far as this peer knows, other peers trust it. */
+  /** Returns true if this peer believes that other peers trust it. */
   readonly isSigner: () => boolean
 }
 
@@ -25,7 +25,7 @@ export class Slicer {
    * read in full again on every pass.
    */
   readonly #failed: Backoff
-  /** Sizes of the pins that this peer held during the last pass over its pins. */
+  /** The size of each pin that this peer held when it last scanned its pins. */
   #sizes = new Map<string, number>()
 
   constructor (components: SlicerComponents) {

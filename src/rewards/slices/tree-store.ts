@@ -28,8 +28,8 @@ interface StoredBlock {
   readonly cid: CID
   readonly first: number
   /**
-   * The Merkle tree nodes that are stored with this block. Each is the root of a complete subtree that ends in this
-   * block, and its parent also covers pieces of other blocks.
+   * The Merkle tree nodes that are stored with this block. These are the roots of complete subtrees whose last piece is
+   * in this block. A node is stored only if its parent also covers another block.
    */
   readonly nodes: readonly Node[]
 }
@@ -123,8 +123,8 @@ export class TreeStore {
     const hashOf = async ([from, to]: Span): Promise<Uint8Array> => {
       if (from >= first && to <= first + pieceCount(block)) return inBlock([from, to])
       const [left, right] = halves([from, to])
-      // An incomplete subtree is not stored, so compute its hash from its halves. Such subtrees occur only on the right
-      // edge of the tree.
+      // Compute the hash of an incomplete subtree from its two halves, because only complete subtrees are stored.
+      // Incomplete subtrees occur only on the right edge of the tree.
       if (to - from > 1 && right[1] - right[0] < left[1] - left[0]) {
         return nodeHash(...await Promise.all([hashOf(left), hashOf(right)]))
       }

@@ -46,14 +46,14 @@ export interface LightOptions {
 }
 
 /**
- * A new pin whose content is already stored locally skips the queue. At most `maxQuickChecks` new pins are checked for
- * this at a time. If pinning one of them stalls for `quickTimeout` ms, it joins the normal queue.
+ * Maximum number of new pins per round that are checked for locally stored content. A pin with local content skips the
+ * queue, unless pinning it stalls for `quickTimeout` ms.
  */
 const maxQuickChecks = 16
 const quickTimeout = 1000
 /**
- * Maximum delay in ms between checks for locally stored content. The delay is proportional to the duration of the last
- * check. It needs a cap because a check seems to take very long if the machine slept during it.
+ * Maximum delay in ms between checks for locally stored content. The delay grows with the duration of the last check,
+ * so without this cap it would be huge if the machine slept during that check.
  */
 const maxDelay = 10_000
 /** Number of consecutive oversized pins after which storage counts as full. */
@@ -127,7 +127,10 @@ export class LightKeeper implements Keeper {
     if (pin !== undefined && isVoluntary(pin)) this.#add(pin)
   }
 
-  /** Queues an optional pin (see `isVoluntary`). `after` is earlier work on the pin that must finish first. */
+  /**
+   * Queues a pin that this light peer may choose not to store. `after` is earlier work on the pin that must finish
+   * first.
+   */
   #add (pin: Pin, after?: Promise<void>): void {
     if (!this.#options.keepEverywhere) return
     const running = this.#running.get(pin.cid.toString())
@@ -189,7 +192,7 @@ export class LightKeeper implements Keeper {
     }
   }
 
-  /** Immediately pins new pins whose content is already stored locally, ahead of the queue. */
+  /** Pins new CIDs immediately if their content is already stored locally, so that they need not wait in the queue. */
   async #pinLocalContent (signal: AbortSignal): Promise<void> {
     const { connector, clock } = this.#components
     while (!signal.aborted) {

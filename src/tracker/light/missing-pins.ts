@@ -13,7 +13,7 @@ import { IpfsPins } from '../ipfs-pins.ts'
 import type { KeeperComponents } from '../keeper.ts'
 import { RetryLater } from '../retry-later.ts'
 
-/** Returns true for a pin that a light peer may choose not to store. */
+/** Returns true if storing the pin is optional for a light peer. */
 export const isVoluntary = (pin: Pin): boolean => isEverywhere(pin) && pin.type !== 'meta-pin'
 
 /**

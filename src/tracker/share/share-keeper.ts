@@ -32,15 +32,15 @@ const maxOversized = 32
 /** If more than this fraction of the budget is free after an eviction, the pinset is scanned again. */
 const rescanThreshold = 0.05
 /**
- * Time in ms to collect new pins before handling them. Without this delay, the first pins of a burst would be fetched
- * and then evicted by later pins with a better rank (see `rankFor`).
+ * How long to collect new pins before handling them, in ms. Without this delay, the first pins of a burst would be
+ * fetched and then evicted by later pins that take precedence.
  */
 const batchDelay = 500
 /** Minimum time in ms between two full pinset scans. */
 const scanDelay = 1000
 /**
- * Interval in ms between pinset scans after the retry list has overflowed. The list overflows when too many pins have
- * root blocks that cannot be fetched.
+ * Interval in ms between pinset scans when there are too many failed pins to remember. A pin counts as failed if its
+ * root block cannot be fetched.
  */
 const overflowDelay = 3_600_000
 const never = 2 ** 31 - 1
@@ -77,7 +77,10 @@ class ShareKeeper implements Keeper {
    * in bytes.
    */
   readonly #larger = new Map<string, number>()
-  /** The rank (see `rankFor`) at which the budget is used up. Pins with this rank or a higher one do not fit. */
+  /**
+   * The point in the order of preference (see `rankFor`) at which the storage budget ran out. Pins from this rank on do
+   * not fit.
+   */
   #closedAt = Infinity
   /** True if some pin did not fit, and may fit once space is freed. */
   #hasMissed = false
@@ -94,9 +97,9 @@ class ShareKeeper implements Keeper {
   }
 
   /**
-   * Bytes that can still be allocated to this peer. Space used by content that is pinned everywhere counts as free,
-   * because that content can be evicted. The value is 0 if an allocated pin did not fit and the space left is less than
-   * the average pin size.
+   * Bytes that can still be allocated to this peer. Space used by pins that are replicated on every peer counts as
+   * free, because they can be evicted. If an allocated pin has failed to fit, less space than the average pin size is
+   * reported as 0.
    */
   get budgetLeft (): number {
     const left = this.#share.budget - this.#share.owed
@@ -181,7 +184,7 @@ class ShareKeeper implements Keeper {
    */
   takes (cid: CID, bytes: number): boolean {
     const key = cid.toString()
-    // Ignore a pin that is no longer in this peer's share. It is cleaned up elsewhere.
+    // Ignore a pin that this peer no longer intends to store. Other code removes its content.
     if (!this.#share.has(key)) return true
     const gone = this.#share.evictionsFor(key, bytes)
     for (const each of gone) this.#write(this.#share.remove(each))
@@ -254,14 +257,14 @@ class ShareKeeper implements Keeper {
       ...this.#fresh.take().toSorted((a, b) => rank(a) - rank(b)),
       ...this.#later.due().map(({ cid }) => cid)
     ], signal)
-    // If `#consider` stopped early, scan the pinset again. One of the skipped pins may be allocated to this peer, and
-    // such a pin takes precedence over the others.
+    // If too many pins in a row did not fit, the rest were skipped, so scan the pinset again. A skipped pin may be
+    // allocated to this peer and must then take precedence.
     if (missed >= maxOversized) this.#rescan = true
   }
 
   /**
-   * Determines the size of each pin in order, and stores the pins that fit in the budget. Returns how many pins in a
-   * row did not fit. That count starts at `before`.
+   * Reads the size of each pin in turn, and stores those that fit in the budget. Returns the number of consecutive pins
+   * that did not fit, continuing the count from `before`.
    */
   async #consider (cids: readonly CID[], signal: AbortSignal, before = 0): Promise<number> {
     let missed = before
@@ -275,7 +278,8 @@ class ShareKeeper implements Keeper {
         const gone = await this.#share.place(found.pin.cid, found.size, isOwed(found.pin))
         if (gone === undefined) {
           this.#hasMissed = true
-          // Do not count a pin larger than the whole budget, because it says nothing about how much space is left.
+          // Count the pin as not fitting only if it is no larger than the whole budget. A larger pin says nothing about
+          // how much space is left.
           if (found.size <= this.#share.budget) missed++
           if (isOwed(found.pin)) {
             this.#owesMore = true
@@ -366,8 +370,8 @@ class ShareKeeper implements Keeper {
   }
 
   /**
-   * Removes pins from the share that this peer should no longer store. The pinset may have changed while the tracker
-   * was stopped.
+   * Drops the stored pins that are no longer assigned to this peer. This is needed because the pinset may have changed
+   * while the tracker was stopped.
    */
   async #check (signal: AbortSignal): Promise<void> {
     for (const key of this.#share.keys()) {

@@ -156,9 +156,10 @@ export class StorageShare {
   }
 
   /**
-   * Removes pins that rank worse than `rank` from the eviction heap until `size` bytes would be free, starting with the
-   * worst. Returns their CIDs, or undefined if they would not free enough space. Pins that are explicitly allocated to
-   * this peer are never evicted, because this peer may have the only copy.
+   * Picks pins to evict until `size` bytes would be free, and removes them from the eviction heap. Only pins that are
+   * less preferred than `rank` are picked, the least preferred first. Returns their CIDs, or undefined if they would
+   * not free enough space. Pins that are explicitly allocated to this peer are never evicted, because it may have the
+   * only copy.
    */
   #after (rank: number, size: number): readonly string[] | undefined {
     if (size > this.#budget) return undefined
@@ -201,7 +202,7 @@ export class StorageShare {
     return true
   }
 
-  /** Persists the size that `grows` recorded. */
+  /** Saves a pin's size to the store after `grows` has increased it. */
   async settle (key: string): Promise<void> {
     const kept = this.#kept.get(key)
     if (kept !== undefined) await this.#write([{ type: 'put', key: prefix + key, value: recordOf(kept) }])
@@ -219,8 +220,8 @@ export class StorageShare {
     this.#worst.push({ key, rank })
     this.#used += size
     if (isOwed({ rank })) this.#owed += size
-    // Compact the heap, because the entry of an unpinned CID is otherwise removed only when it reaches the top, and
-    // such entries would pile up.
+    // Remove stale entries from the eviction heap. They would otherwise pile up, because the entry of an unpinned CID
+    // is only dropped when it reaches the top.
     if (this.#worst.size > 2 * this.#kept.size + spareEntries) {
       this.#worst.keep([...this.#kept].map(([each, kept]) => ({ key: each, rank: kept.rank })))
     }

@@ -37,8 +37,8 @@ export class AutoDialer {
   }
 
   /**
-   * Dials a peer that published a message. Does nothing if the peer is already connected or in backoff, or if the limit
-   * of dials or connected peers is reached.
+   * Dials a peer that published a pubsub message, unless that peer is already connected or in backoff. Does nothing if
+   * too many dials are running or enough peers are connected.
    */
   onAuthor (peer: PeerId): void {
     const name = peer.toString()

@@ -17,7 +17,7 @@ export interface BootstrapOptions {
   readonly peerAddresses?: readonly Multiaddr[] | undefined
   /** Addresses from the `peerstore` file. @default [] */
   readonly knownAddresses?: readonly Multiaddr[] | undefined
-  /** Number of connected peers at which discovery rounds stop dialing. @default 100 */
+  /** The search for more peers stops dialing once this many peers are connected. @default 100 */
   readonly lowWater?: number | undefined
   /** Timeout for dialing one peer, in ms. @default 3000 */
   readonly dialTimeout?: number | undefined
@@ -45,7 +45,10 @@ const startupPeers = 3
 /** Maximum number of peers to dial in each background round. */
 const roundSize = 10
 
-/** Call `bootstrap()` once after the transport has started, then `start()` to run the background rounds. */
+/**
+ * Connects this peer to the cluster. Call `bootstrap()` once after the transport has started. Then call `start()` to
+ * keep looking for peers in the background.
+ */
 export class Bootstrap implements Startable {
   readonly #transport: BootstrapComponents['transport']
   readonly #log: Logger
@@ -57,7 +60,7 @@ export class Bootstrap implements Startable {
   /** The peers that have permanent addresses. They are dialed first. */
   readonly #priority = new Map<string, PeerId>()
   readonly #addresses = new Map<string, readonly Multiaddr[]>()
-  /** All permanent `/dnsaddr` addresses. `#unresolved` lists the ones that have not been resolved yet. */
+  /** The `/dnsaddr` addresses that never expire, whether or not they have been resolved. */
   readonly #names = new Map<string, Multiaddr>()
   #unresolved: readonly Multiaddr[] = []
   /** Names whose resolution failure has already been logged as a warning. */
@@ -168,7 +171,7 @@ export class Bootstrap implements Startable {
   async #discover (): Promise<void> {
     const connected = this.#transport.connectedPeers()
     if (connected.length >= this.#options.lowWater) return
-    // If no peer is connected, resolve all names again because they may point to new addresses.
+    // If no peer is connected, resolve every `/dnsaddr` name again, because the names may now point to new addresses.
     const names = connected.length === 0 ? [...this.#names.values()] : this.#unresolved
     this.#unresolved = []
     if (names.length > 0) await this.add(names)

@@ -33,7 +33,7 @@ export class DialOrder {
     { multiaddr: other, isCertified: isOtherCertified }: Address
   ): -1 | 0 | 1 =>
     circuitRelayAddressesLast(one, other) || ascending(this.#failure(one), this.#failure(other))
-    // The remaining criteria are libp2p's defaults.
+    // Break any remaining ties with libp2p's default address order.
     || loopbackAddressLast(one, other) || publicAddressesFirst(one, other)
     || ascending(Number(isOtherCertified), Number(isCertified)) || reliableTransportsFirst(one, other)
 

@@ -19,8 +19,8 @@ import { dialTime, longestDial } from './dial-timeout.ts'
 import { isDnsaddr } from './dns-addresses.ts'
 
 /**
- * Timeouts of the successive WebRTC attempts, in ms. About one in eight first attempts fails however long the timeout
- * is, and a second attempt then succeeds.
+ * Timeouts of the successive WebRTC attempts, in ms. Several attempts are needed because about one in eight first
+ * attempts fails regardless of the timeout, while the second attempt succeeds.
  */
 const webRtcAttempts = [4_000, 5_000, 8_000] as const
 /**
@@ -183,16 +183,16 @@ export class Dialler {
     }
     if (last.limits !== undefined) {
       connections.useRelayed(last)
-      // Restart the attempts to upgrade this connection, because they have stopped if a direct connection existed in
-      // the meantime, however briefly.
+      // Restart the attempts to replace this relayed connection with a direct one. Earlier attempts may have stopped,
+      // because they end as soon as a direct connection opens, even if it closes again.
       this.#startUpgrade(last)
     }
     return last
   }
 
   /**
-   * Looks up the peer's addresses in the cluster's DHT, if there is one. The lookup bypasses cached addresses, because
-   * the DHT refreshes them only every five minutes and would return an empty address book entry as its result.
+   * Looks up the peer's addresses in the cluster's DHT, if there is one. The cache is bypassed, because the DHT would
+   * return a cached entry even if it has no addresses, and it refreshes entries only every five minutes.
    */
   async #lookUp (peer: PeerId): Promise<readonly Multiaddr[]> {
     try {

@@ -13,7 +13,7 @@ export class PeerExpiry {
    */
   #seen: ReadonlyMap<string, number> = new Map()
 
-  /** `now` defaults to `performance.now`. */
+  /** `now` returns the time of a monotonic clock, in ms. */
   constructor (now = (): number => performance.now()) {
     this.#now = now
   }

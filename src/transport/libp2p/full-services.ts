@@ -18,15 +18,18 @@ export interface FullServicesOptions {
   readonly relayHop?: boolean | undefined
   /** Whether to look up peer addresses in a DHT. @default true */
   readonly dht?: boolean | undefined
-  /** Whether a peer behind NAT reserves a relay slot and upgrades relayed connections to direct ones. @default true */
+  /**
+   * Whether this peer reserves a relay slot when it is behind NAT, and tries to upgrade relayed connections to direct
+   * ones.
+   * @default true
+   */
   readonly nat?: boolean | undefined
 }
 
 /**
- * Relay reservation limits. Only peers with the cluster secret can request a reservation.
- *
- * Relayed connections need limits, because libp2p only tries to upgrade limited connections. The limits are high so
- * that content still gets through when no direct connection is possible.
+ * Limits that the relay server applies to reservations, which only peers with the cluster secret can request. The
+ * limits cannot be disabled, because libp2p tries to upgrade a relayed connection only if it has limits. They are set
+ * high so that content can still be transferred when no direct connection is possible.
  */
 const reservations = {
   maxReservations: 1024,

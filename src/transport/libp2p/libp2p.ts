@@ -72,8 +72,8 @@ interface NodeTransportComponents {
   readonly watch: SecretWatch
   readonly bans: PeerBans
   /**
-   * Peer discovery services. They are observed directly because they emit an event every time they find a peer, whereas
-   * the libp2p node only reports new peers.
+   * The peer discovery services. The transport listens to them directly, because they emit an event every time they
+   * find a peer, whereas the libp2p node reports each peer only once.
    */
   readonly discoveries: readonly PeerDiscovery[]
   readonly log: Logger
@@ -291,7 +291,8 @@ class NodeTransport implements Libp2pTransport {
 
   async openStream (peer: PeerId, protocol: string, { signal }: AbortOptions = {}): Promise<ByteStream> {
     const connection = this.#connections.to(peer) ?? await this.#dialler.dial(peer, { signal })
-    // Allow a limited (relayed) connection. The connection is relayed only if no better one was found.
+    // Allow the stream on a relayed (limited) connection, because such a connection is chosen only when no better one
+    // was found.
     const stream = await connection.newStream(protocol, {
       maxOutboundStreams: 4096,
       runOnLimitedConnection: true,
@@ -366,7 +367,10 @@ class NodeTransport implements Libp2pTransport {
     }
   }
 
-  /** Tags a protected peer, so that libp2p does not close its connection and redials a few times if it drops. */
+  /**
+   * Tags a peer in the peer store, so that libp2p keeps the connection to it open and redials it a few times if the
+   * connection drops.
+   */
   async #tag (peer: PeerId): Promise<void> {
     try {
       await this.node.peerStore.merge(peer, {

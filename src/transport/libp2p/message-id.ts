@@ -1,7 +1,7 @@
 /** Computes pubsub message IDs, which must be the same on every peer. */
 import type { PeerId } from '@libp2p/interface'
 
-/** Number of bytes of the author's peer ID with which a message ID starts. */
+/** A message ID starts with this many bytes of the author's peer ID. */
 export const prefixLength = 16
 
 /** Returns the first 16 bytes of the author's peer ID, followed by the sequence number as 8 big-endian bytes. */

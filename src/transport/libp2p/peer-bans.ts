@@ -27,7 +27,7 @@ const minBan = 60_000
 const maxBan = 3_600_000
 /** Maximum number of tracked peers. The peers that were penalized least recently are evicted first. */
 const maxPeers = 4096
-/** Rate limit for ban warnings in the log. Suppressed warnings are only counted. */
+/** Limits how often bans are logged as warnings. Bans beyond this rate are counted instead of logged. */
 const lines = { perSecond: 1 / 30, burst: 10 }
 
 interface Record {

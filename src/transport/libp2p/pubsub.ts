@@ -49,8 +49,8 @@ export function gossipOptions (options: PubSubOptions = {}): Partial<GossipsubOp
     mcacheLength: historyLength,
     mcacheGossip: historyGossip,
     seenTTL: seenTtl,
-    // Use a short backoff, so that a restarted peer can rejoin the meshes it just left. With the default, Go peers
-    // would exclude it for a minute and it would receive no pings.
+    // Keep the backoff after unsubscribing short, so that a restarted peer can rejoin its topic meshes. With the
+    // default backoff, Go peers would exclude it for a minute, during which it would receive no pings.
     unsubcribeBackoff: 1_000,
     D: 6 * dFactor,
     Dlo: 5 * dFactor,
@@ -59,7 +59,7 @@ export function gossipOptions (options: PubSubOptions = {}): Partial<GossipsubOp
     Dout: 2 * dFactor,
     Dlazy: 6 * dFactor,
     maxInboundDataLength: maxFrame,
-    // Process each neighbor's messages sequentially (see gossip-guard.ts).
+    // Process the messages of each connected peer sequentially (see gossip-guard.ts).
     awaitRpcHandler: true,
     awaitRpcMessageHandler: true,
     maxTopicBytesPerPeer: 131_072,

@@ -12,7 +12,7 @@ import type { ByteStream } from '../transport.ts'
  * of this size plus the muxer's header fills exactly one Noise message.
  */
 const writeSize = 65_519 - 12
-/** Numbers of unread bytes at which the stream is paused and resumed. */
+/** The stream is paused when its unread bytes reach the high mark, and resumed when they fall to the low mark. */
 const readHigh = 262_144
 const readLow = 65_536
 
@@ -130,9 +130,8 @@ export class Libp2pByteStream implements ByteStream {
   }
 
   /**
-   * Resumes the stream. If the stream needs to be paused again meanwhile, that is postponed until `resume` has
-   * returned. libp2p emits the buffered data before it tells the remote peer to continue, so an earlier pause would be
-   * undone.
+   * Resumes the stream, and pauses it again afterwards if too much data is unread. Pausing during `resume` would have
+   * no effect, because libp2p first emits the buffered data and only then tells the remote peer to continue.
    */
   #resume (): void {
     this.#isResuming = true

@@ -81,9 +81,8 @@ class ProtectedConnection extends AbstractMultiaddrConnection {
   #outgoing: KeyStream
   #incoming: KeyStream
   /**
-   * Detects which secret the remote peer uses from the first bytes that it sends. This field is cleared once the secret
-   * is known. Until then, received data is buffered, which takes less space than the multistream header plus one
-   * message.
+   * Detects the remote peer's secret from the first bytes that it sends, and is cleared once the secret is known. Until
+   * then, received data is buffered. The buffer stays smaller than the multistream header plus one message.
    */
   #choice: SecretChoice | undefined
   #held: readonly Uint8Array[] = []
@@ -206,8 +205,9 @@ class ProtectedConnection extends AbstractMultiaddrConnection {
   }
 
   /**
-   * Refuses a connection that uses a different secret. On an inbound connection, first sends the encrypted multistream
-   * header. The dialer fails to decrypt it and so learns the cause, which a reset alone would not reveal.
+   * Refuses a connection that uses a different secret. On an inbound connection, it first sends the encrypted
+   * multistream header, so that the dialer fails to decrypt it and can tell that the secrets differ. A reset alone
+   * would not tell the dialer why it was refused.
    */
   #refuse (): void {
     const error = new DifferentSecretError()

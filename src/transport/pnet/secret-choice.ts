@@ -19,8 +19,8 @@ export type Choice = { readonly state: 'open' } | { readonly state: 'none' } | {
 }
 
 /**
- * Finds out which secret the remote peer uses, by checking which one decrypts its first bytes to the multistream
- * header. Each candidate secret decrypts only as many bytes as the header has.
+ * Finds out which secret the remote peer uses. It decrypts the first bytes from that peer with each candidate secret,
+ * and checks which result is the multistream header.
  */
 export class SecretChoice {
   readonly #candidates: readonly Candidate[]

@@ -9,7 +9,7 @@ import type { Uint8ArrayList } from 'uint8arraylist'
 import { systemClock } from '../../component.ts'
 import type { DataChannel } from './data-channel.ts'
 
-/** Numbers of buffered bytes at which writing pauses and resumes. */
+/** Writing pauses when the channel's buffered bytes reach the high mark, and resumes when they fall to the low mark. */
 const bufferHigh = 1_048_576
 const bufferLow = 262_144
 /** Interval for checking whether a closing channel has flushed its buffer, in ms. */

@@ -24,8 +24,8 @@ export interface PeerConnection {
   readonly remoteDescription: Description | null
   readonly sctp?: { readonly maxMessageSize: number } | null | undefined
   /**
-   * Returns the fingerprint of the dialer's certificate. This method exists only on a webrtc-direct listener, which has
-   * no way to learn the certificate other than the handshake.
+   * Returns the fingerprint of the dialer's certificate. This method exists only on a webrtc-direct listener, because
+   * such a listener can learn the certificate only from the handshake.
    */
   readonly remoteFingerprint?: (() => { readonly value: string }) | undefined
   readonly createDataChannel: (

@@ -98,8 +98,8 @@ export class Membership {
       )
       const dial = transport.dial.bind(transport)
       const createListener = transport.createListener.bind(transport)
-      // Pass the secret in both the dial options and the upgrader, because some transports forward only the options and
-      // others only the upgrader.
+      // Pass the secret to the transport twice, in the dial options and in the upgrader, because each transport may
+      // forward only one of the two.
       transport.dial = async (address, options) =>
         await dialWithSecrets(this.#secrets, async (secretAttempt) => {
           const attempt: AttemptOptions = secretAttempt === undefined ? {} : { secretAttempt }

@@ -24,7 +24,7 @@ export interface ProveOptions {
  */
 const channelId = 1000
 const repeatInterval = 50
-/** The well-known secret used in an open swarm. */
+/** A publicly known secret that the membership proof uses when the cluster has no secret. */
 const openSwarm = new Uint8Array(32)
 /** Time allowed for a refusal frame to be sent, in ms. */
 const refusalDelay = 200

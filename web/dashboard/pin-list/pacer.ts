@@ -25,8 +25,8 @@ const nextFrame = async (): Promise<void> => {
 }
 
 /**
- * Tracks a time slice. `isDue` returns true when the slice is used up, and `pause` waits for the next frame and starts
- * a new slice.
+ * Limits how long work runs without yielding. `isDue` returns true when the current time slice is used up. `pause`
+ * waits for the next frame and starts a new slice.
  */
 export class Pacer {
   #since = performance.now()

@@ -47,8 +47,8 @@ export class PinList {
   /** Number of consecutive load failures. */
   #failures = 0
   /**
-   * Changes that arrived during a load, by CID: the added pin, or undefined for a removal. They override the loaded
-   * listing, which may be older.
+   * The pin changes that arrive while the pinset is loading, keyed by CID. The value is the added pin, or undefined for
+   * a removed pin. These changes override the loaded pins, which may be older.
    */
   #changesDuringLoad: Map<string, PinRow | undefined> | undefined
   #ordering = new AbortController()
@@ -116,7 +116,7 @@ export class PinList {
     this.#loading = new AbortController()
     const { signal } = this.#loading
     this.#changesDuringLoad = new Map()
-    // True only if an earlier load completed. A partial listing does not count.
+    // True if the whole pinset has been loaded before.
     const isKnown = this.load.kind === 'loaded'
     if (!isKnown) this.load = { kind: 'loading' }
     this.notify()
@@ -190,8 +190,8 @@ export class PinList {
       table.expire(now)
     }
     this.table = table
-    // Maps the displayed rows to the new table, for use until the next sort. Clearing them instead would reset the
-    // scroll position.
+    // Translate the displayed row numbers to the new table, so that the list keeps its rows until the next sort.
+    // Clearing the rows would reset the scroll position.
     this.rows = Uint32Array.from([...this.rows].flatMap((row) => table.row(old.cids[row] ?? '') ?? []))
   }
 
@@ -269,8 +269,8 @@ export class PinList {
         this.rows = rows
         this.notify()
       }, () => {
-        // A newer sort aborted this sort. Records the time spent so far to increase the delay, because the newer sort
-        // may take just as long.
+        // This sort was aborted by a newer one. Record how long it ran, because the delay between sorts is based on how
+        // long a sort takes.
         this.#orderTook = Math.max(this.#orderTook, performance.now() - begin)
       })
     }, wait === 0 ? 0 : Math.max(wait, 2 * this.#orderTook))

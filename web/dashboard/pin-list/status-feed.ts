@@ -85,7 +85,7 @@ export class StatusFeed {
     this.#count(row, peerMap, 'listed')
     const now = table.tally(row)
     if (now.busy === busy && now.failed === failed) return
-    // Invalidates the pin's status, because its replica count has changed too.
+    // The busy or failed count has changed, so the number of replicas has changed too. Invalidate the cached status.
     this.invalidate(cid)
     this.#changed()
   }
@@ -163,7 +163,7 @@ export class StatusFeed {
   }
 
   async #query (cids: readonly string[]): Promise<void> {
-    // Loads the peer list first, because the status counts depend on which peers are tabs.
+    // Load the peer list first, because browser peers and servers are counted differently.
     await this.#members.known()
     for await (const { cid, peerMap } of this.#session.client.statusAll({ cids, signal: this.#calls.signal })) {
       const row = this.#table().row(cid.toString())

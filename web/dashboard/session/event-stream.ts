@@ -12,8 +12,8 @@ export interface LiveSource {
   /** Resolves if the peer responds. */
   readonly probe: (options: AbortOptions) => Promise<unknown>
   /**
-   * Time in ms that `probe` may wait for a connection to a cluster peer before the page is shown as offline. If set,
-   * `probe` is also called whenever a peer disconnects.
+   * How long to wait, in ms, for `probe` to find a connected cluster peer before the page shows that it is offline. If
+   * this is set, `probe` is also called whenever a peer disconnects.
    * @default disconnects trigger no probe
    */
   readonly recheckAfter?: number | undefined
@@ -33,7 +33,7 @@ const noResponse = 'the peer did not respond'
 const maxDelay = 15_000
 const probeTimeout = 5_000
 
-/** Implements `Live` on top of a client's event stream. Runs until `stop` is called. */
+/** Provides a peer's live events and connection state by reading its event stream. Runs until `stop` is called. */
 export class LiveStream implements Live {
   state: LiveState = 'connecting'
   failure: string | undefined
@@ -106,8 +106,9 @@ export class LiveStream implements Live {
     const broken = new AbortController()
     const signal = AbortSignal.any([this.#abort.signal, this.#wake.signal, broken.signal])
     const reading = this.#read(signal)
-    // Handles a slow probe. For a remote peer, aborts the attempt so that it is retried. For a peer in this browser,
-    // shows the offline state but keeps waiting for a cluster peer.
+    // The timer below fires if the peer is slow to answer `probe`. With a remote peer, it aborts the connection
+    // attempt, which is then retried. With a peer in this browser, it shows the offline state while the attempt keeps
+    // waiting for a cluster peer.
     const { recheckAfter } = this.#source
     const slowProbe = setTimeout(() => {
       if (recheckAfter === undefined) return broken.abort(new Error(noResponse))
@@ -132,15 +133,15 @@ export class LiveStream implements Live {
     } finally {
       clearTimeout(slowProbe)
       broken.abort()
-      // Ignores the error, which is either the abort above or already recorded in `failure`.
+      // Ignore the rejection, because it either comes from `broken.abort()` or is already recorded in `failure`.
       await reading.catch(() => {})
     }
   }
 
   /**
-   * Rejects once a probe fails. Probes again when the network state or page visibility changes, because a network
-   * failure does not end the stream. For a peer in this browser, also probes after each disconnect, which may have
-   * closed the last connection.
+   * Checks that the peer is still reachable, and rejects once a check fails. A check runs when the network state or
+   * page visibility changes, because a network failure does not end the event stream. If the peer runs in this browser,
+   * a check also runs after each disconnect, in case no connection is left.
    */
   async #untilProbeFails (signal: AbortSignal): Promise<never> {
     const { recheckAfter, probe } = this.#source

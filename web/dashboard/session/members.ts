@@ -11,7 +11,10 @@ export interface Member {
   readonly id: string
   readonly name: string
   readonly isTab: boolean
-  /** `awaited` means that the dashboard's peer has just started and has not received a ping from this member yet. */
+  /**
+   * Whether the member is sending pings. The state is `awaited` if the dashboard's peer has just started and has not
+   * received a ping from this member yet.
+   */
   readonly state: 'present' | 'awaited' | 'silent'
   /** Unix time in ms, or undefined if the peer has never been seen. */
   readonly lastSeen?: number | undefined
@@ -111,13 +114,14 @@ export class Members {
   }
 
   #changed (member: ClusterMember): void {
-    // Fetches the full list instead of applying the update if the list has not been loaded yet.
+    // If the member list has not been loaded yet, fetch the whole list instead of applying this update.
     if (this.#byId.size === 0) return this.refresh()
     const members = new Map(this.#byId)
     if (member.state === 'gone') members.delete(member.id.toString())
     else members.set(member.id.toString(), memberOf(member, member.state))
     this.#byId = members
-    // Fetches the list again afterwards, because the response in flight may be older than this event.
+    // If a fetch is in progress, its response may be older than this event, so the list must be fetched again
+    // afterwards.
     if (this.#fetching !== undefined) this.#isStale = true
     this.#notify()
   }
@@ -145,7 +149,7 @@ export class Members {
     }
     const found: Member[] = []
     for await (const { id, peerName, light, error } of client.peers({ signal })) {
-      // Keeps the previous name and kind of an unreachable peer, because it reports no details.
+      // An unreachable peer reports no details, so keep its previous name and whether it is a browser tab.
       const before = this.#byId.get(id.toString())
       const isSilent = error !== ''
       found.push({

@@ -31,7 +31,7 @@ export interface RemoteHooks {
   readonly onRefused: () => void
 }
 
-/** Opens a session with an API that has already responded once. */
+/** Opens a session with a remote API. The caller has already checked that the API responds. */
 export function remoteSession (options: RemoteOptions, { onLeft, onRefused }: RemoteHooks): Session {
   const client = remoteClient(options)
   const probe = async (given: AbortOptions): Promise<void> => {

@@ -37,7 +37,7 @@ function write (storage: () => Storage, key: string, value: unknown): void {
     if (value === undefined) storage().removeItem(key)
     else storage().setItem(key, JSON.stringify(value))
   } catch {
-    // If the browser blocks storage, the user is prompted again next time.
+    // Ignore the error. If the browser blocks storage, the user has to enter the settings again next time.
   }
 }
 
@@ -60,7 +60,7 @@ export function rememberedPeer (): SavedPeer | undefined {
   return undefined
 }
 
-/** Returns this browser's own peer, even while another peer is shown. */
+/** Returns the saved settings of the peer that runs in this browser, even if the dashboard is showing another peer. */
 export const rememberedTab = (): SavedTab | undefined =>
   // Falls back to `lastPeerKey`, the only key that older dashboard versions stored.
   parseTab(read(local, tabKey)) ?? parseTab(read(local, lastPeerKey))
@@ -69,7 +69,7 @@ export const rememberPeer = (peer: SavedPeer): void => {
   write(local, tabKey, peer.mode === 'tab' ? peer : rememberedTab())
   write(local, lastPeerKey, peer)
 }
-/** Forgets the last peer shown, but not this browser's own peer. */
+/** Forgets which peer the dashboard showed last. The settings of the peer that runs in this browser are kept. */
 export const forgetPeer = (): void => {
   write(local, lastPeerKey, undefined)
 }

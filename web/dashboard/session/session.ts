@@ -30,8 +30,8 @@ export interface Session {
   readonly mode: 'remote' | 'tab'
   readonly client: ClusterClient
   /**
-   * Returns the client for creating join links. A separate client is needed when including the cluster secret requires
-   * a token. This method is optional: by default, `client` is used.
+   * Returns the client to use for creating join links. It differs from `client` when the API requires a token before it
+   * puts the cluster secret in a link. If this method is absent, `client` is used.
    */
   readonly inviter?: (() => ClusterClient) | undefined
   readonly live: Live

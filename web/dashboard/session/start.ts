@@ -32,8 +32,8 @@ export interface TakenLink {
 }
 
 /**
- * Returns the URL fragment if it has the form `#name=…`, and immediately removes it from the address bar and history.
- * Also accepts `%3D` for `=`, because mail and chat programs may percent-encode it.
+ * Removes a fragment of the form `#name=…` from the address bar and history, and returns it. `%3D` is accepted in place
+ * of `=`, because mail and chat programs may percent-encode it.
  */
 function takeFragment (name: string): string | undefined {
   const { hash } = location
@@ -43,7 +43,9 @@ function takeFragment (name: string): string | undefined {
   return hash
 }
 
-/** Removes the invite token from the URL and saves it. A peer prints a dashboard URL that contains this token. */
+/**
+ * Removes the invite token from the page URL and saves it. The token comes from the dashboard URL that a peer prints.
+ */
 export function takeToken (): void {
   const token = takeFragment('token')?.replace(/^#token(=|%3D)/i, '')
   if (token !== undefined) rememberToken(servedBy(location), token)

@@ -47,7 +47,8 @@ export function tabSession (
   const { client } = peer
   const live = new LiveStream({
     events: (given) => client.events(given),
-    // The local peer always responds, so the probe checks that it is connected to a cluster peer.
+    // Check that the peer is connected to another cluster peer. Checking that it responds would prove nothing, because
+    // it runs in this browser.
     probe: async (given) => {
       await peer.connected(given)
     },

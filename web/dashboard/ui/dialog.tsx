@@ -17,8 +17,8 @@ export function Dialog ({ title, children, onClose, actions, wide = false }: Dia
   const ref = useRef<HTMLDialogElement>(null)
   const heading = useId()
   /**
-   * The target of the last pointerdown event. It is used to ignore the backdrop click that fires when the user drags a
-   * text selection out of the dialog.
+   * The target of the last pointerdown event. Dragging a text selection out of the dialog fires a click on the
+   * backdrop, and this target is used to recognize and ignore that click.
    */
   const pressed = useRef<EventTarget>(null)
   useEffect(() => {

@@ -38,9 +38,9 @@ export type Loaded<T> =
   | { readonly kind: 'loaded', readonly value: T }
 
 /**
- * Loads the result of `call`, which is identified by `key`, and returns it with a reload function. Also reloads after
- * the event stream is interrupted and on the events in `reloadOn`. The previous value is kept while reloading. If such
- * an event arrives during a call, the call finishes and is then repeated once.
+ * A hook that runs `call` and returns its result together with a reload function. `key` identifies the data being
+ * loaded. The data is also reloaded after the event stream is interrupted, and on each event in `reloadOn`. If such an
+ * event arrives during a call, one more call follows when it finishes. The previous value is kept while reloading.
  */
 export function useLoaded<T> (
   session: Session,
@@ -83,7 +83,8 @@ export function useLoaded<T> (
   }, [session, key, round])
   const types = reloadOn.join(',')
   useEffect(() => session.live.subscribe(reloadOn, reload), [session, types])
-  // Starts a new call at once, because requests made before an interruption may never be answered.
+  // After the event stream is interrupted, reload without waiting for the pending request, because that request may
+  // never be answered.
   useEffect(() =>
     session.live.subscribe(['events:dropped'], () => {
       setRound((last) => last + 1)

@@ -5,7 +5,10 @@ const confirmClose = (event: Event): void => {
 }
 const holders = new Set<object>()
 
-/** Sets whether `holder` currently requires confirmation before the page closes. */
+/**
+ * Records whether `holder` has work in progress. While any holder does, the browser asks for confirmation before
+ * closing the page.
+ */
 export function confirmUnload (holder: object, isBusy: boolean): void {
   if (isBusy) holders.add(holder)
   else holders.delete(holder)

@@ -40,7 +40,10 @@ export interface UploadItem {
 export const isActive = ({ state: { kind } }: Upload): boolean =>
   kind === 'waiting' || kind === 'sending' || kind === 'paused'
 
-/** Maximum number of consecutive attempts for an upload whose connection drops even though the peer is responsive. */
+/**
+ * Maximum number of consecutive attempts to send an upload, if its connection keeps dropping while the peer is still
+ * responsive.
+ */
 const maxTries = 4
 /** Interval in ms for checking whether an unreachable peer responds again. */
 const pollInterval = 1_000
@@ -172,7 +175,8 @@ export class Uploads {
           return this.#fail(id, problemText(error))
         }
         this.#set(id, { state: { kind: 'paused' } })
-        // Resets the attempt count if the peer was actually down.
+        // If the peer was down, reset the attempt count, because the limit applies only to failures while the peer is
+        // responsive.
         if (await this.#waitForPeer(signal)) tries = 0
       }
     }

@@ -140,8 +140,8 @@ function AlertsPanel ({ session }: { readonly session: Session }): JSX.Element {
     'alert:raised'
   ])
   /**
-   * The timestamp, by the peer's clock, of the newest alert that the user has marked as seen. Alerts up to this time
-   * are hidden.
+   * The timestamp of the newest alert that the user has marked as seen, according to the peer's clock. Alerts up to
+   * this time are hidden.
    */
   const [seen, setSeen] = useState(0)
   if (loaded.kind === 'loading') {

@@ -18,7 +18,7 @@ async function get (session: Session, signal: AbortSignal): Promise<readonly Ful
   await Promise.all([members.known(), members.selfKnown()])
   const [metrics, storage] = await Promise.all([
     session.client.metrics('freespace', { signal }),
-    // Ignores errors, because Go peers have no storage endpoint.
+    // Ignore a failed storage request, because Go peers have no storage endpoint.
     session.mode === 'tab' ? undefined : session.client.storage({ signal }).catch(() => undefined)
   ])
   return fullDisks(metrics, members.all, storage === undefined ? undefined : { id: members.self, storage })

@@ -40,7 +40,7 @@ async function createInvite (session: Session, role: JoinRole, secret: boolean, 
     isLocal: addresses.length > 0 && addresses.every((address) => isLoopback(address.toString()))
   })
   if (session.peer !== undefined) {
-    // A tab shares the link that it joined with, minus the secret.
+    // A browser peer invites others with the link that it used to join, but without the secret.
     const { joined } = session.peer
     return of(encodeJoinFragment({ ...joined, role, secret: undefined }), false, joined.addresses)
   }

@@ -75,8 +75,9 @@ function metadataOf (text: string): Part<Readonly<Record<string, string>>> {
 }
 
 /**
- * Returns the pin request for the form values, or a validation error. The form cannot represent seconds, line breaks in
- * metadata or equals signs in keys, so fields that the user has not edited keep their values from `before`.
+ * Converts the form values to a pin request, or returns a validation error. Fields that the user has not edited keep
+ * their values from the original pin (`before`). This prevents data loss, because the form cannot represent seconds,
+ * line breaks in metadata, or equals signs in keys.
  */
 export function requestFrom (
   draft: OptionsDraft,

@@ -53,7 +53,7 @@ function requestOf (given: AddFlags, paths: readonly string[]): AddRequest {
   }
   return {
     ...pinRequest(given, Date.now()),
-    // `format` and `layout` are not validated here, because the server reports unknown values.
+    // `format` and `layout` are cast without validation, because the server reports unknown values.
     format: given.format as AddRequest['format'],
     layout: given.layout as AddRequest['layout'],
     chunker: given.chunker,

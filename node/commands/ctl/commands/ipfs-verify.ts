@@ -20,8 +20,8 @@ export function formatCheck (pin: JsonObject): string {
   const [name, error] = [asText(pin['name'], 'name'), asText(pin['error'], 'error')]
   const missing = pin['missing'] === undefined ? undefined : count(pin, 'missing')
   const corrupt = pin['corrupt'] === undefined ? 0 : count(pin, 'corrupt')
-  // Show the error text only for `pinned` and `pin_error`, where it may reveal a failing disk. Any other status already
-  // explains the problem.
+  // Show the error text only if the status is `pinned` or `pin_error`, because the text may then reveal a failing disk.
+  // Any other status already explains the problem.
   const hasReason = ['pinned', 'pin_error'].includes(asText(pin['status'], 'status')) && corrupt === 0
   const reason = hasReason && pin['mended'] === undefined && error !== '' ? [error] : []
   return [

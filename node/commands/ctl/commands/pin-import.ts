@@ -73,8 +73,8 @@ be fetched. Existing pins are not changed, so you can interrupt the command and 
       if (!(error instanceof PartlyFailedError)) throw error
       failure = error
     }
-    // Even if some pins failed, wait for the content of the successful pins. The user needs that content before closing
-    // the account at the old service.
+    // Wait for the content of the successful pins even if other pins failed, because the user needs that content before
+    // closing the account at the old pinning service.
     if (flags.noWait) {
       err(`the peers are fetching the content. Run \`${context.program} status --filter error\` to list failed pins\n`)
     } else {

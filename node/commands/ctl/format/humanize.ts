@@ -23,8 +23,8 @@ const month = 30 * day
 const year = 12 * month
 
 /**
- * Time units, each with an upper bound in ms. A duration uses the first row whose bound exceeds it. If the row has a
- * divisor, the text is preceded by the duration divided by that divisor.
+ * The units for formatting a duration. A duration uses the first entry whose limit (`below`, in ms) is greater than the
+ * duration. If the entry has a `divisor`, the output is `duration / divisor` followed by `text`.
  */
 const magnitudes: ReadonlyArray<readonly [below: number, text: string, divisor?: number]> = [
   [2 * second, '1 second'],

@@ -1,6 +1,6 @@
 /**
- * Reads, reports and processes pin lists for `pin add`, `pin rm` and `pin import`. Rerunning an interrupted command
- * resumes it.
+ * Handles the lists of CIDs that `pin add`, `pin rm` and `pin import` process. Running an interrupted command again
+ * resumes its work.
  */
 import { createReadStream } from 'node:fs'
 import { addAbortSignal } from 'node:stream'
@@ -52,7 +52,7 @@ async function readBytes (file: string, name: string, signal: AbortSignal): Prom
 
 export const plural = (count: number, what: string): string => `${formatCount(count)} ${what}${count === 1 ? '' : 's'}`
 
-/** Returns the phrases whose count is not zero. */
+/** Takes pairs of a count and a phrase, and returns the phrases whose count is not zero. */
 const counted = (...parts: ReadonlyArray<readonly [count: number, phrase: string]>): string[] =>
   parts.filter(([count]) => count > 0).map(([, phrase]) => phrase)
 
@@ -126,16 +126,16 @@ export async function readList (
 }
 
 /**
- * Throws PartlyFailedError if there are problems. `done` completes the message "not everything …", for example with
- * `would be pinned`.
+ * Throws PartlyFailedError if `problems` is not empty. The error message is "not everything" followed by `done`, such
+ * as `would be pinned`.
  */
 export function failOn (problems: readonly string[], done: string): void {
   if (problems.length > 0) throw new PartlyFailedError(`not everything ${done}: ${problems.join(', ')}`)
 }
 
 /**
- * Throws UsageError if `--from` is combined with incompatible arguments or flags, or if `--dry-run` or `--field` is
- * given without `--from`. Ignoring `--dry-run` instead would change pins against the user's intent.
+ * Throws UsageError if `--from` is combined with incompatible arguments or flags. Also throws if `--dry-run` or
+ * `--field` is given without `--from`, because ignoring `--dry-run` would change pins against the user's intent.
  */
 export function checkListFlags ({ args, flags }: Pick<CommandContext<Flags>, 'args' | 'flags'>): void {
   if (flags['from'] === '') {

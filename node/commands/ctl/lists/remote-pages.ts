@@ -52,15 +52,16 @@ function keyOf (entry: Json): string {
 }
 
 /**
- * Splits the query's time range in two, at a creation time taken from the page. The halves overlap by `step` ms, so
- * that they cover the range whether or not the service treats bounds as inclusive. Returns undefined if the range is
- * too narrow to split.
+ * Splits the query's time range in two, at the creation time of one of the page's pins. The halves overlap by `step`
+ * ms, so that no pin is missed whether the service treats bounds as inclusive or exclusive. Returns undefined if the
+ * range is too narrow to split.
  */
 function split (query: PageQuery, { results }: Page, step: number): readonly [PageQuery, PageQuery] | undefined {
   const { after, before } = query
   const times = results.flatMap((entry) => createdOf(entry) ?? [])
   if (times.length === 0 || before - after < 3 * step) return undefined
-  // If the page is sorted newest first, pivot on its last entry, so that the newer half repeats this page.
+  // If the page is sorted newest first, split the time range at its last entry. The newer half then contains the
+  // entries that this page has already returned.
   const isNewestFirst = times.every((time, index) => time <= (times[index - 1] ?? Infinity))
   const chosen = (isNewestFirst ? times.at(-1) : times.toSorted((a, b) => a - b)[times.length >> 1]) ?? 0
   // If the range spans at most two seconds, split at its midpoint, because the service may report less precise times
@@ -96,8 +97,8 @@ class Listing {
   #isComplete ({ limit }: PageQuery, { count, results: { length } }: Page): boolean {
     // A page that reaches `limit` is treated as incomplete, because `count` may be missing or may count only this page.
     if (length === 0 || (length >= count && length < limit)) return true
-    // A page that is shorter than an earlier page cannot have been truncated. Accept it if `count` is wrong in one of
-    // two known ways: too high by one, or the total of all pins regardless of the filter.
+    // A page that is shorter than an earlier page cannot have been truncated. Treat it as complete if `count` shows one
+    // of two known service bugs: `count` is too high by one, or it ignores the filter and counts all pins.
     return length < this.#longestPage && (count === length + 1 || count === this.count)
   }
 
@@ -141,8 +142,8 @@ export async function listAll (
   await listing.complete(everything, await listing.request(everything))
   const entries = [...listing.entries.values()]
   if (entries.length > 0 && listing.count === entries.length + 1) {
-    // Check whether the service overcounts by one: if it reports a count of 1 for a time range that must be empty, no
-    // pin is missing.
+    // The service may report one pin too many. To find out, query a time range that must be empty. If the reported
+    // count is 1, no pin is missing.
     const empty = await fetch({ ...everything, after: farFuture, isOptional: true })
     if (empty?.count === 1 && empty.results.length === 0) return { entries, count: entries.length }
   }

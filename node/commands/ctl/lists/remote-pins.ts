@@ -78,7 +78,7 @@ const textsOf = (value: Json | undefined): readonly string[] =>
 /** Returns the reason why an address is not a valid pin origin, or undefined if it is valid. */
 function addressError (text: string): string | undefined {
   try {
-    // The REST API separates origins by commas.
+    // An address cannot contain a comma, because the REST API uses commas to separate origins.
     if (!text.startsWith('/') || text.includes(',')) return 'not a multiaddr'
     return addressOfText(text).getComponents().some(({ name }) => name === 'p2p') ? undefined : 'missing peer ID'
   } catch (error) {
@@ -93,8 +93,8 @@ function pinOf ({ pin, delegates }: JsonObject, isUsable: (address: string) => b
   const metadata = Object.entries(isObject(meta) ? meta : {}).map(([key, value]) =>
     [key, typeof value === 'string' ? value : JSON.stringify(value)] as const
   )
-  // Sort UDP addresses last, because the embedded store cannot dial them. They are then the first to be dropped if
-  // there are too many origins.
+  // Sort UDP addresses last, so that they are dropped first if the pin has too many origins. The embedded store cannot
+  // dial them.
   const origins = [...new Set([...textsOf(delegates), ...textsOf(given)])].filter(isUsable)
     .sort((a, b) => Number(a.includes('/udp/')) - Number(b.includes('/udp/')))
   return {

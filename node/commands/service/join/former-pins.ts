@@ -13,9 +13,9 @@ import { readCrdtState, withStore } from '../state/crdt-store.ts'
 import { pinsetText } from '../state/export.ts'
 
 /**
- * Exports the old pinset to `pins.json` in the folder `aside`. Records its pins in the new store at `place` as "former
- * pins", which the user has yet to keep or drop. Former pins from earlier clusters are carried over too. Returns the
- * total number of former pins.
+ * Saves the pinset of the cluster that the peer is leaving. Exports it to `pins.json` in the backup folder `aside`, and
+ * records its pins in the new store (the folder `place`) until the user keeps or drops them. Pins recorded for earlier
+ * clusters are carried over too. Returns the total number of recorded pins.
  */
 export async function saveFormerPins (
   context: ServiceContext,

@@ -192,7 +192,7 @@ function forBrowsers (
   ]
 }
 
-/** Short version of `forPeers` for terminals, with a single command. */
+/** Returns short instructions for joining as a peer, with a single command. Used on terminals instead of `forPeers`. */
 function commandSummary (
   config: Config,
   { addresses, whole }: PeerInvitation,
@@ -227,8 +227,8 @@ function commandSummary (
 }
 
 /**
- * Short version of `forBrowsers` for terminals, with a single link. Includes a QR code only if a phone can open the
- * link.
+ * Returns short instructions for joining from a browser, with a single link. Used on terminals instead of
+ * `forBrowsers`. Includes a QR code only if a phone can open the link.
  */
 function linkSummary (
   { short, isLocal }: JoinLinks,

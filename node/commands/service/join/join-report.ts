@@ -68,8 +68,8 @@ export async function reportJoin (options: JoinReportOptions, abort: AbortOption
     previous = count
     if (count === 0 && clock.now() >= warnAt) {
       warnAt = Infinity
-      // Say that the peer keeps trying only if it is ready. A Raft peer that has not been admitted gives up after
-      // `wait_for_leader_timeout`.
+      // Print "Still trying" only if the peer is ready. A Raft peer is not ready until the cluster admits it, and it
+      // gives up after `wait_for_leader_timeout`.
       const outlook = cluster() === undefined ? '' : 'Still trying. Press Ctrl-C to stop the peer.\n'
       err(unreachedText(options, errors) + outlook)
     }

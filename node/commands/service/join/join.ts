@@ -83,7 +83,10 @@ const peerstoreOf = (folder: Folder, { cluster: { peerstoreFile } }: Config): st
 const pasteGap = 300
 /** Maximum line length that Linux terminals accept, in characters. */
 const maxTyped = 4095
-/** Input is parsed after each line until it exceeds this many characters. Longer input is parsed once, at its end. */
+/**
+ * Maximum input length, in characters, up to which the input is parsed again after each line. Longer input is parsed
+ * only once, when it is complete.
+ */
 const maxReparsed = 65_536
 
 /** Reads lines until they contain an invitation, which may span several lines or be surrounded by other text. */
@@ -252,8 +255,8 @@ async function joinAsNewPeer (
 }
 
 /**
- * Joins the cluster. Returns the environment variables, if any, that would override the new membership at the next
- * start.
+ * Configures the peer to join the cluster. Returns the environment variables, if any, that would override the new
+ * cluster settings at the next start.
  */
 export async function join (
   context: ServiceContext,
@@ -268,7 +271,7 @@ export async function join (
     return []
   }
   const isNew = !await exists(folder.config)
-  // Check for a running peer or a remote configuration before prompting the user.
+  // Before prompting the user, fail if the peer is running or its configuration comes from a remote source.
   if (!isNew) await whileStopped(context, async () => await ownDocument(context))
   const link = await promptInvitation(context, text)
   const invited = { ...link, ...await doing(joining, () => readOffer(flags, link.payer)) }

@@ -84,7 +84,8 @@ export async function crdtRepair (context: ServiceContext): Promise<void> {
     }
     return await doing('repairing the datastore', async () => {
       if (raft === undefined) return countsText(await repairState(path, { namespace, logger, onDamage }))
-      // Repair the store of a Raft peer too, because the error message for a damaged store suggests this command.
+      // For a Raft peer, repair only the store's files. The command supports Raft peers because the error message for a
+      // damaged store suggests running it.
       await repairStore(path, { onDamage })
       return 'The Raft data is checked each time the peer starts. If it is damaged, rejoin this peer to the cluster.'
     })

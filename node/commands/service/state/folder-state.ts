@@ -14,8 +14,8 @@ export interface FolderState {
   readonly count?: () => Promise<number>
   readonly clear: () => Promise<void>
   /**
-   * Replaces the pinset. If `fill` fails or is interrupted, the old pinset is left unchanged. This also applies to
-   * the state of a Go peer in the same folder.
+   * Replaces the pinset. If `fill` fails or is interrupted, the old pinset and any Go peer's state in the folder are
+   * left unchanged.
    */
   readonly replace: (fill: Fill) => Promise<void>
 }

@@ -75,8 +75,8 @@ type Importer = Pick<Loaded, 'config' | 'identity'>
 const isValidRange = (min: number, max: number): boolean => (min < 0) === (max < 0) && min <= max
 
 /**
- * Fills in a pin's missing replication factors from the cluster defaults. If the pin sets only one factor and the
- * default for the other conflicts with it, the pin's own factor becomes both the minimum and the maximum.
+ * Fills in a pin's missing replication factors from the cluster defaults. If a default conflicts with the one factor
+ * that the pin sets, that factor is used as both the minimum and the maximum.
  */
 function withFactors (pin: Pin, { config: { cluster }, identity }: Importer): Pin {
   const { replicationFactorMin: min, replicationFactorMax: max } = pin

@@ -119,8 +119,8 @@ export class Leader {
     const { log } = this.#context
     if (log.commit === log.last.index) return
     const index = this.#ofMajority(log.durable, ({ match }) => match)
-    // Commit only if the majority has an entry of the current term. An entry of an earlier term can still be
-    // overwritten, no matter how many voters have it.
+    // Advance the commit index only to an entry of the current term, because an entry of an earlier term can still be
+    // overwritten even if a majority has it.
     if (index >= this.#first) log.commitTo(index)
   }
 
@@ -160,7 +160,7 @@ export class Leader {
     return entry
   }
 
-  /** Returns the highest value that a majority of the voters has reached. */
+  /** Returns the highest value, such as a log index, that a majority of the voters has reached. */
   #ofMajority (own: number, of: (follower: Replication) => number): number {
     const { voters } = this.#context.log.configuration
     const values = voters.map((voter) => {

@@ -7,8 +7,8 @@ import { sameVoters } from './messages.ts'
 export const weightOf = (entry: Entry): number => 200 + (entry.kind === 'command' ? entry.data.length : 0)
 
 /**
- * Limits the memory used by log entries that are kept although a snapshot covers them. In bytes, as estimated by
- * `weightOf`.
+ * Memory limit in bytes for the old log entries that are kept after a snapshot has been taken. Entry sizes are
+ * estimated with `weightOf`.
  */
 const maxTrailingWeight = 64 << 20
 
@@ -143,8 +143,8 @@ export class RaftLog {
 
   /** Installs a snapshot from the leader. */
   install (snapshot: Snapshot): void {
-    // Discard the log only if it lacks the snapshot's last entry. Otherwise it may hold later entries that this member
-    // has already acknowledged.
+    // Discard the local log only if it does not contain the snapshot's last entry. A log that does contain it must be
+    // kept, because it may also hold later entries that this member has already acknowledged.
     if (snapshot.index > this.#commit && !this.has(snapshot)) {
       this.#truncateAfter(this.#commit)
       this.#entries = []
@@ -161,7 +161,10 @@ export class RaftLog {
     return { index, term, configuration: this.configurationAt(index) }
   }
 
-  /** Records a snapshot of this member's own state, and drops the log entries up to the index `unneeded`. */
+  /**
+   * Records a snapshot that this member has taken, and drops the old log entries. `unneeded` is the last log index that
+   * is no longer needed.
+   */
   compact (snapshot: Snapshot, unneeded: number): void {
     if (snapshot.index <= this.#snapshot.index) return
     let base = this.entryAt(snapshot.index)

@@ -76,8 +76,9 @@ export interface HardState {
   readonly term: number
   readonly votedFor: string | undefined
   /**
-   * True until the member has caught up with a leader's log. A joining member starts no elections, because its list of
-   * voters is outdated. That list may come from an earlier membership, and may even show it as the only voter.
+   * True while this member is joining a cluster and has not yet caught up with the leader's log. During that time it
+   * starts no elections, because its list of voters is outdated. The list may date from an earlier membership, and may
+   * even name this member as the only voter.
    */
   readonly isJoining: boolean
 }
@@ -103,8 +104,8 @@ export type DurableState = HardState & LogState
 export const origin: Position = { index: 0, term: 0 }
 
 /**
- * The log position of a snapshot created by `state import`, as in Go. Term 1 has no leader, so no regular entry can
- * have this position.
+ * The log position of every snapshot that `state import` creates. The Go implementation uses the same position. No
+ * ordinary log entry can have it, because term 1 never has a leader.
  */
 export const importPosition: Position = { index: 2, term: 1 }
 

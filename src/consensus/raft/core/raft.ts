@@ -20,8 +20,8 @@ import { isHeartbeat, isImport, majorityOf } from './messages.ts'
 import { heartbeatInterval, type RaftSettings } from './settings.ts'
 
 /**
- * A leader steps down if a single disk write takes longer than this many heartbeat timeouts, because it cannot apply
- * entries until the write finishes.
+ * The leader steps down if one disk write takes longer than this many heartbeat timeouts. A leader with a stalled disk
+ * is of no use, because it cannot apply any entries.
  */
 const stalledDisk = 10
 /**
@@ -175,7 +175,8 @@ export class Raft<Token> {
   onResponse (call: Call, response: Response | undefined): void {
     const { to, request } = call
     if (request.kind === 'timeout-now') return
-    // A pre-vote response may repeat the term that this member proposed. That term has not started, so do not adopt it.
+    // A pre-vote response may simply echo the higher term that this member proposed. Do not switch to that term,
+    // because it has not started yet.
     const isEcho = request.kind === 'pre-vote' && response?.term === request.term
     if (response !== undefined && response.term > this.term && !isEcho) this.#follow(response.term, undefined)
     else if (request.kind === 'append' || request.kind === 'snapshot') {
@@ -235,10 +236,10 @@ export class Raft<Token> {
   }
 
   /**
-   * Returns true if messages from `member` must be refused, because it is not a known voter and may belong to another
-   * cluster. Such a peer is accepted after a period without a leader, because it may have joined while this member was
-   * offline, and may be the only possible leader. A cluster's only voter never accepts it, because no peer can join
-   * without that voter knowing.
+   * Returns true if messages from `member` must be refused. A peer that is not a known voter is normally refused,
+   * because it may belong to another cluster. It is accepted once there has been no leader for a while, because it may
+   * have joined while this member was offline and may be the only possible leader. That exception does not apply if
+   * this member is the only voter, because then no peer can have joined without its knowledge.
    */
   #isUnknownPeer (member: string): boolean {
     if (this.isJoining || member === this.#leader || this.log.configuration.voters.includes(member)) return false
@@ -260,11 +261,11 @@ export class Raft<Token> {
     const { log } = this
     this.#leaderCommit = Math.max(this.#leaderCommit, commit)
     if (previous.index >= log.base.index && !log.has(previous)) return false
-    // Reject this append once, so that the leader resends entry 1 and it can be compared with the local one. The two
-    // differ if the initial peers were configured with different voter lists.
+    // Reject this append once, so that the leader resends log entry 1 and this member can compare it with its own entry
+    // 1. The entries differ if the cluster's initial peers were configured with different voter lists.
     if (previous.index === 1 && log.last.index === 1 && log.commit === 0 && !this.#isFoundingCompared) return false
-    // Reject this append, so that the leader sends its snapshot and it can be compared with the local one. Matching
-    // positions prove nothing here, because all snapshots created by `state import` have the same position.
+    // Reject this append, so that the leader sends its snapshot and this member can compare it with its own. Equal log
+    // positions do not prove that the snapshots match, because `state import` gives every snapshot the same position.
     if (isImport(previous) && isImport(log.last) && !this.#isImportCompared) return false
     this.#isFoundingCompared = true
     const index = log.merge(entries)
@@ -298,9 +299,9 @@ export class Raft<Token> {
     // Retry a pre-vote sooner than a real vote, because it does not disrupt the cluster. Retries are expected: Go
     // followers refuse pre-votes for up to three timeouts.
     this.#postponeElection(this.#settings.electionTimeout / (kind === 'vote' ? 1 : 5))
-    // A removed member still stands for election until its removal is committed, because it may be the only member that
-    // can commit it. The configuration before the latest one counts as committed, even if a restart has reset the
-    // commit index.
+    // A member that is being removed may still run for election until its removal is committed, because it may be the
+    // only member that can commit the removal. The second-latest list of voters is always treated as committed, even if
+    // a restart has reset the commit index.
     const committed = log.configurationAt(Math.max(log.commit, log.configuration.index - 1))
     const isVoter = [log.configuration, committed].some(({ voters }) => voters.includes(this.#self))
     if (this.isJoining || !isVoter) return
@@ -343,8 +344,9 @@ export class Raft<Token> {
 
   #follow (term: number, leader: string | undefined): void {
     if (term > this.term) this.#setHardState({ term, votedFor: undefined })
-    // Update the time of the last leader contact only if there is a leader, and not for every higher term. Otherwise
-    // this member could vote for a peer that it does not know as a voter, and then refuse that peer's appends.
+    // Update `#lastContact` only if there is a leader, and not whenever the term increases. Resetting it too often
+    // could make this member vote for a peer that is missing from its list of voters, and then refuse that peer's
+    // appends.
     if (leader !== undefined || this.#leading !== undefined) this.#lastContact = this.#now
     this.#leading = this.#election = undefined
     this.#leader = leader

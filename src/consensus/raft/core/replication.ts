@@ -141,8 +141,8 @@ export class Replication {
       this.match = 0
     }
     const step = 2 ** this.#rejections++
-    // After the first rejection, retry from the end of the follower's log. A Go follower rejects an append at its
-    // snapshot's position if its log has entries after that position.
+    // On the first rejection, retry from the end of the follower's log instead of going back. This is needed because a
+    // Go follower rejects an append that starts at its snapshot if its log continues past the snapshot.
     if (step === 1 && next === match + 1 && lastIndex > match) this.#probeAt(Math.min(lastIndex, log.last.index) + 1)
     else {
       // Retry from an earlier index, doubling the distance after each rejection. Try the first entry of the log before
@@ -159,7 +159,7 @@ export class Replication {
   }
 }
 
-/** Returns the follower's last index once it has accepted this request. */
+/** Returns the index up to which a follower's log matches the leader's after the follower accepts `request`. */
 function endOf (request: Request): number {
   if (request.kind === 'append') return request.previous.index + request.entries.length
   return request.kind === 'snapshot' ? request.snapshot.index : 0

@@ -9,7 +9,8 @@ export interface RaftSettings {
   /** Time without contact to a majority after which a leader steps down. */
   readonly leaderLeaseTimeout: number
   /**
-   * How long the leader waits for new entries that can carry an updated commit index, before it sends the index alone.
+   * How long the leader waits before it sends a new commit index in an otherwise empty append. If new entries arrive
+   * sooner, the index is sent with them.
    */
   readonly commitTimeout: number
   readonly maxAppendEntries: number

@@ -35,9 +35,9 @@ export class RaftClient {
   }
 
   /**
-   * Returns a member's term and last log index. To get them, it sends an append with term 0, which the member rejects.
-   * It first checks the term with a pre-vote, because a Go peer that is still in term 0 would accept that append and
-   * take this peer for its leader.
+   * Returns a member's term and last log index. These are read from the member's rejection of an append with term 0. A
+   * pre-vote is sent first to check the member's term, because a Go peer that is still in term 0 would accept the
+   * append and treat this peer as its leader.
    */
   async probe (to: string): Promise<Response> {
     const send = async (frame: Frame): Promise<Response> =>

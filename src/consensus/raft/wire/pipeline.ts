@@ -25,8 +25,8 @@ const sliceBytes = 32 << 10
  */
 const timeoutScale = 256 << 10
 /**
- * The most bytes that are assumed to be in network buffers while a write is blocked. For a partly sent request, the
- * timeout is computed from at most this many bytes.
+ * Upper estimate of how many written bytes the network buffers can hold. The timeout of a partly sent request grows
+ * with the bytes written, but only up to this size.
  */
 const maxBuffered = 2 << 20
 

@@ -1,6 +1,6 @@
 /** Adds size limits to the caches of @libp2p/gossipsub, which otherwise only expire entries by time. */
 
-/** Maximum number of messages cached for peers that missed them. */
+/** Maximum number of messages in the cache that gossipsub uses to resend messages to peers that missed them. */
 const maxMessages = 50_000
 const maxMessageBytes = 33_554_432
 /**
@@ -52,8 +52,9 @@ export function boundMessageCache (cache: MessageCache): void {
 
 export function boundSeenCache (cache: SeenCache, max = maxSeen): void {
   const put = cache.put.bind(cache)
-  // Reuse one iterator for all evictions, because a new iterator would have to skip every deleted slot of the Map. Drop
-  // it while the cache is not full, because an idle iterator keeps the Map's old hash tables in memory.
+  // An iterator over the cache's keys, shared by all evictions because a new iterator would have to skip every deleted
+  // slot of the Map. It is discarded while the cache is not full, because an idle iterator keeps the Map's old hash
+  // tables in memory.
   let keys: MapIterator<string | number> | undefined
   cache.put = (key, value) => {
     const known = put(key, value)

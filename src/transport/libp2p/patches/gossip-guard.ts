@@ -25,7 +25,10 @@ export interface GossipGuardComponents {
   readonly onBytes?: (() => void) | undefined
 }
 
-/** Rate limits per neighbor, including the messages that it forwards. A neighbor that exceeds them is throttled. */
+/**
+ * Rate limits for each directly connected peer. Messages that the peer forwards count too. A peer that exceeds the
+ * limits is throttled.
+ */
 const messagesOfNeighbour = { perSecond: 3000, burst: 10_000 }
 const bytesOfNeighbour = { perSecond: 8_388_608, burst: 33_554_432 }
 /** Rate limit per author, across all neighbors. Excess messages are neither delivered nor forwarded. */
@@ -192,8 +195,8 @@ export class GossipGuard {
   }
 
   /**
-   * Handles control messages in the background, because they can suggest peers and dialing those is slow. While this
-   * work is running, further suggestions from the same sender are ignored.
+   * Handles gossipsub control messages in the background, because they can suggest other peers to dial, and dialing is
+   * slow. Further suggestions from the same sender are ignored until this work is done.
    */
   #control (limits: PeerLimits, work: () => Promise<void>): void {
     limits.busy = true
@@ -208,7 +211,10 @@ export class GossipGuard {
   }
 }
 
-/** Splits large sends into several frames. The library would send all the messages a peer missed in a single frame. */
+/**
+ * Patches gossipsub to split a large batch of messages into several frames. Otherwise, it would send all the messages
+ * that a peer missed in a single frame.
+ */
 function limitFrames (inner: Internals): void {
   const send = inner.sendRpc.bind(inner)
   inner.sendRpc = (to, rpc) => {

@@ -9,7 +9,7 @@ export interface Frame {
   readonly byteLength: number
 }
 
-/** Numbers of unread bytes at which the stream is paused and resumed. */
+/** The stream is paused when its unread bytes reach the high mark, and resumed when they fall to the low mark. */
 const high = 262_144
 const low = 65_536
 /** A buffer with this many unread bytes always contains at least one complete frame. */
@@ -37,8 +37,9 @@ export class Intake {
   }
 
   /**
-   * Yields the stream's frames, awaiting `allow` with each frame's size first. Aborts the stream if a frame is too
-   * large, because gossipsub would only stop reading while the remote peer kept writing.
+   * Yields the stream's frames. Before yielding a frame, it calls `allow` with the frame's size and waits for the
+   * result. If a frame is too large, it aborts the stream, because gossipsub would merely stop reading while the remote
+   * peer kept writing.
    */
   async *frames<T extends Frame> (
     source: AsyncIterable<T>,
@@ -46,7 +47,8 @@ export class Intake {
   ): AsyncGenerator<T> {
     const iterator = source[Symbol.asyncIterator]()
     let first: Promise<IteratorResult<T, unknown>> | undefined = iterator.next()
-    // Add this listener after starting the iterator, because buffered data goes to the first listener.
+    // Add this listener only after starting the iterator. The stream delivers its buffered data to the first listener,
+    // which must be the iterator.
     this.#stream.addEventListener('message', ({ data }) => {
       this.#unread += data.byteLength
       this.#pause()
@@ -56,8 +58,8 @@ export class Intake {
       while (true) {
         const coming = first ?? iterator.next()
         first = undefined
-        // Resume the stream from a timer, so that it resumes only if more data is needed. If a frame is already
-        // buffered, it arrives first and the timer is cancelled.
+        // Resume the stream only if no complete frame is buffered. A buffered frame arrives before this timer fires and
+        // cancels it.
         const timer = setTimeout(() => {
           this.#needsMore = true
           this.#resume()

@@ -57,13 +57,16 @@ export const muxer = (options: Parameters<typeof yamux>[0]): ReturnType<typeof y
   return factory
 }
 
-/** Patches a stream to send window updates as rarely as Go does. `all` lists the streams of its connection. */
+/**
+ * Patches a yamux stream to send a window update only when half of its window is used. `all` holds all streams of the
+ * same connection.
+ */
 export function batchWindowUpdates (stream: Windowed, all: readonly Windowed[]): Windowed {
   needMembers('@libp2p/yamux', stream, windowMembers)
   const send = stream.sendWindowUpdate.bind(stream)
   const largest = stream.maxStreamWindowSize
   stream.sendWindowUpdate = () => {
-    // Until the stream is established, window updates carry the flags that open it and must not be skipped.
+    // Skip window updates only on an established stream, because earlier updates carry the flags that open the stream.
     if (stream.state === StreamState.Established) {
       if (stream.recvWindowCapacity > stream.recvWindow / 2) return
       const granted = all.reduce((sum, { recvWindow }) => sum + recvWindow, 0)

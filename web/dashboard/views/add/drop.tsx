@@ -1,6 +1,4 @@
-/**
- * Handles files and folders dropped on any view, and stages them (lists them as waiting to be added) in the Add view.
- */
+/** Handles files and folders that are dropped on any view, and lists them in the Add view as waiting to be added. */
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { navigate } from '../../route.ts'

@@ -52,7 +52,7 @@ async function childrenOf (folder: FileSystemDirectoryEntry): Promise<readonly F
   const reader = folder.createReader()
   const all: FileSystemEntry[] = []
   for (;;) {
-    // Reads in a loop, because browsers return at most 100 entries per call. An empty list marks the end.
+    // Read the folder in a loop, because browsers return at most 100 entries per call. An empty list marks the end.
     const some = await new Promise<FileSystemEntry[]>((resolve, reject) => {
       reader.readEntries(resolve, reject)
     })

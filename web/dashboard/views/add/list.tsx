@@ -9,7 +9,7 @@ import { Button, Checkbox, formatCount, Notice, plural, Progress, shorten, useCh
 export interface NamedList {
   readonly title: string
   readonly list: PinList
-  /** The fields of the list that contain CIDs. The user can choose which fields to pin. */
+  /** The names of the input's fields that contain CIDs. The user can choose which of these fields to pin. */
   readonly choices: readonly string[]
   /** Parses the list again, taking the CIDs from `fields`. */
   readonly choose: (fields: readonly string[]) => NamedList

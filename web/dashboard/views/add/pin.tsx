@@ -69,7 +69,7 @@ export function PinForm ({ session }: { readonly session: Session }): JSX.Elemen
   }
   const onPaste = (event: ClipboardEvent): void => {
     const text = event.clipboardData?.getData('text') ?? ''
-    // Treats multi-line text as a list, because a single-line input would join the lines.
+    // If the text has several lines, treat it as a list of CIDs, because the single-line input would join the lines.
     if (!text.trim().includes('\n') || !(event.target instanceof HTMLInputElement) || event.target.type !== 'text') {
       return
     }

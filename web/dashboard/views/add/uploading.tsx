@@ -19,7 +19,7 @@ export function percentOf (latest: readonly Upload[]): number {
   return total === 0 ? 0 : Math.min(99, Math.floor(100 * sent / total))
 }
 
-/** Returns a toast that summarizes the outcome of the latest uploads. */
+/** Returns the toast message that summarizes how the most recent uploads ended. */
 export function endText (
   latest: readonly Upload[]
 ): { readonly text: string, readonly tone: 'note' | 'error' } | undefined {

@@ -52,8 +52,8 @@ export interface RowsComponents {
 export function rowsOf ({ self, members, infos, metrics, graph }: RowsComponents): readonly PeerRow[] {
   const infoById = new Map(infos.map((info) => [info.id.toString(), info]))
   const [free, queue] = [numberOf(metrics.freespace), numberOf(metrics.pinqueue)]
-  // Adds rows for peers that returned an error and are not known members. An isolated peer also lists the peers that
-  // reject its connections.
+  // Also add a row for each peer that returned an error and is not a known member. These appear when the connected peer
+  // is isolated, because it then lists the peers that reject its connections.
   const refused = infos.filter(({ id, error }) =>
     error !== '' && !members.some((member) => member.id === id.toString())
   ).map(({ id }): Member => ({ id: id.toString(), name: '', isTab: false, state: 'silent' }))

@@ -125,8 +125,8 @@ export function missingText ({ durable, tabs, unreachable }: Tally): readonly [t
 }
 
 /**
- * Shown while content is being fetched. The search has no "not found" result; it continues until a peer provides the
- * content.
+ * Shows a waiting message while the content is being fetched. The fetch never ends with "not found"; it continues until
+ * a peer provides the content.
  */
 function Searching ({ tally }: { readonly tally: Tally | undefined }): JSX.Element {
   const [isLate, setIsLate] = useState(false)

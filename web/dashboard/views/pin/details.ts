@@ -67,7 +67,7 @@ export function usePinDetails (session: Session, cid: string): PinDetails {
       case 'pin:removed':
         if (event.data !== cid) return undefined
         setIsGone(true)
-        // Reloads, because a response in flight may predate the removal.
+        // Reload the pin, because a pending response may describe it as it was before the removal.
         return reloadPin()
       case 'pin:progressed':
         return event.data.cid.toString() === cid ? setProgress(event.data) : undefined

@@ -95,8 +95,8 @@ function rankOf ({ info, isTab, isUnreachable }: Row): number {
 }
 
 /**
- * Returns a row for each queried peer, and for each server that the pin is allocated to but that has stopped sending
- * pings. Tabs that have left are omitted.
+ * Returns the table rows: one for each queried peer, and one for each allocated server that has stopped sending pings.
+ * Browser peers that have left are omitted.
  */
 function rowsOf (pin: Pin, statuses: Statuses, members: Members): readonly Row[] {
   const rowOf = (peer: string, info: PinInfoShort | undefined): Row => {

@@ -36,7 +36,8 @@ function isText (bytes: Uint8Array): boolean {
 
 /** Returns the media type for a preview, or undefined if the file cannot be previewed. */
 export function mediaOf (head: Uint8Array): Media | undefined {
-  // Decodes byte by byte, because browsers treat `latin1` as windows-1252.
+  // Convert the bytes to characters directly instead of using TextDecoder, because browsers decode `latin1` as
+  // windows-1252.
   const start = String.fromCharCode(...head.subarray(0, 512))
   const found = signatures.find(([pattern]) => pattern.test(start))
   if (found !== undefined) return { kind: found[1], type: found[2] }

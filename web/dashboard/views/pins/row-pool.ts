@@ -150,8 +150,8 @@ export class RowPool {
   }
 
   /**
-   * Runs after scrolling stops. Updates the links and indexes of the visible rows, and reports their CIDs so that their
-   * status can be queried.
+   * Updates the links and ARIA indexes of the visible rows once scrolling has stopped. Also passes their CIDs to
+   * `onVisible`, so that their statuses can be queried.
    */
   readonly settle = (): void => {
     if (this.#isFast) this.paint()

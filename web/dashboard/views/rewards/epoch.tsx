@@ -1,5 +1,5 @@
 /**
- * Shows the report of one finished reward epoch, and lets the user recompute the report in the tab from the signed
+ * Shows the report of a finished reward epoch. The user can recompute the report in the browser from the signed
  * records.
  */
 import type { JSX } from 'preact'
