@@ -1,0 +1,25 @@
+/** Detects user changes that lost against a concurrent reconciler write in the CRDT. */
+import type { PinJson } from '../pin/pin-json.ts'
+import type { PinElement } from './host.ts'
+
+export type Conflict =
+  /** A user's edit was overwritten. Writing `restored` brings it back. Until then, the pin must not expire. */
+  | { readonly kind: 'overwritten', readonly restored: PinJson }
+  /** The pin was probably removed. It is only reported, because a lost CRDT block looks the same. */
+  | { readonly kind: 'reappeared' }
+
+const optionsOf = (pin: PinJson): string => JSON.stringify({ ...pin, allocations: null, timestamp: '' })
+
+/** Examines the live elements of a key, which are ordered winner first. */
+export function conflictOf (elements: readonly PinElement[]): Conflict | undefined {
+  const [winner] = elements
+  if (winner?.marked !== true) return undefined
+  const edit = elements.find(({ marked }) => !marked)?.pin
+  if (edit === undefined) return { kind: 'reappeared' }
+  if (optionsOf(edit) === optionsOf(winner.pin)) return undefined
+  const holders = new Set([...winner.pin.allocations ?? [], ...edit.allocations ?? []])
+  return {
+    kind: 'overwritten',
+    restored: { ...edit, allocations: edit.replication_factor_min < 0 ? [] : [...holders] }
+  }
+}

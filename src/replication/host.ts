@@ -1,0 +1,80 @@
+/**
+ * The interface between the reconciler and its peer. Peer IDs and CIDs are strings, and pins are in their stored JSON
+ * form, so that a scan of millions of pins does not have to decode them.
+ */
+import type { AbortOptions, Clock } from '../component.ts'
+import type { PinJson } from '../pin/pin-json.ts'
+import type { TrackerStatus } from '../pin/status.ts'
+
+/** One live version of a pin. */
+export interface PinElement {
+  readonly pin: PinJson
+  /** True if a reconciler wrote this version. Always false with Raft. */
+  readonly marked: boolean
+}
+
+/** A peer as the monitor knows it. An offline peer keeps its last known values. */
+export interface PeerFacts {
+  readonly id: string
+  /** True if its ping is valid. */
+  readonly online: boolean
+  /** True for a browser tab. */
+  readonly light: boolean
+  readonly trusted: boolean
+  /** True if its ping announces it as a reconciler candidate. */
+  readonly candidate: boolean
+  /** True if it passes the allocator's filters, apart from free space. */
+  readonly allocatable: boolean
+  /** With rewards, whether the peer is admitted. Undefined without rewards. */
+  readonly admitted?: boolean | undefined
+  /** Its failure domain: the `tag:group` value or, with rewards, the payout address. */
+  readonly domain: string
+  /** Used space, in bytes. */
+  readonly used: number
+  /** Free space, in bytes. */
+  readonly free: number
+}
+
+/** A holder's status for one pin. The allocations and timestamp are those in the holder's own pinset. */
+export interface HolderStatus extends Pick<PinJson, 'cid' | 'allocations' | 'timestamp'> {
+  readonly status: TrackerStatus
+  /** True if the status is an error caused by a full disk or storage budget. */
+  readonly outOfSpace: boolean
+}
+
+/** The result of a status request. `silent` covers timeouts and all errors other than a refusal. */
+export type StatusResponse = readonly HolderStatus[] | 'refused' | 'silent'
+
+export interface ReconcilerHost {
+  readonly self: string
+  /** Lists the pinset in chunks, like `PinsetReader.listed`. */
+  pins: (options: AbortOptions) => AsyncIterable<readonly PinJson[]>
+  /** Returns the live elements of a key in the order of the CRDT, winner first. With Raft, there is at most one. */
+  elements: (cid: string, options: AbortOptions) => Promise<readonly PinElement[]>
+  /** Lists at least the CIDs for which `conflictOf` finds a conflict. Listing every marked winner is also correct. */
+  contested: (options: AbortOptions) => AsyncIterable<string>
+  /** Writes a marked pin without batching. Returns false, and writes nothing, unless `expected` is the stored pin. */
+  write: (pin: PinJson, expected: PinJson, options: AbortOptions) => Promise<boolean>
+  /** Returns all known peers, including this one. */
+  peers: () => readonly PeerFacts[]
+  /** Returns the peers whose newest drain record is set. */
+  draining: () => ReadonlySet<string>
+  /** Requests a peer's pins with the status `pin_error`, `pinning` or `pin_queued`. Must time out within 30 s. */
+  unfinished: (peer: string, options: AbortOptions) => Promise<StatusResponse>
+  /** Requests a peer's status for these CIDs. Must time out within 30 s. */
+  statuses: (peer: string, cids: readonly string[], options: AbortOptions) => Promise<StatusResponse>
+  /** Returns true if the configuration lets this peer reconcile: repair is on, and the cluster trusts its writes. */
+  mayReconcile: () => boolean
+  /** Returns true if the pinset is fully synchronized and the local clock is not ahead. */
+  isCurrent: () => boolean
+  /**
+   * With rewards, returns the audit result for a replica. An `unproven` replica, whose untrusted holder has not passed
+   * its latest audit, can be a source but justifies no removal.
+   */
+  audit?: ((peer: string, cid: string) => 'failed' | 'unproven' | undefined) | undefined
+  readonly clock: Clock
+  /** Returns a time in ms that never jumps. Only differences between its values are used. */
+  monotonic: () => number
+  /** Returns a number in [0, 1). */
+  random: () => number
+}

@@ -1,0 +1,104 @@
+/** Computes each peer's share of the replicas, and selects peers for new replicas. Pure. */
+import type { PeerFacts } from './host.ts'
+
+/** A peer with what the reconciler has observed about it. */
+export interface ObservedPeer extends PeerFacts {
+  /** True if it is online and accepts status requests. */
+  readonly responsive: boolean
+  /** True if it is draining, or has been down for the grace period. */
+  readonly leaving: boolean
+  /** True if it has had no outage or failure for a day. */
+  readonly stable: boolean
+  /** The number of pins allocated to it. */
+  load: number
+  /** The number of unfinished transfers to it. */
+  incoming: number
+  /** The number of its replicas that unfinished transfers will replace. */
+  outgoing: number
+}
+
+export interface Site extends ObservedPeer {
+  /** The number of replicas that it would hold in a balanced cluster. */
+  readonly share: number
+  /** Its weight in the random draw. */
+  readonly weight: number
+}
+
+export interface Layout {
+  readonly sites: ReadonlyMap<string, Site>
+  /** The peers that may receive a repair or a new pin. */
+  readonly eligible: readonly Site[]
+  /** The eligible peers that may also receive a replica for rebalancing. */
+  readonly targets: readonly Site[]
+  /** The targets that are below 90% of their share. */
+  readonly underused: readonly Site[]
+}
+
+/** The maximum number of unfinished transfers to one peer. */
+export const maxTransfers = 100
+
+export const isUnderused = ({ load, share }: Site): boolean => load < 0.9 * share
+
+const spaceOf = ({ used, free }: PeerFacts): number => used + free
+const takesPart = (peer: ObservedPeer): boolean =>
+  peer.allocatable && !peer.light && !peer.leaving && (peer.trusted || peer.admitted !== false)
+
+/**
+ * Divides `replicas` among the peers. That number must exclude replicas beyond a pin's maximum. Otherwise each move
+ * would shift the shares, and the trim that follows it could remove the replica that was just added.
+ */
+export function layoutOf (peers: readonly ObservedPeer[], replicas: number): Layout {
+  // A peer that is briefly offline keeps its share, so that a reboot moves nothing.
+  const sharing = peers.filter(takesPart)
+  const median = sharing.map(spaceOf).sort((a, b) => a - b)[(sharing.length - 1) >> 1] ?? 0
+  // An untrusted peer could attract every replica by overstating its space.
+  const capped = (peer: PeerFacts, bytes: number): number => peer.trusted ? bytes : Math.min(bytes, 4 * median)
+  const space = sharing.reduce((sum, peer) => sum + capped(peer, spaceOf(peer)), 0)
+  const sites = peers.map((peer): Site => ({
+    ...peer,
+    share: takesPart(peer) && space > 0 ? replicas * capped(peer, spaceOf(peer)) / space : 0,
+    weight: capped(peer, peer.free)
+  }))
+  const eligible = sites.filter((site) => takesPart(site) && site.responsive && site.free > 0)
+  const targets = eligible.filter((site) =>
+    site.stable && site.used < 0.9 * spaceOf(site) && (site.trusted || site.admitted === true)
+  )
+  return {
+    sites: new Map(sites.map((site) => [site.id, site])),
+    eligible,
+    targets,
+    underused: targets.filter(isUnderused)
+  }
+}
+
+function preferring (sites: readonly Site[], test: (site: Site) => boolean): readonly Site[] {
+  const preferred = sites.filter(test)
+  return preferred.length > 0 ? preferred : sites
+}
+
+/**
+ * Selects up to `count` of the candidates: unused failure domains first, then stable peers, then at random by free
+ * space. If all peers in unused domains are at their transfer limit, selects no more, so that the caller waits for them.
+ */
+export function place (
+  candidates: readonly Site[],
+  usedDomains: readonly string[],
+  count: number,
+  random: () => number
+): readonly string[] {
+  const domains = new Set(usedDomains)
+  const chosen: string[] = []
+  while (chosen.length < count) {
+    const diverse = preferring(
+      candidates.filter(({ id }) => !chosen.includes(id)),
+      ({ domain }) => !domains.has(domain)
+    )
+    const best = preferring(diverse.filter(({ incoming }) => incoming < maxTransfers), ({ stable }) => stable)
+    let draw = random() * best.reduce((sum, { weight }) => sum + weight, 0)
+    const site = best.find(({ weight }) => (draw -= weight) < 0) ?? best.at(-1)
+    if (site === undefined) break
+    chosen.push(site.id)
+    domains.add(site.domain)
+  }
+  return chosen
+}

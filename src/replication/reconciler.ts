@@ -1,0 +1,244 @@
+/** Keeps every pin at its replication factor. It adds replicas before it removes any, and it never removes a pin. */
+import { TokenBucket } from '../async/token-bucket.ts'
+import type { AbortOptions } from '../component.ts'
+import type { PinJson } from '../pin/pin-json.ts'
+import { ClusterView, type Transfer } from './cluster-view.ts'
+import { conflictOf } from './conflicts.ts'
+import type { HealthReport, HealthState, PinHealth } from './health.ts'
+import type { ReconcilerHost } from './host.ts'
+import type { Layout } from './placement.ts'
+import { type Change, type Decision, plan, type Replica } from './plan.ts'
+import { needsReplicas, Scanner } from './scanner.ts'
+import { confirmationLifetime, type Timing, timingFor } from './timing.ts'
+
+export interface ReconcilerOptions {
+  /** How long a holder may be offline or in error before it is replaced, in ms. @default 3_600_000 */
+  readonly gracePeriod?: number | undefined
+  /** @default false */
+  readonly rebalance?: boolean | undefined
+}
+
+const writesPerSecond = 100
+/** The number of pins that are confirmed in one round of requests. */
+const batchSize = 100
+
+export class Reconciler {
+  readonly timing: Timing
+  readonly #host: ReconcilerHost
+  readonly #rebalance: boolean
+  readonly #view: ClusterView
+  readonly #scanner: Scanner
+  readonly #writes: TokenBucket
+  /** When holders were removed during the last day, oldest first. The key is the CID followed by the peer ID. */
+  readonly #removedAt = new Map<string, number>()
+  #transfers: Transfer[] = []
+  /** The CIDs that probably need a write, most urgent first. */
+  #backlog: string[] = []
+  /** The CIDs that wait for a transfer to end. */
+  #waiting: string[] = []
+  #report: HealthReport | undefined
+  #active: string | undefined
+  #scannedAt = -Infinity
+  #pausedAt = -Infinity
+  #currentAt: number
+  #isRefused = false
+
+  constructor (host: ReconcilerHost, { gracePeriod = 3_600_000, rebalance = false }: ReconcilerOptions = {}) {
+    this.timing = timingFor(gracePeriod)
+    this.#host = host
+    this.#rebalance = rebalance
+    this.#view = new ClusterView(host, this.timing)
+    this.#scanner = new Scanner(host, this.#view, this.timing)
+    this.#writes = new TokenBucket({ perSecond: writesPerSecond, atOnce: 1 }, () => host.monotonic())
+    this.#currentAt = host.monotonic()
+  }
+
+  /** Whether this peer's ping should announce it as a candidate. A peer that cannot do the work makes way. */
+  get isCandidate (): boolean {
+    const isStuck = !this.#host.isCurrent() && this.#host.monotonic() - this.#currentAt >= this.timing.pause
+    return this.#host.mayReconcile() && !this.#isRefused && !isStuck
+  }
+
+  /** The active reconciler: the trusted candidate with the lowest peer ID. */
+  get active (): string | undefined {
+    return this.#active
+  }
+
+  /** The result of the last scan. Undefined before the first one, and while another peer is active. */
+  get report (): HealthReport | undefined {
+    return this.#report
+  }
+
+  list (state: HealthState, options: AbortOptions = {}): AsyncIterable<PinHealth> {
+    const layout = this.#view.layout(this.#transfers)
+    return this.#scanner.list(state, { ...options, decide: (pin, replicas) => this.#decide(pin, replicas, layout) })
+  }
+
+  /** Pauses removals. Must be called whenever a marked element from another peer is merged. */
+  sawOtherReconciler (): void {
+    this.#pausedAt = this.#host.monotonic()
+  }
+
+  /** Does the work that is due. Must be called every `timing.tick` ms on every server. Calls must not overlap. */
+  async tick (options: AbortOptions = {}): Promise<void> {
+    this.#refresh()
+    const now = this.#host.monotonic()
+    for (const [key, at] of this.#removedAt) {
+      if (now - at < this.timing.day) break
+      this.#removedAt.delete(key)
+    }
+    if (now - this.#scannedAt >= this.timing.scan) await this.#scan(options)
+    await this.#pollTransfers(options)
+    const nextScan = this.#host.monotonic() + this.timing.scan
+    while (this.#backlog.length > 0 && this.#mayWrite() && this.#host.monotonic() < nextScan) {
+      await this.#reconcile(this.#backlog.splice(0, batchSize), options)
+    }
+  }
+
+  #refresh (): void {
+    const { self } = this.#host
+    this.#view.refresh()
+    if (this.#host.isCurrent()) this.#currentAt = this.#host.monotonic()
+    let active = this.isCandidate ? self : undefined
+    for (const { id, online, trusted, candidate, light } of this.#view.peers.values()) {
+      if (id !== self && online && trusted && candidate && !light && (active === undefined || id < active)) active = id
+    }
+    if (active === self && this.#active !== self) {
+      this.#pausedAt = this.#host.monotonic()
+      this.#scannedAt = -Infinity
+    }
+    if (active !== self) [this.#transfers, this.#backlog, this.#waiting] = [[], [], []]
+    this.#active = active
+  }
+
+  #mayWrite (): boolean {
+    return this.#active === this.#host.self && this.isCandidate && this.#host.isCurrent()
+      && (this.#view.connectedFor ?? -1) >= this.timing.scan
+  }
+
+  async #scan (options: AbortOptions): Promise<void> {
+    const view = this.#view
+    // A refused candidate keeps sending requests, to notice when they are accepted again.
+    const requests = this.#active === this.#host.self || this.#isRefused
+    this.#scannedAt = this.#host.monotonic()
+    if (!requests) view.statuses.clear()
+    if (!requests && this.#active !== undefined) {
+      this.#report = undefined
+      return
+    }
+    const layout = view.layout(this.#transfers)
+    const { report, backlog } = await this.#scanner.scan(requests, {
+      ...options,
+      decide: (pin, replicas) => this.#decide(pin, replicas, layout),
+      mayRebalance: ({ allocations, replication_factor_max: max }) =>
+        this.#rebalance && requests && max >= 2
+        && ((allocations?.length ?? 0) < max ? layout.targets : layout.underused).length > 0
+    })
+    this.#backlog = backlog
+    this.#waiting = []
+    this.#isRefused = view.isMostlyRefused()
+    this.#refresh()
+    const isOwn = this.#active === undefined || this.#active === this.#host.self
+    this.#report = isOwn ? { ...report, reconciler: this.#active } : undefined
+  }
+
+  /** Checks the unfinished transfers, and queues the pins of those that have ended. */
+  async #pollTransfers (options: AbortOptions): Promise<void> {
+    if (this.#transfers.length === 0) return
+    const view = this.#view
+    const isPending = ({ pin, peer }: Transfer): boolean =>
+      view.replica(pin.cid, peer, this.timing.grace).state === 'pending'
+    await view.statuses.check(this.#transfers.filter((each) => isPending(each) && view.isOnline(each.peer)), options)
+    const ended = this.#transfers.filter((transfer) => !isPending(transfer))
+    if (ended.length === 0) return
+    this.#transfers = this.#transfers.filter(isPending)
+    this.#backlog = [...new Set([...ended.map(({ pin }) => pin.cid), ...this.#waiting.splice(0), ...this.#backlog])]
+  }
+
+  /** Confirms the replicas of these pins, and writes the changes. */
+  async #reconcile (cids: readonly string[], options: AbortOptions): Promise<void> {
+    const view = this.#view
+    const pins: PinJson[] = []
+    let layout = view.layout(this.#transfers)
+    for (const cid of cids) {
+      const elements = await this.#host.elements(cid, options)
+      const pin = elements[0]?.pin
+      if (pin === undefined) continue
+      const conflict = conflictOf(elements)
+      if (conflict?.kind === 'overwritten') {
+        await this.#pace(options)
+        if (this.#mayWrite()) await this.#host.write(conflict.restored, pin, options)
+      } else if (needsReplicas(pin, this.#host.clock.now())) {
+        const rule = this.#decide(pin, view.replicasOf(pin), layout)?.rule
+        if (rule === 'wait') this.#waiting.push(cid)
+        else if (rule !== undefined && rule !== 'blocked') pins.push(pin)
+      }
+    }
+    if (pins.length === 0) return
+    const askedAt = this.#host.monotonic()
+    const responders = await view.statuses.check(
+      pins.flatMap((pin) => view.holdersOf(pin).filter((peer) => view.isOnline(peer)).map((peer) => ({ pin, peer }))),
+      options
+    )
+    this.#refresh()
+    layout = view.layout(this.#transfers)
+    for (const pin of pins) {
+      await this.#pace(options)
+      if (this.#host.monotonic() - askedAt > confirmationLifetime) return
+      if (!this.#mayWrite()) {
+        this.#backlog.unshift(pin.cid)
+        continue
+      }
+      const replicas = view.replicasOf(pin, responders.get(pin.cid) ?? new Set())
+      const decision = this.#decide(pin, replicas, layout)
+      if (decision?.rule === 'wait') this.#waiting.push(pin.cid)
+      else if (decision !== undefined && decision.rule !== 'blocked') {
+        const changed = { ...pin, allocations: decision.allocations }
+        if (await this.#host.write(changed, pin, options)) this.#record(changed, replicas, decision, layout)
+      }
+    }
+  }
+
+  #decide (pin: PinJson, replicas: readonly Replica[], layout: Layout): Decision | undefined {
+    return plan({ min: pin.replication_factor_min, max: pin.replication_factor_max }, replicas, layout, {
+      mayRemove: this.#host.monotonic() - this.#pausedAt >= this.timing.pause,
+      rebalance: this.#rebalance,
+      wasRemoved: (peer) => this.#removedAt.size > 0 && this.#removedAt.has(pin.cid + peer),
+      random: this.#host.random
+    })
+  }
+
+  async #pace (options: AbortOptions): Promise<void> {
+    const delay = this.#writes.spend(1)
+    if (delay > 0) await this.#host.clock.sleep(delay, options)
+  }
+
+  /** Accounts for a write, so that the following decisions see its effect before the next scan. */
+  #record (pin: PinJson, before: readonly Replica[], { allocations, replaces }: Change, { sites }: Layout): void {
+    const { loads, statuses, downtime } = this.#view
+    const max = pin.replication_factor_max
+    this.#view.total += Math.min(allocations.length, max) - Math.min(before.length, max)
+    const count = (peer: string | undefined, field: 'load' | 'incoming' | 'outgoing', by: number): void => {
+      const site = sites.get(peer ?? '')
+      if (site !== undefined) site[field] += by
+      if (peer !== undefined && field === 'load') loads.set(peer, (loads.get(peer) ?? 0) + by)
+    }
+    for (const { peer, state } of before) {
+      if (allocations.includes(peer)) continue
+      count(peer, 'load', -1)
+      statuses.forget(pin.cid, peer)
+      this.#removedAt.delete(pin.cid + peer)
+      this.#removedAt.set(pin.cid + peer, this.#host.monotonic())
+      // A failure counts against a peer only now that others have the content. It could have been unobtainable.
+      if (state === 'failed') downtime.failed(peer)
+    }
+    for (const peer of allocations) {
+      if (before.some((replica) => replica.peer === peer)) continue
+      count(peer, 'load', 1)
+      count(peer, 'incoming', 1)
+      count(replaces, 'outgoing', 1)
+      statuses.note(pin.cid, peer, 'fetching')
+      this.#transfers.push({ pin, peer, replaces })
+    }
+  }
+}

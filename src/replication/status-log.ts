@@ -1,0 +1,125 @@
+/** Sends status requests to holders, and remembers the replicas that are not in order. Stores nothing about the rest. */
+import { forEachConcurrently } from '../async/concurrently.ts'
+import type { AbortOptions } from '../component.ts'
+import type { PinJson } from '../pin/pin-json.ts'
+import type { HolderStatus, ReconcilerHost, StatusResponse } from './host.ts'
+
+export interface Problem {
+  /** `outdated` means that the holder has the content, but reported another version of the pin. */
+  readonly kind: 'fetching' | 'error' | 'full' | 'outdated'
+  /** When the replica was first seen incomplete. Retries do not reset this time. */
+  readonly since: number
+  /** When the replica was first seen in error, or Infinity. */
+  readonly erredAt: number
+  /** The number of the poll that last listed the replica, or -1. */
+  readonly poll: number
+}
+
+/** The peers that responded to one round of requests, by CID. */
+export type Responders = ReadonlyMap<string, ReadonlySet<string>>
+
+const concurrentRequests = 128
+
+const kindOf = ({ status, outOfSpace }: HolderStatus): Problem['kind'] =>
+  status === 'pinning' || status === 'pin_queued' ? 'fetching' : outOfSpace ? 'full' : 'error'
+
+const isSameVersion = (status: HolderStatus, pin: PinJson): boolean =>
+  status.timestamp === pin.timestamp && (status.allocations ?? []).join() === (pin.allocations ?? []).join()
+
+export class StatusLog {
+  readonly #host: Pick<ReconcilerHost, 'unfinished' | 'statuses' | 'monotonic'>
+  /** The problems by CID and holder. */
+  readonly #problems = new Map<string, Map<string, Problem>>()
+  /** The CIDs with problems that the current scan has not found in the pinset yet. */
+  #unseen = new Set<string>()
+  #polls = 0
+  /** The peers whose last request failed. */
+  readonly failures = new Map<string, 'refused' | 'silent'>()
+
+  constructor (host: Pick<ReconcilerHost, 'unfinished' | 'statuses' | 'monotonic'>) {
+    this.#host = host
+  }
+
+  problemsOf (cid: string): ReadonlyMap<string, Problem> | undefined {
+    return this.#problems.get(cid)
+  }
+
+  /** Starts a scan by requesting the unfinished pins of each peer. */
+  async poll (peers: readonly string[], options: AbortOptions): Promise<void> {
+    const poll = ++this.#polls
+    const polled = new Set(peers)
+    for (const peer of this.failures.keys()) if (!polled.has(peer)) this.failures.delete(peer)
+    await forEachConcurrently(peers, concurrentRequests, async (peer) => {
+      for (const status of this.#accept(peer, await this.#host.unfinished(peer, options))) {
+        this.note(status.cid, peer, kindOf(status), poll)
+      }
+    })
+    this.#unseen = new Set(this.#problems.keys())
+  }
+
+  /**
+   * Records that the scan found a pin, and forgets the problems of its former holders. Returns true if the poll omitted
+   * one of its known problems. That confirms nothing, so the pin needs a `check`.
+   */
+  visit ({ cid, allocations, replication_factor_min: min }: PinJson): boolean {
+    const problems = this.#problems.get(cid)
+    if (problems === undefined) return false
+    this.#unseen.delete(cid)
+    for (const peer of problems.keys()) if (min >= 0 && allocations?.includes(peer) !== true) this.forget(cid, peer)
+    return [...problems.values()].some(({ poll }) => poll !== this.#polls)
+  }
+
+  /** Ends a scan by forgetting the pins that it did not find. */
+  sweep (): void {
+    for (const cid of this.#unseen) this.#problems.delete(cid)
+    this.#unseen.clear()
+  }
+
+  /** Requests the status of these replicas, with one request per holder. */
+  async check (
+    replicas: ReadonlyArray<{ readonly pin: PinJson, readonly peer: string }>,
+    options: AbortOptions
+  ): Promise<Responders> {
+    const responders = new Map<string, Set<string>>()
+    await forEachConcurrently(Map.groupBy(replicas, ({ peer }) => peer), concurrentRequests, async ([peer, held]) => {
+      const pins = new Map(held.map(({ pin }) => [pin.cid, pin]))
+      for (const status of this.#accept(peer, await this.#host.statuses(peer, [...pins.keys()], options))) {
+        const pin = pins.get(status.cid)
+        if (pin === undefined) continue
+        responders.set(pin.cid, (responders.get(pin.cid) ?? new Set<string>()).add(peer))
+        if (status.status !== 'pinned') this.note(pin.cid, peer, kindOf(status))
+        else if (isSameVersion(status, pin)) this.forget(pin.cid, peer)
+        else this.note(pin.cid, peer, 'outdated')
+      }
+    })
+    return responders
+  }
+
+  note (cid: string, peer: string, kind: Problem['kind'], poll = -1): void {
+    const now = this.#host.monotonic()
+    const problems = this.#problems.get(cid) ?? new Map<string, Problem>()
+    const known = problems.get(peer)
+    const { since = now, erredAt = Infinity } = known?.kind === 'outdated' ? {} : known ?? {}
+    problems.set(peer, { kind, since, erredAt: kind === 'error' ? Math.min(erredAt, now) : erredAt, poll })
+    this.#problems.set(cid, problems)
+  }
+
+  forget (cid: string, peer: string): void {
+    const problems = this.#problems.get(cid)
+    if (problems?.delete(peer) === true && problems.size === 0) this.#problems.delete(cid)
+  }
+
+  clear (): void {
+    this.#problems.clear()
+    this.failures.clear()
+  }
+
+  #accept (peer: string, response: StatusResponse): readonly HolderStatus[] {
+    if (typeof response !== 'string') {
+      this.failures.delete(peer)
+      return response
+    }
+    this.failures.set(peer, response)
+    return []
+  }
+}

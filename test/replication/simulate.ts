@@ -1,0 +1,50 @@
+/** `npm run replication:simulate`: runs the reconciler under simulated faults, one seed at a time. */
+import { parseArgs } from 'node:util'
+import { errorText } from '../../src/component.ts'
+import { runSeed } from './simulator/scenario.ts'
+
+const usage = `npm run replication:simulate -- [--seeds N] [--from SEED] [--trace]
+
+Runs the reconciler in simulated clusters with random faults and user changes, and checks its invariants.
+The same seed gives the same run.
+
+  --seeds N    the number of seeds (default 10000)
+  --from SEED  the first seed (default 1)
+  --trace      print every fault, write, fetch and unpin`
+
+const print = (line: string): void => void process.stdout.write(`${line}\n`)
+
+async function simulate (from: number, seeds: number, trace: boolean): Promise<boolean> {
+  const sums = new Map<string, number>()
+  let failed = 0
+  for (let seed = from; seed < from + seeds; seed++) {
+    try {
+      const tally = await runSeed(seed, trace ? print : undefined)
+      for (const [name, count] of Object.entries(tally)) sums.set(name, (sums.get(name) ?? 0) + count)
+    } catch (error) {
+      failed++
+      print(
+        `seed ${seed}: ${errorText(error)}; replay: npm run replication:simulate -- --from ${seed} --seeds 1 --trace`
+      )
+    }
+    if ((seed - from + 1) % 1000 === 0) print(`seeds ${from} to ${seed}: ${failed} failed`)
+  }
+  for (const name of [...sums.keys()].sort()) print(`${String(sums.get(name)).padStart(9)} ${name}`)
+  const { user, system } = process.cpuUsage()
+  print(`${seeds - failed} seeds passed, ${failed} failed, in ${Math.round((user + system) / 1e6)} s of CPU time`)
+  return failed === 0
+}
+
+const { values } = parseArgs({
+  options: {
+    seeds: { type: 'string', default: '10000' },
+    from: { type: 'string', default: '1' },
+    trace: { type: 'boolean', default: false },
+    help: { type: 'boolean', default: false }
+  }
+})
+const [from, seeds] = [Number(values.from), Number(values.seeds)]
+if (values.help || ![from, seeds].every((number) => Number.isSafeInteger(number) && number > 0)) {
+  print(usage)
+  process.exitCode = values.help ? 0 : 1
+} else if (!await simulate(from, seeds, values.trace)) process.exitCode = 1
