@@ -48,6 +48,7 @@ const portable = process.env['ALL_IN_CHROMIUM'] === '1' ? [] : [
   'consensus/**',
   'raft/**',
   'records/**',
+  'replication/**',
   'encoding/parse-address.test.ts',
   'encoding/msgpack/**',
   'ipfs/kubo/responses.test.ts',

@@ -49,7 +49,7 @@ export class Reconciler {
     this.#rebalance = rebalance
     this.#view = new ClusterView(host, this.timing)
     this.#scanner = new Scanner(host, this.#view, this.timing)
-    this.#writes = new TokenBucket({ perSecond: writesPerSecond, atOnce: 1 }, () => host.monotonic())
+    this.#writes = new TokenBucket({ perSecond: writesPerSecond, burst: 1 }, () => host.monotonic())
     this.#currentAt = host.monotonic()
   }
 
