@@ -72,6 +72,8 @@ export const peerOptions = (
   pinOnlyOnTrustedPeers: cluster.pinOnlyOnTrustedPeers,
   pinOnlyOnUntrustedPeers: cluster.pinOnlyOnUntrustedPeers,
   disableRepinning: cluster.disableRepinning,
+  replicationGracePeriod: cluster.replication.gracePeriod,
+  scrubInterval: cluster.replication.scrubInterval,
   allowLightPeers: cluster.allowLightPeers,
   followerMode: cluster.followerMode,
   connectSwarmsDelay: ipfs.kind === 'ipfshttp' ? ipfs.ipfshttp.connectSwarmsDelay : undefined,

@@ -131,6 +131,10 @@ export interface PeerOptions {
   readonly pinOnlyOnUntrustedPeers?: boolean | undefined
   /** @default true */
   readonly disableRepinning?: boolean | undefined
+  /** How long a pin may stay under-replicated before a Node.js peer raises an alert. @default 3_600_000 */
+  readonly replicationGracePeriod?: number | undefined
+  /** The interval in which a Node.js peer hashes all of its pinned content once. 0 disables this. @default 0 */
+  readonly scrubInterval?: number | undefined
   /** Allows pins to be allocated to light peers (browser tabs), whose copies then count as replicas. @default false */
   readonly allowLightPeers?: boolean | undefined
   /** @default false */
@@ -169,6 +173,8 @@ export const defaultPeerOptions = {
   pinOnlyOnTrustedPeers: false,
   pinOnlyOnUntrustedPeers: false,
   disableRepinning: true,
+  replicationGracePeriod: 3_600_000,
+  scrubInterval: 0,
   allowLightPeers: false,
   followerMode: false,
   connectSwarmsDelay: 30_000,

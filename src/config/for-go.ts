@@ -5,7 +5,7 @@ import { InvalidConfigError } from '../errors.ts'
 import { lookUp } from './document.ts'
 import type { Json, JsonObject } from './json.ts'
 import type { Fields, Schema } from './schema/schema.ts'
-import { isSchema, keyOf } from './schema/schema.ts'
+import { isExtension, isSchema, keyOf } from './schema/schema.ts'
 import { durationKind } from './schema/value-types.ts'
 import { sections } from './sections.ts'
 import { rewardsSchema } from './sections/rewards.ts'
@@ -45,15 +45,12 @@ function sectionForGo (section: Schema<Fields>, value: JsonObject): JsonObject {
       const [, field] = Object.entries(section.fields).find(([property]) => keyOf(property) === name.toLowerCase())
         ?? []
       if (field === undefined) return [[name, item]]
+      if (isExtension(field)) return []
       if (isSchema(field)) return [[name, isObject(item) ? sectionForGo(field, item) : item]]
-      if (field.extension === true) return []
       return [[name, field.kind.expected === durationKind.expected && typeof item === 'string' ? hours(item) : item]]
     })
   )
 }
-
-const isExtension = ({ fields }: Schema<Fields>): boolean =>
-  Object.values(fields).every((field) => isSchema(field) ? isExtension(field) : field.extension === true)
 
 /** Converts every section for a Go peer. A top-level section that has only pinswarm-only keys is removed. */
 const sectionsForGo = (document: JsonObject): JsonObject =>

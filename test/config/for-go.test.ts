@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { configForGo } from '../../src/config/for-go.ts'
 import type { Fields, Schema } from '../../src/config/schema/schema.ts'
-import { isSchema, keyOf } from '../../src/config/schema/schema.ts'
+import { isExtension, isSchema, keyOf } from '../../src/config/schema/schema.ts'
 import { sections } from '../../src/config/sections.ts'
 import goCrdt from '../vectors/ctl/service-crdt.json' with { type: 'json' }
 import goRaft from '../vectors/ctl/service-raft.json' with { type: 'json' }
@@ -26,6 +26,7 @@ test('replaces LevelDB with Pebble, removes pinswarm-only settings and keeps all
       cluster: {
         peername: 'a',
         allow_light_peers: true,
+        replication: { grace_period: '2h', scrub_interval: '30d' },
         tls_cert_file: 'c',
         tls_key_file: 'k',
         listen_multiaddress: listen
@@ -103,7 +104,7 @@ test('every schema key either exists in the Go implementation or is marked as an
   const wrong = ({ fields }: Schema<Fields>): readonly string[] =>
     Object.entries(fields).flatMap(([property, field]) =>
       isSchema(field)
-        ? wrong(field)
+        ? isExtension(field) && !known.has(keyOf(property)) ? [] : wrong(field)
         : known.has(keyOf(property)) === (field.extension === true)
         ? [keyOf(property)]
         : []

@@ -101,6 +101,10 @@ export const schema = <const F extends Fields>(
 
 export const isSchema = (field: Field<unknown> | Schema<Fields>): field is Schema<Fields> => 'fields' in field
 
+/** Returns true if the Go implementation lacks this key, or every key of this object. */
+export const isExtension = (field: Field<unknown> | Schema<Fields>): boolean =>
+  isSchema(field) ? Object.values(field.fields).every(isExtension) : field.extension === true
+
 /** Converts a property name to its key: `httpListenMultiaddress` → `http_listen_multiaddress`. */
 export const keyOf = (property: string): string => property.replaceAll(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)
 /**

@@ -2,7 +2,7 @@
 import { isObject } from '../../encoding/object-fields.ts'
 import type { Json, JsonObject } from '../json.ts'
 import type { Fields, Schema, Values } from './schema.ts'
-import { isSchema, keyOf, match } from './schema.ts'
+import { isExtension, isSchema, keyOf, match } from './schema.ts'
 
 /** Encodes a section with its keys in schema order, followed by the unknown keys from `original`. */
 export function encodeSection<F extends Fields> (section: Schema<F>, values: Values<F>, original?: Json): JsonObject {
@@ -12,7 +12,8 @@ export function encodeSection<F extends Fields> (section: Schema<F>, values: Val
   for (const [property, field] of Object.entries(section.fields)) {
     const value: unknown = values[property]
     if (isSchema(field)) {
-      written.push([keyOf(property), encodeSection(field, value as Values<Fields>, found.get(property))])
+      const inner = encodeSection(field, value as Values<Fields>, found.get(property))
+      if (Object.keys(inner).length > 0 || !isExtension(field)) written.push([keyOf(property), inner])
       continue
     }
     const encoded = field.kind.encode(value)

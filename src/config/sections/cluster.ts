@@ -7,6 +7,7 @@ import {
   duration,
   field,
   flag,
+  hour,
   integer,
   minute,
   optionalDuration,
@@ -192,6 +193,12 @@ export const clusterSchema = schema({
    * they fall below their minimum replication factor.
    */
   disableRepinning: flag(true, { whenMissing: false }),
+  replication: schema({
+    /** How long a pin may stay [under-replicated](../replication.md) before the peer raises an alert. */
+    gracePeriod: duration(hour, { extension: true, hide: 'at default' }),
+    /** The interval in which the peer reads and hashes all of its pinned content once. `0s` disables scrubbing. */
+    scrubInterval: optionalDuration(0, { extension: true, hide: 'at default' })
+  }),
   /** Whether pins can be allocated to light peers (browser tabs), whose copies then count as replicas. */
   allowLightPeers: flag(false, { extension: true, hide: 'when zero' }),
   /**

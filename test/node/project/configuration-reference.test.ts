@@ -46,7 +46,9 @@ function defaultText (field: Field<unknown>): string {
 const rows = ({ fields }: Schema<Fields>, source: string, prefix: string, parent = ''): string[] =>
   Object.entries(fields).flatMap(([property, field]) => {
     const [key, variable] = [parent + keyOf(property), variableOf(prefix, property)]
-    if (isSchema(field)) return rows(field, source, variable, `${key}.`)
+    // Search from the start of the nested schema, because two of them may have a key with the same name.
+    const start = Math.max(0, source.indexOf(`${property}: schema(`))
+    if (isSchema(field)) return rows(field, source.slice(start), variable, `${key}.`)
     const [description, initial = defaultText(field)] = commentAbove(`${property}:`, source).split(' @default ')
     const name = `\`${key}\`<br>${field.kind.expected === anyKind.expected ? 'no variable' : `\`${variable}\``}`
     const type = field.kind.expected.replaceAll(/^an? | such as.*/g, '')
