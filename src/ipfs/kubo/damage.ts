@@ -2,14 +2,17 @@
  * Handles corrupt and missing blocks in a kubo repository. kubo does not detect them: it keeps reporting the pin, and
  * by default does not verify hashes on read.
  */
-import type { CID } from 'multiformats/cid'
+import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import type { AbortOptions, Logger } from '../../component.ts'
 import { errorText } from '../../component.ts'
+import { cidKey, keyToCid } from '../../pin/keys.ts'
 import type { Pin } from '../../pin/pin.ts'
+import type { Store, StoreOperation } from '../../store/store.ts'
+import { prefixRange } from '../../store/store.ts'
 import { walkDag } from '../dag/dag-walk.ts'
 import { BlockNotFoundError } from '../errors.ts'
-import type { IpfsConnector } from '../ipfs.ts'
+import type { IpfsConnector, IpfsPinStatus, PinProgressOptions } from '../ipfs.ts'
 import type { KuboCall, KuboHttp } from './http.ts'
 import { IpfsError } from './http.ts'
 import { decodeVerifyLine } from './responses.ts'
@@ -28,56 +31,150 @@ export const isHashMismatch = (reason: string): boolean => reason.includes('diff
 /** Returns true if a kubo error message means that a block is missing. */
 export const isNotFound = (reason: string): boolean => /not find|not found/.test(reason)
 
-/** The pins in which a verification found a bad block. */
-export class DamagedPins {
-  readonly #read: IpfsConnector['blockGetLocal']
-  readonly #marks = new Map<string, { readonly block: CID }>()
+export interface DamagedPinsComponents {
+  readonly read: IpfsConnector['blockGetLocal']
+  /** Keeps the marks across restarts. */
+  readonly store: Store | undefined
+  readonly log: Logger
+}
 
-  constructor (read: IpfsConnector['blockGetLocal']) {
-    this.#read = read
+interface Mark {
+  readonly root: CID
+  readonly block: CID
+}
+
+/** Store key prefix. The rest of the key is the pin's `cidKey`, and the value is the binary CID of the bad block. */
+const prefix = '/damaged'
+
+/** The pins in which a verification or a scrub found a bad block. */
+export class DamagedPins {
+  readonly #components: DamagedPinsComponents
+  /** The marks by `cidKey`. */
+  readonly #marks = new Map<string, Mark>()
+  /** Keys of the marks whose latest change is not stored yet. */
+  readonly #unsaved = new Set<string>()
+  #saving = Promise.resolve()
+
+  constructor (components: DamagedPinsComponents) {
+    this.#components = components
   }
 
+  async load (): Promise<void> {
+    const { store, log } = this.#components
+    for await (const entries of store?.entries(prefixRange(`${prefix}/`)) ?? []) {
+      for (const [name, value] of entries) {
+        const key = name.slice(prefix.length)
+        try {
+          const root = keyToCid(key)
+          // Mark the root first, so that the pin is rechecked even if the value is unreadable.
+          this.#marks.set(key, { root, block: root })
+          this.#marks.set(key, { root, block: CID.decode(value) })
+        } catch (error) {
+          log.warn('failed to decode the record %s: %s', name, errorText(error))
+        }
+      }
+    }
+  }
+
+  /** Stores the changed marks. Never rejects: after a failure, the next call tries again. */
+  async save (): Promise<void> {
+    const { store, log } = this.#components
+    await (this.#saving = this.#saving.then(async () => {
+      const keys = [...this.#unsaved]
+      if (keys.length === 0) return
+      this.#unsaved.clear()
+      const operations = keys.map((key): StoreOperation => {
+        const value = this.#marks.get(key)?.block.bytes
+        return value === undefined ? { type: 'del', key: prefix + key } : { type: 'put', key: prefix + key, value }
+      })
+      try {
+        await store?.batch(operations, { sync: true })
+      } catch (error) {
+        for (const key of keys) this.#unsaved.add(key)
+        log.warn('failed to store the list of damaged pins: %s', errorText(error))
+      }
+    }))
+  }
+
+  /**
+   * Marks a pin, or removes its mark if `block` is undefined. A raw block does not replace a block that may have links,
+   * because the latter must keep blocking garbage collection.
+   */
   mark (root: CID, block: CID | undefined): void {
-    if (block === undefined) this.#marks.delete(root.toString())
-    else this.#marks.set(root.toString(), { block })
+    if (block === undefined && !this.has(root)) return
+    const known = this.#marks.get(cidKey(root))?.block
+    this.#set(root, block?.code === raw.code && known !== undefined ? known : block)
+  }
+
+  #set (root: CID, block: CID | undefined): void {
+    const key = cidKey(root)
+    if (block?.equals(this.#marks.get(key)?.block) !== true) this.#unsaved.add(key)
+    if (block === undefined) this.#marks.delete(key)
+    else this.#marks.set(key, { root, block })
+    void this.save()
   }
 
   has (root: CID): boolean {
-    return this.#marks.size > 0 && this.#marks.has(root.toString())
+    return this.#marks.size > 0 && this.#marks.has(cidKey(root))
+  }
+
+  /**
+   * Returns the status to report for a CID or a `cidKey`, given its status in kubo. Like an incomplete pin in the
+   * embedded store, a damaged pin is `indirect`: its blocks are retained, but it does not count as pinned.
+   */
+  statusOf (root: CID | string, status: IpfsPinStatus): IpfsPinStatus {
+    const isMarked = typeof root === 'string' ? this.#marks.size > 0 && this.#marks.has(root) : this.has(root)
+    return isMarked && status !== 'unpinned' ? 'indirect' : status
   }
 
   /**
    * Returns the roots of the damaged pins whose corrupt or missing block may link to other blocks. kubo's garbage
    * collection could delete those blocks, because it cannot read the links.
    */
-  withBadLinks (): readonly string[] {
-    return [...this.#marks].flatMap(([root, { block }]) => block.code === raw.code ? [] : [root])
+  withBadLinks (): readonly CID[] {
+    return [...this.#marks.values()].flatMap(({ root, block }) => block.code === raw.code ? [] : [root])
   }
 
   /**
    * Rechecks a pin that is marked as damaged. Rejects if it is still damaged, and removes the mark if all its blocks
    * are intact.
    */
-  async check ({ cid: root, maxDepth }: Pin, { signal }: AbortOptions): Promise<void> {
-    const mark = this.#marks.get(root.toString())
+  async check ({ cid: root, maxDepth }: Pin, { signal, onProgress }: PinProgressOptions): Promise<void> {
+    const mark = this.#marks.size === 0 ? undefined : this.#marks.get(cidKey(root))
     if (mark === undefined) return
-    const isCurrent = (): boolean => this.#marks.get(root.toString()) === mark
+    await this.save()
+    const isCurrent = (): boolean => this.#marks.get(cidKey(root)) === mark
+    let bad: CID | undefined
     const read = async (cid: CID, options: AbortOptions): Promise<Uint8Array> => {
-      const bytes = await this.#read(cid, options)
-      if (bytes === undefined) throw new BlockNotFoundError(cid)
-      return bytes
+      try {
+        const bytes = await this.#components.read(cid, options)
+        if (bytes === undefined) throw new BlockNotFoundError(cid)
+        return bytes
+      } catch (error) {
+        const isBad = error instanceof BlockNotFoundError || error instanceof CorruptBlockError
+        if (isBad && (bad === undefined || bad.code === raw.code)) bad = cid
+        throw error
+      }
     }
     try {
       await read(mark.block, { signal })
-      await walkDag(root, read, { maxDepth, signal, concurrency: 8, ignoreBroken: true })
+      await walkDag(root, read, {
+        maxDepth,
+        signal,
+        concurrency: 8,
+        ignoreBroken: true,
+        onBlock: (blocks) => onProgress?.(blocks)
+      })
     } catch (error) {
       // Ignore the error if a repair has removed the damage mark in the meantime.
       if (!this.has(root)) return
+      // Remember the block that is bad now, so that the next check does not have to walk the DAG again.
+      if (bad !== undefined && !bad.equals(mark.block) && isCurrent()) this.#set(root, bad)
       throw error instanceof BlockNotFoundError
         ? new Error(`${errorText(error)} in kubo's repository: run ipfs-cluster-ctl ipfs verify --repair`)
         : error
     }
-    if (isCurrent()) this.mark(root, undefined)
+    if (isCurrent()) this.#set(root, undefined)
   }
 }
 

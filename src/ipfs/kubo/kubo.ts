@@ -13,6 +13,7 @@ import type { Measures } from '../../observations/measures.ts'
 import { newMeasures } from '../../observations/measures.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { pinWith } from '../../pin/pin.ts'
+import type { Store } from '../../store/store.ts'
 import { withinDisk } from '../disk-space.ts'
 import { BlockNotFoundError, UnpinDisabledError } from '../errors.ts'
 import type { IpfsId, RepoGcKey, RepoStat } from '../ipfs.ts'
@@ -68,6 +69,8 @@ export interface KuboComponents {
   readonly clock?: Clock | undefined
   /** Counters to update. @default private counters that are not reported */
   readonly measures?: Measures | undefined
+  /** Persists the list of damaged pins. @default the list is kept only in memory */
+  readonly store?: Store | undefined
 }
 
 const minute = 60_000
@@ -108,7 +111,7 @@ export class KuboConnector implements IpfsConnector {
   readonly #pins: KuboPins
   readonly #writer: KuboBlockWriter
   readonly #guard: KuboGcGuard
-  readonly #damaged = new DamagedPins(async (cid, options) => await this.blockGetLocal(cid, options))
+  readonly #damaged: DamagedPins
   readonly #isLoopback: boolean
   readonly #requestTimeout: number
   readonly #background = new Set<Promise<void>>()
@@ -135,6 +138,11 @@ export class KuboConnector implements IpfsConnector {
     this.#log = components.logger.forComponent('ipfshttp')
     this.#measures = components.measures ?? newMeasures()
     this.#requestTimeout = options.requestTimeout ?? 5 * minute
+    this.#damaged = new DamagedPins({
+      read: async (cid, abort) => await this.blockGetLocal(cid, abort),
+      store: components.store,
+      log: this.#log
+    })
     this.#pins = new KuboPins(
       {
         http: this.#http,
@@ -167,11 +175,13 @@ export class KuboConnector implements IpfsConnector {
     })
   }
 
-  async start (): Promise<void> {}
+  async start (): Promise<void> {
+    await this.#damaged.load()
+  }
 
   async stop (): Promise<void> {
     this.#stopped.abort(new Error('the IPFS connector has stopped'))
-    await Promise.all(this.#background)
+    await Promise.all([...this.#background, this.#damaged.save()])
   }
 
   #call ({ signal }: AbortOptions = {}, timeout = this.#requestTimeout): KuboCall {
@@ -238,12 +248,15 @@ export class KuboConnector implements IpfsConnector {
   }
 
   async pinStatus (pin: Pin, options: AbortOptions = {}): Promise<IpfsPinStatus> {
-    return await this.#pins.status(pin, options)
+    return this.#damaged.statusOf(pin.cid, await this.#pins.status(pin, options))
   }
 
   async *pins (options?: AbortOptions): AsyncGenerator<{ readonly cid: CID, readonly status: IpfsPinStatus }> {
     for await (const { lines, status } of this.#pinLines(options)) {
-      for (const line of lines) yield { cid: decodePinLine(line).cid, status }
+      for (const line of lines) {
+        const { cid } = decodePinLine(line)
+        yield { cid, status: this.#damaged.statusOf(cid, status) }
+      }
     }
   }
 
@@ -251,7 +264,7 @@ export class KuboConnector implements IpfsConnector {
     options?: AbortOptions
   ): AsyncGenerator<ReadonlyArray<readonly [key: string, status: IpfsPinStatus]>> {
     for await (const { lines, status } of this.#pinLines(options)) {
-      yield lines.map((line) => [decodePinKey(line), status])
+      yield lines.map(decodePinKey).map((key) => [key, this.#damaged.statusOf(key, status)])
     }
   }
 
@@ -285,10 +298,14 @@ export class KuboConnector implements IpfsConnector {
   }
 
   async *repoGc (options: GcOptions = {}): AsyncGenerator<RepoGcKey> {
-    const damaged = options.force === true ? [] : this.#damaged.withBadLinks()
+    const damaged: CID[] = []
+    for (const root of options.force === true ? [] : this.#damaged.withBadLinks()) {
+      // A mark outlives a pin that was removed directly in kubo.
+      if (await this.#pins.status(pinWith(root), options) !== 'unpinned' && damaged.push(root) === 10) break
+    }
     if (damaged.length > 0) {
       throw new GcRefusedError(
-        `it could delete intact blocks of damaged pins (${damaged.slice(0, 10).join(', ')})`,
+        `it could delete intact blocks of damaged pins (${damaged.join(', ')})`,
         'Run ipfs-cluster-ctl ipfs verify --repair, or remove these pins'
       )
     }

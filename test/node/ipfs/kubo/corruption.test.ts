@@ -1,9 +1,15 @@
 /** Tests the handling of corrupt blocks on the disk of a real kubo. */
+import { multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
 import { randomBytes } from 'node:crypto'
 import { readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { silentLogger } from '../../../../src/component.ts'
 import { linksOf } from '../../../../src/ipfs/block.ts'
+import { KuboConnector } from '../../../../src/ipfs/kubo/kubo.ts'
+import { pinWith } from '../../../../src/pin/pin.ts'
+import { MemoryStore } from '../../../../src/store/memory.ts'
+import { collect } from '../../../contract/values.ts'
 import type { Kubo } from '../../../interop/programs.ts'
 import { createKubo } from '../../../interop/programs.ts'
 import type { KuboPeers, KuboPeersOptions } from '../../../kubo/peers.ts'
@@ -30,6 +36,8 @@ function useKubo (hashOnRead: boolean, args: readonly string[] = []) {
     await kubo.remove()
   })
   return {
+    connect: (store: MemoryStore) =>
+      new KuboConnector(multiaddr(`/ip4/127.0.0.1/tcp/${kubo.apiPort}`), { logger: silentLogger, store }),
     fileOf: async (cid: CID) => await blockFile(kubo, cid),
     cat: async (cid: CID) => new TextDecoder().decode(await kubo.cat(cid.toString())),
     /** Flips one bit of a block. In a root block, that bit is part of the first link. */
@@ -144,5 +152,39 @@ describe.runIf(has('kubo'))(`ipfs verify --repair, with an offline kubo${needs('
     await corrupt(leaf)
     await peer.recover(root, { local: true })
     await hasStatus(root, 'pinned')
+  })
+})
+
+describe.runIf(has('kubo'))(`the list of damaged pins${needs('kubo')}`, () => {
+  const { store, corrupt, connect } = useKubo(false, ['--offline'])
+
+  it('survives a restart until the blocks are intact, and blocks garbage collection while kubo has the pin', async () => {
+    const { root, leaves: [leaf] } = await store()
+    const pin = pinWith(root)
+    const marks = new MemoryStore()
+    let connector = connect(marks)
+    const restart = async (): Promise<void> => {
+      await connector.stop()
+      connector = connect(marks)
+      await connector.start()
+    }
+    await corrupt(root)
+    await corrupt(leaf)
+    connector.markDamaged(root, root)
+    connector.markDamaged(root, leaf)
+    await restart()
+    expect(await connector.pinStatus(pin)).toBe('indirect')
+    expect(await collect(connector.pins())).toContainEqual({ cid: root, status: 'indirect' })
+    await expect(collect(connector.repoGc())).rejects.toThrow('damaged pins')
+    await corrupt(root)
+    await expect(connector.pin(pin)).rejects.toThrow(`${leaf} is corrupt`)
+    await corrupt(leaf)
+    await connector.pin(pin)
+    await restart()
+    expect(await connector.pinStatus(pin)).toBe('recursive')
+
+    connector.markDamaged(root, root)
+    await connect(new MemoryStore()).unpin(root)
+    expect(await collect(connector.repoGc())).not.toEqual([])
   })
 })
