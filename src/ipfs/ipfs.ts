@@ -146,6 +146,11 @@ export interface IpfsConnector extends Startable {
    */
   markDamaged?: ((root: CID, block: CID | undefined) => void) | undefined
   /**
+   * Records that a pin has lost `block`, so that the pin is fetched again. This method is optional: a node that cannot
+   * replace blocks safely implements `markDamaged` instead.
+   */
+  markLost?: ((root: CID, block: CID) => Promise<void>) | undefined
+  /**
    * Returns a block from the local repository, or undefined if it is not there. Never returns bytes that do not match
    * the CID: for a corrupt block it returns undefined or throws an error named `CorruptBlockError`.
    */

@@ -19,6 +19,10 @@ export interface Measures {
   commits: number
   /** Number of pins and unpins in the deltas that this peer wrote. */
   committedChanges: number
+  /** Unix time in ms at which the last scrub pass completed. */
+  scrubCompletedAt?: number | undefined
+  /** Number of times that the scrub found a damaged pin. */
+  scrubDamagedPins?: number | undefined
 }
 
 /** Returns a set of counters, all at zero. */

@@ -20,6 +20,7 @@ import { readPin } from '../../src/api/pinsvc/body.ts'
 import { parseCreated } from '../../src/api/pinsvc/created.ts'
 import { parseTarget } from '../../src/api/proxy/target.ts'
 import { decodeMember, encodeMember } from '../../src/cluster/members/member-records.ts'
+import { decodeScrubProgress, encodeScrubProgress, newPass } from '../../src/cluster/tasks/scrub-progress.ts'
 import { defaultConfig } from '../../src/config/config.ts'
 import { decodeConfig } from '../../src/config/decode.ts'
 import { encodeConfig } from '../../src/config/encode.ts'
@@ -191,8 +192,15 @@ const wire: readonly Decoder[] = [
     encode: encodePin
   },
   {
-    // Converts a pin through all its formats: from protobuf to a stored JSON line, then to a parsed pin and its status
-    // summary, and back to protobuf.
+    name: 'scrub-progress',
+    errors: decodeError,
+    seeds: () => [encodeScrubProgress({ ...newPass(1000), pin: node, stack: [{ cid, depth: 1 }] })],
+    decode: decodeScrubProgress,
+    encode: encodeScrubProgress
+  },
+  {
+    // Runs a pin through all its conversions: protobuf to stored JSON line, then to a parsed pin with its status
+    // summary, then back to protobuf.
     name: 'pin-line',
     errors: decodeError,
     seeds: () => pins.map(({ hex }) => fromHex(hex)),

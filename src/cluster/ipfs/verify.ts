@@ -334,4 +334,4 @@ class Verification {
   }
 }
 
-const isCorrupt = (error: unknown): boolean => error instanceof Error && error.name === 'CorruptBlockError'
+export const isCorrupt = (error: unknown): boolean => error instanceof Error && error.name === 'CorruptBlockError'

@@ -15,9 +15,14 @@ export interface WalkOptions extends AbortOptions {
   readonly onVisit?: ((key: string) => void) | undefined
   /** Called after each block, with the number of blocks visited so far. */
   readonly onBlock?: ((blocks: number, bytes: Uint8Array) => void) | undefined
+  /**
+   * The stack of blocks that have yet to be requested, which the walk updates in place. If it is not empty, the walk
+   * continues from it instead of starting at the root.
+   */
+  readonly stack?: WalkStep[] | undefined
 }
 
-interface Step {
+export interface WalkStep {
   readonly cid: CID
   readonly depth: number
 }
@@ -28,14 +33,13 @@ interface Step {
  */
 export async function walkDag (
   root: CID,
-  get: (cid: CID, options: AbortOptions, followsLinks: boolean) => Promise<Uint8Array | undefined>,
+  get: (cid: CID, options: AbortOptions, followsLinks: boolean, depth: number) => Promise<Uint8Array | undefined>,
   options: WalkOptions
 ): Promise<void> {
-  const { maxDepth, concurrency = 32, onVisit, onBlock } = options
+  const { maxDepth, concurrency = 32, onVisit, onBlock, stack = [] } = options
   const controller = new AbortController()
   const detach = abortWith(controller, options.signal)
   const depths = new Map<string, number>()
-  const stack: Step[] = []
   let active = 0
   let blocks = 0
   let failure: { readonly error: unknown } | undefined
@@ -61,10 +65,10 @@ export async function walkDag (
       throw error
     }
   }
-  const visit = async ({ cid, depth }: Step): Promise<void> => {
+  const visit = async ({ cid, depth }: WalkStep): Promise<void> => {
     try {
       const followsLinks = maxDepth < 0 || depth < maxDepth
-      const bytes = await get(cid, { signal: controller.signal }, followsLinks)
+      const bytes = await get(cid, { signal: controller.signal }, followsLinks, depth)
       if (bytes !== undefined) {
         onBlock?.(++blocks, bytes)
         if (followsLinks) {
@@ -79,7 +83,7 @@ export async function walkDag (
     wake.resolve()
   }
 
-  add(root, 0)
+  if (stack.length === 0) add(root, 0)
   try {
     while (active > 0 || (stack.length > 0 && failure === undefined)) {
       while (active < concurrency && failure === undefined && !controller.signal.aborted) {

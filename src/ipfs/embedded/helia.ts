@@ -18,6 +18,7 @@ import { resolvePath } from '../dag/resolve.ts'
 import { withinDisk } from '../disk-space.ts'
 import {
   BlockMismatchError,
+  BlockNotFoundError,
   PinTimeoutError,
   StorageFullError,
   UnpinDisabledError,
@@ -243,6 +244,10 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
 
   onIncomplete (listener: IncompletePinListener): void {
     this.#onIncomplete = listener
+  }
+
+  async markLost (root: CID, block: CID): Promise<void> {
+    await this.#markIncomplete(root, new BlockNotFoundError(block).message)
   }
 
   async #markIncomplete (cid: CID, reason: string): Promise<void> {
