@@ -9,6 +9,7 @@ import { onStop, StopStack } from '../src/cluster/assembly/stop-stack.ts'
 import { openFormerPins } from '../src/cluster/former-pins.ts'
 import { ipfsSources } from '../src/cluster/ipfs/ipfs-sources.ts'
 import { ClusterPeer, type Peer } from '../src/cluster/peer.ts'
+import { Scrub } from '../src/cluster/tasks/scrub.ts'
 import type { PeerTracing } from '../src/cluster/traced-components.ts'
 import { type AbortOptions, type ComponentLogger, type Startable, systemClock } from '../src/component.ts'
 import type { Config } from '../src/config/config.ts'
@@ -22,6 +23,7 @@ import { withMembers } from '../src/ipfs/kubo/member-fetch.ts'
 import { pubsubMonitor } from '../src/monitor/pubsub-monitor.ts'
 import { type Measures, newMeasures } from '../src/observations/measures.ts'
 import type { Rewards } from '../src/rewards/rewards.ts'
+import type { Store } from '../src/store/store.ts'
 import { isWebRtcDirect } from '../src/transport/addresses.ts'
 import { Bootstrap } from '../src/transport/dial/bootstrap.ts'
 import { createLibp2pTransport, type Libp2pTransport } from '../src/transport/libp2p/libp2p.ts'
@@ -112,7 +114,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     // 4. Open the IPFS connector. Content pinned for a previous cluster is protected until the user keeps or drops
     // those pins.
     const { connector, services } = await openConnector(
-      { folder, logger, measures, members, sources: () => ipfsSources(monitor, transport.peerId) },
+      { folder, logger, measures, store, members, sources: () => ipfsSources(monitor, transport.peerId) },
       config.ipfsConnector
     )
     contentBlocks.add({ get: async (cid, abort) => await connector.blockGetLocal(cid, abort) })
@@ -154,6 +156,11 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
       isReady: () => peer.isReady
     })
     await stack.start(peerstoreKeeper, abort)
+    const { scrubInterval } = peer.context.options
+    if (scrubInterval > 0) {
+      const ready = async (): Promise<void> => await peer.ready()
+      await stack.start(new Scrub({ ...peer.context, store, measures, ready }, scrubInterval), abort)
+    }
     if (former !== undefined) await stack.start(former.settling(peer), abort)
     let rewards: Rewards | undefined
     if (config.rewards !== undefined) {
@@ -228,6 +235,7 @@ async function openTransport ({ identity, folder, logger }: RunOptions, config: 
 
 interface ConnectorComponents extends Pick<RunOptions, 'folder' | 'logger'> {
   readonly measures: Measures
+  readonly store: Store
   /** Fetches content from other cluster peers. */
   readonly members: ContentExchange
   /** Returns the IPFS addresses that other peers announce. */
@@ -236,7 +244,7 @@ interface ConnectorComponents extends Pick<RunOptions, 'folder' | 'logger'> {
 
 /** Opens the embedded store or the connection to kubo. The peer must run the returned `services`. */
 async function openConnector (
-  { folder, logger, measures, members, sources }: ConnectorComponents,
+  { folder, logger, measures, store, members, sources }: ConnectorComponents,
   ipfs: Config['ipfsConnector']
 ): Promise<{ readonly connector: IpfsConnector, readonly services: readonly Startable[] }> {
   if (ipfs.kind === 'helia') {
@@ -249,7 +257,7 @@ async function openConnector (
   const poster = nodeKuboPost()
   const connector = new KuboConnector(
     ipfshttp.nodeMultiaddress,
-    { logger, measures },
+    { logger, measures, store },
     {
       requestTimeout: ipfshttp.ipfsRequestTimeout,
       pinTimeout: ipfshttp.pinTimeout,

@@ -94,6 +94,18 @@ const ownMetrics: readonly ClusterMetric[] = [
     ({ measures }) => measures.committedChanges
   ),
   metric(
+    'gauge',
+    'scrub_last_completed_timestamp_seconds',
+    'Unix time at which the last scrub pass completed',
+    ({ measures }) => (measures.scrubCompletedAt ?? 0) / 1000
+  ),
+  metric(
+    'counter',
+    'scrub_damaged_pins',
+    'Damaged pins found by the scrub',
+    ({ measures }) => measures.scrubDamagedPins ?? 0
+  ),
+  metric(
     'counter',
     'received_bytes',
     'Bytes received from cluster peers, by protocol',

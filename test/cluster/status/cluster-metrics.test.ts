@@ -52,7 +52,9 @@ it('exposes each value under exactly one metric name', () => {
     bytesAdded: 7,
     diskWeight: -8,
     commits: 9,
-    committedChanges: 10
+    committedChanges: 10,
+    scrubCompletedAt: 41_000,
+    scrubDamagedPins: 42
   }
   const sync = {
     heads: 11,
@@ -89,6 +91,8 @@ it('exposes each value under exactly one metric name', () => {
     informer_disk: -8,
     crdt_commits: 9,
     crdt_committed_changes: 10,
+    scrub_last_completed_timestamp_seconds: 41,
+    scrub_damaged_pins: 42,
     crdt_heads: 11,
     crdt_height: 12,
     crdt_blocks_synced: 13,
