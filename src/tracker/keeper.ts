@@ -34,10 +34,14 @@ export interface Keeper {
   has: (cid: string) => boolean
   /** Returns the error message for a pin that is allocated to this peer, but that the keeper will not store. */
   refusal?: (cid: CID) => string
+  /** Returns true for a pin that the keeper wants unpinned, although `has` is true for it. */
+  declines?: (pin: Pin) => boolean
   /**
-   * Handles a new or changed pin. Returns the action that the tracker should take, or undefined if the tracker need not
-   * act.
+   * Returns true if the cluster never relied on this peer's copy of a pin with replication factor -1. Such a copy is
+   * unpinned without a confirmation from another server.
    */
+  isSpare?: (cid: CID) => boolean
+  /** Handles a new or changed pin. Returns the tracker's task, or undefined if the keeper handles the pin itself. */
   offer: (pin: Pin) => Task | undefined
   /** Handles the removal of a pin from the pinset. */
   drop: (cid: CID) => void

@@ -12,6 +12,8 @@ export interface OperationState {
   readonly type: OperationType
   readonly phase: OperationPhase
   readonly priority: boolean
+  /** True for a pin that was interrupted because it made no progress. It is queued behind all other pins. */
+  readonly deferred?: boolean
   readonly attempts: number
   /** Unix ms of the last change of phase. */
   readonly timestamp: number
@@ -35,6 +37,7 @@ export class Operation implements OperationState {
   /** The CID as a string. */
   readonly key: string
   readonly priority: boolean
+  readonly deferred: boolean
   readonly error = ''
   phase: 'queued' | 'running' = 'queued'
   /** The latest version of the pin, if known. It may be replaced while the operation runs. */
@@ -50,18 +53,24 @@ export class Operation implements OperationState {
   running: Promise<void> | undefined
   #abort: AbortController | undefined
   #cancelled = false
+  #interrupted = false
 
-  constructor (cid: CID, { type, priority, attempts, timestamp }: OperationState) {
+  constructor (cid: CID, { type, priority, deferred = false, attempts, timestamp }: OperationState) {
     this.type = type
     this.cid = cid
     this.key = cid.toString()
     this.priority = priority
+    this.deferred = deferred
     this.attempts = attempts
     this.timestamp = timestamp
   }
 
   get cancelled (): boolean {
     return this.#cancelled
+  }
+
+  get interrupted (): boolean {
+    return this.#interrupted
   }
 
   /** Starts an attempt. Returns a signal that aborts when the operation is cancelled. */
@@ -71,6 +80,12 @@ export class Operation implements OperationState {
     this.timestamp = now
     this.#abort = new AbortController()
     return this.#abort.signal
+  }
+
+  /** Aborts the attempt, if it has started, so that the operation can be deferred. */
+  interrupt (): void {
+    this.#interrupted = this.#abort !== undefined
+    this.#abort?.abort(new Error('the pin was deferred'))
   }
 
   cancel (): void {

@@ -9,7 +9,7 @@ import type { Pin } from '../pin/pin.ts'
 import type { TrackerStatus } from '../pin/status.ts'
 import type { OperationState, OperationType } from './operation.ts'
 import { Operation, statusOf } from './operation.ts'
-import { WaitingOperations } from './waiting.ts'
+import { type QueueOrder, WaitingOperations } from './waiting.ts'
 
 export interface OperationsOptions {
   /** Maximum number of operations in each queue. */
@@ -81,7 +81,7 @@ export class Operations {
     return this.#active.get(key)?.pin ?? this.#pins.get(key)
   }
 
-  /** Returns the number of queued operations of this type. */
+  /** Returns the number of queued operations of this type, without deferred ones. */
   waiting (type: OperationType): number {
     return this.#waiting.waiting(type, true) + this.#waiting.waiting(type, false)
   }
@@ -125,6 +125,10 @@ export class Operations {
       const active = this.#active.get(key)
       if (active !== undefined) active.pin = pin
       else if (this.#pins.has(key)) this.#pins.set(key, pin)
+      // A deferred pin that is added again may have a provider now.
+      else if (existing.deferred === true) {
+        this.#waiting.set(pin.cid.bytes, { ...existing, deferred: false, timestamp: now })
+      }
       return undefined
     }
     const attempts = existing?.type === type ? existing.attempts : 0
@@ -150,12 +154,19 @@ export class Operations {
   }
 
   /**
-   * Takes the next operation of this type, or returns undefined once the signal aborts. If the queue is empty, waits
-   * for an operation and then awaits the `gather` callback, so that more operations can arrive for a batch.
+   * Takes the next operation of this type, or returns undefined once the signal aborts. If the queue was empty, also
+   * awaits `gather` after an operation arrives, so that more operations can arrive for a batch. `order` returns the
+   * preferred order. If that yields nothing, the oldest operation is taken, and deferred operations last.
    */
-  async take (type: OperationType, signal: AbortSignal, gather?: () => Promise<void>): Promise<Operation | undefined> {
+  async take (
+    type: OperationType,
+    signal: AbortSignal,
+    gather?: () => Promise<void>,
+    order?: () => QueueOrder
+  ): Promise<Operation | undefined> {
     while (!signal.aborted) {
-      const taken = this.#waiting.shift(type)
+      const taken = this.#waiting.shift(type, order?.()) ?? this.#waiting.shift(type)
+        ?? this.#waiting.shift(type, 'deferred')
       if (taken !== undefined) return this.#activate(CID.decode(taken.id), taken.state)
       await this.#sleep(type, signal)
       await gather?.()
@@ -174,23 +185,27 @@ export class Operations {
     return more
   }
 
-  /** Puts an operation back at the front of its queue. If `alone` is true, the operation will not be batched again. */
+  /**
+   * Returns an operation to the front of its queue, or defers it if it was interrupted. With `alone`, it will not be
+   * batched again.
+   */
   putBack (operation: Operation, alone: boolean): void {
-    const { type, cid, key, priority, attempts, timestamp, pin, after } = operation
+    const { type, cid, key, priority, attempts, timestamp, pin, after, interrupted: deferred } = operation
     const isStarted = operation.phase === 'running'
     if (!this.finish(operation)) return
     const state: OperationState = {
       type,
       phase: 'queued',
       priority,
+      deferred,
       attempts: isStarted ? attempts - 1 : attempts,
       timestamp,
       error: ''
     }
-    this.#keep(cid, state, true)
+    this.#keep(cid, state, !deferred)
     if (alone) this.#alone.add(key)
-    if (pin !== undefined) this.#pins.set(key, pin)
-    if (after !== undefined) this.#after.set(key, after)
+    if (pin !== undefined && !deferred) this.#pins.set(key, pin)
+    if (after !== undefined && !deferred) this.#after.set(key, after)
     this.#wake(type)
     if (isStarted && pin !== undefined) this.#options.onChange(pin, state)
   }

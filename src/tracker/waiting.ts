@@ -8,6 +8,7 @@ const types = ['pin', 'unpin', 'remote'] as const satisfies readonly OperationTy
 const typeMask = 3
 const failedFlag = 4
 const priorityFlag = 8
+const deferredFlag = 16
 const liveFlag = 128
 
 /** Maximum number of CID bytes stored inline in a slot, after a length byte. Longer CIDs are stored separately. */
@@ -27,6 +28,12 @@ interface Queue {
   length: number
 }
 
+/**
+ * Selects the next operation. `oldest` starts with the priority queue, and `newest` ignores priorities. Neither takes a
+ * deferred operation.
+ */
+export type QueueOrder = 'oldest' | 'newest' | 'deferred'
+
 export class WaitingOperations {
   #capacity = firstCapacity
   #size = 0
@@ -44,7 +51,7 @@ export class WaitingOperations {
   readonly #long = new Map<number, Uint8Array>()
   readonly #errors = new Map<number, string>()
   readonly #texts = new Map<string, string>()
-  readonly #queues: readonly Queue[] = Array.from({ length: 2 * types.length }, () => ({
+  readonly #queues: readonly Queue[] = Array.from({ length: 3 * types.length }, () => ({
     first: none,
     last: none,
     length: 0
@@ -55,7 +62,7 @@ export class WaitingOperations {
     return this.#size
   }
 
-  /** Returns the length of the queue with this type and priority. */
+  /** Returns the length of the queue with this type and priority, without deferred operations. */
   waiting (type: OperationType, priority: boolean): number {
     return this.#queue(types.indexOf(type) | (priority ? priorityFlag : 0)).length
   }
@@ -63,7 +70,7 @@ export class WaitingOperations {
   /** Returns the timestamp of the oldest queued operation. The queues are FIFO, so only their heads are compared. */
   oldest (type: OperationType): number | undefined {
     const code = types.indexOf(type)
-    const times = [this.#queue(code | priorityFlag).first, this.#queue(code).first].flatMap((slot) =>
+    const times = [priorityFlag, 0, deferredFlag].map((flag) => this.#queue(code | flag).first).flatMap((slot) =>
       slot === none ? [] : this.#times[slot] ?? []
     )
     return times.length === 0 ? undefined : Math.min(...times)
@@ -84,7 +91,8 @@ export class WaitingOperations {
    * Sets or replaces the state for a CID. A queued operation goes to the back of its queue, or to the front if `first`
    * is true.
    */
-  set (id: Uint8Array, { type, phase, priority, attempts, timestamp, error }: OperationState, first = false): void {
+  set (id: Uint8Array, state: OperationState, first = false): void {
+    const { type, phase, priority, deferred, attempts, timestamp, error } = state
     this.delete(id)
     if (this.#free === none && this.#end === this.#capacity) this.#resize(this.#capacity * 2)
     const slot = this.#free === none ? this.#end++ : this.#free
@@ -93,7 +101,7 @@ export class WaitingOperations {
     if (id.length > slotBytes) this.#long.set(slot, id)
     else this.#ids.set(id, slot * slotSize + 1)
     this.#flags[slot] = liveFlag | types.indexOf(type) | (phase === 'failed' ? failedFlag : 0)
-      | (priority ? priorityFlag : 0)
+      | (priority ? priorityFlag : 0) | (deferred === true ? deferredFlag : 0)
     this.#attempts[slot] = Math.min(attempts, maxAttempts)
     this.#times[slot] = timestamp
     if (error !== '') this.#errors.set(slot, this.#intern(error))
@@ -111,11 +119,17 @@ export class WaitingOperations {
     return true
   }
 
-  /** Dequeues the next operation of this type in FIFO order, starting with the priority queue. */
-  shift (type: OperationType): { readonly id: Uint8Array, readonly state: OperationState } | undefined {
+  /** Dequeues the next operation of this type. */
+  shift (
+    type: OperationType,
+    order: QueueOrder = 'oldest'
+  ): { readonly id: Uint8Array, readonly state: OperationState } | undefined {
     const code = types.indexOf(type)
-    const [prioritized, normal] = [this.#queue(code | priorityFlag).first, this.#queue(code).first]
-    const slot = prioritized === none ? normal : prioritized
+    const [prioritized, normal] = [this.#queue(code | priorityFlag), this.#queue(code)]
+    const timeOf = ({ last }: Queue): number => this.#times[last] ?? -Infinity
+    let slot = prioritized.first === none ? normal.first : prioritized.first
+    if (order === 'newest') slot = timeOf(normal) >= timeOf(prioritized) ? normal.last : prioritized.last
+    else if (order === 'deferred') slot = this.#queue(code | deferredFlag).first
     if (slot === none) return undefined
     const taken = { id: this.#id(slot), state: this.#state(slot) }
     this.#remove(slot, this.#position(taken.id))
@@ -130,7 +144,8 @@ export class WaitingOperations {
   }
 
   #queue (flags: number): Queue {
-    const queue = this.#queues[(flags & typeMask) * 2 + ((flags & priorityFlag) === 0 ? 0 : 1)]
+    const lane = (flags & deferredFlag) !== 0 ? 2 : (flags & priorityFlag) === 0 ? 0 : 1
+    const queue = this.#queues[(flags & typeMask) * 3 + lane]
     if (queue === undefined) throw new RangeError('invalid queue')
     return queue
   }
@@ -146,6 +161,7 @@ export class WaitingOperations {
       type: types[flags & typeMask] ?? 'pin',
       phase: (flags & failedFlag) === 0 ? 'queued' : 'failed',
       priority: (flags & priorityFlag) !== 0,
+      ...(flags & deferredFlag) === 0 ? {} : { deferred: true },
       attempts: this.#attempts[slot] ?? 0,
       timestamp: this.#times[slot] ?? 0,
       error: this.#errors.get(slot) ?? ''

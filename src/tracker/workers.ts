@@ -19,6 +19,8 @@ import { gather, PinBatcher } from './pin-batcher.ts'
 import type { Reports } from './reports.ts'
 import { RetainedError, type Retention } from './retention.ts'
 import type { SpaceReclaimer } from './space-reclaimer.ts'
+import { Stalls } from './stalls.ts'
+import type { QueueOrder } from './waiting.ts'
 
 export interface WorkersComponents {
   readonly peerId: PeerId
@@ -55,6 +57,7 @@ export class Workers {
   readonly #components: WorkersComponents
   readonly #options: WorkersOptions
   readonly #leftovers: Leftovers
+  readonly #stalls: Stalls
   /** Only set if the connector can pin several CIDs in one call. */
   readonly #batcher: PinBatcher | undefined
 
@@ -63,6 +66,7 @@ export class Workers {
     this.#options = options
     const { connector, operations, clock, log } = components
     this.#leftovers = new Leftovers({ connector, clock, log })
+    this.#stalls = new Stalls(components, options.concurrentPins)
     const pinLocal = connector.pinLocal?.bind(connector)
     if (pinLocal !== undefined) {
       this.#batcher = new PinBatcher({
@@ -82,10 +86,11 @@ export class Workers {
   /** Runs the workers until the signal aborts. Never rejects. */
   async run (signal: AbortSignal): Promise<void> {
     await Promise.all([
-      ...Array.from({ length: this.#options.concurrentPins }, () => this.#work('pin', signal)),
+      ...Array.from({ length: this.#options.concurrentPins }, (_, index) => this.#work('pin', signal, index % 2 === 0)),
       this.#work('unpin', signal),
       this.#work('remote', signal)
     ])
+    await this.#stalls.ended()
   }
 
   /**
@@ -116,14 +121,15 @@ export class Workers {
 
   /** Unpins a retained copy without checking whether other peers have the content. */
   async release (cid: CID, options?: AbortOptions): Promise<void> {
-    const { connector, operations, pinset, retention, reclaimer } = this.#components
+    const { connector, operations, pinset, retention, reclaimer, keeper } = this.#components
     await connector.unpin(cid, options)
     retention.forget(cid)
+    keeper.ended?.(cid, 'unpinned')
     reclaimer.freed(cid.toString())
     if (operations.get(cid)?.type === 'remote') await operations.drop(cid)
     // The pin may have been allocated to this peer again in the meantime.
     const pin = await pinset.get(cid)
-    if (pin !== undefined && this.keeps(pin)) this.enqueue('pin', pin)
+    if (pin !== undefined && this.#wants(pin)) this.enqueue('pin', pin)
   }
 
   /**
@@ -139,12 +145,21 @@ export class Workers {
     return isAllocatedTo(pin, this.#components.peerId) && this.#components.keeper.has(pin.cid.toString())
   }
 
-  async #work (type: OperationType, signal: AbortSignal): Promise<void> {
+  #wants (pin: Pin): boolean {
+    return this.keeps(pin) && this.#components.keeper.declines?.(pin) !== true
+  }
+
+  /**
+   * Runs one worker. While many pins are stalled, the queue may hold any number of unobtainable pins. A worker with
+   * `takesNewest` then starts at its end, so that a new pin does not wait until all of them have been tried.
+   */
+  async #work (type: OperationType, signal: AbortSignal, takesNewest = false): Promise<void> {
     const batcher = type === 'pin' ? this.#batcher : undefined
+    const order = (): QueueOrder => !this.#stalls.isFull ? 'deferred' : takesNewest ? 'newest' : 'oldest'
     for (;;) {
-      const operation = await this.#components.operations.take(type, signal, batcher && gather)
+      const operation = await this.#components.operations.take(type, signal, batcher && gather, order)
       if (operation === undefined) return
-      const others = batcher?.takeBatch(operation) ?? []
+      const others = operation.deferred || order() === 'newest' ? [] : batcher?.takeBatch(operation) ?? []
       if (others.length > 0) {
         await batcher?.run([operation, ...others])
         continue
@@ -152,7 +167,7 @@ export class Workers {
       await operation.after
       if (operation.cancelled || signal.aborted) continue
       operation.running = this.#run(operation, signal)
-      await operation.running
+      await (type === 'pin' ? this.#stalls.watch(operation, operation.running, signal) : operation.running)
     }
   }
 
@@ -184,6 +199,10 @@ export class Workers {
       this.#ended(operation, done)
     } catch (error) {
       if (operation.cancelled) return
+      if (operation.interrupted) {
+        this.#components.operations.putBack(operation, false)
+        return
+      }
       if (!(error instanceof RetainedError)) {
         this.#components.log.error(`${operation.type} of ${operation.key} failed:`, errorText(error))
       }
@@ -222,7 +241,11 @@ export class Workers {
       await this.#components.reclaimer.fit(operation.key, async () => {
         await this.#components.connector.pin(pin, {
           signal,
+          onBytes: () => {
+            this.#stalls.progressed(operation)
+          },
           onProgress: (blocks, bytes) => {
+            this.#stalls.progressed(operation)
             if (keeper.takes?.(pin.cid, bytes ?? 0) !== false) this.#progress(operation, blocks, bytes)
           }
         })
@@ -239,17 +262,18 @@ export class Workers {
    */
   async #unpin (operation: Operation, signal: AbortSignal, stopped: AbortSignal): Promise<'unpinned' | undefined> {
     const { cid, type } = operation
-    const { pinset, connector } = this.#components
+    const { pinset, connector, keeper, retention } = this.#components
     const current = await pinset.get(cid, { signal: stopped })
     if (current !== undefined && current.type !== 'meta-pin') {
-      if (this.keeps(current)) return undefined
+      if (this.#wants(current)) return undefined
       if (this.owes(current)) {
         // The pin is allocated to this peer but does not fit in the storage budget. Keep the content, and queue a pin
         // operation that fails with that reason.
         this.enqueue('pin', current)
         return undefined
       }
-      if (type === 'remote' && !isEverywhere(current)) await this.#components.retention.check(current, { signal })
+      const isSpare = isEverywhere(current) && keeper.isSpare?.(cid) === true && !retention.has(cid)
+      if (type === 'remote' && !isSpare) await retention.check(current, { signal })
       if (operation.cancelled) return undefined
     }
     await connector.unpin(cid, { signal: stopped })

@@ -3,9 +3,11 @@ import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { within } from '../../async/signals.ts'
 import { LruMap } from '../../collections/bounded-map.ts'
+import { shuffled } from '../../collections/shuffle.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText, timeSince } from '../../component.ts'
 import type { Pin } from '../../pin/pin.ts'
+import { isEverywhere } from '../../pin/pin.ts'
 import { responseTimeout } from '../../rpc/rpc.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
@@ -21,12 +23,16 @@ type Replica = { readonly pinned: boolean } | { readonly unknown: string }
  */
 const failureBackoff = 60_000
 const maxPeers = 4096
+/** Maximum number of servers queried in one check of a pin with replication factor -1. */
+const maxServers = 16
 
 export class ReplicaCheck {
   readonly #components: Components
   readonly #failures = new LruMap<string, { readonly at: number, readonly unknown: string }>(maxPeers)
   /** Peers that do not support the `PinTracker.Holds` RPC method: Go peers, and pinswarm up to 0.2.0. */
   readonly #legacy = new LruMap<string, true>(maxPeers)
+  /** The server that last confirmed a pin with replication factor -1. It probably has the next one too. */
+  #lastServer: PeerId | undefined
 
   constructor (components: Components) {
     this.#components = components
@@ -37,9 +43,11 @@ export class ReplicaCheck {
    * enough of those peers report `pinned` to meet the minimum replication factor. Peers that are offline, fail or deny
    * the request are not counted.
    */
-  async reasonToRetain ({ cid, allocations, replicationFactorMin }: Pin, options: AbortOptions): Promise<
-    string | undefined
-  > {
+  async reasonToRetain (pin: Pin, options: AbortOptions): Promise<string | undefined> {
+    const { cid, allocations, replicationFactorMin } = pin
+    if (isEverywhere(pin)) {
+      return await this.#isOnServer(cid, options) ? undefined : 'retained: no other server has confirmed a replica'
+    }
     const needed = Math.max(1, replicationFactorMin)
     const problems: string[] = []
     let confirmed = 0
@@ -52,6 +60,21 @@ export class ReplicaCheck {
     return [`retained: ${confirmed} of ${needed} replicas confirmed`, ...problems].join('; ')
   }
 
+  /** Returns true if a server has the pin. The local peer reports `remote` during its own check, so it never counts. */
+  async #isOnServer (cid: CID, options: AbortOptions): Promise<boolean> {
+    const { monitor } = this.#components
+    const servers = monitor.latestValid('ping').map(({ peer }) => peer).filter((peer) =>
+      monitor.latestPing(peer)?.light !== true && this.#lastServer?.equals(peer) !== true
+    )
+    for (const peer of [this.#lastServer ?? [], shuffled(servers, Math.random)].flat().slice(0, maxServers)) {
+      const replica = await this.#query(peer, cid, options)
+      if ('unknown' in replica || !replica.pinned) continue
+      this.#lastServer = peer
+      return true
+    }
+    return false
+  }
+
   /**
    * Returns true if a pin can be moved to other peers without risk of data loss. That is the case if a reachable holder
    * has the content, or if all holders respond that they do not have it.
@@ -60,6 +83,12 @@ export class ReplicaCheck {
     const replicas = await Promise.all(allocations.map(async (peer) => await this.#query(peer, cid, options)))
     return replicas.some((replica) => 'pinned' in replica && replica.pinned)
       || replicas.every((replica) => 'pinned' in replica)
+  }
+
+  /** Returns false only if the peer responds that it does not have the pin. */
+  async mayHold (peer: PeerId, cid: CID, options: AbortOptions): Promise<boolean> {
+    const replica = await this.#query(peer, cid, options)
+    return 'unknown' in replica || replica.pinned
   }
 
   async #query (peer: PeerId, cid: CID, options: AbortOptions): Promise<Replica> {

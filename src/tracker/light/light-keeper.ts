@@ -116,6 +116,10 @@ export class LightKeeper implements Keeper {
     return true
   }
 
+  declines (pin: Pin): boolean {
+    return !this.#options.keepEverywhere && isVoluntary(pin)
+  }
+
   offer (pin: Pin): Task | undefined {
     if (!isVoluntary(pin)) return taskOf(pin, this.#components.peerId)
     this.#add(pin, this.#components.takeOver(pin.cid))
@@ -283,16 +287,13 @@ export class LightKeeper implements Keeper {
     if (root !== undefined) await this.#reservations.begin(cid, root)
   }
 
-  /**
-   * Unpins all content that this peer stored voluntarily, meaning the pins that are replicated on every peer. Never
-   * rejects.
-   */
+  /** Queues unpins for the content that is pinned everywhere. Retention keeps any only copy. Never rejects. */
   async #release (signal: AbortSignal): Promise<void> {
     const { connector, pinset, log } = this.#components
     try {
       for await (const { cid } of connector.pins({ signal })) {
         const pin = await pinset.get(cid, { signal })
-        if (pin !== undefined && isVoluntary(pin)) await connector.unpin(cid, { signal })
+        if (pin !== undefined && isVoluntary(pin)) this.#components.enqueue('remote', pin)
       }
     } catch (error) {
       if (!signal.aborted) {

@@ -17,6 +17,7 @@ import { listIpfs } from '../ipfs-pins.ts'
 import type { Keeper, KeeperComponents, Task } from '../keeper.ts'
 import { taskOf } from '../keeper.ts'
 import { RetryLater } from '../retry-later.ts'
+import { FormerAllocations } from './former-allocations.ts'
 import { StorageShare } from './storage-share.ts'
 
 /**
@@ -43,6 +44,8 @@ const scanDelay = 1000
  * root block cannot be fetched.
  */
 const overflowDelay = 3_600_000
+/** Maximum number of lists of new pins that wait for their size. */
+const maxLists = 16
 const never = 2 ** 31 - 1
 
 /**
@@ -64,6 +67,7 @@ class ShareKeeper implements Keeper {
   readonly isCountedOn = true
   readonly #components: KeeperComponents
   readonly #share: StorageShare
+  readonly #former: FormerAllocations
   readonly #fresh = new FreshPins()
   readonly #later: RetryLater
   readonly #waiting: Wakeable
@@ -92,6 +96,7 @@ class ShareKeeper implements Keeper {
   constructor (components: KeeperComponents, budget: number) {
     this.#components = components
     this.#share = new StorageShare(components, budget)
+    this.#former = new FormerAllocations(components)
     this.#later = new RetryLater(components.clock)
     this.#waiting = new Wakeable(components.clock)
   }
@@ -110,6 +115,10 @@ class ShareKeeper implements Keeper {
     return this.#share.has(key)
   }
 
+  isSpare (cid: CID): boolean {
+    return !this.#former.has(cid.toString())
+  }
+
   refusal (cid: CID): string {
     return this.#later.has(cid.toString())
       ? "the pin's size is unknown, because no reachable peer supplied its root block"
@@ -117,6 +126,7 @@ class ShareKeeper implements Keeper {
   }
 
   async load (): Promise<void> {
+    await this.#former.load()
     for (const key of await this.#share.load()) this.#queueUnpin(CID.parse(key))
   }
 
@@ -149,11 +159,13 @@ class ShareKeeper implements Keeper {
 
   offer (pin: Pin): Task | undefined {
     const { cid } = pin
-    if (taskOf(pin, this.#components.peerId) === 'remote') {
+    const key = cid.toString()
+    const task = taskOf(pin, this.#components.peerId)
+    if (this.#share.owes(key) && (task === 'remote' || !isOwed(pin))) this.#former.add(key)
+    if (task === 'remote') {
       this.drop(cid)
       return 'remote'
     }
-    const key = cid.toString()
     if (this.#share.has(key)) {
       // If the pin is no longer explicitly allocated to this peer, other pins may take its space, so reconsider the
       // pins that did not fit.
@@ -200,6 +212,7 @@ class ShareKeeper implements Keeper {
 
   ended (cid: CID, result: 'pinned' | 'unpinned'): void {
     if (result === 'pinned') this.#write(this.#share.settle(cid.toString()))
+    else this.#former.delete(cid.toString())
   }
 
   *awaited (): Generator<CID> {
@@ -253,12 +266,19 @@ class ShareKeeper implements Keeper {
   /** Considers new pins and pins that are due for a retry. */
   async #considerNew (signal: AbortSignal): Promise<void> {
     const rank = (cid: CID): number => this.#share.rankOf(cid, false)
-    const missed = await this.#consider([
-      ...this.#fresh.take().toSorted((a, b) => rank(a) - rank(b)),
-      ...this.#later.due().map(({ cid }) => cid)
-    ], signal)
-    // If too many pins in a row did not fit, the rest were skipped, so scan the pinset again. A skipped pin may be
-    // allocated to this peer and must then take precedence.
+    const takeFresh = (): CID[] => this.#fresh.take().toSorted((a, b) => rank(a) - rank(b))
+    const lists = [this.#later.due().map(({ cid }) => cid), takeFresh()]
+    let missed = 0
+    for (let list = lists.pop(); list !== undefined && missed < maxOversized; list = lists.pop()) {
+      const next = list.splice(0, concurrency)
+      if (list.length > 0) lists.push(list)
+      missed = await this.#consider(next, signal, missed)
+      // After an unreachable root, newer pins go first. A rescan finds the pins of a dropped list.
+      if (this.#fresh.size > 0 && next.some((cid) => this.#later.has(cid.toString()))) lists.push(takeFresh())
+      if (lists.length > maxLists && lists.splice(1, 1).length > 0) this.#rescan = true
+    }
+    // `#consider` stopped early, so scan the pinset again: a skipped pin may be allocated to this peer, and would take
+    // precedence.
     if (missed >= maxOversized) this.#rescan = true
   }
 
@@ -362,7 +382,8 @@ class ShareKeeper implements Keeper {
       const key = pin.cid.toString()
       if (this.#share.has(key) || !this.#isWanted(pin)) continue
       if (isOwed(pin)) {
-        // If the budget was used up before the scan reached this pin, report that the pin does not fit.
+        if (held.includes(cidKey(pin.cid))) this.#former.add(key)
+        // Report the pin as refused, because the budget was used up before the scan reached it.
         if (missed >= maxOversized && this.#owesMore && !this.#fresh.has(key)) this.#components.refuse(pin)
       } else if (held.includes(cidKey(pin.cid))) this.#queueUnpin(pin.cid)
     }

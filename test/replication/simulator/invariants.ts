@@ -105,8 +105,6 @@ export class Invariants {
     if (peer.copies.get(cid) === 'intact' && !others.includes('intact')) {
       const excuse = cause.pin === undefined
         ? 'removed by a user'
-        : cause.pin.replication_factor_min < 0
-        ? 'tab, user edit to factor -1'
         : others.includes('corrupt')
         ? 'undetected corruption'
         : peer.kind === 'go'

@@ -243,12 +243,12 @@ export class World {
 
   /** The rule of `ReplicaCheck.reasonToRetain`. `PinTracker.Holds` is open, so only Go peers can refuse. */
   #mustRetain (peer: Peer, pin: PinJson | undefined): boolean {
-    if (peer.kind === 'go' || pin === undefined || pin.replication_factor_min < 0) return false
+    if (peer.kind === 'go' || pin === undefined) return false
     const confirming = this.peers.filter((other) =>
       isAllocated(pin, other) && this.reaches(peer, other) && other.kind !== 'tab'
       && !(other.kind === 'go' && (other.refuses || peer.isRefused)) && this.status(other, pin.cid).status === 'pinned'
     )
-    if (confirming.length >= pin.replication_factor_min) return false
+    if (confirming.length >= Math.max(1, pin.replication_factor_min)) return false
     this.tally['retained'] = (this.tally['retained'] ?? 0) + 1
     return true
   }
