@@ -7,6 +7,11 @@ export interface AllocationRequest {
   readonly replicationFactorMax: number
   /** Peers that currently hold the pin. */
   readonly current: readonly PeerId[]
+  /**
+   * The peers in `current` that have no free space, and therefore no disk metric, but still count as holders.
+   * @default none
+   */
+  readonly full?: readonly PeerId[] | undefined
   /** Peers the user prefers. */
   readonly priority: readonly PeerId[]
   readonly blacklist: readonly PeerId[]

@@ -40,32 +40,74 @@ function allocate (
   const { holding, priority, candidates } = classify(request, metricNames)
   const needed = replicationFactorMin - holding.length
   const wanted = replicationFactorMax - holding.length
-  if (wanted < 0) return holding.slice(0, replicationFactorMax)
+  if (wanted < 0) return holding.slice(0, replicationFactorMax).map(({ peer }) => peer)
   if (needed <= 0) return current
 
   const available = priority.length + candidates.length
   if (available < needed) throw new InsufficientAllocationsError(needed, wanted, available)
-  const ordered = [priority, candidates].flatMap((peers) => sortByPartitions(shuffled(peers, random)))
-  return [...holding, ...ordered.slice(0, wanted)]
+  const chosen = [...holding]
+  for (const peers of [priority, candidates]) {
+    const ordered = sortByPartitions(shuffled(peers, random))
+    const count = replicationFactorMax - chosen.length
+    chosen.push(...holding.length === 0 ? ordered.slice(0, count) : spread(chosen, ordered, count))
+  }
+  return chosen.map(({ peer }) => peer)
+}
+
+/**
+ * Selects up to `count` candidates, each from the failure domain with the fewest holders so far. Each partitionable
+ * metric is one level of domains, and outer levels are compared first. Ties keep the order of the candidates.
+ */
+function spread (
+  holders: readonly RankedPeer[],
+  candidates: readonly RankedPeer[],
+  count: number
+): readonly RankedPeer[] {
+  const used = new Map<string, number>()
+  const use = (peer: RankedPeer): void => {
+    for (const domain of domainsOf(peer)) used.set(domain, (used.get(domain) ?? 0) + 1)
+  }
+  holders.forEach(use)
+  const left = candidates.map((peer) => ({ peer, domains: domainsOf(peer) }))
+  const load = (domain = ''): number => used.get(domain) ?? 0
+  const chosen: RankedPeer[] = []
+  while (chosen.length < count && left.length > 0) {
+    const best = left.reduce((one, other) => {
+      const level = one.domains.findIndex((domain, at) => load(domain) !== load(other.domains[at]))
+      return level >= 0 && load(other.domains[level]) < load(one.domains[level]) ? other : one
+    })
+    left.splice(left.indexOf(best), 1)
+    use(best.peer)
+    chosen.push(best.peer)
+  }
+  return chosen
+}
+
+/** Returns a key for each of the peer's nested failure domains, outermost first. */
+function domainsOf ({ metrics }: RankedPeer): readonly string[] {
+  let path = ''
+  return metrics.flatMap(({ partitionable, value }) => partitionable ? path += JSON.stringify(value) : [])
 }
 
 interface Classified {
-  /** The peers that already hold the pin and are still eligible, in their original order. */
-  readonly holding: readonly PeerId[]
+  /** The current allocations that still qualify, in their original order. */
+  readonly holding: readonly RankedPeer[]
   readonly priority: readonly RankedPeer[]
   readonly candidates: readonly RankedPeer[]
 }
 
 /**
  * Selects the peers that are eligible, not blacklisted and have every metric, and splits them into current holders,
- * preferred peers and other candidates.
+ * preferred peers and other candidates. A full holder does not need every metric.
  */
 function classify (
-  { current, priority, blacklist, metrics, eligible }: AllocationRequest,
+  { current, full = [], priority, blacklist, metrics, eligible }: AllocationRequest,
   metricNames: readonly string[]
 ): Classified {
   const byPeer = new Map<string, { readonly peer: PeerId, readonly byName: Map<string, Metric> }>()
   const excluded = keySet(blacklist)
+  const fullKeys = keySet(full)
+  for (const peer of full) if (!excluded.has(peer.toString())) byPeer.set(peer.toString(), { peer, byName: new Map() })
   for (const name of metricNames) {
     for (const metric of metrics.get(name) ?? []) {
       const key = metric.peer.toString()
@@ -79,14 +121,15 @@ function classify (
   const qualified = new Map<string, RankedPeer>()
   for (const [key, { peer, byName }] of byPeer) {
     const ranked = metricNames.flatMap((name) => byName.get(name) ?? [])
-    if (ranked.length === metricNames.length && eligible(peer)) qualified.set(key, { peer, metrics: ranked })
+    const isMeasured = ranked.length === metricNames.length
+    if ((isMeasured || fullKeys.has(key)) && eligible(peer)) qualified.set(key, { peer, metrics: ranked })
   }
 
   const currentKeys = keySet(current)
   const priorityKeys = keySet(priority)
   const others = [...qualified].filter(([key]) => !currentKeys.has(key))
   return {
-    holding: [...currentKeys].flatMap((key) => qualified.get(key)?.peer ?? []),
+    holding: [...currentKeys].flatMap((key) => qualified.get(key) ?? []),
     priority: others.filter(([key]) => priorityKeys.has(key)).map(([, ranked]) => ranked),
     candidates: others.filter(([key]) => !priorityKeys.has(key)).map(([, ranked]) => ranked)
   }

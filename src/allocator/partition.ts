@@ -20,18 +20,18 @@ interface Partition {
 }
 
 /** Sorts peers in allocation order, taking one peer from each group before taking a second from any. */
-export const sortByPartitions = (peers: readonly RankedPeer[]): readonly PeerId[] =>
+export const sortByPartitions = (peers: readonly RankedPeer[]): readonly RankedPeer[] =>
   roundRobin(partitionQueues(peers, 0).map(({ queue }) => queue))
 
 function partitionQueues (
   peers: readonly RankedPeer[],
   level: number
-): ReadonlyArray<{ partition: Partition, queue: readonly PeerId[] }> {
+): ReadonlyArray<{ partition: Partition, queue: readonly RankedPeer[] }> {
   const depth = peers[0]?.metrics.length ?? 0
   if (level >= depth) return []
   const last = level === depth - 1
   const nested = partition(peers, level).map((group) => {
-    if (last) return { partition: group, queue: group.members.map(({ peer }) => peer) }
+    if (last) return { partition: group, queue: group.members }
     const below = partitionQueues(group.members, level + 1)
     for (const { partition: sub } of below) group.aggregatedWeight += sub.aggregatedWeight
     return { partition: group, queue: roundRobin(below.map(({ queue }) => queue)) }
@@ -83,8 +83,8 @@ function compareUtf8 (a: string, b: string): number {
 }
 
 /** Interleaves the queues, taking one peer from each in turn. */
-function roundRobin (queues: ReadonlyArray<readonly PeerId[]>): readonly PeerId[] {
-  const picked: PeerId[] = []
+function roundRobin (queues: ReadonlyArray<readonly RankedPeer[]>): readonly RankedPeer[] {
+  const picked: RankedPeer[] = []
   const longest = Math.max(0, ...queues.map((queue) => queue.length))
   for (let round = 0; round < longest; round++) {
     for (const queue of queues) {

@@ -63,6 +63,29 @@ describe('balanced allocator', () => {
     expect(order(requestOf(hosts, { priority: [testPeer(1), testPeer(2)] }))).toEqual(names(2, 1, 4, 3))
   })
 
+  it('adds holders from the groups with the fewest holders, after the preferred peers', () => {
+    const hosts = ['eu', 'eu', 'eu', 'us', 'us', 'as'].map((region, index) => ({
+      number: index + 1,
+      region,
+      free: BigInt(100 - 10 * index)
+    }))
+    const adding = { current: [testPeer(1)], replicationFactorMin: 2 }
+    expect(order(requestOf(hosts, adding))).toEqual(names(1, 4, 6, 2, 5, 3))
+    expect(order(requestOf(hosts, { ...adding, priority: [testPeer(5)] }))).toEqual(names(1, 5, 6, 2, 4, 3))
+  })
+
+  it('compares nested groups from the outside in, and counts the group of a full holder', () => {
+    const places = [['eu', 'a'], ['eu', 'a'], ['eu', 'b'], ['us', 'a']] as const
+    const tags = (level: 0 | 1): Metric[] =>
+      places.map((place, index) => testMetric('tag', testPeer(index + 1), { value: place[level], partitionable: true }))
+    const free = [2, 3, 4].map((number) => space({ number, region: '', free: BigInt(100 - number) }))
+    const metrics = new Map([['region', tags(0)], ['rack', tags(1)], ['freespace', free]])
+    const holder = [testPeer(1)]
+    const request = { metrics, current: holder, full: holder, replicationFactorMin: 3, replicationFactorMax: 3 }
+    expect(balancedAllocator({ allocateBy: [...metrics.keys()] }).allocate(requestOf([], request)).map(String))
+      .toEqual(names(1, 4, 3))
+  })
+
   it('breaks ties between equal peers randomly', () => {
     const hosts = [1, 2, 3, 4].map((number) => ({ number, region: 'eu', free: 5n }))
     const random = (() => {

@@ -19,7 +19,7 @@ const maxNamed = 20
  */
 export function candidatesFor (
   { monitor, allocator }: Components,
-  { current, priority, blacklist, metrics }: AllocationRequest,
+  { current, full = [], priority, blacklist, metrics }: AllocationRequest,
   unfit: (peer: PeerId) => string | undefined
 ): readonly Candidates[] {
   const idsOf = (peers: readonly PeerId[]): ReadonlySet<string> => new Set(peers.map(String))
@@ -44,7 +44,9 @@ export function candidatesFor (
   const reasonOf = (id: string, peer: PeerId, names: ReadonlySet<string>): string => {
     if (gone.has(id)) return 'offline or being removed'
     const [missing] = measured.find(([, valid]) => !valid.has(id)) ?? []
-    if (missing === undefined) return unfit(peer) ?? (holding.has(id) ? 'already allocated' : 'eligible')
+    if (missing === undefined || full.some((holder) => holder.equals(peer))) {
+      return unfit(peer) ?? (holding.has(id) ? 'already allocated' : 'eligible')
+    }
     if (!alive.has(id)) return names.size === 0 ? 'unknown peer' : 'not responding'
     if (missing === 'freespace') return 'no free space, or IPFS is not responding'
     return names.has(missing) ? `metric ${missing} has expired` : `no metric ${missing}`

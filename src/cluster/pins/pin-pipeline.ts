@@ -23,21 +23,27 @@ import type { PeerContext } from '../components.ts'
 import { candidatesFor } from './candidates.ts'
 import { NoDestinationsError, requireCopies } from './copies.ts'
 import { preparePin } from './pin-rules.ts'
+import { ReplicaCheck } from './replica-check.ts'
 
 type Components = Pick<
   PeerContext,
-  'self' | 'options' | 'consensus' | 'monitor' | 'allocator' | 'connector' | 'clock' | 'log'
+  'self' | 'options' | 'consensus' | 'monitor' | 'allocator' | 'connector' | 'rpc' | 'clock' | 'log'
 >
+
+type Holders = Pick<AllocationRequest, 'current' | 'full'>
+const noHolders: Holders = { current: [] }
 
 /** Handles pin, update and unpin requests, and allocates pins to peers. */
 export class PinPipeline {
   readonly #components: Components
   /** Rate-limited log for messages that users can trigger. */
   readonly #limitedLog: Logger
+  readonly #replicas: ReplicaCheck
 
   constructor (components: Components) {
     this.#components = components
     this.#limitedLog = limitedLog(components.log, components.clock.now)
+    this.#replicas = new ReplicaCheck(components)
   }
 
   /** Pins a CID. If `pinUpdate` names an existing pin, the new pin copies that pin's settings. */
@@ -70,10 +76,10 @@ export class PinPipeline {
    * Returns a copy of the pin with new allocations that replace the `lost` peers, or undefined if no change is needed.
    * Does not commit the copy.
    */
-  reallocate (existing: Pin, lost: readonly PeerId[]): Pin | undefined {
+  async reallocate (existing: Pin, lost: readonly PeerId[], abort: AbortOptions): Promise<Pin | undefined> {
     this.#refuseFollower()
     const prepared = this.#prepare({ ...existing, allocations: [] }, existing)
-    const allocations = this.#allocate(prepared, existing, lost)
+    const allocations = this.#allocate(prepared, await this.#holders(existing, abort), lost)
     if (samePeers(allocations, existing.allocations)) return undefined
     return { ...prepared, allocations, timestamp: this.#components.clock.now() }
   }
@@ -82,13 +88,13 @@ export class PinPipeline {
   async allocate (requested: Pin, abort: AbortOptions = {}): Promise<readonly PeerId[]> {
     this.#refuseFollower()
     const existing = await this.#components.consensus.log.pinset.get(requested.cid, abort)
-    return this.#destinations(this.#prepare(requested, existing), existing)
+    return this.#destinations(this.#prepare(requested, existing), await this.#holders(existing, abort))
   }
 
   /** Like `allocate`, for content whose CID is not known yet. */
   allocateNew (options: Partial<PinOptions>): readonly PeerId[] {
     this.#refuseFollower()
-    return this.#destinations(this.#prepare(pinWith(unknownCid, options), undefined), undefined)
+    return this.#destinations(this.#prepare(pinWith(unknownCid, options), undefined), noHolders)
   }
 
   async unpin (cid: CID, { unlessChanged, ...abort }: ChangeOptions = {}): Promise<Pin> {
@@ -153,7 +159,8 @@ export class PinPipeline {
   async #commit (prepared: Pin, existing: Pin | undefined, abort: AbortOptions): Promise<Pin> {
     const { consensus: { log }, clock } = this.#components
     const preset = prepared.type === 'meta-pin' || prepared.allocations.length > 0
-    const allocations = preset ? prepared.allocations : this.#allocateOrLog(prepared, existing)
+    const holders = preset || existing === undefined ? noHolders : await this.#holders(existing, abort)
+    const allocations = preset ? prepared.allocations : this.#allocateOrLog(prepared, holders)
     const pin: Pin = { ...prepared, allocations, timestamp: clock.now() }
     await log.put(pin, abort)
     if (pin.type === 'meta-pin' && existing?.reference !== undefined) await this.#dropParts(existing, pin, abort)
@@ -169,10 +176,28 @@ export class PinPipeline {
     return preparePin(requested, existing, this.#components.options, this.#components.clock.now())
   }
 
-  #destinations (pin: Pin, existing: Pin | undefined): readonly PeerId[] {
-    if (!isEverywhere(pin)) return this.#allocateOrLog(pin, existing)
-    // Send the blocks to this peer and to all live peers that are not browser tabs. Other tabs fetch the content
-    // themselves.
+  /**
+   * Returns the holders of a pin. A full peer publishes no disk metric, but neither does a peer whose IPFS is down, and
+   * a full peer may never have stored the content. Such holders are therefore queried.
+   */
+  async #holders (existing: Pin | undefined, abort: AbortOptions): Promise<Holders> {
+    if (existing === undefined) return noHolders
+    const { allocator, monitor } = this.#components
+    const lacks = (peer: PeerId, name: string): boolean =>
+      !monitor.latestValid(name).some((metric) => metric.peer.equals(peer))
+    const disk = allocator.metricNames.filter((name) => name === 'freespace' || name === 'reposize')
+    const full: PeerId[] = []
+    for (const peer of existing.allocations) {
+      if (!disk.some((name) => lacks(peer, name)) || lacks(peer, 'ping')) continue
+      if (await this.#replicas.mayHold(peer, existing.cid, abort)) full.push(peer)
+    }
+    return { current: existing.allocations, full }
+  }
+
+  #destinations (pin: Pin, holders: Holders): readonly PeerId[] {
+    if (!isEverywhere(pin)) return this.#allocateOrLog(pin, holders)
+    // Do not send the blocks to other browser tabs, which fetch content themselves. A tab that adds content does store
+    // the blocks itself.
     const { monitor, options, self } = this.#components
     const alive = monitor.latestValid('ping').map(({ peer }) => peer).filter((peer) =>
       peer.equals(self) || !this.#isLight(peer)
@@ -186,13 +211,10 @@ export class PinPipeline {
     return alive
   }
 
-  /**
-   * Allocates a pin that a user requested. If that fails, logs the peers that were considered, because the error
-   * message tells the user to check the log.
-   */
-  #allocateOrLog (pin: Pin, existing: Pin | undefined): readonly PeerId[] {
+  /** Allocates a user's pin. Logs the candidates on failure, because the error refers the user to the log. */
+  #allocateOrLog (pin: Pin, holders: Holders): readonly PeerId[] {
     try {
-      return this.#allocate(pin, existing, [])
+      return this.#allocate(pin, holders, [])
     } catch (error) {
       const candidates = candidatesIn(error)
       if (candidates !== undefined) {
@@ -205,7 +227,7 @@ export class PinPipeline {
     }
   }
 
-  #allocate (pin: Pin, existing: Pin | undefined, blacklist: readonly PeerId[]): readonly PeerId[] {
+  #allocate (pin: Pin, holders: Holders, blacklist: readonly PeerId[]): readonly PeerId[] {
     const { allocator, monitor, options: { allowLightPeers } } = this.#components
     const unwanted = isEverywhere(pin) || allowLightPeers
       ? undefined
@@ -218,7 +240,7 @@ export class PinPipeline {
     const request: AllocationRequest = {
       replicationFactorMin: pin.replicationFactorMin,
       replicationFactorMax: pin.replicationFactorMax,
-      current: existing?.allocations ?? [],
+      ...holders,
       priority: pin.userAllocations,
       blacklist,
       metrics: new Map(allocator.metricNames.map((name) => [name, monitor.latestValid(name)])),

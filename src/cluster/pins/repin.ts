@@ -199,7 +199,7 @@ export class Repinner {
       const pin = await consensus.log.pinset.get(cid, options)
       const lost = round.lost()
       if (pin === undefined || !pin.allocations.some((holder) => lost.some((peer) => peer.equals(holder)))) return
-      const moved = pipeline.reallocate(pin, lost)
+      const moved = await pipeline.reallocate(pin, lost, options)
       if (moved === undefined) return
       // Do not move the pin if no peer with the content is reachable, because the new peers could not fetch it. Moving
       // it could also lose data: an offline Go peer would unpin the only copy when it returns.
