@@ -6,7 +6,6 @@
 import { CID } from 'multiformats/cid'
 import { pauseFor, withTimeout } from '../../async/signals.ts'
 import { Wakeable } from '../../async/wakeable-sleep.ts'
-import type { AbortOptions } from '../../component.ts'
 import { errorText, timeSince } from '../../component.ts'
 import { dagSize } from '../../ipfs/dag/dag-size.ts'
 import { cidKey } from '../../pin/keys.ts'
@@ -17,6 +16,7 @@ import { listIpfs } from '../ipfs-pins.ts'
 import type { Keeper, KeeperComponents, Task } from '../keeper.ts'
 import { taskOf } from '../keeper.ts'
 import { RetryLater } from '../retry-later.ts'
+import { bestCandidates } from './best-candidates.ts'
 import { FormerAllocations } from './former-allocations.ts'
 import { StorageShare } from './storage-share.ts'
 
@@ -53,11 +53,6 @@ const never = 2 ** 31 - 1
  * peer to store it.
  */
 const isOwed = (pin: Pin): boolean => !isEverywhere(pin)
-
-interface Candidate {
-  readonly cid: CID
-  readonly rank: number
-}
 
 /** Returns a keeper factory for a peer with a total storage budget of `budget` bytes. */
 export const shareWithin = (budget: number) => (components: KeeperComponents): Keeper =>
@@ -365,7 +360,10 @@ class ShareKeeper implements Keeper {
     this.#hasMissed = false
     let missed = 0
     for (let last = -1;;) {
-      const batch = await this.#best(last, { signal })
+      const batch = await bestCandidates(this.#components.pinset.pins({ signal }), batchSize, (pin) => {
+        const [key, rank] = [pin.cid.toString(), this.#share.rankOf(pin.cid, isOwed(pin))]
+        return rank <= last || this.#share.has(key) || this.#later.has(key) || !this.#isWanted(pin) ? Infinity : rank
+      })
       for (let at = 0; at < batch.length && missed < maxOversized; at += concurrency) {
         // Handle new pins during the scan, which can take hours if many roots are unreachable.
         if (this.#fresh.size > 0) await this.#considerNew(signal)
@@ -400,28 +398,5 @@ class ShareKeeper implements Keeper {
       const pin = await this.#components.pinset.get(CID.parse(key), { signal })
       if (pin === undefined || !this.#isWanted(pin)) await this.#share.remove(key)
     }
-  }
-
-  /**
-   * Returns the next batch of candidate pins in order of preference (see `rankFor`), starting after the rank `last`.
-   */
-  async #best (last: number, options: AbortOptions): Promise<readonly Candidate[]> {
-    let best: Candidate[] = []
-    let limit = Infinity
-    const cut = (): void => {
-      best = best.sort((a, b) => a.rank - b.rank).slice(0, batchSize)
-      if (best.length === batchSize) limit = best.at(-1)?.rank ?? Infinity
-    }
-    for await (const pin of this.#components.pinset.pins(options)) {
-      const rank = this.#share.rankOf(pin.cid, isOwed(pin))
-      const key = pin.cid.toString()
-      if (rank <= last || rank >= limit || this.#share.has(key) || this.#later.has(key) || !this.#isWanted(pin)) {
-        continue
-      }
-      best.push({ cid: pin.cid, rank })
-      if (best.length >= 2 * batchSize) cut()
-    }
-    cut()
-    return best
   }
 }
