@@ -3,12 +3,14 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import { createAdder } from '../src/adder/unixfs.ts'
 import { balancedAllocator } from '../src/allocator/balanced.ts'
 import { raftRoutes } from '../src/api/routes/raft.ts'
+import { replicationRoutes } from '../src/api/routes/replication.ts'
 import { rewardsRoutes } from '../src/api/routes/rewards.ts'
 import { libp2pCrdt } from '../src/cluster/assembly/libp2p-crdt.ts'
 import { onStop, StopStack } from '../src/cluster/assembly/stop-stack.ts'
 import { openFormerPins } from '../src/cluster/former-pins.ts'
 import { ipfsSources } from '../src/cluster/ipfs/ipfs-sources.ts'
 import { ClusterPeer, type Peer } from '../src/cluster/peer.ts'
+import { ReplicationHealth } from '../src/cluster/status/replication-health.ts'
 import { Scrub } from '../src/cluster/tasks/scrub.ts'
 import type { PeerTracing } from '../src/cluster/traced-components.ts'
 import { type AbortOptions, type ComponentLogger, type Startable, systemClock } from '../src/component.ts'
@@ -162,6 +164,12 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
       await stack.start(new Scrub({ ...peer.context, store, measures, ready }, scrubInterval), abort)
     }
     if (former !== undefined) await stack.start(former.settling(peer), abort)
+    const replication = new ReplicationHealth({
+      ...peer.context,
+      members: () => peer.members(),
+      monotonic: () => performance.now()
+    })
+    await stack.start(replication, abort)
     let rewards: Rewards | undefined
     if (config.rewards !== undefined) {
       const { openRewards } = await import('./rewards/open-rewards.ts')
@@ -169,9 +177,11 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
       await stack.start(rewards, abort)
     }
 
-    // 7. Create the HTTP APIs. They are stopped concurrently, because each one waits for its running requests, and
-    // waiting in turn could exceed the `docker stop` timeout.
-    const apis = options.hasApis ? await openApis({ peer, transport, connector, tracing, rewards }, options) : {}
+    // 7. The HTTP APIs. Stop them concurrently: each gives running requests a grace period, and consecutive grace
+    // periods could exceed the `docker stop` timeout.
+    const apis = options.hasApis
+      ? await openApis({ peer, transport, connector, tracing, replication, rewards }, options)
+      : {}
     stack.defer(async () => {
       await Promise.all(Object.values(apis).map(async (api) => await api?.stop()))
     })
@@ -182,7 +192,8 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     }
     if (config.observations.metrics.enableStats) {
       const { openMetricsEndpoint } = await import('./observations/metrics-endpoint.ts')
-      await stack.start(openMetricsEndpoint({ cluster: peer, measures, logger }, config.observations.metrics), abort)
+      const sources = { cluster: peer, measures, replication, logger }
+      await stack.start(openMetricsEndpoint(sources, config.observations.metrics), abort)
     }
 
     abort.signal?.throwIfAborted()
@@ -275,13 +286,14 @@ async function openConnector (
 
 interface ServedComponents extends Pick<RunningPeer, 'peer' | 'transport'> {
   readonly connector: IpfsConnector
+  readonly replication: ReplicationHealth
   readonly rewards: Rewards | undefined
   readonly tracing: PeerTracing | undefined
 }
 
 /** Creates the configured API servers without starting them. */
 async function openApis (
-  { peer, transport, connector, tracing, rewards }: ServedComponents,
+  { peer, transport, connector, tracing, replication, rewards }: ServedComponents,
   { config, folder, logger }: RunOptions
 ): Promise<Pick<RunningPeer, 'rest' | 'pinsvc' | 'proxy'>> {
   const { api: { restapi, pinsvcapi, ipfsproxy }, ipfsConnector } = config()
@@ -297,7 +309,7 @@ async function openApis (
       restapi,
       host,
       async () => await resolvedInvitation(config(), peer.peerId, transport.addresses()),
-      [...raftRoutes(peer.consensus), ...rewardsRoutes(rewards)]
+      [...raftRoutes(peer.consensus), ...replicationRoutes(replication), ...rewardsRoutes(rewards)]
     ),
     pinsvc: pinsvcapi && await openPinsvcApi(peer, pinsvcapi, host),
     proxy: ipfsproxy

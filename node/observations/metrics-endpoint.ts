@@ -5,6 +5,7 @@ import { ApiResponse, empty } from '../../src/api/http/response.ts'
 import type { Cluster } from '../../src/cluster/cluster.ts'
 import type { ClusterMetric, Readings } from '../../src/cluster/status/cluster-metrics.ts'
 import { clusterMetrics } from '../../src/cluster/status/cluster-metrics.ts'
+import type { ReplicationHealth } from '../../src/cluster/status/replication-health.ts'
 import type { ComponentLogger, Startable } from '../../src/component.ts'
 import type { MetricsConfig } from '../../src/config/sections/observations.ts'
 import type { Measures } from '../../src/observations/measures.ts'
@@ -13,6 +14,7 @@ import { createHttpServer } from '../http/server.ts'
 export interface MetricsComponents {
   readonly cluster: Pick<Cluster, 'sync' | 'bandwidth'>
   readonly measures: Measures
+  readonly replication: Pick<ReplicationHealth, 'counts'>
   readonly logger: ComponentLogger
 }
 
@@ -31,11 +33,10 @@ function ofProcess (): Registry {
 
 /** Registers a metric and returns a function that updates it. */
 function register (
-  { name, help, type, read }: ClusterMetric,
-  registry: Registry,
-  sample: Readings
+  { name, help, type, label, read }: ClusterMetric,
+  registry: Registry
 ): (from: Readings) => void {
-  const labelNames = typeof read(sample) === 'number' ? [] : ['protocol']
+  const labelNames = label === undefined ? [] : [label]
   const metric = type === 'counter'
     ? new Counter({ name, help, labelNames, registers: [registry] })
     : new Gauge({ name, help, labelNames, registers: [registry] })
@@ -43,17 +44,22 @@ function register (
     const now = read(from)
     metric.reset()
     if (typeof now === 'number') metric.inc(now)
-    else for (const [protocol, value] of now) metric.inc({ protocol }, value)
+    else for (const [key, value] of now) metric.labels(key).inc(value)
   }
 }
 
 /** Returns a function that renders the metrics as text, computed per request from existing counters. */
-function metricsText ({ cluster, measures }: Pick<MetricsComponents, 'cluster' | 'measures'>): () => Promise<string> {
-  const readings = (): Readings => ({ measures, sync: cluster.sync(), bandwidth: cluster.bandwidth(), now: Date.now() })
+function metricsText ({ cluster, measures, replication }: Omit<MetricsComponents, 'logger'>): () => Promise<string> {
+  const readings = (): Readings => ({
+    measures,
+    sync: cluster.sync(),
+    bandwidth: cluster.bandwidth(),
+    replication: replication.counts,
+    now: Date.now()
+  })
   const registry = new Registry()
-  const first = readings()
   const processRegistry = ofProcess()
-  const updates = clusterMetrics.map((metric) => register(metric, registry, first))
+  const updates = clusterMetrics.map((metric) => register(metric, registry))
   return async () => {
     const now = readings()
     for (const update of updates) update(now)
@@ -63,10 +69,10 @@ function metricsText ({ cluster, measures }: Pick<MetricsComponents, 'cluster' |
 
 /** Creates the server for `GET /metrics` on the configured address, without starting it. */
 export function openMetricsEndpoint (
-  { cluster, measures, logger }: MetricsComponents,
+  { logger, ...sources }: MetricsComponents,
   { prometheusEndpoint }: MetricsConfig
 ): Startable {
-  const text = metricsText({ cluster, measures })
+  const text = metricsText(sources)
   const log = logger.forComponent('observations')
   const api: Api = {
     fetch: async ({ method, url }) => {

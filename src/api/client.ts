@@ -18,6 +18,7 @@ import { pinFromJson } from '../pin/pin-json.ts'
 import type { Identifier, Pin, PinRequest, PinType } from '../pin/pin.ts'
 import type { StatusFilter } from '../pin/status.ts'
 import { formatStatusFilter } from '../pin/status.ts'
+import type { PinReplication, ReplicationReport, ReplicationState } from '../replication/report.ts'
 import type { PeerInfo, RepoGc } from '../rpc/methods.ts'
 import type { RetainedCopy } from '../tracker/tracker.ts'
 import type { Bandwidth } from '../transport/transport.ts'
@@ -39,6 +40,7 @@ import { inviteFromJson } from './json/invite.ts'
 import { memberFromJson } from './json/member.ts'
 import { alertFromJson, metricFromJson } from './json/metric.ts'
 import { peerInfoFromJson } from './json/peer.ts'
+import { pinReplicationFromJson, replicationFromJson } from './json/replication.ts'
 import { globalPinInfoFromJson } from './json/status.ts'
 import { verifyStepFromJson } from './json/verify.ts'
 import type { UploadEntry } from './multipart/writer.ts'
@@ -52,6 +54,7 @@ export type { AddCallOptions, ClientOptions, ScopeOptions } from './client/json-
 export type { ContentOptions, DirectoryEntry, RemoteNode } from './client/content.ts'
 export type { AddRequest, EventsRequest, InviteRequest, SelectionRequest } from './client/query.ts'
 export type { Identifier, PinRequest } from '../pin/pin.ts'
+export type { PinReplication, ReplicationReport, ReplicationState } from '../replication/report.ts'
 export type { Invite } from './json/invite.ts'
 export type { ClientRequest, ClientResponse, Transport } from './client/transport.ts'
 export type { WaitOptions } from './client/wait.ts'
@@ -206,6 +209,14 @@ export class ClusterClient {
    */
   verify (options?: VerifyOptions): AsyncIterable<VerifyStep> {
     return mapped(this.json.verify(options), verifyStepFromJson)
+  }
+  /** Counts the pins that have too few online holders. Go peers and browser tabs respond with 404. */
+  async replication (options?: AbortOptions): Promise<ReplicationReport> {
+    return replicationFromJson(await this.json.replication(options))
+  }
+  /** Lists the pins that `replication()` counts in a state. */
+  replicationPins (state: ReplicationState, options?: AbortOptions): AsyncIterable<PinReplication> {
+    return mapped(this.json.replicationPins(state, options), pinReplicationFromJson)
   }
   /**
    * Lists the content that the peer still stores although its pin has moved to other peers. The peer keeps such a copy

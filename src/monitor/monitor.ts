@@ -34,8 +34,8 @@ export interface Monitor extends Startable {
   /** Returns the peers whose identity is used by two processes. */
   doubled: () => readonly PeerId[]
   /**
-   * Raises an alert that is not caused by an expired metric. `name` is `clock` or `identity`, and `value` describes the
-   * problem.
+   * Raises an alert that is not caused by an expired metric. `name` is one of `problemAlertNames`, and `value` describes
+   * the problem.
    */
   raise: (trouble: Pick<Alert, 'peer' | 'name' | 'value'>) => void
   metricNames: () => readonly string[]

@@ -1,7 +1,7 @@
 /** Combines pings, downtime and status responses into the states of replicas, which are the input of `plan`. */
 import type { PinJson } from '../pin/pin-json.ts'
 import { Downtime } from './downtime.ts'
-import type { PeerFacts, ReconcilerHost } from './host.ts'
+import type { PeerFacts, PeerPresence, ReconcilerHost, ReportHost } from './host.ts'
 import { type Layout, layoutOf } from './placement.ts'
 import type { Replica, ReplicaState } from './plan.ts'
 import { type Problem, StatusLog } from './status-log.ts'
@@ -14,12 +14,15 @@ export interface Transfer {
   readonly replaces: string | undefined
 }
 
-export class ClusterView {
-  readonly #host: ReconcilerHost
+/** Without a reconciler, no peer is draining and no replica is audited. */
+type Host<Peer extends PeerPresence> = ReportHost<Peer> & Partial<Pick<ReconcilerHost, 'draining' | 'audit'>>
+
+export class ClusterView<Peer extends PeerPresence = PeerPresence> {
+  readonly #host: Host<Peer>
   readonly #timing: Timing
   readonly statuses: StatusLog
   readonly downtime: Downtime
-  peers: ReadonlyMap<string, PeerFacts> = new Map()
+  peers: ReadonlyMap<string, Peer> = new Map()
   draining: ReadonlySet<string> = new Set()
   /** The number of pins allocated to each holder. */
   loads = new Map<string, number>()
@@ -31,7 +34,7 @@ export class ClusterView {
   /** How long the local peer has been connected to another server, or undefined if it is not. */
   connectedFor: number | undefined
 
-  constructor (host: ReconcilerHost, timing: Timing) {
+  constructor (host: Host<Peer>, timing: Timing) {
     this.#host = host
     this.#timing = timing
     this.statuses = new StatusLog(host)
@@ -46,7 +49,7 @@ export class ClusterView {
     const elapsed = this.connectedFor === undefined ? 0 : now - this.#refreshedAt
     const isConnected = servers.some(({ id, online }) => online && id !== this.#host.self)
     this.peers = new Map(peers.map((peer) => [peer.id, peer]))
-    this.draining = this.#host.draining()
+    this.draining = this.#host.draining?.() ?? new Set()
     this.#servers = servers.map(({ id }) => id)
     this.#refreshedAt = now
     this.connectedFor = isConnected ? (this.connectedFor ?? 0) + elapsed : undefined
@@ -98,7 +101,7 @@ export class ClusterView {
     }
   }
 
-  layout (transfers: readonly Transfer[]): Layout {
+  layout (this: ClusterView<PeerFacts>, transfers: readonly Transfer[]): Layout {
     const incoming = Map.groupBy(transfers, ({ peer }) => peer)
     const outgoing = Map.groupBy(transfers, ({ replaces }) => replaces)
     const peers = Array.from(this.peers, ([id, peer]) => ({

@@ -1,6 +1,7 @@
 /** Detects user changes that lost against a concurrent reconciler write in the CRDT. */
+import type { AbortOptions } from '../component.ts'
 import type { PinJson } from '../pin/pin-json.ts'
-import type { PinElement } from './host.ts'
+import type { PinElement, ReconcilerHost } from './host.ts'
 
 export type Conflict =
   /** A user's edit was overwritten. Writing `restored` brings it back. Until then, the pin must not expire. */
@@ -21,5 +22,17 @@ export function conflictOf (elements: readonly PinElement[]): Conflict | undefin
   return {
     kind: 'overwritten',
     restored: { ...edit, allocations: edit.replication_factor_min < 0 ? [] : [...holders] }
+  }
+}
+
+export interface ConflictedPin {
+  readonly cid: string
+  readonly kind: Conflict['kind']
+}
+
+export async function* conflictedPins (host: ReconcilerHost, options: AbortOptions): AsyncGenerator<ConflictedPin> {
+  for await (const cid of host.contested(options)) {
+    const kind = conflictOf(await host.elements(cid, options))?.kind
+    if (kind !== undefined) yield { cid, kind }
   }
 }

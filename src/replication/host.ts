@@ -13,13 +13,16 @@ export interface PinElement {
   readonly marked: boolean
 }
 
-/** A peer as the monitor knows it. An offline peer keeps its last known values. */
-export interface PeerFacts {
+export interface PeerPresence {
   readonly id: string
   /** True if its ping is valid. */
   readonly online: boolean
   /** True for a browser tab. */
   readonly light: boolean
+}
+
+/** A peer as the monitor knows it. An offline peer keeps its last known values. */
+export interface PeerFacts extends PeerPresence {
   readonly trusted: boolean
   /** True if its ping announces it as a reconciler candidate. */
   readonly candidate: boolean
@@ -45,24 +48,34 @@ export interface HolderStatus extends Pick<PinJson, 'cid' | 'allocations' | 'tim
 /** The result of a status request. `silent` covers timeouts and all errors other than a refusal. */
 export type StatusResponse = readonly HolderStatus[] | 'refused' | 'silent'
 
-export interface ReconcilerHost {
+/** The part of the host that a report based on pings needs. It neither writes nor sends requests. */
+export interface ReportHost<Peer extends PeerPresence = PeerPresence> {
   readonly self: string
   /** Lists the pinset in chunks, like `PinsetReader.listed`. */
   pins: (options: AbortOptions) => AsyncIterable<readonly PinJson[]>
+  /** Returns all known peers, including this one. */
+  peers: () => readonly Peer[]
+  readonly clock: Clock
+  /** Returns a time in ms that never jumps. Only differences between its values are used. */
+  monotonic: () => number
+}
+
+export interface StatusRequests {
+  /** Requests a peer's pins with the status `pin_error`, `pinning` or `pin_queued`. Must time out within 30 s. */
+  unfinished: (peer: string, options: AbortOptions) => Promise<StatusResponse>
+  /** Requests a peer's status for these CIDs. Must time out within 30 s. */
+  statuses: (peer: string, cids: readonly string[], options: AbortOptions) => Promise<StatusResponse>
+}
+
+export interface ReconcilerHost extends ReportHost<PeerFacts>, StatusRequests {
   /** Returns the live elements of a key in the order of the CRDT, winner first. With Raft, there is at most one. */
   elements: (cid: string, options: AbortOptions) => Promise<readonly PinElement[]>
   /** Lists at least the CIDs for which `conflictOf` finds a conflict. Listing every marked winner is also correct. */
   contested: (options: AbortOptions) => AsyncIterable<string>
   /** Writes a marked pin without batching. Returns false, and writes nothing, unless `expected` is the stored pin. */
   write: (pin: PinJson, expected: PinJson, options: AbortOptions) => Promise<boolean>
-  /** Returns all known peers, including this one. */
-  peers: () => readonly PeerFacts[]
   /** Returns the peers whose newest drain record is set. */
   draining: () => ReadonlySet<string>
-  /** Requests a peer's pins with the status `pin_error`, `pinning` or `pin_queued`. Must time out within 30 s. */
-  unfinished: (peer: string, options: AbortOptions) => Promise<StatusResponse>
-  /** Requests a peer's status for these CIDs. Must time out within 30 s. */
-  statuses: (peer: string, cids: readonly string[], options: AbortOptions) => Promise<StatusResponse>
   /** Returns true if the configuration lets this peer reconcile: repair is on, and the cluster trusts its writes. */
   mayReconcile: () => boolean
   /** Returns true if the pinset is fully synchronized and the local clock is not ahead. */
@@ -72,9 +85,6 @@ export interface ReconcilerHost {
    * its latest audit, can be a source but justifies no removal.
    */
   audit?: ((peer: string, cid: string) => 'failed' | 'unproven' | undefined) | undefined
-  readonly clock: Clock
-  /** Returns a time in ms that never jumps. Only differences between its values are used. */
-  monotonic: () => number
   /** Returns a number in [0, 1). */
   random: () => number
 }

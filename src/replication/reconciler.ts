@@ -3,9 +3,9 @@ import { TokenBucket } from '../async/token-bucket.ts'
 import type { AbortOptions } from '../component.ts'
 import type { PinJson } from '../pin/pin-json.ts'
 import { ClusterView, type Transfer } from './cluster-view.ts'
-import { conflictOf } from './conflicts.ts'
+import { conflictedPins, conflictOf } from './conflicts.ts'
 import type { HealthReport, HealthState, PinHealth } from './health.ts'
-import type { ReconcilerHost } from './host.ts'
+import type { PeerFacts, ReconcilerHost } from './host.ts'
 import type { Layout } from './placement.ts'
 import { type Change, type Decision, plan, type Replica } from './plan.ts'
 import { needsReplicas, Scanner } from './scanner.ts'
@@ -26,7 +26,7 @@ export class Reconciler {
   readonly timing: Timing
   readonly #host: ReconcilerHost
   readonly #rebalance: boolean
-  readonly #view: ClusterView
+  readonly #view: ClusterView<PeerFacts>
   readonly #scanner: Scanner
   readonly #writes: TokenBucket
   /** When holders were removed during the last day, oldest first. The key is the CID followed by the peer ID. */
@@ -69,9 +69,19 @@ export class Reconciler {
     return this.#report
   }
 
-  list (state: HealthState, options: AbortOptions = {}): AsyncIterable<PinHealth> {
+  async *list (state: HealthState, options: AbortOptions = {}): AsyncGenerator<PinHealth> {
+    if (state === 'reappeared') {
+      for await (const { cid, kind } of conflictedPins(this.#host, options)) {
+        if (kind === state) yield { cid, states: [state] }
+      }
+      return
+    }
     const layout = this.#view.layout(this.#transfers)
-    return this.#scanner.list(state, { ...options, decide: (pin, replicas) => this.#decide(pin, replicas, layout) })
+    const pins = this.#scanner.list(state, {
+      ...options,
+      decide: (pin, replicas) => this.#decide(pin, replicas, layout)
+    })
+    for await (const { pin, states, reason } of pins) yield { cid: pin.cid, states, reason }
   }
 
   /** Pauses removals. Must be called whenever a marked element from another peer is merged. */
@@ -127,8 +137,10 @@ export class Reconciler {
       return
     }
     const layout = view.layout(this.#transfers)
-    const { report, backlog } = await this.#scanner.scan(requests, {
+    const { report, backlog } = await this.#scanner.scan({
       ...options,
+      requests: requests ? this.#host : undefined,
+      conflicts: conflictedPins(this.#host, options),
       decide: (pin, replicas) => this.#decide(pin, replicas, layout),
       mayRebalance: ({ allocations, replication_factor_max: max }) =>
         this.#rebalance && requests && max >= 2
@@ -148,7 +160,11 @@ export class Reconciler {
     const view = this.#view
     const isPending = ({ pin, peer }: Transfer): boolean =>
       view.replica(pin.cid, peer, this.timing.grace).state === 'pending'
-    await view.statuses.check(this.#transfers.filter((each) => isPending(each) && view.isOnline(each.peer)), options)
+    await view.statuses.check(
+      this.#host,
+      this.#transfers.filter((each) => isPending(each) && view.isOnline(each.peer)),
+      options
+    )
     const ended = this.#transfers.filter((transfer) => !isPending(transfer))
     if (ended.length === 0) return
     this.#transfers = this.#transfers.filter(isPending)
@@ -177,6 +193,7 @@ export class Reconciler {
     if (pins.length === 0) return
     const askedAt = this.#host.monotonic()
     const responders = await view.statuses.check(
+      this.#host,
       pins.flatMap((pin) => view.holdersOf(pin).filter((peer) => view.isOnline(peer)).map((peer) => ({ pin, peer }))),
       options
     )

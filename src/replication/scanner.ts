@@ -3,18 +3,28 @@ import type { AbortOptions } from '../component.ts'
 import { formatGoTime } from '../encoding/go/time.ts'
 import type { PinJson } from '../pin/pin-json.ts'
 import type { ClusterView } from './cluster-view.ts'
-import { conflictOf } from './conflicts.ts'
+import type { ConflictedPin } from './conflicts.ts'
 import { type HealthReport, type HealthState, healthyCount, type PinHealth, statesOf } from './health.ts'
-import type { ReconcilerHost } from './host.ts'
+import type { ReconcilerHost, ReportHost, StatusRequests } from './host.ts'
 import type { Decision, Replica } from './plan.ts'
 import type { Timing } from './timing.ts'
 
+/** A reconciler passes these options. Without them, a scan relies on pings and plans nothing. */
 export interface ScanOptions extends AbortOptions {
+  readonly requests?: StatusRequests | undefined
+  readonly conflicts?: AsyncIterable<ConflictedPin>
   /** Applies `plan` to a pin. */
-  readonly decide: (pin: PinJson, replicas: readonly Replica[]) => Decision | undefined
+  readonly decide?: (pin: PinJson, replicas: readonly Replica[]) => Decision | undefined
   /** Returns true if rebalancing might change a pin whose replicas are all in order. */
-  readonly mayRebalance: (pin: PinJson) => boolean
+  readonly mayRebalance?: (pin: PinJson) => boolean
 }
+
+export interface AssessedPin extends Omit<PinHealth, 'cid'> {
+  readonly pin: PinJson
+  readonly replicas: readonly Replica[]
+}
+
+type Host = ReportHost & Pick<ReconcilerHost, 'audit'>
 
 export interface ScanResult {
   readonly report: Omit<HealthReport, 'reconciler'>
@@ -41,26 +51,29 @@ export const needsReplicas = ({ type, expire_at: expiry }: PinJson, now: number)
   type !== 'meta-pin' && (expiry === never || Date.parse(expiry) > now)
 
 export class Scanner {
-  readonly #host: ReconcilerHost
+  readonly #host: Host
   readonly #view: ClusterView
   readonly #timing: Timing
-  /** When each under-replicated pin was first found in that state. */
+  /**
+   * When under-replicated pins were first found in that state. Without status requests, pins with the same minimum and
+   * allocations have the same state and share an entry, so that an outage does not cost memory for every pin.
+   */
   #shortSince = new Map<string, number>()
   #lastSlot: number | undefined
 
-  constructor (host: ReconcilerHost, view: ClusterView, timing: Timing) {
+  constructor (host: Host, view: ClusterView, timing: Timing) {
     this.#host = host
     this.#view = view
     this.#timing = timing
   }
 
-  /** Scans the pinset. Without `requests`, sends no status requests and relies on pings. */
-  async scan (requests: boolean, options: ScanOptions): Promise<ScanResult> {
+  async scan ({ requests, conflicts, decide, mayRebalance, ...options }: ScanOptions): Promise<ScanResult> {
     const view = this.#view
     const started = this.#host.monotonic()
     const now = this.#host.clock.now()
     const counts = { under_replicated: 0, unavailable: 0, blocked: 0, unverified: 0, reappeared: 0 }
     const shortSince = new Map<string, number>()
+    let overdue = 0
     const loads = new Map<string, number>()
     // Overwritten edits come first, then pins with 0, 1, 2 and more healthy replicas, and then rebalancing.
     const queues: string[][] = [[], [], [], [], [], []]
@@ -69,10 +82,14 @@ export class Scanner {
     }
     const assess = (pin: PinJson): void => {
       const replicas = view.replicasOf(pin)
-      const decision = options.decide(pin, replicas)
+      const decision = decide?.(pin, replicas)
       for (const state of statesOf(view.minimumOf(pin), replicas, decision)) {
         counts[state]++
-        if (state === 'under_replicated') shortSince.set(pin.cid, this.#shortSince.get(pin.cid) ?? started)
+        if (state !== 'under_replicated') continue
+        const key = requests === undefined ? `${pin.replication_factor_min} ${pin.allocations?.join() ?? ''}` : pin.cid
+        const since = this.#shortSince.get(key) ?? started
+        shortSince.set(key, since)
+        if (started - since >= this.#timing.grace) overdue++
       }
       for (const { peer, outOfSpace } of replicas) if (outOfSpace) view.downtime.failed(peer)
       if (decision === undefined || decision.rule === 'blocked') return
@@ -82,7 +99,7 @@ export class Scanner {
       enqueue(isBalancing ? 5 : 1 + Math.min(3, healthyCount(replicas)), pin.cid)
     }
 
-    if (requests) await view.statuses.poll(view.polled(), options)
+    if (requests !== undefined) await view.statuses.poll(requests, view.polled(), options)
     const isDue = this.#dueToday(now)
     const sound = view.sound()
     let unchecked: PinJson[] = []
@@ -94,27 +111,24 @@ export class Scanner {
         pins++
         total += Math.max(0, Math.min(pin.allocations?.length ?? 0, pin.replication_factor_max))
         for (const peer of pin.allocations ?? []) loads.set(peer, (loads.get(peer) ?? 0) + 1)
-        if (requests && (view.statuses.visit(pin) || isDue(pin.cid))) unchecked.push(pin)
-        else if (!this.#isInOrder(pin, sound) || (queues[5]?.length !== maxBacklog && options.mayRebalance(pin))) {
+        if (requests !== undefined && (view.statuses.visit(pin) || isDue(pin.cid))) unchecked.push(pin)
+        else if (!this.#isInOrder(pin, sound) || (queues[5]?.length !== maxBacklog && mayRebalance?.(pin) === true)) {
           assess(pin)
         }
       }
-      if (unchecked.length < checkBatch) continue
-      await this.#check(unchecked, assess, options)
+      if (requests === undefined || unchecked.length < checkBatch) continue
+      await this.#check(requests, unchecked, assess, options)
       unchecked = []
     }
-    await this.#check(unchecked, assess, options)
-    for await (const cid of this.#host.contested(options)) {
-      const kind = conflictOf(await this.#host.elements(cid, options))?.kind
+    if (requests !== undefined) await this.#check(requests, unchecked, assess, options)
+    for await (const { cid, kind } of conflicts ?? []) {
       if (kind === 'overwritten') enqueue(0, cid)
-      else if (kind === 'reappeared') counts.reappeared++
+      else counts.reappeared++
     }
     view.statuses.sweep()
     view.loads = loads
     view.total = total
     this.#shortSince = shortSince
-    let overdue = 0
-    for (const since of shortSince.values()) if (started - since >= this.#timing.grace) overdue++
     const draining = new Map([...view.draining].map((peer) => [peer, loads.get(peer) ?? 0]))
     return {
       report: { scannedAt: this.#host.clock.now(), pins, counts, overdue, draining },
@@ -123,23 +137,20 @@ export class Scanner {
   }
 
   /** Lists the pins in a state. The list is computed on demand, because it may be as long as the pinset. */
-  async *list (state: HealthState, options: Omit<ScanOptions, 'mayRebalance'>): AsyncGenerator<PinHealth> {
-    if (state === 'reappeared') {
-      for await (const cid of this.#host.contested(options)) {
-        if (conflictOf(await this.#host.elements(cid, options))?.kind === state) yield { cid, states: [state] }
-      }
-      return
-    }
+  async *list (
+    state: Exclude<HealthState, 'reappeared'>,
+    { decide, ...options }: Pick<ScanOptions, 'decide' | 'signal'>
+  ): AsyncGenerator<AssessedPin> {
     const sound = this.#view.sound()
     const now = this.#host.clock.now()
     for await (const chunk of this.#host.pins(options)) {
       for (const pin of chunk) {
         if (!needsReplicas(pin, now) || this.#isInOrder(pin, sound)) continue
         const replicas = this.#view.replicasOf(pin)
-        const decision = options.decide(pin, replicas)
+        const decision = decide?.(pin, replicas)
         const states = statesOf(this.#view.minimumOf(pin), replicas, decision)
         const reason = decision?.rule === 'blocked' ? decision.reason : undefined
-        if (states.includes(state)) yield { cid: pin.cid, states, reason }
+        if (states.includes(state)) yield { pin, replicas, states, reason }
       }
     }
   }
@@ -163,13 +174,18 @@ export class Scanner {
     return (cid) => (slot % slots + slots - slotOf(cid)) % slots < passed
   }
 
-  async #check (pins: readonly PinJson[], assess: (pin: PinJson) => void, options: AbortOptions): Promise<void> {
+  async #check (
+    requests: StatusRequests,
+    pins: readonly PinJson[],
+    assess: (pin: PinJson) => void,
+    options: AbortOptions
+  ): Promise<void> {
     const view = this.#view
     const replicas = pins.flatMap((pin) =>
       [...view.holdersOf(pin), ...view.statuses.problemsOf(pin.cid)?.keys() ?? []]
         .filter((peer) => view.isOnline(peer)).map((peer) => ({ pin, peer }))
     )
-    if (replicas.length > 0) await view.statuses.check(replicas, options)
+    if (replicas.length > 0) await view.statuses.check(requests, replicas, options)
     pins.forEach(assess)
   }
 }

@@ -2,7 +2,7 @@
 import { forEachConcurrently } from '../async/concurrently.ts'
 import type { AbortOptions } from '../component.ts'
 import type { PinJson } from '../pin/pin-json.ts'
-import type { HolderStatus, ReconcilerHost, StatusResponse } from './host.ts'
+import type { HolderStatus, ReportHost, StatusRequests, StatusResponse } from './host.ts'
 
 export interface Problem {
   /** `outdated` means that the holder has the content, but reported another version of the pin. */
@@ -27,7 +27,7 @@ const isSameVersion = (status: HolderStatus, pin: PinJson): boolean =>
   status.timestamp === pin.timestamp && (status.allocations ?? []).join() === (pin.allocations ?? []).join()
 
 export class StatusLog {
-  readonly #host: Pick<ReconcilerHost, 'unfinished' | 'statuses' | 'monotonic'>
+  readonly #host: Pick<ReportHost, 'monotonic'>
   /** The problems by CID and holder. */
   readonly #problems = new Map<string, Map<string, Problem>>()
   /** The CIDs with problems that the current scan has not found in the pinset yet. */
@@ -36,7 +36,7 @@ export class StatusLog {
   /** The peers whose last request failed. */
   readonly failures = new Map<string, 'refused' | 'silent'>()
 
-  constructor (host: Pick<ReconcilerHost, 'unfinished' | 'statuses' | 'monotonic'>) {
+  constructor (host: Pick<ReportHost, 'monotonic'>) {
     this.#host = host
   }
 
@@ -45,12 +45,12 @@ export class StatusLog {
   }
 
   /** Starts a scan by requesting the unfinished pins of each peer. */
-  async poll (peers: readonly string[], options: AbortOptions): Promise<void> {
+  async poll (requests: StatusRequests, peers: readonly string[], options: AbortOptions): Promise<void> {
     const poll = ++this.#polls
     const polled = new Set(peers)
     for (const peer of this.failures.keys()) if (!polled.has(peer)) this.failures.delete(peer)
     await forEachConcurrently(peers, concurrentRequests, async (peer) => {
-      for (const status of this.#accept(peer, await this.#host.unfinished(peer, options))) {
+      for (const status of this.#accept(peer, await requests.unfinished(peer, options))) {
         this.note(status.cid, peer, kindOf(status), poll)
       }
     })
@@ -77,13 +77,14 @@ export class StatusLog {
 
   /** Requests the status of these replicas, with one request per holder. */
   async check (
+    requests: StatusRequests,
     replicas: ReadonlyArray<{ readonly pin: PinJson, readonly peer: string }>,
     options: AbortOptions
   ): Promise<Responders> {
     const responders = new Map<string, Set<string>>()
     await forEachConcurrently(Map.groupBy(replicas, ({ peer }) => peer), concurrentRequests, async ([peer, held]) => {
       const pins = new Map(held.map(({ pin }) => [pin.cid, pin]))
-      for (const status of this.#accept(peer, await this.#host.statuses(peer, [...pins.keys()], options))) {
+      for (const status of this.#accept(peer, await requests.statuses(peer, [...pins.keys()], options))) {
         const pin = pins.get(status.cid)
         if (pin === undefined) continue
         responders.set(pin.cid, (responders.get(pin.cid) ?? new Set<string>()).add(peer))

@@ -40,6 +40,8 @@ const calls: Readonly<Record<Exclude<keyof ClusterClient, 'json'>, (client: Clus
   cat: (client) => client.cat(cid),
   repoGc: (client) => client.repoGc(),
   verify: (client) => client.verify(),
+  replication: (client) => client.replication(),
+  replicationPins: (client) => client.replicationPins('unavailable'),
   retained: (client) => client.retained(),
   release: (client) => client.release(cid),
   health: (client) => client.health(),
@@ -84,7 +86,7 @@ test('the client has a call for every endpoint, and every call reaches an endpoi
   const reached = new Set<string>()
   for (const each of requests) {
     const [method, path = ''] = each.split(' ')
-    const found = endpoints.find(([known, pattern]) => known === method && matcher(pattern).test(path))
+    const found = serverEndpoints.find(([known, pattern]) => known === method && matcher(pattern).test(path))
     expect(found, each).toBeDefined()
     if (found !== undefined) reached.add(`${found[0]} ${found[1]}`)
   }

@@ -1,12 +1,15 @@
 import { endpointOf, endpoints } from '../../src/api/api.ts'
 import { raftRoutes } from '../../src/api/routes/raft.ts'
+import { replicationRoutes } from '../../src/api/routes/replication.ts'
 import { rewardsRoutes } from '../../src/api/routes/rewards.ts'
 
 /**
- * The endpoints of every peer, plus the Raft and rewards endpoints that only servers have. Their handlers are never
+ * The endpoints of every peer, plus the Raft, replication and rewards endpoints that only servers have. Their handlers are never
  * called, so the routes are created without dependencies.
  */
 export const serverEndpoints = [
   ...endpoints,
-  ...[...raftRoutes(undefined as never), ...rewardsRoutes(undefined)].map(endpointOf)
+  ...[...raftRoutes(undefined as never), ...replicationRoutes(undefined as never), ...rewardsRoutes(undefined)].map(
+    endpointOf
+  )
 ]

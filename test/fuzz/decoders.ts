@@ -13,6 +13,7 @@ import { readCar } from '../../src/adder/car.ts'
 import { decodeTokens, encodeTokens } from '../../src/api/auth/tokens.ts'
 import { parseRange } from '../../src/api/http/range.ts'
 import { encodeSentEvent, sentEvents } from '../../src/api/http/sse.ts'
+import { pinReplicationFromJson, replicationFromJson } from '../../src/api/json/replication.ts'
 import { entryOf } from '../../src/api/multipart/entries.ts'
 import { parseMultipart } from '../../src/api/multipart/parser.ts'
 import { multipartChunks } from '../../src/api/multipart/writer.ts'
@@ -31,7 +32,7 @@ import { concat } from '../../src/encoding/bytes.ts'
 import { decodeCid, readContentName } from '../../src/encoding/content-name.ts'
 import { framesOf } from '../../src/encoding/frames.ts'
 import { parseDuration } from '../../src/encoding/go/duration.ts'
-import { parseJson } from '../../src/encoding/go/json.ts'
+import { asObject, parseJson } from '../../src/encoding/go/json.ts'
 import { formatGoTime, parseGoTime } from '../../src/encoding/go/time.ts'
 import type { Schema } from '../../src/encoding/msgpack/msgpack.ts'
 import { decode, encode } from '../../src/encoding/msgpack/msgpack.ts'
@@ -593,6 +594,15 @@ const texts: readonly Decoder[] = [
     formatGoTime
   ),
   ofText('created', invalidValue, ['2026-11-25T12:00:00.123456789Z'], parseCreated, String),
+  ofText(
+    'replication-report',
+    [...decodeError, ...invalidValue],
+    ['{"scanned_at":"2026-11-25T12:00:00Z","pins":2,"counts":{"under_replicated":1,"unavailable":0},"overdue":1,"grace_period_seconds":0.5,"repinning":"on","caveats":["syncing"],"offline":[{"id":"a","peername":"b","last_seen":null,"pins":1}]}'],
+    (text) => replicationFromJson(asObject(parseJson(text), 'report'))
+  ),
+  ofText('replication-pin', decodeError, [
+    '{"cid":"a","name":"b","healthy":1,"minimum":2,"offline":["c"]}'
+  ], (text) => pinReplicationFromJson(parseJson(text))),
   ofText('range', [], ['bytes=0-5', 'bytes=-7', 'bytes=3-'], (text) => parseRange(text, 100n)),
   ofText(
     'pin-json',

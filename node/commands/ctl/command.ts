@@ -6,6 +6,11 @@ import type { Output } from './output.ts'
 
 export * from '../cli/flags.ts'
 
+/** Thrown if a check finds damaged or under-replicated pins. It has its own exit code. */
+export class DamageError extends Error {
+  override name = 'DamageError'
+}
+
 export interface CtlContext {
   readonly client: JsonClient
   readonly out: Output

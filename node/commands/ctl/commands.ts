@@ -22,7 +22,8 @@ export const ctlProgram: Program<CtlContext> = {
   notes: `Global options must precede the command.
 
 Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2 API error; 3 unknown command;
-4 damage remains (\`ipfs verify\`); 62 --wait-timeout expired; 125 cancelled.`,
+4 damage remains (\`ipfs verify\`) or pins are under-replicated (\`health replication\`); 62 --wait-timeout expired;
+125 cancelled.`,
   commands: {
     id: lazy('Show information about the contacted peer', async () => (await import('./commands/id.ts')).id),
     peers: {
@@ -69,12 +70,16 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
           async () => (await import('./commands/health-metrics.ts')).healthMetrics
         ),
         alerts: lazy(
-          'List peers whose metrics have expired',
+          'List recent alerts, such as lost peers',
           async () => (await import('./commands/health-alerts.ts')).healthAlerts
         ),
         bandwidth: lazy(
           'Show network traffic by protocol',
           async () => (await import('./commands/health-bandwidth.ts')).healthBandwidth
+        ),
+        replication: lazy(
+          'Check that every pin has enough online holders',
+          async () => (await import('./commands/health-replication.ts')).healthReplication
         ),
         retained: lazy(
           'List or unpin leftover copies of pins that moved to other peers',

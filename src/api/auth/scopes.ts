@@ -35,6 +35,8 @@ export const restScopes = {
   graph: ['read'],
   alerts: ['read'],
   bandwidth: ['read'],
+  replication: ['read'],
+  replicationPins: ['read'],
   retained: ['read'],
   release: ['admin'],
   sync: ['read'],

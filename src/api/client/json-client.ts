@@ -193,6 +193,12 @@ export class JsonClient {
   async members (options: AbortOptions = {}): Promise<readonly Json[]> {
     return await this.#list('GET', '/members', options)
   }
+  async replication (options: AbortOptions = {}): Promise<JsonObject> {
+    return await this.#value('GET', '/health/replication', options)
+  }
+  replicationPins (state: string, options: AbortOptions = {}): AsyncGenerator<JsonObject> {
+    return this.#stream('GET', '/health/replication/pins', { ...options, query: new URLSearchParams({ state }) })
+  }
   retained (options: AbortOptions = {}): AsyncGenerator<JsonObject> {
     return this.#stream('GET', '/health/retained', options)
   }

@@ -1,6 +1,7 @@
 /** JSON Schemas of the API's response bodies. */
 import { pinTypes } from '../../pin/pin.ts'
 import { trackerStatusBits } from '../../pin/status.ts'
+import { replicationCaveats } from '../../replication/report.ts'
 import type { Schema } from './schema.ts'
 import { boolean, choice, int64, integer, listOf, mapOf, object, orNull, text } from './schema.ts'
 
@@ -146,12 +147,30 @@ const peers = {
       }, ['error'])
     )
   }),
-  RetainedCopy: object({
-    cid,
-    reason: text(
-      'why the copy is still kept: how many replicas are confirmed, and the state of the other peers that should hold the pin'
+  ReplicationReport: object({
+    scanned_at: time,
+    basis: choice(['pings'], 'a replica counts as healthy if its holder is online; the content is not checked'),
+    pins: integer('number of pins, without meta pins and expired pins'),
+    counts: object({
+      under_replicated: integer('number of pins with fewer online holders than their minimum'),
+      unavailable: integer('number of pins without an online holder')
+    }),
+    overdue: integer('number of pins that have been under-replicated for the grace period'),
+    grace_period_seconds: { type: 'number' },
+    repinning: choice(['on', 'off', 'follower'], 'whether this peer reallocates the pins of lost peers'),
+    caveats: listOf(choice(replicationCaveats, 'a condition of this peer that may make the report wrong')),
+    offline: listOf(
+      object({ id: peerId, peername: text(), last_seen: orNull(time), pins: integer('number of pins allocated to it') })
     )
   }),
+  PinReplication: object({
+    cid,
+    name: text(),
+    healthy: integer('number of online holders'),
+    minimum: integer(),
+    offline: listOf(peerId)
+  }),
+  RetainedCopy: object({ cid, reason: text('the number of confirmed replicas, and the state of each other holder') }),
   PinCheck: object({
     cid,
     name: text(),

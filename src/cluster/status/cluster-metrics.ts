@@ -1,5 +1,6 @@
 /** The Prometheus metrics of a peer. A scrape only reads existing counters, and computes nothing. */
 import type { Measures } from '../../observations/measures.ts'
+import { type ReplicationReport, replicationStates } from '../../replication/report.ts'
 import type { Bandwidth } from '../../transport/transport.ts'
 import type { SyncState } from '../types.ts'
 
@@ -9,6 +10,8 @@ export interface Readings {
   readonly sync: SyncState
   /** Bandwidth by protocol. */
   readonly bandwidth: ReadonlyMap<string, Bandwidth>
+  /** The number of pins in each replication state. Undefined until it is known. */
+  readonly replication?: ReplicationReport['counts'] | undefined
   /** The current Unix time in ms. */
   readonly now: number
 }
@@ -17,7 +20,9 @@ export interface ClusterMetric {
   readonly name: string
   readonly type: 'gauge' | 'counter'
   readonly help: string
-  /** Returns a single value, or one value per protocol. */
+  /** The name of the label, if the metric has several values. */
+  readonly label: string | undefined
+  /** Returns a single value, or one for each value of the label. */
   readonly read: (from: Readings) => number | ReadonlyMap<string, number>
 }
 
@@ -25,8 +30,9 @@ const metric = (
   type: ClusterMetric['type'],
   name: string,
   help: string,
-  read: ClusterMetric['read']
-): ClusterMetric => ({ name: `ipfscluster_${name}`, type, help, read })
+  read: ClusterMetric['read'],
+  label?: string
+): ClusterMetric => ({ name: `ipfscluster_${name}`, type, help, label, read })
 const byProtocol = ({ bandwidth }: Readings, of: (bandwidth: Bandwidth) => bigint): ReadonlyMap<string, number> =>
   new Map(Array.from(bandwidth, ([protocol, passed]) => [protocol, Number(of(passed))]))
 
@@ -109,13 +115,22 @@ const ownMetrics: readonly ClusterMetric[] = [
     'counter',
     'received_bytes',
     'Bytes received from cluster peers, by protocol',
-    (from) => byProtocol(from, ({ totalIn }) => totalIn)
+    (from) => byProtocol(from, ({ totalIn }) => totalIn),
+    'protocol'
   ),
   metric(
     'counter',
     'sent_bytes',
     'Bytes sent to cluster peers, by protocol',
-    (from) => byProtocol(from, ({ totalOut }) => totalOut)
+    (from) => byProtocol(from, ({ totalOut }) => totalOut),
+    'protocol'
+  ),
+  metric(
+    'gauge',
+    'replication_pins',
+    'Current number of pins with too few online holders, by state',
+    ({ replication }) => new Map(replication && replicationStates.map((state) => [state, replication[state]])),
+    'state'
   )
 ]
 

@@ -194,7 +194,7 @@ export const clusterSchema = schema({
    */
   disableRepinning: flag(true, { whenMissing: false }),
   replication: schema({
-    /** How long a pin may stay [under-replicated](../replication.md) before the peer raises an alert. */
+    /** How long a pin may stay [under-replicated](../replication.md#check-replication-health) before an alert. */
     gracePeriod: duration(hour, { extension: true, hide: 'at default' }),
     /** The interval in which the peer reads and hashes all of its pinned content once. `0s` disables scrubbing. */
     scrubInterval: optionalDuration(0, { extension: true, hide: 'at default' })

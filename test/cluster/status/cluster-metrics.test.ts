@@ -70,6 +70,7 @@ it('exposes each value under exactly one metric name', () => {
     pinError: 20,
     oldestQueued: 1_000_000 - 25_000
   }
+  const replication = { under_replicated: 24, unavailable: 23 }
   const bandwidth = new Map([
     ['/a', { totalIn: 21n, totalOut: 22n, rateIn: 0, rateOut: 0 }],
     ['/b', { totalIn: 2n ** 40n, totalOut: 0n, rateIn: 0, rateOut: 0 }]
@@ -78,7 +79,7 @@ it('exposes each value under exactly one metric name', () => {
     Object.fromEntries(
       clusterMetrics.map((
         { name, read }
-      ) => [name.replace('ipfscluster_', ''), read({ measures, sync, bandwidth, now: 1_000_000 })])
+      ) => [name.replace('ipfscluster_', ''), read({ measures, sync, bandwidth, replication, now: 1_000_000 })])
     )
   ).toEqual({
     pins_pin_add: 1,
@@ -105,6 +106,7 @@ it('exposes each value under exactly one metric name', () => {
     pins_pin_queued_oldest_seconds: 25,
     pins_pinning: 19,
     pins_pin_error: 20,
+    replication_pins: new Map([['under_replicated', 24], ['unavailable', 23]]),
     received_bytes: new Map([['/a', 21], ['/b', 2 ** 40]]),
     sent_bytes: new Map([['/a', 22], ['/b', 0]])
   })

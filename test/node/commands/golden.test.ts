@@ -105,6 +105,7 @@ test('ipfs-cluster-ctl output matches the golden file', async () => {
     'health metrics freespace',
     'health alerts',
     'health bandwidth',
+    'health replication --list nonsense',
     'health retained',
     'health retained --release',
     `health retained --release ${cid}`,

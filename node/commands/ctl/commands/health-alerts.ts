@@ -4,7 +4,7 @@ import { formatAlert } from '../format/health.ts'
 
 export const healthAlerts = command({
   description:
-    'Lists the metrics that expired without being renewed, newest first. An expired ping means that the peer is down.',
+    `Lists recent alerts, newest first: metrics that expired without being renewed, wrong clocks, duplicate identities, and pins that stay under-replicated. An expired ping means that the peer is down.`,
   examples: [['health alerts', 'check for peers that are down']],
   run: async ({ client, out, signal }) => {
     const alerts = await client.alerts({ signal })

@@ -1,14 +1,9 @@
 /** `ipfs-cluster-ctl ipfs verify`. */
 import type { JsonObject } from '../../../../src/encoding/go/json.ts'
 import { asBigInt, asBoolean, asInteger, asObject, asText } from '../../../../src/encoding/go/json.ts'
-import { command, toggle } from '../command.ts'
+import { command, DamageError, toggle } from '../command.ts'
 import { humanBytes } from '../format/humanize.ts'
 import { isInteractive } from '../progress.ts'
-
-/** Thrown if damaged pins remain after verification. */
-class DamageError extends Error {
-  override name = 'DamageError'
-}
 
 /** Interval between progress lines if the output is not a terminal, in ms. */
 const interval = 60_000

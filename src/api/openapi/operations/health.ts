@@ -1,9 +1,10 @@
 /** OpenAPI operations for health, metrics and events. */
+import { replicationStates } from '../../../replication/report.ts'
 import { eventTypes } from '../../json/events.ts'
 import type { Operation } from '../operation.ts'
 import { cidInPath, emptyResponse, inQuery, jsonResponse, listing, value } from '../operation.ts'
 import { local } from '../parameters.ts'
-import { boolean, listOf, mapOf, text } from '../schema.ts'
+import { boolean, choice, listOf, mapOf, text } from '../schema.ts'
 import { ref } from '../values.ts'
 
 export const healthOperations = {
@@ -23,7 +24,7 @@ export const healthOperations = {
     failures: { 500: 'failed to query the peers' }
   },
   alerts: {
-    summary: 'List alerts for expired metrics',
+    summary: 'List alerts for expired metrics, and for clock, identity and replication problems',
     answers: { 200: jsonResponse('the alerts, newest first', listOf(ref('Alert'))) },
     failures: {}
   },
@@ -31,6 +32,17 @@ export const healthOperations = {
     summary: 'Get the bandwidth usage of this peer',
     answers: { 200: jsonResponse('bandwidth usage by protocol', mapOf(ref('Bandwidth'))) },
     failures: {}
+  },
+  replication: {
+    summary: 'Count the pins that have too few online holders',
+    answers: value('ReplicationReport', 'the report of this peer'),
+    failures: { 500: 'failed to read the pinset' }
+  },
+  replicationPins: {
+    summary: 'List the pins in a replication state',
+    parameters: [inQuery('state', 'the default is under_replicated', choice(replicationStates))],
+    answers: listing('PinReplication', 'the pins'),
+    failures: { 400: 'unknown state', 500: 'failed to read the pinset' }
   },
   retained: {
     summary: 'List the copies that this peer still keeps after their pins were reallocated to other peers',

@@ -1,0 +1,86 @@
+import { expect, it, vi } from 'vitest'
+import { replicationRoutes } from '../../../../src/api/routes/replication.ts'
+import { watched } from '../../../cluster/status/watched.ts'
+import { runningCluster } from '../../../cluster/test-cluster.ts'
+import { testCid } from '../../../contract/values.ts'
+import { createPeerProcess, freePort } from '../../../processes.ts'
+import { startReady } from '../../../raft/processes.ts'
+import { scrape } from '../../observations/metrics-text.ts'
+import { ctlFor } from './peer.ts'
+
+it('exits with 0 if all is well, with 1 if it cannot tell yet, and with 4 and the remedies otherwise', async () => {
+  const cluster = await runningCluster(3, { replicationFactorMin: 2, replicationFactorMax: 2 })
+  const [a, c] = [cluster.at(0), cluster.at(2)]
+  const { ctl } = await ctlFor(a.peer, { routes: replicationRoutes(await watched(a)) })
+  await a.peer.pin(testCid(1), { name: 'a\nb', userAllocations: [a.id, c.id] })
+  expect(await ctl('health', 'replication')).toMatchObject({ code: 0, error: '' })
+  await c.peer.stop()
+  await cluster.clock.advance(35_000)
+  expect(await ctl('health', 'replication')).toMatchObject({
+    code: 1,
+    error: expect.stringContaining('just started') as string
+  })
+  await cluster.clock.advance(60_000)
+  const { code, out, error } = await ctl('health', 'replication')
+  expect([code, error]).toEqual([4, '1 pin under-replicated\n'])
+  expect(out.replace(c.id.toString(), 'C').replace(/last seen [^|]+/, 'last seen … ')).toMatchInlineSnapshot(`
+    "Pins:             1
+    Under-replicated: 1 (0 for longer than the grace period of 1h0m0s)
+    Unavailable:      0
+
+    Offline peers:
+      C | peer-3 | last seen … | 1 pin allocated
+
+    No reconciler is active, so this report uses only pings: it assumes that an online holder has the content.
+    Repinning is off: this peer does not replace lost holders.
+
+    What to do:
+      - Bring the offline peers back online.
+      - If a holder is lost for good, set cluster.disable_repinning to false, restart this peer, and run "ipfs-cluster-ctl peers rm ID".
+      - List the affected pins with "ipfs-cluster-ctl health replication --list under_replicated".
+    "
+  `)
+  expect(await ctl('health', 'replication', '--list', 'under_replicated')).toMatchObject({
+    code: 0,
+    out: `${testCid(1).toString()} | a\\nb | 1 of 2 replicas online | offline: ${c.id.toString()}\n`
+  })
+})
+
+it('a Raft daemon reports a killed holder', { timeout: 120_000 }, async ({ onTestFinished }) => {
+  const waitOptions = { timeout: 60_000, interval: 100 }
+  const port = await freePort()
+  const env = {
+    CLUSTER_REPLICATION_GRACEPERIOD: '1s',
+    CLUSTER_METRICS_PROMETHEUSENDPOINT: `/ip4/127.0.0.1/tcp/${port}`
+  }
+  const create = async (name: string) => {
+    const peer = await createPeerProcess({ name, secret: '7c'.repeat(32), ipfs: 'helia', consensus: 'raft', env })
+    onTestFinished(async () => {
+      await peer.stop('SIGKILL')
+      await peer.remove()
+    })
+    return peer
+  }
+  const [a, b] = await Promise.all([create('a'), create('b')])
+  const get = async (path: string): Promise<unknown> => await (await fetch(a.base + path)).json()
+  await startReady(a, ['--stats'])
+  const { addresses: [address = ''] } = await get('/id') as { addresses: string[] }
+  await startReady(b, ['--bootstrap', address])
+  expect(await get('/health/replication')).toMatchObject({ pins: 0 })
+  await vi.waitFor(async () => {
+    const response = await fetch(`${a.base}/pins/${testCid(1).toString()}?replication=2`, { method: 'POST' })
+    expect(response.status, await response.text()).toBe(200)
+  }, waitOptions)
+  await vi.waitFor(async () => {
+    expect(await get('/health/replication')).toMatchObject({ pins: 1, counts: { under_replicated: 0 } })
+  }, waitOptions)
+
+  await b.stop('SIGKILL')
+  await vi.waitFor(() => expect(a.log()).toContain('1 pin has been under-replicated'), waitOptions)
+  expect((await a.ctl('health', 'alerts')).stdout.toString()).toContain('1 pin has been under-replicated')
+  expect((await a.ctl('health', 'replication')).code).toBe(4)
+  expect([...(await scrape(port)).get('ipfscluster_replication_pins')?.samples ?? []]).toEqual([
+    ['ipfscluster_replication_pins{state="under_replicated"}', 1],
+    ['ipfscluster_replication_pins{state="unavailable"}', 0]
+  ])
+})
