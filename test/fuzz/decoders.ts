@@ -600,9 +600,12 @@ const texts: readonly Decoder[] = [
     ['{"scanned_at":"2026-11-25T12:00:00Z","pins":2,"counts":{"under_replicated":1,"unavailable":0},"overdue":1,"grace_period_seconds":0.5,"repinning":"on","caveats":["syncing"],"offline":[{"id":"a","peername":"b","last_seen":null,"pins":1}]}'],
     (text) => replicationFromJson(asObject(parseJson(text), 'report'))
   ),
-  ofText('replication-pin', decodeError, [
-    '{"cid":"a","name":"b","healthy":1,"minimum":2,"offline":["c"]}'
-  ], (text) => pinReplicationFromJson(parseJson(text))),
+  ofText(
+    'replication-pin',
+    [...decodeError, ...invalidValue],
+    ['{"cid":"a","name":"b","healthy":1,"minimum":2,"offline":["c"]}'],
+    (text) => pinReplicationFromJson(parseJson(text))
+  ),
   ofText('range', [], ['bytes=0-5', 'bytes=-7', 'bytes=3-'], (text) => parseRange(text, 100n)),
   ofText(
     'pin-json',
