@@ -170,7 +170,7 @@ const peers = {
     minimum: integer(),
     offline: listOf(peerId)
   }),
-  RetainedCopy: object({ cid, reason: text('the number of confirmed replicas, and the state of each other holder') }),
+  RetainedCopy: object({ cid, reason: text('why the copy is kept: the confirmed replicas, and the state of each holder') }),
   PinCheck: object({
     cid,
     name: text(),
