@@ -170,7 +170,10 @@ const peers = {
     minimum: integer(),
     offline: listOf(peerId)
   }),
-  RetainedCopy: object({ cid, reason: text('why the copy is kept: the confirmed replicas, and the state of each holder') }),
+  RetainedCopy: object({
+    cid,
+    reason: text('why the copy is kept: the confirmed replicas, and the state of each holder')
+  }),
   PinCheck: object({
     cid,
     name: text(),

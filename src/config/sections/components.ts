@@ -10,7 +10,10 @@ export const statelessSchema = schema({
    * next recovery.
    */
   maxPinQueueSize: count(1_000_000, { hide: 'at default', zeroIsDefault: true }),
-  /** The number of workers that send pin requests to the IPFS node concurrently. */
+  /**
+   * The number of workers that send pin requests to the IPFS node concurrently. A pin that makes no progress for 3
+   * seconds frees its worker, so up to five times as many requests can be open.
+   */
   concurrentPins: count(10, { zeroIsDefault: true }),
   /** How long after its submission a pin is queued ahead of older pins. */
   priorityPinMaxAge: duration(24 * hour),

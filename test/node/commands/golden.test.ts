@@ -4,7 +4,7 @@
  * test/node/commands/golden.test.ts -u` and review the diff.
  */
 import { CID } from 'multiformats/cid'
-import { mkdir, rm, writeFile } from 'node:fs/promises'
+import { mkdir, writeFile } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
