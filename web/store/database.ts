@@ -208,15 +208,6 @@ export class Database {
     timeout: number,
     version?: number
   ): Promise<IDBDatabase> {
-    const { promise: late, reject } = Promise.withResolvers<never>()
-    const timer = setTimeout(() => {
-      reject(new StoreError('locked', `the database ${this.name} is in use by another tab`))
-      // An open request cannot be canceled, so the connection is closed if it arrives late. A late failure is ignored,
-      // because the timeout has already been reported.
-      opening.then((opened) => {
-        opened.close()
-      }, () => {})
-    }, timeout)
     const opening = openDB(this.name, version, {
       upgrade: (created, _from, to, wrapped) => {
         // Ignore the rejection of the transaction's `done` promise, because a failed upgrade also rejects the open
@@ -230,6 +221,15 @@ export class Database {
         if (step.batch !== undefined) transaction.objectStore(this.#metaStore).put('', resumeKey)
       }
     }).then((opened) => unwrap(opened))
+    const { promise: late, reject } = Promise.withResolvers<never>()
+    const timer = setTimeout(() => {
+      reject(new StoreError('locked', `the database ${this.name} is in use by another tab`))
+      // An open request cannot be canceled, so the connection is closed if it arrives late. A late failure is ignored,
+      // because the timeout has already been reported.
+      opening.then((opened) => {
+        opened.close()
+      }, () => {})
+    }, timeout)
     try {
       return await Promise.race([opening, late])
     } finally {
