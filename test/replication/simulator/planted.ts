@@ -31,7 +31,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'a former holder unpins its copy without retention',
     invariant: 3,
-    change: ['world', 'confirming.length >= pin.replication_factor_min', 'true']
+    change: ['world', 'confirming.length >= Math.max(1, pin.replication_factor_min)', 'true']
   },
   {
     name: 'an overwritten edit is not restored',

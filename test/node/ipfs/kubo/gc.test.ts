@@ -167,8 +167,8 @@ describe.runIf(has('kubo'))(`garbage collection with kubo${needs('kubo')}`, () =
     const { added } = await pausedAdd(peers.peer, { signal: abort.signal })
     abort.abort(new Error('the client left'))
     await expect(added).rejects.toThrow('the client left')
-    expect(await remoteGc(peers)).toBe('')
-    expect(await blockCount()).toBe(before)
+    // Collect repeatedly, because kubo may still store blocks of the aborted request after the first collection.
+    await expect.poll(async () => [await remoteGc(peers), await blockCount()], eventually).toEqual(['', before])
     await addFile(peers.other, randomBytes(5000), { noPin: true })
     const collecting = remoteGc(peers)
     await isWaiting(peers)
