@@ -49,12 +49,12 @@ export async function expectEverywhere (
  */
 export async function pinUnderFaults (cluster: RaftProcesses, count: number): Promise<readonly string[]> {
   const cids: string[] = []
-  let isOver = false
+  let [isOver, isPaused] = [false, false]
   /** The member that is starting. It gets no requests, because a Go peer crashes on a request during startup. */
   let starting: RaftProcess | undefined
   const clients = cluster.members.flatMap((member) => Array.from({ length: 4 }, async () => {
     while (!isOver) {
-      if (member !== starting) {
+      if (member !== starting && !isPaused) {
         await pinOnce(member.base, freshCid()).then((cid) => cids.push(cid), async () => await sleep(100))
       }
       await sleep(10)
@@ -65,7 +65,13 @@ export async function pinUnderFaults (cluster: RaftProcesses, count: number): Pr
       for (const member of cluster.members) {
         const enough = cids.length + count / 3 / cluster.members.length
         if (fault === 'kill') starting = member
+        const from = member.log().length
         await cluster.injectFault(member, fault, 3000)
+        // A restarted Go peer shuts down unless it has applied its whole log within 20 s. Under constant writes on a
+        // busy machine that never happens, so pause the clients until the peer is ready.
+        isPaused = fault === 'kill' && member.side === 'go'
+        if (isPaused) await eventually(() => member.log().includes('IPFS Cluster is READY', from))
+        isPaused = false
         starting = undefined
         await pinAt(member)
         await eventually(() => cids.length >= enough)
