@@ -11,9 +11,9 @@ import type { Operations } from './operations.ts'
 /** Interval in ms between checks. Waits are counted in checks, so that a jump of the clock does not look like a stall. */
 const interval = 1000
 /** Number of checks without progress after which a pin is stalled. */
-const patience = 3
+const idleLimit = 3
 /** Number of checks for which a transfer counts as active after its last progress. */
-const transferPatience = 30
+const transferIdleLimit = 30
 /** Limit of stalled pins without a worker, per worker. Pins that have received data may use twice as many. */
 const stalledPerWorker = 2
 
@@ -21,7 +21,7 @@ interface Attempt {
   readonly freeWorker: () => void
   /** Number of checks since the start, and since the last progress. */
   age: number
-  quiet: number
+  idle: number
   hasData: boolean
   /** True after progress that came later than the initial burst, which may consist of local blocks. */
   isTransfer: boolean
@@ -50,7 +50,7 @@ export class Stalls {
   /** Watches a running pin. Resolves when its worker is free. */
   async watch (operation: Operation, running: Promise<void>, signal: AbortSignal): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>()
-    this.#attempts.set(operation, { freeWorker: resolve, age: 0, quiet: 0, hasData: false, isTransfer: false })
+    this.#attempts.set(operation, { freeWorker: resolve, age: 0, idle: 0, hasData: false, isTransfer: false })
     void running.then(() => {
       this.#attempts.delete(operation)
       this.#detached.delete(operation)
@@ -64,9 +64,9 @@ export class Stalls {
   progressed (operation: Operation): void {
     const attempt = this.#attempts.get(operation)
     if (attempt === undefined) return
-    attempt.quiet = 0
+    attempt.idle = 0
     attempt.hasData = true
-    attempt.isTransfer = attempt.age >= patience
+    attempt.isTransfer = attempt.age >= idleLimit
   }
 
   /** Resolves when all pins and the checks have ended. Call this after the signal has aborted. */
@@ -86,13 +86,13 @@ export class Stalls {
     let transfers = 0
     for (const attempt of this.#attempts.values()) {
       attempt.age++
-      if (++attempt.quiet < transferPatience && attempt.isTransfer) transfers++
+      if (++attempt.idle < transferIdleLimit && attempt.isTransfer) transfers++
     }
     // On a slow link, every transfer has gaps. More pins would lengthen the gaps until the transfers time out.
     if (transfers >= this.#workers) return
     let waiting = this.#operations.waiting('pin')
-    for (const [operation, { quiet, hasData, isTransfer, freeWorker }] of this.#attempts) {
-      if (quiet < (isTransfer ? transferPatience : patience) || this.#detached.has(operation)) continue
+    for (const [operation, { idle, hasData, isTransfer, freeWorker }] of this.#attempts) {
+      if (idle < (isTransfer ? transferIdleLimit : idleLimit) || this.#detached.has(operation)) continue
       // kubo reports no progress for `pin/update`.
       const isOpaque = operation.pin?.pinUpdate !== undefined
       if (this.#detached.size < (hasData || isOpaque ? 2 : 1) * stalledPerWorker * this.#workers) {
