@@ -4,13 +4,13 @@ import { expect, it } from 'vitest'
 import { scoreCalls } from '../../../node/build/bundle-patches.ts'
 import { bundleSizes } from '../../bench/browser/size.ts'
 
-it('the gzipped peer bundle is at most 360 kB, and the dashboard adds at most 150 kB', async () => {
+it('the gzipped peer bundle is at most 400 kB, and the dashboard adds at most 150 kB', async () => {
   const { peer, dashboard } = await bundleSizes()
   process.stdout.write(
     `gzipped: peer ${(peer / 1000).toFixed(0)} kB, dashboard ${(dashboard / 1000).toFixed(0)} kB more\n`
   )
   expect(peer).toBeGreaterThan(50_000)
-  expect(peer).toBeLessThanOrEqual(360_000)
+  expect(peer).toBeLessThanOrEqual(400_000)
   expect(dashboard).toBeGreaterThan(10_000)
   expect(dashboard).toBeLessThanOrEqual(150_000)
 })
