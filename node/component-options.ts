@@ -72,6 +72,8 @@ export const peerOptions = (
   pinOnlyOnTrustedPeers: cluster.pinOnlyOnTrustedPeers,
   pinOnlyOnUntrustedPeers: cluster.pinOnlyOnUntrustedPeers,
   disableRepinning: cluster.disableRepinning,
+  replicationRepair: cluster.replication.repair,
+  replicationRebalance: cluster.replication.rebalance,
   replicationGracePeriod: cluster.replication.gracePeriod,
   scrubInterval: cluster.replication.scrubInterval,
   allowLightPeers: cluster.allowLightPeers,

@@ -129,8 +129,12 @@ export interface PeerOptions {
   readonly pinOnlyOnTrustedPeers?: boolean | undefined
   /** @default false */
   readonly pinOnlyOnUntrustedPeers?: boolean | undefined
-  /** @default true */
+  /** If false, turns `replicationRepair` on unless that option is given. @default true */
   readonly disableRepinning?: boolean | undefined
+  /** Replaces lost replicas on other peers. @default the opposite of `disableRepinning` */
+  readonly replicationRepair?: boolean | undefined
+  /** Moves replicas to peers that hold less than their share. Requires `replicationRepair`. @default false */
+  readonly replicationRebalance?: boolean | undefined
   /** How long a pin may stay under-replicated before a Node.js peer raises an alert. @default 3_600_000 */
   readonly replicationGracePeriod?: number | undefined
   /** The interval in which a Node.js peer hashes all of its pinned content once. 0 disables this. @default 0 */
@@ -173,6 +177,7 @@ export const defaultPeerOptions = {
   pinOnlyOnTrustedPeers: false,
   pinOnlyOnUntrustedPeers: false,
   disableRepinning: true,
+  replicationRebalance: false,
   replicationGracePeriod: 3_600_000,
   scrubInterval: 0,
   allowLightPeers: false,
@@ -180,7 +185,7 @@ export const defaultPeerOptions = {
   connectSwarmsDelay: 30_000,
   informerTriggerInterval: 0,
   leastMetricTtl: (): number => 0
-} as const satisfies Omit<PeerOptions, 'peername' | 'tracker' | 'monitor' | 'lightPeer'>
+} as const satisfies Omit<PeerOptions, 'peername' | 'tracker' | 'monitor' | 'lightPeer' | 'replicationRepair'>
 
 export type ResolvedPeerOptions =
   & Pick<PeerOptions, 'lightPeer'>
@@ -191,7 +196,8 @@ export function resolveOptions (options: PeerOptions): ResolvedPeerOptions {
   const given = Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined)) as Partial<
     ResolvedPeerOptions
   >
-  return { tracker: {}, monitor: {}, ...defaultPeerOptions, peername: options.peername, ...given }
+  const replicationRepair = options.disableRepinning === false
+  return { tracker: {}, monitor: {}, ...defaultPeerOptions, replicationRepair, peername: options.peername, ...given }
 }
 
 /** The components of a running peer, shared by the modules in this folder. */

@@ -40,7 +40,11 @@ const errorFor = (path: string, value: Json | undefined): string => {
 describe('service.json', () => {
   test('writes cluster.replication only if one of its keys is set', () => {
     expect(fresh()['cluster']).not.toHaveProperty('replication')
-    expect(read(fresh()).config.cluster.replication).toEqual({ gracePeriod: 3_600_000, scrubInterval: 0 })
+    expect(read(fresh()).config.cluster.replication).toEqual({
+      rebalance: false,
+      gracePeriod: 3_600_000,
+      scrubInterval: 0
+    })
     const { config } = read(set('cluster.replication.scrub_interval', '30d'))
     expect(encodeConfig(config)['cluster']).toHaveProperty('replication', { scrub_interval: '720h0m0s' })
     expect(errorFor('cluster.replication.grace_period', '0s')).toContain('must be greater than zero')

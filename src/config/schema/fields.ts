@@ -9,6 +9,13 @@ export const field = <T>(kind: Kind<T>, value: T, options: FieldOptions<T> = {})
 })
 export const text = (value: string, options?: FieldOptions<string>): Field<string> => field(textKind, value, options)
 export const flag = (value: boolean, options?: FieldOptions<boolean>): Field<boolean> => field(flagKind, value, options)
+/** Defines a flag that is undefined, and is not written, unless it was set. */
+export const optionalFlag = (options?: FieldOptions<boolean | undefined>): Field<boolean | undefined> =>
+  field<boolean | undefined>(
+    { ...flagKind, encode: (value) => value ?? null, isZero: (value) => value === undefined },
+    undefined,
+    { hide: 'when zero', ...options }
+  )
 
 const positive = (value: number): string | undefined => value > 0 ? undefined : 'must be greater than zero'
 const notNegative = (value: number): string | undefined => value >= 0 ? undefined : 'must not be negative'

@@ -11,6 +11,7 @@ import {
   integer,
   minute,
   optionalDuration,
+  optionalFlag,
   second,
   text
 } from '../schema/fields.ts'
@@ -189,12 +190,22 @@ export const clusterSchema = schema({
   /** Whether this peer allocates pins only to untrusted peers. Cannot be combined with `pin_only_on_trusted_peers`. */
   pinOnlyOnUntrustedPeers: flag(false),
   /**
-   * If false, the pins of a failed or removed peer are [allocated to other peers](../replication.md#repinning) when
-   * they fall below their minimum replication factor.
+   * In Go, false moves the pins of a failed peer as soon as its ping expires. Here, false only turns
+   * `replication.repair` on if that key is absent.
    */
   disableRepinning: flag(true, { whenMissing: false }),
   replication: schema({
-    /** How long a pin may stay [under-replicated](../replication.md#check-replication-health) before an alert. */
+    /**
+     * Whether lost replicas are [replaced](../replication.md) on other peers.
+     * @default the opposite of `disable_repinning`
+     */
+    repair: optionalFlag({ extension: true }),
+    /** Whether replicas are moved to peers that hold less than their share, such as new peers. Requires `repair`. */
+    rebalance: flag(false, { extension: true, hide: 'when zero' }),
+    /**
+     * How long a holder may be offline before its replicas are replaced, and how long a pin may stay
+     * [under-replicated](../replication.md#check-replication-health) before an alert.
+     */
     gracePeriod: duration(hour, { extension: true, hide: 'at default' }),
     /** The interval in which the peer reads and hashes all of its pinned content once. `0s` disables scrubbing. */
     scrubInterval: optionalDuration(0, { extension: true, hide: 'at default' })
