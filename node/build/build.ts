@@ -11,7 +11,7 @@ import { chmod, cp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { Plugin as VitePlugin } from 'vite'
 import { build as buildForBrowsers } from 'vite'
-import { shrinkBundle } from './bundle-patches.ts'
+import { dedupe } from './dedupe.ts'
 import { notice } from './licenses.ts'
 import { isPackageCurrent, lastBuilt } from './up-to-date.ts'
 
@@ -96,7 +96,7 @@ async function buildWebEntry (): Promise<void> {
     root,
     configFile: false,
     logLevel: 'warn',
-    plugins: [shrinkBundle(), bundledForBrowsers],
+    plugins: [dedupe(), bundledForBrowsers],
     build: {
       outDir: dist,
       emptyOutDir: false,

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { build } from 'vite'
-import { shrinkBundle } from '../../../node/build/bundle-patches.ts'
+import { dedupe } from '../../../node/build/dedupe.ts'
 
 const root = join(import.meta.dirname, '../../..')
 
@@ -35,7 +35,7 @@ export async function bundleSizes (): Promise<Sizes> {
       root,
       configFile: false,
       logLevel: 'error',
-      plugins: [shrinkBundle()],
+      plugins: [dedupe()],
       build: {
         outDir: join(folder, 'peer'),
         emptyOutDir: true,

@@ -1,0 +1,37 @@
+/** Bundles each package version once, even if npm installed several copies. The code of a package is never changed. */
+import { readFile } from 'node:fs/promises'
+import type { Plugin } from 'vite'
+
+/** Splits a path at the innermost `node_modules` into package folder, package name and remainder. */
+const located = /^(.*\/node_modules\/((?:@[^/]+\/)?[^/]+))(\/.*)$/
+
+/** Packages that have no side effects but do not declare it. Marking them enables tree shaking. */
+const pure: ReadonlySet<string> = new Set(['@dnsquery/dns-packet', '@leichtgewicht/ip-codec', 'utf8-codec'])
+
+export function dedupe (): Plugin {
+  const versions = new Map<string, Promise<string>>()
+  /** Maps `name@version` to the folder of the one copy that is bundled. */
+  const chosen = new Map<string, string>()
+  const versionOf = async (folder: string): Promise<string> => {
+    const known = versions.get(folder)
+      ?? readFile(`${folder}/package.json`, 'utf8').then((text) =>
+        (JSON.parse(text) as { readonly version: string }).version
+      )
+    versions.set(folder, known)
+    return await known
+  }
+  return {
+    name: 'dedupe',
+    enforce: 'pre',
+    async resolveId (source, importer, options) {
+      if (importer === undefined || /^[./\0]/.test(source)) return null
+      const found = await this.resolve(source, importer, { ...options, skipSelf: true })
+      const [, folder, name, rest] = located.exec(found?.id ?? '') ?? []
+      if (found === null || folder === undefined || name === undefined || rest === undefined) return found
+      const key = `${name}@${await versionOf(folder)}`
+      const first = chosen.get(key) ?? folder
+      chosen.set(key, first)
+      return { ...found, id: first + rest, ...pure.has(name) ? { moduleSideEffects: false } : {} }
+    }
+  }
+}
