@@ -2,9 +2,11 @@
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions, Clock, Logger, Startable } from '../component.ts'
+import type { PinJson } from '../pin/pin-json.ts'
 import type { Pin } from '../pin/pin.ts'
 import type { PinsetReader } from '../pinset/pinset.ts'
 import type { LogProgress } from '../records/progress.ts'
+import type { PinElement } from '../replication/host.ts'
 import type { RpcClient } from '../rpc/rpc.ts'
 import type { Transport } from '../transport/transport.ts'
 
@@ -22,6 +24,24 @@ export interface PinsetHooks {
 export interface ChangeOptions extends AbortOptions {
   /** If set, the change is applied only if the pinset still contains exactly this pin. */
   readonly unlessChanged?: Pin | undefined
+}
+
+/** The reconciler's access to the log. CIDs are strings, and pins are in their stored JSON form. */
+export interface Reconciliation {
+  /** Returns the live versions of a pin, winner first. With Raft, there is at most one. */
+  elements: (cid: string, options?: AbortOptions) => Promise<readonly PinElement[]>
+  /** Lists the CIDs where a reconciler's write may have beaten a user's edit or removal. With Raft, there are none. */
+  contested: (options?: AbortOptions) => AsyncIterable<string>
+  /**
+   * Replaces `expected` with `pin`, without waiting for a batch. Returns false, and writes nothing, if the pin has
+   * changed or a change to it is queued. With Raft, it also returns false if the pin changed right after the write.
+   */
+  write: (pin: PinJson, expected: PinJson, options?: AbortOptions) => Promise<boolean>
+  /**
+   * Calls the listener when a write of another peer's reconciler is merged, which is never the case with Raft. Returns
+   * a function that removes the listener.
+   */
+  onForeignWrite: (listener: () => void) => () => void
 }
 
 export interface PinLog {
@@ -42,6 +62,8 @@ export interface PinLog {
   /** Resolves when there is a leader, and rejects if none is elected in time. Raft only. */
   writable?: (options?: AbortOptions) => Promise<void>
   readonly pinset: PinsetReader
+  /** Without this optional member, the peer does not repair or move replicas. */
+  readonly reconciliation?: Reconciliation | undefined
 }
 
 export interface Peerset {

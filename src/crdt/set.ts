@@ -126,6 +126,10 @@ function addElement (state: KeyState, { id, priority, values }: KeyDelta): KeySt
 const beats = (priority: number, value: Uint8Array, than: LiveElement): boolean =>
   priority > than.priority || (priority === than.priority && compareBytes(value, than.value) > 0)
 
+/** Sorts elements in the order in which they would take effect. */
+export const inWinningOrder = (elements: readonly LiveElement[]): readonly LiveElement[] =>
+  elements.toSorted((one, other) => other.priority - one.priority || compareBytes(other.value, one.value))
+
 function best (elements: Iterable<LiveElement>): LiveElement | undefined {
   let winner: LiveElement | undefined
   for (const element of elements) {

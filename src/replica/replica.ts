@@ -3,7 +3,8 @@
  * announces its changes on a pubsub topic. Values are opaque bytes that a `View` decodes.
  */
 import type { PeerId } from '@libp2p/interface'
-import type { Clock, Logger, Startable } from '../component.ts'
+import { raceSignal } from '../async/signals.ts'
+import type { AbortOptions, Clock, Logger, Startable } from '../component.ts'
 import { errorText, every } from '../component.ts'
 import { decodeBroadcast } from '../crdt/broadcast.ts'
 import type { Head } from '../crdt/heads.ts'
@@ -19,8 +20,10 @@ import type { Records } from '../records/records.ts'
 import type { Store } from '../store/store.ts'
 import type { PubSub, PubSubMessage } from '../transport/transport.ts'
 import { BulkSync, type BulkSyncOptions, type SyncStreams } from './bulk/bulk-sync.ts'
+import { layoutOf } from './store/layout.ts'
+import { scanLiveValues, type ScanOptions } from './store/live-values.ts'
 import type { Change } from './store/operations.ts'
-import { StoredReplica, type StoredReplicaOptions } from './store/stored-replica.ts'
+import { type MergeObserver, StoredReplica, type StoredReplicaOptions } from './store/stored-replica.ts'
 import { DagSync, type DagSyncOptions } from './sync/dag-sync.ts'
 import { HeadBroadcaster } from './sync/head-broadcaster.ts'
 import { IgnoredHeads } from './sync/ignored-heads.ts'
@@ -215,6 +218,38 @@ export class Replica<T extends object> implements Startable {
     const refusal = result instanceof Promise ? await result : result
     if (refusal !== undefined) throw new ChangeRefusedError(refusal)
     await writer.write(change)
+  }
+
+  /**
+   * Commits a change without waiting for a batch to fill, and returns whether it was written. Queued changes are
+   * committed first, and the change never replaces one of them. After a rejection, it is not retried.
+   */
+  async writeNow (change: Change<T>, { signal }: AbortOptions = {}): Promise<boolean> {
+    signal?.throwIfAborted()
+    let isWanted = true
+    let isWritten = false
+    const when = (now: T | undefined, isDrafted: boolean): boolean =>
+      isWritten = isWanted && !isDrafted && (change.when?.(now, isDrafted) ?? true)
+    try {
+      await raceSignal(this.write({ ...change, when }).then(async () => await this.#started().writer.flush()), signal)
+      return isWritten
+    } finally {
+      isWanted = false
+    }
+  }
+
+  /** Returns the live values of a key, winner first. */
+  async liveValues (key: string): Promise<readonly Uint8Array[]> {
+    return await this.#stored.liveValues(key)
+  }
+
+  scanLiveValues (options: ScanOptions): ReturnType<typeof scanLiveValues> {
+    return scanLiveValues(this.#components.store, layoutOf(this.#options.namespace), options)
+  }
+
+  /** Sets the one observer of this replica. */
+  observe (observer: MergeObserver): void {
+    this.#stored.observer = observer
   }
 
   /** Resolves when all changes whose `write` has resolved are durable. */

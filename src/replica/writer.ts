@@ -35,6 +35,8 @@ export interface ReplicaWriter<T> {
   write: (change: Change<T>) => Promise<void>
   /** Resolves when all changes whose `write` has resolved are durable. */
   settled: () => Promise<void>
+  /** Like `settled`, but commits the queued changes now, and rejects if a commit fails. */
+  flush: () => Promise<void>
   /** Refuses new changes, and commits the queued ones. */
   stop: () => Promise<void>
 }
@@ -114,6 +116,8 @@ class GroupWriter<T extends object> implements ReplicaWriter<T> {
 
   async settled (): Promise<void> {}
 
+  async flush (): Promise<void> {}
+
   async stop (): Promise<void> {
     this.#stopped = true
     while (this.#draining !== undefined) await this.#draining
@@ -150,6 +154,13 @@ class GroupWriter<T extends object> implements ReplicaWriter<T> {
   }
 }
 
+interface Waiter {
+  readonly count: number
+  readonly resolve: () => void
+  /** Only set by `flush`. */
+  readonly reject?: (error: unknown) => void
+}
+
 interface Batching {
   readonly maxBatchSize: number
   readonly maxBatchAge: number
@@ -173,7 +184,7 @@ class BatchWriter<T extends object> implements ReplicaWriter<T> {
   readonly #causes: TracePlace[] = []
   /** The number of operations committed so far. Each entry in `#waiters` waits for this number to reach its `count`. */
   #committed = 0
-  #waiters: ReadonlyArray<{ readonly count: number, readonly resolve: () => void }> = []
+  #waiters: readonly Waiter[] = []
   #age: AbortController | undefined
   #waiting: Promise<void> = Promise.resolve()
   #committing: Promise<void> | undefined
@@ -209,6 +220,14 @@ class BatchWriter<T extends object> implements ReplicaWriter<T> {
     if (this.#queue.length === 0) return
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#waiters = [...this.#waiters, { count: this.#committed + this.#queue.length, resolve }]
+    await promise
+  }
+
+  async flush (): Promise<void> {
+    if (this.#queue.length === 0) return
+    const { promise, resolve, reject } = Promise.withResolvers<void>()
+    this.#waiters = [...this.#waiters, { count: this.#committed + this.#queue.length, resolve, reject }]
+    this.#commit()
     await promise
   }
 
@@ -261,10 +280,13 @@ class BatchWriter<T extends object> implements ReplicaWriter<T> {
           await this.#components.announce(block)
         }
         again = this.#queue.length >= this.#batching.maxBatchSize || (this.#stopped && this.#queue.length > 0)
+          || this.#waiters.some(({ reject }) => reject !== undefined)
       }
     } catch (error) {
       failed = true
       this.#components.logger.error('error committing batch', errorText(error))
+      for (const { reject } of this.#waiters) reject?.(error)
+      this.#waiters = this.#waiters.filter(({ reject }) => reject === undefined)
     }
     this.#committing = undefined
     if (!failed) this.#next()

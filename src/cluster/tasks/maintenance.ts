@@ -2,6 +2,7 @@
 import { within } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
+import { conflictOf } from '../../replication/conflicts.ts'
 import type { PeerContext } from '../components.ts'
 import { clockLead, ClockSkewReporter } from '../members/clock-skew.ts'
 import { closestFor } from '../pins/closest-peer.ts'
@@ -102,7 +103,7 @@ export class Maintenance {
     if (followerMode || ahead === undefined) return
     await this.#exclusive(options, async () => {
       const isResponsible = await closestFor(this.#components)
-      const { pinset } = consensus.log
+      const { pinset, reconciliation } = consensus.log
       for await (const { cid } of pinset.expired(clock.now() - ahead, options)) {
         options.signal?.throwIfAborted()
         if (!isResponsible(cid)) continue
@@ -110,6 +111,10 @@ export class Maintenance {
           // Read the pin again, because its expiry may have been extended while earlier pins were being unpinned.
           const pin = await pinset.get(cid, options)
           if (pin?.expireAt === undefined || pin.expireAt > clock.now() - ahead) continue
+          // An edit that lost against a reconciler's write may have extended the expiry. Wait until it is restored.
+          if (conflictOf(await reconciliation?.elements(cid.toString(), options) ?? [])?.kind === 'overwritten') {
+            continue
+          }
           await within(
             clock,
             unpinTimeout,

@@ -1,6 +1,5 @@
 /** CRDT consensus: the pinset is stored in a replica that every trusted peer may change at any time. */
 import type { PeerId } from '@libp2p/interface'
-import { equals } from 'multiformats/bytes'
 import type { CID } from 'multiformats/cid'
 import { raceSignal } from '../../async/signals.ts'
 import type { AbortOptions, Clock, ComponentLogger } from '../../component.ts'
@@ -37,6 +36,7 @@ import type {
 import { HeadsRequester } from './heads-requester.ts'
 import { createMetricPeerset } from './metric-peerset.ts'
 import { pinRules } from './pin-rules.ts'
+import { crdtReconciliation, ifUnchanged } from './reconciliation.ts'
 import { createTrust } from './trust.ts'
 
 export interface CrdtConsensusComponents {
@@ -157,6 +157,7 @@ class MerkleCrdtConsensus implements CrdtConsensus {
     this.topic = this.#replica.topic
     this.blocks = this.#replica.blocks
     this.peerset = createMetricPeerset({ self: peerId, monitor }, options.peersetMetric ?? 'ping')
+    const pinset = new StoredPinset(this.#replica.records)
     this.log = {
       put: async (pin, change) => {
         await this.#traced('consensus/LogPin', pin.cid, async () => {
@@ -171,7 +172,8 @@ class MerkleCrdtConsensus implements CrdtConsensus {
       settled: async () => {
         await this.#replica.settled()
       },
-      pinset: new StoredPinset(this.#replica.records)
+      pinset,
+      reconciliation: crdtReconciliation(this.#replica, pinset)
     }
   }
 
@@ -237,15 +239,16 @@ class MerkleCrdtConsensus implements CrdtConsensus {
         `the pin is too large: its options take ${value.length} bytes, and the limit is ${maxValueBytes} bytes`
       )
     }
-    await this.#replica.write({ key: cidKey(pin.cid), value, item: asStored(pin), when: ifUnchanged(unlessChanged) })
+    await this.#replica.write({
+      key: cidKey(pin.cid),
+      value,
+      item: asStored(pin),
+      when: unlessChanged && ifUnchanged(unlessChanged)
+    })
   }
 
   async #delete (cid: CID, { signal, unlessChanged }: ChangeOptions = {}): Promise<void> {
     signal?.throwIfAborted()
-    await this.#replica.write({ key: cidKey(cid), when: ifUnchanged(unlessChanged) })
+    await this.#replica.write({ key: cidKey(cid), when: unlessChanged && ifUnchanged(unlessChanged) })
   }
 }
-
-/** Returns a condition that holds while the stored pin equals `pin`. */
-const ifUnchanged = (pin: Pin | undefined): ((now: Pin | undefined) => boolean) | undefined =>
-  pin && ((now) => now !== undefined && equals(encodePin(now), encodePin(pin)))

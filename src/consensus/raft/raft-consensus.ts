@@ -1,10 +1,13 @@
 /** Raft consensus: the pinset is stored in one log, written by a leader and replicated to a majority of the voters. */
+import { equals } from 'multiformats/bytes'
+import { CID } from 'multiformats/cid'
 import { raceSignal, within } from '../../async/signals.ts'
 import type { AbortOptions, Clock, ComponentLogger, Startable } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import { peerIdOfText } from '../../encoding/parse-address.ts'
 import { limitedLog } from '../../observations/rate-limited-log.ts'
 import { traced, type Tracer } from '../../observations/tracer.ts'
+import { asStored, type PinJson, pinToJson } from '../../pin/pin-json.ts'
 import { encodePin } from '../../pin/pin-proto.ts'
 import { type Pin, pinWith } from '../../pin/pin.ts'
 import { StoredPinset } from '../../pinset/stored-pinset.ts'
@@ -12,6 +15,7 @@ import type { LogProgress } from '../../records/progress.ts'
 import { createRpcClient } from '../../rpc/client.ts'
 import type { AddressBook, Transport } from '../../transport/transport.ts'
 import type { ChangeOptions, Consensus, Peerset, PinLog, PinsetHooks, RaftStatus, Trust } from '../consensus.ts'
+import { replacementOf } from '../replacement.ts'
 import { type BootstrapComponents, RaftBootstrap } from './bootstrap.ts'
 import { Conditions } from './conditions.ts'
 import { LostLogError, RemovedError } from './errors.ts'
@@ -108,7 +112,16 @@ export class RaftConsensus implements Consensus {
         },
         count: () => voter.isOpen ? voter.machine.count() : 0,
         onDamage: () => voter.machine.onDamage()
-      })
+      }),
+      reconciliation: {
+        elements: async (cid, abort) => {
+          const pin = await this.log.pinset.get(CID.parse(cid), abort)
+          return pin === undefined ? [] : [{ pin: pinToJson(asStored(pin)), marked: false }]
+        },
+        async *contested () {},
+        write: async (pin, expected, abort) => await this.#replace(pin, expected, abort),
+        onForeignWrite: () => () => {}
+      }
     }
     this.peerset = {
       peers: async () => voter.voters.toSorted().map(peerIdOfText),
@@ -185,6 +198,18 @@ export class RaftConsensus implements Consensus {
     if (this.#tracer === undefined) return await commit()
     const name = action === 'pin' ? 'consensus/LogPin' : 'consensus/LogUnpin'
     await traced(this.#tracer, name, { attributes: { 'ipfs.cid': pin.cid.toString() } }, commit)
+  }
+
+  async #replace (pin: PinJson, expected: PinJson, options: AbortOptions = {}): Promise<boolean> {
+    // Under a Go leader the condition is only checked locally, so catch up first.
+    await this.#settled()
+    const change = await replacementOf(this.log.pinset, pin, expected, options)
+    if (change === undefined) return false
+    await this.#change('pin', change.after, { ...options, unlessChanged: change.before })
+    // The leader does not report whether the condition held.
+    await this.#settled()
+    const stored = await this.log.pinset.get(change.after.cid, options)
+    return stored !== undefined && equals(encodePin(stored), encodePin(change.after))
   }
 
   async #confirm (options?: AbortOptions): Promise<boolean> {

@@ -2,7 +2,7 @@
 import type { CID } from 'multiformats/cid'
 import type { DeltaBlock } from '../../crdt/block.ts'
 import { advanceHeads } from '../../crdt/heads.ts'
-import { mergeBlocks, parentsFirst } from '../../crdt/merge.ts'
+import { type KeyChange, mergeBlocks, parentsFirst } from '../../crdt/merge.ts'
 import { multihashKey } from '../../crdt/names.ts'
 import { liveIdsOf } from '../../crdt/set.ts'
 import type { StoreOperation } from '../../store/store.ts'
@@ -21,6 +21,7 @@ export interface MergeBatch<T> extends Pick<Effects<T>, 'operations' | 'changes'
   readonly state: ReplicaState
   /** Blocks that are newly known to be missing. */
   readonly missing: ReadonlyMap<string, CID>
+  readonly keys: ReadonlyMap<string, KeyChange>
 }
 
 /** Splits the blocks, parents first, into groups that each fit into one batch. */
@@ -55,9 +56,8 @@ export async function mergeBatch<T extends object> (
   const merged = await mergedAmong(reads, layout, named, (id) => live.has(id))
   const effects = noEffects<T>()
   const context = { ...storage, records, merged: ids }
-  for (const [key, change] of mergeBlocks(states, blocks, (id) => merged.has(id))) {
-    applyChange(effects, key, change, context)
-  }
+  const keys = mergeBlocks(states, blocks, (id) => merged.has(id))
+  for (const [key, change] of keys) applyChange(effects, key, change, context)
   const missing = await newlyMissing(known, blocks, ids)
   const state: ReplicaState = {
     heads: advanceHeads(before.heads, blocks, multihashKey, (id) => wanted.has(id)),
@@ -72,5 +72,5 @@ export async function mergeBatch<T extends object> (
   }
   for (const [id, cid] of missing) operations.push({ type: 'put', key: layout.want(id), value: cid.bytes })
   operations.push(...orderOperations(layout, blocks), stateOperation(layout, state))
-  return { operations, state, missing, changes: effects.changes }
+  return { operations, state, missing, keys, changes: effects.changes }
 }

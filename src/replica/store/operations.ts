@@ -11,9 +11,9 @@ export interface Change<T> {
   readonly item?: T | undefined
   /**
    * Called with the key's current value when the change is written. Returning false drops the change. If omitted, the
-   * change is always written.
+   * change is always written. `isDrafted` is true if an earlier change in the same commit set that value.
    */
-  readonly when?: ((now: T | undefined) => boolean) | undefined
+  readonly when?: ((now: T | undefined, isDrafted: boolean) => boolean) | undefined
 }
 
 /** A change for a commit. */
@@ -53,7 +53,7 @@ export function draftOf<T> (
   let done = 0
   for (const { key, value, ids, when } of operations) {
     if (!draft.isEmpty && draft.size >= maxDeltaBytes) break
-    if (when !== undefined && !when(itemOf(key))) {
+    if (when !== undefined && !when(itemOf(key), drafted.has(key))) {
       done++
       continue
     }

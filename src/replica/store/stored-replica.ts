@@ -9,8 +9,9 @@ import { errorText } from '../../component.ts'
 import { type DeltaBlock, encodeBlock } from '../../crdt/block.ts'
 import { type Heads, nextPriority, sortedHeads } from '../../crdt/heads.ts'
 import { maxLinks, maxPriority } from '../../crdt/limits.ts'
+import type { KeyChange } from '../../crdt/merge.ts'
 import { multihashKey } from '../../crdt/names.ts'
-import { liveIdsOf, unknownKey } from '../../crdt/set.ts'
+import { inWinningOrder, liveIdsOf, unknownKey } from '../../crdt/set.ts'
 import type { Records } from '../../records/records.ts'
 import { CachingView, type View } from '../../records/view.ts'
 import type { Store, StoreOperation } from '../../store/store.ts'
@@ -52,6 +53,14 @@ export interface StoredReplicaOptions<T extends object> {
   readonly onMerged?: (() => void) | undefined
 }
 
+/** Follows the changes to all live values, including those that do not win. Its methods must not throw. */
+export interface MergeObserver {
+  /** Called once blocks are stored. `isLocal` is true for this peer's own commit. */
+  merged: (blocks: readonly DeltaBlock[], keys: ReadonlyMap<string, KeyChange>, isLocal: boolean) => void
+  /** Called when any key may have changed without a call to `merged`. */
+  reloaded: () => void
+}
+
 export interface Commit {
   /**
    * Number of operations that were committed, counted from the start of the list. The rest did not fit into the delta.
@@ -64,11 +73,12 @@ export interface Commit {
 /** The part of a replica that is needed to fetch and serve blocks. */
 export type BlockMerger = Omit<
   StoredReplica<object>,
-  'records' | 'commit' | 'liveIds' | 'open' | 'rebuild' | 'clear' | 'settled'
+  'records' | 'commit' | 'liveIds' | 'liveValues' | 'observer' | 'open' | 'rebuild' | 'clear' | 'settled'
 >
 
 export class StoredReplica<T extends object> {
   readonly records: Records
+  observer: MergeObserver | undefined
   readonly #storage: ReplicaStorage<T> & { readonly view: CachingView<T> }
   readonly #store: Store
   readonly #layout: Layout
@@ -155,6 +165,7 @@ export class StoredReplica<T extends object> {
     this.#wanted.clear()
     for (const cid of wanted) this.#wanted.set(multihashKey(cid), cid)
     this.#stale = false
+    this.observer?.reloaded()
   }
 
   /**
@@ -293,7 +304,7 @@ export class StoredReplica<T extends object> {
       if (draft.isEmpty) return { done, block: undefined }
       const links = sortedHeads(this.#state.heads).slice(0, maxLinks).map(({ cid }) => cid)
       const block = encodeBlock(draft.delta(priority), links)
-      await this.#write([block], reads, this.#options.sync)
+      await this.#write([block], reads, true)
       return { done, block }
     })
   }
@@ -306,6 +317,16 @@ export class StoredReplica<T extends object> {
       return await this.#mutex.run(async () => await this.#withRepair(read))
     })
     return liveIdsOf(states.get(key) ?? unknownKey)
+  }
+
+  /** Returns the live values of a key, winner first. */
+  async liveValues (key: string): Promise<readonly Uint8Array[]> {
+    // The lock keeps a merge from running between the reads of the winner and of the other values.
+    const { states } = await this.#mutex.run(async () =>
+      await this.#withRepair(async () => await readKeys(this.#reads, this.#layout, [key], [key]))
+    )
+    const { winner, others } = states.get(key) ?? unknownKey
+    return winner === undefined ? [] : [winner, ...inWinningOrder(others)].map(({ value }) => value)
   }
 
   async setDirty (dirty: boolean): Promise<void> {
@@ -408,6 +429,7 @@ export class StoredReplica<T extends object> {
     await this.#batch([...effects.operations, ...mark, stateOperation(this.#layout, state)])
     this.#state = state
     if (incomplete) this.#dirty = true
+    this.observer?.reloaded()
   }
 
   async #batch (operations: readonly StoreOperation[], sync = false): Promise<void> {
@@ -432,15 +454,16 @@ export class StoredReplica<T extends object> {
     return { reads: this.#reads, layout: this.#layout, state: this.#state, wanted: this.#wanted }
   }
 
-  async #write (blocks: readonly DeltaBlock[], keys: KeyReads, sync = false): Promise<void> {
-    const { operations, state, missing, changes } = await mergeBatch(this.#storage, this.#known(), blocks, keys)
+  async #write (blocks: readonly DeltaBlock[], reads: KeyReads, isLocal = false): Promise<void> {
+    const { operations, state, missing, keys, changes } = await mergeBatch(this.#storage, this.#known(), blocks, reads)
     if (this.#filter !== undefined) {
       for (const operation of operations) if (operation.type === 'put') this.#filter.add(operation.key)
     }
-    await this.#batch(operations, sync)
+    await this.#batch(operations, isLocal && this.#options.sync)
     this.#state = state
     for (const { id } of blocks) this.#wanted.delete(id)
     for (const [id, cid] of missing) this.#wanted.set(id, cid)
+    if (!this.#rebuilding) this.observer?.merged(blocks, keys, isLocal)
     for (const { key, item } of changes) this.#notify(key, item)
     this.#options.onMerged?.()
   }

@@ -1,0 +1,64 @@
+/** The reconciler's access to the CRDT. Its writes are marked, so that conflicts with users' changes can be found. */
+import { equals } from 'multiformats/bytes'
+import { CID } from 'multiformats/cid'
+import type { AbortOptions } from '../../component.ts'
+import { cidKey, keyToCid } from '../../pin/keys.ts'
+import { asStored, type PinJson, pinToJson } from '../../pin/pin-json.ts'
+import { encodePin } from '../../pin/pin-proto.ts'
+import type { Pin } from '../../pin/pin.ts'
+import { isMarked, withMark } from '../../pin/reconciled.ts'
+import { pinOf } from '../../pinset/pin-view.ts'
+import type { PinsetReader } from '../../pinset/pinset.ts'
+import { maxValueBytes, type Replica } from '../../replica/replica.ts'
+import type { PinElement } from '../../replication/host.ts'
+import type { Reconciliation } from '../consensus.ts'
+import { replacementOf } from '../replacement.ts'
+import { ContestedKeys } from './contested-keys.ts'
+
+/** Returns a condition that holds while the stored pin equals `pin`. */
+export const ifUnchanged = (pin: Pin) => (now: Pin | undefined): boolean =>
+  now !== undefined && equals(encodePin(now), encodePin(pin))
+
+export function crdtReconciliation (replica: Replica<Pin>, pinset: PinsetReader): Reconciliation {
+  const contested = new ContestedKeys(replica)
+  const listeners = new Set<() => void>()
+  replica.observe({
+    merged: (blocks, keys, isLocal) => {
+      for (const [key, { after: { winner } }] of keys) if (winner !== undefined) contested.changed(key, winner.value)
+      if (isLocal || listeners.size === 0) return
+      if (!blocks.some(({ delta }) => delta.elements.some(({ value }) => isMarked(value)))) return
+      for (const listener of listeners) listener()
+    },
+    reloaded: () => contested.reset()
+  })
+  return {
+    async elements (cid: string, { signal }: AbortOptions = {}): Promise<readonly PinElement[]> {
+      signal?.throwIfAborted()
+      const key = cidKey(CID.parse(cid))
+      const elements = (await replica.liveValues(key)).map((value) => {
+        const pin = pinOf(key, value)
+        return pin && { pin: pinToJson(asStored(pin)), marked: isMarked(value) }
+      })
+      // A key whose winner cannot be decoded is not in the pinset.
+      return elements[0] === undefined ? [] : elements.filter((element) => element !== undefined)
+    },
+    async *contested (options: AbortOptions = {}): AsyncGenerator<string> {
+      for (const key of await contested.list(options)) {
+        // The key of an undecodable pin need not be a CID.
+        const [winner] = await replica.liveValues(key)
+        if (winner !== undefined && pinOf(key, winner) !== undefined) yield keyToCid(key).toString()
+      }
+    },
+    async write (pin: PinJson, expected: PinJson, options: AbortOptions = {}): Promise<boolean> {
+      const change = await replacementOf(pinset, pin, expected, options)
+      if (change === undefined) return false
+      const value = withMark(encodePin(change.after))
+      if (value.length > maxValueBytes) return false
+      return await replica.writeNow({ key: cidKey(change.after.cid), value, when: ifUnchanged(change.before) }, options)
+    },
+    onForeignWrite (listener) {
+      listeners.add(listener)
+      return () => listeners.delete(listener)
+    }
+  }
+}
