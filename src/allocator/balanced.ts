@@ -45,13 +45,35 @@ function allocate (
 
   const available = priority.length + candidates.length
   if (available < needed) throw new InsufficientAllocationsError(needed, wanted, available)
+  const chance = metricNames.includes('freespace') ? request.chance : undefined
   const chosen = [...holding]
   for (const peers of [priority, candidates]) {
-    const ordered = sortByPartitions(shuffled(peers, random))
+    const ordered = chance === undefined ? sortByPartitions(shuffled(peers, random)) : drawn(peers, chance, random)
     const count = replicationFactorMax - chosen.length
-    chosen.push(...holding.length === 0 ? ordered.slice(0, count) : spread(chosen, ordered, count))
+    chosen.push(
+      ...holding.length === 0 && chance === undefined ? ordered.slice(0, count) : spread(chosen, ordered, count)
+    )
   }
   return chosen.map(({ peer }) => peer)
+}
+
+/**
+ * Sorts peers by the weights of their metrics, with free space replaced by a weighted random draw. Dividing each chance
+ * by an exponential variate puts a peer first with a probability proportional to its chance.
+ */
+function drawn (
+  peers: readonly RankedPeer[],
+  chance: NonNullable<AllocationRequest['chance']>,
+  random: () => number
+): readonly RankedPeer[] {
+  const keyed = peers.map((ranked) => ({
+    ranked,
+    keys: ranked.metrics.map(({ name, weight }) =>
+      name === 'freespace' ? chance(ranked.peer, Number(weight)) / -Math.log(random()) : Number(weight)
+    )
+  }))
+  return keyed.sort((one, other) => one.keys.reduce((order, key, at) => order || (other.keys[at] ?? 0) - key, 0))
+    .map(({ ranked }) => ranked)
 }
 
 /**

@@ -91,7 +91,7 @@ export function assemblePeer (components: PeerComponents, chosen: PeerOptions): 
       events.emit('member:changed', member)
     }
   })
-  const pipeline = new PinPipeline(context)
+  const pipeline = new PinPipeline({ ...context, replicas })
   const repinner = new Repinner({ ...context, pipeline, replicas })
 
   const status = new StatusService(context)

@@ -3,6 +3,7 @@ import type { PeerId } from '@libp2p/interface'
 import type { AllocationRequest, Allocator } from '../../allocator/allocator.ts'
 import type { Candidates } from '../../errors.ts'
 import type { Monitor } from '../../monitor/monitor.ts'
+import type { PeerContext } from '../components.ts'
 
 interface Components {
   readonly monitor: Pick<Monitor, 'newest' | 'latestValid' | 'latestPing'>
@@ -11,6 +12,16 @@ interface Components {
 
 /** Maximum number of peers listed by name for each reason. Further peers appear only in `count`. */
 const maxNamed = 20
+
+/** Returns the reason why the local settings exclude a peer from allocations, if any. */
+export function exclusionOf (
+  { consensus: { trust }, monitor, options }: Pick<PeerContext, 'consensus' | 'monitor' | 'options'>,
+  peer: PeerId
+): string | undefined {
+  if (!options.allowLightPeers && monitor.latestPing(peer)?.light === true) return 'light peer (a browser tab)'
+  if (options.pinOnlyOnTrustedPeers && !trust.isTrusted(peer)) return 'not trusted'
+  return options.pinOnlyOnUntrustedPeers && trust.isTrusted(peer) ? 'trusted' : undefined
+}
 
 /**
  * Groups peers by the reason why they can or cannot hold the pin. The result covers all known peers and any peers that

@@ -3,7 +3,6 @@ import * as dagCbor from '@ipld/dag-cbor'
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import type { AddedPinOptions } from '../../adder/adder.ts'
-import type { AllocationRequest } from '../../allocator/allocator.ts'
 import type { AbortOptions, Logger } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import type { ChangeOptions } from '../../consensus/consensus.ts'
@@ -11,7 +10,6 @@ import {
   candidatesIn,
   candidatesText,
   FollowerModeError,
-  InsufficientAllocationsError,
   InvalidValueError,
   PinNotFoundError,
   PinRefusedError
@@ -20,30 +18,23 @@ import { limitedLog } from '../../observations/rate-limited-log.ts'
 import type { Pin, PinOptions } from '../../pin/pin.ts'
 import { isEverywhere, pinWith } from '../../pin/pin.ts'
 import type { PeerContext } from '../components.ts'
-import { candidatesFor } from './candidates.ts'
+import { type AllocationComponents, noHolders, PinAllocation } from './allocation.ts'
 import { NoDestinationsError, requireCopies } from './copies.ts'
 import { preparePin } from './pin-rules.ts'
-import { ReplicaCheck } from './replica-check.ts'
 
-type Components = Pick<
-  PeerContext,
-  'self' | 'options' | 'consensus' | 'monitor' | 'allocator' | 'connector' | 'rpc' | 'clock' | 'log'
->
-
-type Holders = Pick<AllocationRequest, 'current' | 'full'>
-const noHolders: Holders = { current: [] }
+type Components = AllocationComponents & Pick<PeerContext, 'self' | 'connector' | 'clock' | 'log'>
 
 /** Handles pin, update and unpin requests, and allocates pins to peers. */
 export class PinPipeline {
   readonly #components: Components
   /** Rate-limited log for messages that users can trigger. */
   readonly #limitedLog: Logger
-  readonly #replicas: ReplicaCheck
+  readonly #allocation: PinAllocation
 
   constructor (components: Components) {
     this.#components = components
     this.#limitedLog = limitedLog(components.log, components.clock.now)
-    this.#replicas = new ReplicaCheck(components)
+    this.#allocation = new PinAllocation(components)
   }
 
   /** Pins a CID. If `pinUpdate` names an existing pin, the new pin copies that pin's settings. */
@@ -79,7 +70,7 @@ export class PinPipeline {
   async reallocate (existing: Pin, lost: readonly PeerId[], abort: AbortOptions): Promise<Pin | undefined> {
     this.#refuseFollower()
     const prepared = this.#prepare({ ...existing, allocations: [] }, existing)
-    const allocations = this.#allocate(prepared, await this.#holders(existing, abort), lost)
+    const allocations = this.#allocation.allocate(prepared, await this.#allocation.holders(existing, abort), lost)
     if (samePeers(allocations, existing.allocations)) return undefined
     return { ...prepared, allocations, timestamp: this.#components.clock.now() }
   }
@@ -88,13 +79,21 @@ export class PinPipeline {
   async allocate (requested: Pin, abort: AbortOptions = {}): Promise<readonly PeerId[]> {
     this.#refuseFollower()
     const existing = await this.#components.consensus.log.pinset.get(requested.cid, abort)
-    return this.#destinations(this.#prepare(requested, existing), await this.#holders(existing, abort))
+    const pin = this.#prepare(requested, existing)
+    return isEverywhere(pin) ? this.#livePeers() : await this.#choose(pin, existing, abort)
   }
 
   /** Like `allocate`, for content whose CID is not known yet. */
   allocateNew (options: Partial<PinOptions>): readonly PeerId[] {
     this.#refuseFollower()
-    return this.#destinations(this.#prepare(pinWith(unknownCid, options), undefined), noHolders)
+    const pin = this.#prepare(pinWith(unknownCid, options), undefined)
+    if (isEverywhere(pin)) return this.#livePeers()
+    try {
+      return this.#allocation.allocate(pin, noHolders)
+    } catch (error) {
+      this.#logCandidates(pin, 'new content', error)
+      throw error
+    }
   }
 
   async unpin (cid: CID, { unlessChanged, ...abort }: ChangeOptions = {}): Promise<Pin> {
@@ -159,8 +158,7 @@ export class PinPipeline {
   async #commit (prepared: Pin, existing: Pin | undefined, abort: AbortOptions): Promise<Pin> {
     const { consensus: { log }, clock } = this.#components
     const preset = prepared.type === 'meta-pin' || prepared.allocations.length > 0
-    const holders = preset || existing === undefined ? noHolders : await this.#holders(existing, abort)
-    const allocations = preset ? prepared.allocations : this.#allocateOrLog(prepared, holders)
+    const allocations = preset ? prepared.allocations : await this.#choose(prepared, existing, abort)
     const pin: Pin = { ...prepared, allocations, timestamp: clock.now() }
     await log.put(pin, abort)
     if (pin.type === 'meta-pin' && existing?.reference !== undefined) await this.#dropParts(existing, pin, abort)
@@ -176,26 +174,8 @@ export class PinPipeline {
     return preparePin(requested, existing, this.#components.options, this.#components.clock.now())
   }
 
-  /**
-   * Returns the holders of a pin. A full peer publishes no disk metric, but neither does a peer whose IPFS is down, and
-   * a full peer may never have stored the content. Such holders are therefore queried.
-   */
-  async #holders (existing: Pin | undefined, abort: AbortOptions): Promise<Holders> {
-    if (existing === undefined) return noHolders
-    const { allocator, monitor } = this.#components
-    const lacks = (peer: PeerId, name: string): boolean =>
-      !monitor.latestValid(name).some((metric) => metric.peer.equals(peer))
-    const disk = allocator.metricNames.filter((name) => name === 'freespace' || name === 'reposize')
-    const full: PeerId[] = []
-    for (const peer of existing.allocations) {
-      if (!disk.some((name) => lacks(peer, name)) || lacks(peer, 'ping')) continue
-      if (await this.#replicas.mayHold(peer, existing.cid, abort)) full.push(peer)
-    }
-    return { current: existing.allocations, full }
-  }
-
-  #destinations (pin: Pin, holders: Holders): readonly PeerId[] {
-    if (!isEverywhere(pin)) return this.#allocateOrLog(pin, holders)
+  /** Returns the peers that receive the blocks of a pin with replication factor -1. */
+  #livePeers (): readonly PeerId[] {
     // Do not send the blocks to other browser tabs, which fetch content themselves. A tab that adds content does store
     // the blocks itself.
     const { monitor, options, self } = this.#components
@@ -211,62 +191,21 @@ export class PinPipeline {
     return alive
   }
 
-  /** Allocates a user's pin. Logs the candidates on failure, because the error refers the user to the log. */
-  #allocateOrLog (pin: Pin, holders: Holders): readonly PeerId[] {
+  async #choose (pin: Pin, existing: Pin | undefined, abort: AbortOptions): Promise<readonly PeerId[]> {
     try {
-      return this.#allocate(pin, holders, [])
+      return await this.#allocation.choose(pin, existing, abort)
     } catch (error) {
-      const candidates = candidatesIn(error)
-      if (candidates !== undefined) {
-        this.#limitedLog.warn(
-          `${pin.name === '' ? pin.cid.toString() : JSON.stringify(pin.name)}: ${errorText(error)}`,
-          candidatesText(candidates)
-        )
-      }
+      this.#logCandidates(pin, pin.cid.toString(), error)
       throw error
     }
   }
 
-  #allocate (pin: Pin, holders: Holders, blacklist: readonly PeerId[]): readonly PeerId[] {
-    const { allocator, monitor, options: { allowLightPeers } } = this.#components
-    const unwanted = isEverywhere(pin) || allowLightPeers
-      ? undefined
-      : pin.userAllocations.find((peer) => this.#isLight(peer))
-    if (unwanted !== undefined) {
-      throw new PinRefusedError(
-        `${unwanted.toString()} is a light peer (a browser tab), which may go offline at any time. Set cluster.allow_light_peers to true to allocate pins to it`
-      )
-    }
-    const request: AllocationRequest = {
-      replicationFactorMin: pin.replicationFactorMin,
-      replicationFactorMax: pin.replicationFactorMax,
-      ...holders,
-      priority: pin.userAllocations,
-      blacklist,
-      metrics: new Map(allocator.metricNames.map((name) => [name, monitor.latestValid(name)])),
-      eligible: (peer) => this.#unfit(peer) === undefined
-    }
-    try {
-      return allocator.allocate(request)
-    } catch (error) {
-      if (!(error instanceof Error) || error.name !== 'InsufficientAllocationsError') throw error
-      const { needed, wanted, available } = error as InsufficientAllocationsError
-      throw new InsufficientAllocationsError(
-        needed,
-        wanted,
-        available,
-        candidatesFor(this.#components, request, (peer) => this.#unfit(peer))
-      )
-    }
-  }
-
-  /** Returns the reason why the local settings exclude a peer from allocations, if any. */
-  #unfit (peer: PeerId): string | undefined {
-    const { consensus: { trust }, options: { pinOnlyOnTrustedPeers, pinOnlyOnUntrustedPeers, allowLightPeers } } =
-      this.#components
-    if (!allowLightPeers && this.#isLight(peer)) return 'light peer (a browser tab)'
-    if (pinOnlyOnTrustedPeers && !trust.isTrusted(peer)) return 'not trusted'
-    return pinOnlyOnUntrustedPeers && trust.isTrusted(peer) ? 'trusted' : undefined
+  /** Logs the candidates of a failed allocation, because its error refers the user to the log. */
+  #logCandidates ({ name }: Pin, unnamed: string, error: unknown): void {
+    const candidates = candidatesIn(error)
+    if (candidates === undefined) return
+    const subject = name === '' ? unnamed : JSON.stringify(name)
+    this.#limitedLog.warn(`${subject}: ${errorText(error)}`, candidatesText(candidates))
   }
 
   /**

@@ -18,9 +18,9 @@ const ids = (...members: readonly Member[]): string[] => members.map(({ id }) =>
 const everywhere = { replicationFactorMin: -1, replicationFactorMax: -1 }
 
 describe('a holder without a free space metric', () => {
-  async function withFullHolder (prepare?: (holder: Member) => void) {
+  async function withFullHolder (prepare?: (holder: Member) => void, replicationRepair = true) {
     const cluster = new TestCluster()
-    const options = { ...repinning(2), storageMax: 1000n }
+    const options = { ...repinning(2), storageMax: 1000n, replicationRepair }
     const [writer, full, other] = [cluster.create(options), cluster.create(options), cluster.create(options)]
     cluster.create(options)
     await cluster.start()
@@ -35,8 +35,8 @@ describe('a holder without a free space metric', () => {
     return { cluster, writer, full, other, holders }
   }
 
-  it('keeps the pin when the pin is added again, and gets no new pins', async () => {
-    const { writer, full, other, holders } = await withFullHolder()
+  it.each([false, true])('keeps a pin that is added again, and gets no new pins (repair: %s)', async (repair) => {
+    const { writer, full, other, holders } = await withFullHolder(undefined, repair)
     await writer.peer.pin(cid)
     expect((await holders()).toSorted()).toEqual(ids(full, other).toSorted())
     const { allocations } = await writer.peer.pin(testCid(3), { userAllocations: [full.id] })
@@ -53,9 +53,9 @@ describe('a holder without a free space metric', () => {
   })
 
   it.each([['pin', new StorageFullError(1n, 1n)], ['pinStatus', new Error('IPFS is down')]] as const)(
-    'is replaced if it does not have the content (%s fails)',
+    'is replaced without repair if it does not have the content (%s fails)',
     async (operation, error) => {
-      const { writer, full, holders } = await withFullHolder(({ connector }) => connector.fail(operation, error))
+      const { writer, full, holders } = await withFullHolder(({ connector }) => connector.fail(operation, error), false)
       await writer.peer.pin(cid)
       expect(await holders()).not.toContain(full.id.toString())
     }
@@ -68,10 +68,10 @@ it('repinning restores a replica in each of two zones', async () => {
     cluster.create({ ...repinning(2), tags: { group }, storageMax })
   const [kept, , lost, spare] = [create('a', 900n), create('a', 800n), create('b', 200n), create('b', 100n)]
   await cluster.start()
-  expect((await kept.peer.pin(cid)).allocations.map(String)).toEqual(ids(kept, lost))
+  await kept.peer.pin(cid, { userAllocations: [kept.id, lost.id] })
   await lost.peer.stop()
   await cluster.until(async () => {
-    expect((await kept.peer.pinGet(cid)).allocations.map(String)).toEqual(ids(kept, spare))
+    expect((await kept.peer.pinGet(cid)).allocations.map(String).toSorted()).toEqual(ids(kept, spare))
   })
 })
 

@@ -1,0 +1,116 @@
+/** Selects the holders of a pin that a user adds: builds the request for the allocator, and explains its failures. */
+import type { PeerId } from '@libp2p/interface'
+import type { AllocationRequest } from '../../allocator/allocator.ts'
+import type { AbortOptions } from '../../component.ts'
+import { InsufficientAllocationsError, PinRefusedError } from '../../errors.ts'
+import type { Pin } from '../../pin/pin.ts'
+import { isEverywhere } from '../../pin/pin.ts'
+import type { PeerContext } from '../components.ts'
+import { candidatesFor, exclusionOf } from './candidates.ts'
+import type { ReplicaCheck } from './replica-check.ts'
+
+export interface AllocationComponents extends Pick<PeerContext, 'options' | 'consensus' | 'monitor' | 'allocator'> {
+  readonly replicas: Pick<ReplicaCheck, 'mayHold'>
+  /** Returns the IDs of the peers that are being drained. */
+  readonly draining?: (() => ReadonlySet<string>) | undefined
+}
+
+export type Holders = Pick<AllocationRequest, 'current' | 'full'>
+export const noHolders: Holders = { current: [] }
+
+export class PinAllocation {
+  readonly #components: AllocationComponents
+
+  constructor (components: AllocationComponents) {
+    this.#components = components
+  }
+
+  /**
+   * Returns the allocations of a pin that replaces `existing`. With repair and unchanged factors, no holder is dropped,
+   * because only the reconciler knows which replicas are confirmed. Holders are added only if all are offline: the
+   * reconciler cannot repair such a pin, but the user may have another source.
+   */
+  async choose (pin: Pin, existing: Pin | undefined, abort: AbortOptions): Promise<readonly PeerId[]> {
+    if (existing === undefined || isEverywhere(pin)) return this.allocate(pin, noHolders)
+    const { replicationFactorMin: min, replicationFactorMax: max, allocations } = existing
+    const isUnchanged = min === pin.replicationFactorMin && max === pin.replicationFactorMax
+    if (!this.#components.options.replicationRepair || !isUnchanged) {
+      return this.allocate(pin, await this.holders(existing, abort))
+    }
+    const online = this.#peersWith('ping')
+    if (allocations.some((peer) => online.has(peer.toString()))) return allocations
+    return [...allocations, ...this.allocate(pin, noHolders, allocations)]
+  }
+
+  /**
+   * Returns the holders of a pin. A full peer publishes no disk metric, but neither does a peer whose IPFS is down, and
+   * a full peer may never have stored the content. Such holders are therefore queried.
+   */
+  async holders ({ cid, allocations }: Pin, abort: AbortOptions): Promise<Holders> {
+    const { allocator, replicas } = this.#components
+    const online = this.#peersWith('ping')
+    const measured = allocator.metricNames.filter((name) => name === 'freespace' || name === 'reposize')
+      .map((name) => this.#peersWith(name))
+    const unmeasured = allocations.filter((peer) =>
+      online.has(peer.toString()) && measured.some((peers) => !peers.has(peer.toString()))
+    )
+    const holds = await Promise.all(unmeasured.map(async (peer) => await replicas.mayHold(peer, cid, abort)))
+    return { current: allocations, full: unmeasured.filter((_, index) => holds[index]) }
+  }
+
+  /** Runs the allocator. Draining holders do not count, but stay listed until the reconciler has replaced them. */
+  allocate (pin: Pin, holders: Holders, blacklist: readonly PeerId[] = []): readonly PeerId[] {
+    const { allocator, monitor, options: { allowLightPeers, replicationRepair } } = this.#components
+    const unwanted = isEverywhere(pin) || allowLightPeers
+      ? undefined
+      : pin.userAllocations.find((peer) => monitor.latestPing(peer)?.light === true)
+    if (unwanted !== undefined) {
+      throw new PinRefusedError(
+        `${unwanted.toString()} is a light peer (a browser tab), which may go offline at any time. Set cluster.allow_light_peers to true to allocate pins to it`
+      )
+    }
+    const draining = this.#components.draining?.()
+    const isDraining = (peer: PeerId): boolean => draining?.has(peer.toString()) === true
+    const unfit = (peer: PeerId): string | undefined =>
+      isDraining(peer) ? 'draining' : exclusionOf(this.#components, peer)
+    const metrics = new Map(allocator.metricNames.map((name) => [name, monitor.latestValid(name)]))
+    const request: AllocationRequest = {
+      replicationFactorMin: pin.replicationFactorMin,
+      replicationFactorMax: pin.replicationFactorMax,
+      ...holders,
+      priority: pin.userAllocations,
+      blacklist,
+      metrics,
+      eligible: (peer) => unfit(peer) === undefined,
+      chance: replicationRepair ? this.#chances(metrics) : undefined
+    }
+    try {
+      const chosen = allocator.allocate(request)
+      if (chosen.length === 0) return chosen
+      const leaving = holders.current.filter((peer) => isDraining(peer) && !chosen.some((other) => other.equals(peer)))
+      return [...chosen, ...leaving]
+    } catch (error) {
+      if (!(error instanceof Error) || error.name !== 'InsufficientAllocationsError') throw error
+      const { needed, wanted, available } = error as InsufficientAllocationsError
+      throw new InsufficientAllocationsError(needed, wanted, available, candidatesFor(this.#components, request, unfit))
+    }
+  }
+
+  /**
+   * Weights peers by free space. An untrusted peer could attract every pin by overstating its space, so its weight is
+   * at most four times the median.
+   */
+  #chances (metrics: AllocationRequest['metrics']): AllocationRequest['chance'] {
+    const { trust } = this.#components.consensus
+    let limit: number | undefined
+    const median = (): number => {
+      const all = Float64Array.from(metrics.get('freespace') ?? [], ({ weight }) => Number(weight)).sort()
+      return all[(all.length - 1) >> 1] ?? 0
+    }
+    return (peer, free) => trust.isTrusted(peer) ? free : Math.min(free, limit ??= 4 * median())
+  }
+
+  #peersWith (metric: string): ReadonlySet<string> {
+    return new Set(this.#components.monitor.latestValid(metric).map(({ peer }) => peer.toString()))
+  }
+}
