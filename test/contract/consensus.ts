@@ -2,7 +2,7 @@
 import type { PeerId } from '@libp2p/interface'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { stopAll } from '../../src/component.ts'
-import type { Consensus } from '../../src/consensus/consensus.ts'
+import type { Consensus, PinLog, Reconciliation } from '../../src/consensus/consensus.ts'
 import type { Metric } from '../../src/monitor/metric.ts'
 import { encodePinLine } from '../../src/pin/pin-json.ts'
 import type { Pin, PinOptions } from '../../src/pin/pin.ts'
@@ -37,6 +37,15 @@ export const linesOf = async (consensus: Consensus, filter?: PinsFilter): Promis
   (await collect(consensus.log.pinset.lines(filter))).flat().map((line) => new TextDecoder().decode(line))
 export const namesOf = async (consensus: Consensus, filter?: PinsFilter): Promise<string[]> =>
   (await collect(consensus.log.pinset.pins(filter))).map(({ name }) => name)
+
+export const reconciliationOf = (log: PinLog): Reconciliation => log.reconciliation ?? expect.unreachable()
+
+/** Allocates a pin to these test peers as the reconciler does, and returns whether it was written. */
+export async function reallocate (log: PinLog, number: number, ...peers: readonly number[]): Promise<boolean> {
+  const reconciliation = reconciliationOf(log)
+  const [{ pin } = expect.unreachable()] = await reconciliation.elements(testCid(number).toString())
+  return await reconciliation.write({ ...pin, allocations: peers.map((peer) => testPeer(peer).toString()) }, pin)
+}
 
 export function consensusContract (name: string, openCluster: OpenConsensus, { hasVoters = false } = {}): void {
   const openMany: OpenConsensus = async (count, options) => {
@@ -132,6 +141,30 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
       expect([await read(), log.pinset.count()]).toEqual([undefined, 1])
       await log.put(testPin(1, { name: 'late' }), { unlessChanged: two })
       expect(await read()).toBeUndefined()
+    })
+
+    it("applies a reconciler's write only to the expected pin, and keeps the options and the timestamp", async () => {
+      const members = await openMany(2)
+      for (const [number, { consensus, hookCalls }] of members.entries()) {
+        await consensus.ready()
+        const { log } = consensus
+        const { elements, write, contested } = reconciliationOf(log)
+        const cid = testCid(number)
+        expect(await elements(cid.toString())).toEqual([])
+        await log.put(testPin(number, { name: 'one', metadata: { b: '1', 10: '2', 9: '3' }, mode: 'direct' }))
+        const before = await log.pinset.get(cid)
+        const listed = (await collect(log.pinset.listed())).flat().find((pin) => pin.cid === cid.toString())
+        if (listed === undefined) return expect.unreachable()
+        expect(await write({ ...listed, allocations: [testPeer(7).toString()] }, listed)).toBe(true)
+        expect(await log.pinset.get(cid)).toEqual({ ...before, allocations: [testPeer(7)] })
+        expect(hookCalls.filter((call) => call === `pinned ${cid} one`)).toHaveLength(2)
+        expect(await write({ ...listed, allocations: [testPeer(8).toString()] }, listed)).toBe(false)
+        expect(await collect(contested())).toEqual([])
+        // The removal is not committed yet when the write reads the pin.
+        const [{ pin } = expect.unreachable()] = await elements(cid.toString())
+        const [, isWritten] = await Promise.all([log.delete(cid), write({ ...pin, allocations: [] }, pin)])
+        expect([isWritten, await log.pinset.has(cid)]).toEqual([false, false])
+      }
     })
 
     it('completes many concurrent writes', async () => {

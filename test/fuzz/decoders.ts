@@ -53,6 +53,7 @@ import { decodeMetric, encodeMetric } from '../../src/monitor/metric-codec.ts'
 import { decodePingValue, encodePingValue } from '../../src/monitor/ping-value.ts'
 import { encodePinLine, parseLines, pinFromJson, summaryOfPinJson } from '../../src/pin/pin-json.ts'
 import { decodePin, encodePin } from '../../src/pin/pin-proto.ts'
+import { hasSameOptions, isMarked, withMark } from '../../src/pin/reconciled.ts'
 import { decodeRecord, encodeRecord } from '../../src/records/record.ts'
 import {
   decodeSyncRequest,
@@ -191,6 +192,12 @@ const wire: readonly Decoder[] = [
     seeds: () => pins.map(({ hex }) => fromHex(hex)),
     decode: (bytes) => decodePin(bytes),
     encode: encodePin
+  },
+  {
+    name: 'pin-mark',
+    errors: [],
+    seeds: () => pins.map(({ hex }) => withMark(fromHex(hex))),
+    decode: (bytes) => isMarked(bytes) && hasSameOptions(bytes, bytes)
   },
   {
     name: 'scrub-progress',
