@@ -19,6 +19,13 @@ export function goProgram (name: 'ipfs-cluster-service' | 'ipfs-cluster-ctl'): s
   return folder !== undefined && existsSync(join(folder, name)) ? join(folder, name) : undefined
 }
 
+/** Returns the path of Firefox: FIREFOX_PATH, or a program on PATH. Undefined if there is none. */
+export function firefoxProgram (): string | undefined {
+  const given = process.env['FIREFOX_PATH'] ?? ''
+  if (given === '') return onPath('firefox-esr') ?? onPath('firefox')
+  return existsSync(given) ? given : undefined
+}
+
 const installed = (...programs: readonly string[]): boolean => programs.every((name) => onPath(name) !== undefined)
 
 const prerequisites = {
@@ -35,6 +42,10 @@ const prerequisites = {
       process.platform === 'linux' && process.getuid?.() === 0 && installed('ip', 'tc', 'nft')
       && spawnSync('unshare', ['--net', '--mount', 'true']).status === 0,
     remedy: 'install iproute2 and nftables, and run as root on Linux with permission to create network namespaces'
+  },
+  firefox: {
+    isMet: () => firefoxProgram() !== undefined,
+    remedy: 'install Firefox (Debian packages it as firefox-esr) and put it on PATH, or set FIREFOX_PATH'
   },
   nginx: { isMet: () => installed('nginx'), remedy: 'install nginx and put it on PATH' },
   caddy: { isMet: () => installed('caddy'), remedy: 'install Caddy and put it on PATH' }

@@ -11,7 +11,14 @@ import { errorText, silentLogger, systemClock } from '../src/component.ts'
 import type { JoinLink } from '../src/join/join-link.ts'
 import type { RunningPeer } from './compose.ts'
 import { runPeer } from './compose.ts'
-import { asDenied, checkPage, LeftError, OtherClusterError, SleepingTabError } from './errors.ts'
+import {
+  asDenied,
+  checkPage,
+  LeftError,
+  OtherClusterError,
+  SleepingTabError,
+  WebRtcDirectUnsupportedError
+} from './errors.ts'
 import { LocalOnlyContent } from './ipfs/local-only.ts'
 import type { Profile } from './profile/profile.ts'
 import { firstStore, forget, openProfile } from './profile/select-profile.ts'
@@ -20,12 +27,15 @@ import { tabChannel } from './tabs/channel.ts'
 import { Election } from './tabs/election.ts'
 import { resumable } from './tabs/resumable.ts'
 import { TabSession } from './tabs/session.ts'
+import { isBlockedByBrowser } from './transport/webrtc-direct.ts'
 import type { WebPeer, WebPeerEvents, WebPeerOptions, WebPeerRole } from './web-peer.ts'
 
 /** A placeholder origin, because requests never leave the browser. */
 const base = 'http://tab.invalid'
 /** Interval in ms between checks for a connected peer. */
 const pollInterval = 250
+/** Time in ms that saved and loopback addresses get to connect, if the browser cannot dial the rest of the link. */
+const fallbackTimeout = 10_000
 /** Time in ms to wait for another tab to stop its peer when leaving the cluster. */
 const leaveTimeout = 10_000
 
@@ -133,10 +143,16 @@ class TabPeer implements WebPeer {
     while (this.#session === undefined) await systemClock.sleep(pollInterval, { signal })
     const session = this.#current()
     const given = signal === undefined ? session.signal : AbortSignal.any([signal, session.signal])
+    const isBlocked = isBlockedByBrowser(this.joined.addresses)
+    let dialingSince = performance.now()
     for (;;) {
       given.throwIfAborted()
       const transport = session.running?.transport
       if (transport === undefined ? await this.#hasReachablePeer(given) : transport.connectedPeers().length > 0) return
+      if (this.#role === 'electing') dialingSince = performance.now()
+      if (performance.now() - dialingSince >= fallbackTimeout && await isBlocked) {
+        throw new WebRtcDirectUnsupportedError()
+      }
       const { promise, resolve } = Promise.withResolvers<unknown>()
       const stopListening = transport?.onConnect(resolve)
       try {

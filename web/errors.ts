@@ -39,6 +39,16 @@ export class UnsupportedPageError extends Error {
   }
 }
 
+/** The browser cannot dial the `/webrtc-direct` addresses of the join link, and no other address has connected. */
+export class WebRtcDirectUnsupportedError extends Error {
+  override name = 'WebRtcDirectUnsupportedError'
+  constructor () {
+    super(
+      'this browser does not support /webrtc-direct, and the join link has no other address that this page can reach. Use Firefox, or get a new link from a peer that has a /tls/ws address'
+    )
+  }
+}
+
 /** The leader tab went away before it completed the request. */
 export class LeaderGoneError extends Error {
   override name = 'LeaderGoneError'

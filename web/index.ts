@@ -7,7 +7,8 @@ export {
   OtherClusterError,
   SecretNeededError,
   SleepingTabError,
-  UnsupportedPageError
+  UnsupportedPageError,
+  WebRtcDirectUnsupportedError
 } from './errors.ts'
 export { joinedBefore } from './profile/select-profile.ts'
 export { decodeJoinLink, encodeJoinFragment, InvalidJoinLinkError } from '../src/join/join-link.ts'

@@ -76,7 +76,10 @@ export interface WebPeer extends Startable {
   readonly peerId: PeerId
   /** The join link that this peer used, without the secret. */
   readonly joined: Omit<JoinLink, 'secret'>
-  /** Resolves once at least one cluster peer is connected. */
+  /**
+   * Resolves once at least one cluster peer is connected. Rejects with WebRtcDirectUnsupportedError after 10 seconds if
+   * the join link depends on `/webrtc-direct` and the browser cannot dial it. The peer keeps running in that case.
+   */
   readonly connected: (options?: AbortOptions) => Promise<void>
   /** Asks the browser not to evict this peer's data. Best called from a click handler. */
   readonly persist: () => Promise<boolean>

@@ -1,6 +1,7 @@
 /** The layout around every view: the header, the navigation and the offline banner. */
 import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
+import { isBlockedByBrowser } from '../transport/webrtc-direct.ts'
 import type { Route } from './route.ts'
 import { hrefOf, useRoute } from './route.ts'
 import { noPeerReachable } from './session/event-stream.ts'
@@ -32,10 +33,23 @@ const navItems: ReadonlyArray<readonly [string, string, IconName]> = [
 ]
 const titles = new Map(navItems.map(([name, title]) => [name, title]))
 
-const liveLabels: Readonly<Record<LiveState, readonly [Tone, string]>> = {
+/** `blocked`: the peer in this browser is offline because the browser cannot dial the addresses of its join link. */
+type ConnectionState = LiveState | 'blocked'
+
+function useConnectionState ({ live, peer }: Session): ConnectionState {
+  const state = useLiveState(live)
+  const [isBlocked, setBlocked] = useState(false)
+  useEffect(() => {
+    void isBlockedByBrowser(peer?.joined.addresses ?? []).then(setBlocked)
+  }, [peer])
+  return state === 'offline' && live.failure === noPeerReachable && isBlocked ? 'blocked' : state
+}
+
+const liveLabels: Readonly<Record<ConnectionState, readonly [Tone, string]>> = {
   connecting: ['busy', 'Connecting'],
   live: ['good', 'Live'],
-  offline: ['bad', 'Offline']
+  offline: ['bad', 'Offline'],
+  blocked: ['bad', 'Cannot connect']
 }
 
 function View ({ session, route }: { readonly session: Session, readonly route: Route }): JSX.Element {
@@ -68,7 +82,7 @@ function View ({ session, route }: { readonly session: Session, readonly route: 
   )
 }
 
-function Head ({ session, state }: { readonly session: Session, readonly state: LiveState }): JSX.Element {
+function Head ({ session, state }: { readonly session: Session, readonly state: ConnectionState }): JSX.Element {
   const [inviting, setInviting] = useState(false)
   const [tone, label] = liveLabels[state]
   return (
@@ -131,13 +145,26 @@ function Banner ({ session }: { readonly session: Session }): JSX.Element {
   )
 }
 
+function BlockedBanner (): JSX.Element {
+  return (
+    <div class="banner" role="status">
+      <Icon name="offline" />
+      <p>
+        This browser does not support WebRTC Direct, which your join link needs. Open the link in Firefox, or ask the
+        cluster’s operator for a link with a secure WebSocket address (<code>/tls/ws</code>). Until then, your changes
+        stay in this browser.
+      </p>
+    </div>
+  )
+}
+
 /** Renders the dashboard for a session. */
 export function Shell ({ session }: { readonly session: Session }): JSX.Element {
   const route = useRoute()
   const main = useRef<HTMLElement>(null)
   const view = route.parts[0] ?? 'pins'
   const address = route.parts.join('/')
-  const state = useLiveState(session.live)
+  const state = useConnectionState(session)
   const isAvailable: Readonly<Record<string, boolean>> = { add: mayChange(session), rewards: useHasRewards(session) }
   const isFirst = useRef(true)
   // Starts recording events immediately, regardless of the current view.
@@ -165,7 +192,9 @@ export function Shell ({ session }: { readonly session: Session }): JSX.Element 
       </a>
       <Head session={session} state={state} />
       <div class="banners">
-        {state === 'offline' ? <Banner session={session} /> : <FullDisks session={session} />}
+        {state === 'blocked' && <BlockedBanner />}
+        {state === 'offline' && <Banner session={session} />}
+        {(state === 'live' || state === 'connecting') && <FullDisks session={session} />}
       </div>
       <nav class="nav" aria-label="Main">
         <ul>

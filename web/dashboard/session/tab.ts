@@ -50,7 +50,14 @@ export function tabSession (
     // Check that the peer is connected to another cluster peer. Checking that it responds would prove nothing, because
     // it runs in this browser.
     probe: async (given) => {
-      await peer.connected(given)
+      for (;;) {
+        try {
+          return await peer.connected(given)
+        } catch (error) {
+          // The banner shows this cause. Keep waiting, because a saved address may still connect.
+          if (!(error instanceof Error) || error.name !== 'WebRtcDirectUnsupportedError') throw error
+        }
+      }
     },
     recheckAfter: 4_000
   })
