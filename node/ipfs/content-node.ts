@@ -19,7 +19,6 @@ import type { NameResolver } from '../../src/transport/dial/dns-addresses.ts'
 import { isDnsaddr, resolveNames } from '../../src/transport/dial/dns-addresses.ts'
 import { leftoverTimers } from '../../src/transport/libp2p/patches/leftover-timers.ts'
 import { stubMissingAddon } from '../transport/webrtc-addon.ts'
-import { HeliaBlockstore } from './helia-blockstore.ts'
 
 export interface ContentNodeComponents {
   readonly key: PrivateKey
@@ -92,8 +91,8 @@ export function contentNode (
 
 async function openPublic ({ key, storage }: ContentNodeComponents): Promise<ContentLink> {
   const hasWebRtc = await stubMissingAddon()
-  const { publicHelia } = await import('./helia-nodes.ts')
-  const node = await publicHelia(key, new HeliaBlockstore(storage), { hasWebRtc }).start()
+  const { publicHelia } = await import('./public-helia.ts')
+  const node = await publicHelia(key, storage, { hasWebRtc }).start()
   const endTimers = leftoverTimers(node.libp2p)
   return {
     addresses: () => node.libp2p.getMultiaddrs(),

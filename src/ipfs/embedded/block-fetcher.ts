@@ -33,7 +33,7 @@ export class BlockFetcher {
   }
 
   /** Returns a block that is needed for `pin`. If the block is not stored yet, it is fetched and stored. */
-  async forPin (pin: Pin, cid: CID, wanted: RemoteFetchOptions): Promise<Uint8Array> {
+  async forPin (pin: Pick<Pin, 'allocations' | 'origins'>, cid: CID, wanted: RemoteFetchOptions): Promise<Uint8Array> {
     await this.#components.guard.deleted(blockKey(cid))
     const local = await localBlock(this.#components.storage, cid)
     if (local !== undefined) return local
@@ -64,7 +64,9 @@ export class BlockFetcher {
    * Aborts the running fetches of blocks that were just uploaded. The waiting pins then read these blocks from the
    * store.
    */
-  uploaded (keys: ReadonlySet<string>): void {
+  uploaded (blocks: readonly Block[]): void {
+    if (this.#fetching.size === 0) return
+    const keys = new Set(blocks.map(({ cid }) => blockKey(cid)))
     for (const [fetch, key] of this.#fetching) {
       if (keys.has(key)) fetch.abort(new Error('the fetch was canceled because the block was uploaded to this peer'))
     }

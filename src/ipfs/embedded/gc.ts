@@ -8,6 +8,7 @@ import { blockKey, mayHaveLinks } from '../block.ts'
 import { walkDag } from '../dag/dag-walk.ts'
 import { BlockNotFoundError, UnreadablePinError } from '../errors.ts'
 import type { RepoGcKey } from '../ipfs.ts'
+import type { AppRecords } from './app-records.ts'
 import { type BlockStorage, localBlock, requireBlock } from './block-storage.ts'
 import type { GcGuard, Sweep } from './gc-guard.ts'
 import type { PinRecord, PinRecords } from './pin-records.ts'
@@ -15,6 +16,7 @@ import type { PinRecord, PinRecords } from './pin-records.ts'
 export interface GcComponents {
   readonly storage: BlockStorage
   readonly records: PinRecords
+  readonly app: AppRecords
   readonly guard: GcGuard
   /** Returns the block keys of each upload that may not have been pinned yet. */
   readonly uploads: () => Iterable<ReadonlySet<string>>
@@ -28,20 +30,32 @@ export interface GcComponents {
   readonly markIncomplete: (cid: CID, reason: string) => Promise<void>
 }
 
+type Root = Pick<PinRecord, 'cid' | 'maxDepth'>
+
+/** The cluster or the application, which have separate pins. */
+interface PinOwner extends Partial<Pick<GcComponents, 'markIncomplete'>> {
+  readonly has: (cid: CID) => Promise<boolean>
+}
+
+/** A block cannot be deleted because it is in use. Helia's error for this case has the same name. */
+export class BlockPinnedError extends Error {
+  override name = 'BlockPinnedError'
+  constructor (cid: CID) {
+    super(`block ${cid} is used by a pin, by MFS or by an upload; remove that use before deleting the block`)
+  }
+}
+
 /**
  * Removes the blocks that no pin or upload needs. The keys of the needed blocks are held in memory, at about 100 bytes
  * per block. Throws UnreadablePinError, before anything is removed, if the links of a pinned block cannot be
  * determined.
  */
 export async function* collectGarbage (components: GcComponents, options: AbortOptions): AsyncGenerator<RepoGcKey> {
-  const { storage, records, guard, uploads, awaited } = components
+  const { storage, app, guard } = components
   const sweep = guard.beginSweep()
   try {
-    for (const keys of uploads()) for (const key of keys) sweep.keep(key)
-    await forEachConcurrently(awaited(), 8, async (cid) => {
-      await markIfWhole(storage, cid, sweep, options)
-    })
-    for await (const record of records.all(options)) await markPin(components, record, sweep, options)
+    for await (const key of app.protectedBlocks(options)) sweep.keep(key)
+    await mark(components, sweep, options)
     for await (const cid of storage.all()) {
       options.signal?.throwIfAborted()
       try {
@@ -53,6 +67,54 @@ export async function* collectGarbage (components: GcComponents, options: AbortO
   } finally {
     sweep.end()
   }
+}
+
+/** Deletes blocks in order. Throws BlockPinnedError at the first block that a pin or an upload needs. */
+export async function deleteUnpinned (
+  components: GcComponents,
+  cids: readonly CID[],
+  options: AbortOptions
+): Promise<void> {
+  const sweep = components.guard.beginSweep()
+  try {
+    await mark(components, sweep, options)
+    for (const cid of cids) {
+      const remove = async (): Promise<boolean> => await components.storage.delete(cid).then(() => true)
+      if (!await sweep.remove(blockKey(cid), remove)) throw new BlockPinnedError(cid)
+    }
+  } finally {
+    sweep.end()
+  }
+}
+
+/** Marks the blocks of all uploads, of the cluster's pins, and of the application's pins and MFS. */
+async function mark (components: GcComponents, sweep: Sweep, options: AbortOptions): Promise<void> {
+  const { storage, records, app, uploads, awaited, markIncomplete } = components
+  for (const keys of uploads()) for (const key of keys) sweep.keep(key)
+  await forEachConcurrently(awaited(), 8, async (cid) => {
+    await markIfWhole(storage, cid, sweep, options)
+  })
+  const cluster: PinOwner = { has: async (cid) => (await records.get(cid)).maxDepth !== undefined, markIncomplete }
+  for await (const record of records.all(options)) await markPin(components, cluster, record, sweep, options)
+  const application: PinOwner = { has: async (cid) => await app.pinOf(cid) !== undefined }
+  for await (const pin of app.pins(options)) await markPin(components, application, pin, sweep, options)
+  // As in kubo, MFS may link to content that is not stored.
+  for await (const cid of app.roots(options)) {
+    await visitStored(storage, { cid, maxDepth: -1 }, (block) => sweep.keep(blockKey(block)), options)
+  }
+}
+
+/** Calls `visit` for each block of a DAG that can be reached through stored blocks. Fetches nothing. */
+export async function visitStored (
+  storage: BlockStorage,
+  { cid: root, maxDepth }: Root,
+  visit: (cid: CID) => void,
+  { signal }: AbortOptions
+): Promise<void> {
+  await walkDag(root, async (cid, _, followsLinks) => {
+    visit(cid)
+    return followsLinks && mayHaveLinks(cid) ? await localBlock(storage, cid) : undefined
+  }, { maxDepth, signal, concurrency: 8, ignoreBroken: true })
 }
 
 /**
@@ -76,8 +138,9 @@ async function markIfWhole (storage: BlockStorage, root: CID, sweep: Sweep, { si
 
 /** Marks all blocks of a pin to be kept. Reads a block only if its links must be followed. */
 async function markPin (
-  { storage, records, fetch, markIncomplete }: GcComponents,
-  { cid: root, maxDepth }: PinRecord,
+  { storage, fetch }: GcComponents,
+  { has, markIncomplete }: PinOwner,
+  { cid: root, maxDepth }: Root,
   sweep: Sweep,
   { signal }: AbortOptions
 ): Promise<void> {
@@ -86,14 +149,13 @@ async function markPin (
       if (!followsLinks || !mayHaveLinks(cid)) return undefined
       const stored = await localBlock(storage, cid)
       if (stored !== undefined) return stored
-      await markIncomplete(root, new BlockNotFoundError(cid).message)
+      await markIncomplete?.(root, new BlockNotFoundError(cid).message)
       return await fetch(cid, options)
     }, { maxDepth, signal, onVisit: sweep.keep, concurrency: 8 })
   } catch (error) {
     signal?.throwIfAborted()
-    const isUnpinned = (await records.get(root)).maxDepth === undefined
-    if (isUnpinned) return
-    await markIncomplete(root, errorText(error))
+    if (!await has(root)) return
+    await markIncomplete?.(root, errorText(error))
     throw new UnreadablePinError(root, error)
   }
 }

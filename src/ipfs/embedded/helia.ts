@@ -27,15 +27,18 @@ import {
 import type { IpfsId, RepoGcKey, RepoStat } from '../ipfs.ts'
 import type { Block, GcOptions, IpfsConnector, IpfsPinStatus, PinProgressOptions } from '../ipfs.ts'
 import { ProgressWatch } from '../progress-watch.ts'
+import { AppRecords } from './app-records.ts'
+import type { HeliaBackend } from './backend.ts'
 import { BlockFetcher } from './block-fetcher.ts'
-import type { BlockStorage } from './block-storage.ts'
-import { localBlock } from './block-storage.ts'
+import { type BlockStorage, localBlock } from './block-storage.ts'
 import { evictUnpinned } from './evict.ts'
 import { GcGuard } from './gc-guard.ts'
-import { collectGarbage } from './gc.ts'
+import { collectGarbage, type GcComponents } from './gc.ts'
+import { type LocalBackend, localBackend } from './local-backend.ts'
 import { type IncompletePinListener, type IncompletePinSource, PinCheck } from './pin-check.ts'
 import { PinRecords } from './pin-records.ts'
 import { type ContentNetwork, fetchRemote, type MemberBlocks } from './remote-blocks.ts'
+import { Uploads } from './uploads.ts'
 
 export interface HeliaComponents {
   readonly storage: BlockStorage
@@ -62,11 +65,8 @@ export interface HeliaOptions {
   readonly unpinDisable?: boolean | undefined
 }
 
-/**
- * Time in ms for which a block counts as recently stored. Garbage collection keeps such blocks if its `keepRecent`
- * option is set.
- */
-const putGrace = 60_000
+const defaultPinTimeout = 120_000
+const defaultRequestTimeout = 300_000
 /** Maximum bytes of blocks written concurrently. */
 const putBatch = 8 * 1024 * 1024
 /**
@@ -89,15 +89,13 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
   readonly #check: PinCheck
   readonly #fetcher: BlockFetcher
   readonly #network: ContentNetwork
-  readonly #clock: Clock
   readonly #log: Logger
   readonly #options: HeliaOptions
   readonly #measures: Measures
   readonly #guard = new GcGuard()
-  /** Block keys of uploads in progress, which no pin references yet. */
-  readonly #uploading = new Set<ReadonlySet<string>>()
-  /** Block keys of recently finished uploads, whose pins may still be pending. */
-  readonly #recent = new Set<ReadonlySet<string>>()
+  readonly #uploads: Uploads
+  readonly #app: AppRecords
+  readonly #local: LocalBackend
   readonly #stopped = new AbortController()
   #members: MemberBlocks | undefined
   #awaited: () => Iterable<CID> = () => []
@@ -115,7 +113,8 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     this.#network = network
     this.#members = members
     this.#measures = measures
-    this.#clock = clock
+    this.#uploads = new Uploads(clock, this.#stopped.signal)
+    this.#app = new AppRecords(store, clock)
     this.#log = logger.forComponent('helia')
     this.#options = options
     this.#fetcher = new BlockFetcher({
@@ -134,6 +133,20 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
       signal: this.#stopped.signal
     })
     storage.onDamage?.((remove) => this.#check.request(remove))
+    this.#local = localBackend({
+      ...this.#gcComponents(true),
+      fetcher: this.#fetcher,
+      write: (blocks) => this.storeBlocks(blocks),
+      freeSpace: () => this.#freeSpace(),
+      stopped: this.#stopped.signal,
+      pinTimeout: options.pinTimeout ?? defaultPinTimeout,
+      requestTimeout: options.requestTimeout ?? defaultRequestTimeout
+    })
+  }
+
+  /** The operations on which the Helia node of this store is built. @internal */
+  get backend (): HeliaBackend {
+    return this.#local.backend
   }
 
   /**
@@ -156,6 +169,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
 
   async #close (): Promise<void> {
     this.#stopped.abort(new Error('the IPFS node has stopped'))
+    await this.#local.idle()
     await this.#collecting
     await this.#check.idle()
     try {
@@ -181,7 +195,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     const maxDepth = held !== undefined && held < 0 ? held : pin.maxDepth
     if (held === maxDepth && fault === undefined) return
     this.#measures.pinRequests++
-    const progress = new ProgressWatch(pin.cid, this.#options.pinTimeout ?? 120_000, options.signal)
+    const progress = new ProgressWatch(pin.cid, this.#options.pinTimeout ?? defaultPinTimeout, options.signal)
     const release = this.#guard.protect()
     const { pace } = options
     const checks = this.#check.requests
@@ -286,16 +300,21 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
 
   /** Removes the blocks that belong to no pin. Keeps the blocks of queued pins, pins in progress and uploads. */
   async *repoGc ({ keepRecent = false, ...options }: GcOptions = {}): AsyncGenerator<RepoGcKey> {
+    yield* collectGarbage(this.#gcComponents(keepRecent), options)
+  }
+
+  #gcComponents (keepRecent: boolean): GcComponents {
     const timeout = Math.min(this.#options.pinTimeout ?? Infinity, refetchTimeout)
-    yield* collectGarbage({
+    return {
       storage: this.#storage,
       records: this.#pins,
+      app: this.#app,
       guard: this.#guard,
-      uploads: () => [...this.#uploading, ...keepRecent ? this.#recent : []],
-      awaited: this.#awaited,
+      uploads: () => this.#uploads.keys(keepRecent),
+      awaited: () => this.#awaited(),
       fetch: (cid, { signal }) => this.#fetcher.fetchWithin(timeout, cid, signal),
       markIncomplete: (cid, reason) => this.#markIncomplete(cid, reason)
-    }, options)
+    }
   }
 
   async swarmConnect (addresses: readonly Multiaddr[], options?: AbortOptions): Promise<void> {
@@ -315,19 +334,13 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
   }
 
   async *blockPutStream (blocks: AsyncIterable<Block>, { signal }: AbortOptions = {}): AsyncGenerator<CID> {
-    const keys = new Set<string>()
-    this.#uploading.add(keys)
+    const keys = this.#uploads.begin()
     this.#measures.blockPuts++
     try {
       for await (const batch of batches(blocks, ({ bytes }) => bytes.length, putBatch)) {
         signal?.throwIfAborted()
-        await Promise.all(batch.map(async ({ cid, bytes }) => {
-          if (bytes.length > maxBlockSize || !await matchesCid(cid, bytes)) throw new BlockMismatchError(cid)
-          keys.add(blockKey(cid))
-          await this.#put({ cid, bytes })
-        }))
-        await this.#storage.sync?.()
-        this.#fetcher.uploaded(keys)
+        for (const { cid } of batch) keys.add(blockKey(cid))
+        await this.uploadBlocks(batch)
         for (const { cid, bytes } of batch) {
           this.#measures.blocksAdded++
           this.#measures.bytesAdded += bytes.length
@@ -336,33 +349,41 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
       }
     } catch (error) {
       this.#measures.blockPutErrors++
-      this.#uploading.delete(keys)
-      if (error instanceof StorageFullError) {
-        this.#collecting ??= this.#collect().finally(() => {
-          this.#collecting = undefined
-        })
-      }
+      this.#uploads.discard(keys)
+      if (error instanceof StorageFullError) void this.#freeSpace()
       throw error
     } finally {
-      // Keep protecting the uploaded blocks for a grace period. The caller may still pin them, even if it did not
-      // consume the whole stream.
-      if (this.#uploading.delete(keys)) {
-        this.#recent.add(keys)
-        void this.#clock.sleep(putGrace, { signal: this.#stopped.signal }).catch(() => {}).finally(() => {
-          this.#recent.delete(keys)
-        })
-      }
+      this.#uploads.end(keys)
     }
   }
 
+  /** Stores the next blocks of an upload. @internal */
+  protected async uploadBlocks (blocks: readonly Block[]): Promise<void> {
+    await this.storeBlocks(blocks)
+  }
+
+  /** Verifies blocks that were created on this peer or sent to it, and stores them durably. @internal */
+  protected async storeBlocks (blocks: readonly Block[]): Promise<void> {
+    await Promise.all(blocks.map(async ({ cid, bytes }) => {
+      if (bytes.length > maxBlockSize || !await matchesCid(cid, bytes)) throw new BlockMismatchError(cid)
+      await this.#put({ cid, bytes })
+    }))
+    await this.#storage.sync?.()
+    this.#fetcher.uploaded(blocks)
+  }
+
   /** Frees space after the store filled up. Never rejects. */
-  async #collect (): Promise<void> {
-    try {
-      const removed = await evictUnpinned(this, { signal: this.#stopped.signal })
-      this.#log.info('the store was full: removed %d unpinned blocks', removed)
-    } catch (error) {
-      if (!this.#stopped.signal.aborted) this.#log.warn('the store is full, and garbage collection failed: %s', error)
+  async #freeSpace (): Promise<void> {
+    const collect = async (): Promise<void> => {
+      try {
+        const removed = await evictUnpinned(this, { signal: this.#stopped.signal })
+        this.#log.info('the store was full: removed %d unpinned blocks', removed)
+      } catch (error) {
+        if (!this.#stopped.signal.aborted) this.#log.warn('the store is full, and garbage collection failed: %s', error)
+      }
+      this.#collecting = undefined
     }
+    await (this.#collecting ??= collect())
   }
 
   async blockGetLocal (cid: CID): Promise<Uint8Array | undefined> {
@@ -372,6 +393,6 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
   async blockGet (cid: CID, { signal }: AbortOptions = {}): Promise<Uint8Array> {
     signal?.throwIfAborted()
     return await localBlock(this.#storage, cid)
-      ?? await this.#fetcher.read(this.#options.requestTimeout ?? 300_000, cid, signal)
+      ?? await this.#fetcher.read(this.#options.requestTimeout ?? defaultRequestTimeout, cid, signal)
   }
 }

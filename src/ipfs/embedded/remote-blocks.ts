@@ -5,7 +5,7 @@ import type { CID } from 'multiformats/cid'
 import { abortWith } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
 import type { BlockExchange, FetchOptions } from '../block-exchange.ts'
-import { BlockNotFoundError, StorageFullError } from '../errors.ts'
+import { BlockNotFoundError } from '../errors.ts'
 import type { IpfsId, PinProgressOptions } from '../ipfs.ts'
 
 /** Fetches blocks from other cluster peers that store content. */
@@ -57,21 +57,14 @@ export async function fetchRemote (
   if (now !== undefined) return now
   const either = new AbortController()
   const detach = abortWith(either, signal)
-  // A fetch from the IPFS network stores the block, so it fails if the store is full. Remember that error, so that the
-  // search among cluster peers is stopped too.
-  let full: unknown
-  const fromNetwork = network.fetch(cid, { signal: either.signal, origins }).catch((error: unknown) => {
-    if (error instanceof StorageFullError) either.abort(full = error)
-    throw error
-  })
   try {
     return await Promise.any([
-      fromNetwork,
+      network.fetch(cid, { signal: either.signal, origins }),
       ...(members === undefined ? [] : [members.fetch(cid, { signal: either.signal, from, onBytes })])
     ])
   } catch (error) {
     signal?.throwIfAborted()
-    throw full ?? new BlockNotFoundError(cid, { cause: error })
+    throw new BlockNotFoundError(cid, { cause: error })
   } finally {
     detach()
     either.abort(new Error('the block fetch has ended'))

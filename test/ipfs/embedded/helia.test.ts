@@ -174,13 +174,7 @@ it('rejects a pin that would exceed StorageMax, and accepts it after garbage col
 it('reports a full store if a block fetched from the IPFS network does not fit', async () => {
   const block = await rawBlock('c'.repeat(600))
   const storage = new MemoryBlockStorage(500n)
-  const network: ContentNetwork = {
-    ...silentNetwork,
-    fetch: async () => {
-      await storage.put(block)
-      return block.bytes
-    }
-  }
+  const network: ContentNetwork = { ...silentNetwork, fetch: async () => block.bytes }
   await expect(
     helia({ storage, network, members: membersWith([]), options: { pinTimeout: 60_000 } }).pin(pinWith(block.cid))
   ).rejects.toThrow('of 500 bytes (StorageMax)')

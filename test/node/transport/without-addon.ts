@@ -9,5 +9,5 @@ registerHooks({
   }
 })
 process.stdout.write(`${String(await stubMissingAddon())}: ${await addonFailure()}\n`)
-const { publicHelia } = await import('../../../node/ipfs/helia-nodes.ts')
+const { publicHelia } = await import('../../../node/ipfs/public-helia.ts')
 process.stdout.write(`${publicHelia.name} is loaded\n`)

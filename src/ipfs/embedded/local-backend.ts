@@ -1,0 +1,156 @@
+/** Implements the operations of a Helia node on the embedded store of this process or tab. */
+import type { CID } from 'multiformats/cid'
+import { withAnySignal } from '../../async/signals.ts'
+import type { AbortOptions } from '../../component.ts'
+import { blockKey, inlineBlock, isSupportedCodec } from '../block.ts'
+import { walkDag } from '../dag/dag-walk.ts'
+import { isStorageFull, UnsupportedCodecError } from '../errors.ts'
+import type { Block, RepoGcKey } from '../ipfs.ts'
+import { ProgressWatch } from '../progress-watch.ts'
+import type { AppPin, HeliaBackend } from './backend.ts'
+import type { BlockFetcher } from './block-fetcher.ts'
+import { localBlock } from './block-storage.ts'
+import { collectGarbage, deleteUnpinned, type GcComponents, visitStored } from './gc.ts'
+
+export interface LocalBackendComponents extends GcComponents {
+  readonly fetcher: BlockFetcher
+  /** Verifies blocks and stores them durably. */
+  readonly write: (blocks: readonly Block[]) => Promise<void>
+  /** Collects garbage after the store has filled up. Never rejects. */
+  readonly freeSpace: () => Promise<void>
+  /** Aborts when the store closes. */
+  readonly stopped: AbortSignal
+  /** The timeouts of `HeliaOptions`, in ms. */
+  readonly pinTimeout: number
+  readonly requestTimeout: number
+}
+
+export interface LocalBackend {
+  readonly backend: HeliaBackend
+  /** Resolves when the running operations have ended. Never rejects. */
+  readonly idle: () => Promise<unknown>
+}
+
+export function localBackend (components: LocalBackendComponents): LocalBackend {
+  const { storage, app, fetcher, stopped, requestTimeout } = components
+  const running = new Set<Promise<unknown>>()
+  /** The block keys of all pins of the application. Computed on demand, and discarded when a pin changes. */
+  let pinned: Set<string> | undefined
+  let pinChanges = 0
+  const pinsChanged = (): void => {
+    pinned = undefined
+    pinChanges++
+  }
+
+  /** Makes an operation abort when the store closes, and makes the store wait for it. */
+  const operation =
+    <Input, Output, Options extends AbortOptions>(work: (input: Input, options: Options) => Promise<Output>) =>
+    async (input: Input, options: Options): Promise<Output> => {
+      stopped.throwIfAborted()
+      options.signal?.throwIfAborted()
+      const working = work(input, options)
+      running.add(working)
+      return await working.finally(() => running.delete(working))
+    }
+  const abortable = <Input, Output>(work: (input: Input, options: AbortOptions) => Promise<Output>) =>
+    operation(async (input: Input, options: AbortOptions) =>
+      await withAnySignal([options.signal, stopped], async (signal) => await work(input, { signal }))
+    )
+
+  const backend: HeliaBackend = {
+    has: operation(async (cid) => inlineBlock(cid) !== undefined || await storage.has(cid)),
+    get: operation(async (cid) => await localBlock(storage, cid) ?? null),
+    fetch: abortable(async (cid, { signal }) => await fetcher.read(requestTimeout, cid, signal)),
+    cache: operation(async (block) => {
+      await components.write([block]).catch((error: unknown) => {
+        if (!isStorageFull(error)) throw error
+      })
+    }),
+    put: operation(async (blocks, { isUpload = false }) => {
+      await (isUpload ? components.write(blocks) : putProtected(components, blocks))
+    }),
+    delete: abortable(async (cids, options) => await deleteUnpinned(components, cids, options)),
+    blocks: operation(async () => storage.all()),
+    gc: abortable(async (_, options) => {
+      const removed: RepoGcKey[] = []
+      for await (const key of collectGarbage(components, options)) removed.push(key)
+      return removed
+    }),
+    pin: abortable(async (pin, options) => await fetchAndPin(components, pin, options).finally(pinsChanged)),
+    unpin: abortable(async (cid, options) => {
+      const pin = await app.pinOf(cid)
+      const blocks: CID[] = []
+      if (pin !== undefined) await visitStored(storage, { ...pin, cid }, (block) => blocks.push(block), options)
+      await app.deletePin(cid).finally(pinsChanged)
+      return blocks
+    }),
+    setMetadata: operation(async ({ cid, metadata }) => {
+      const pin = await app.pinOf(cid)
+      if (pin !== undefined) await app.putPin({ ...pin, metadata })
+    }),
+    pinOf: operation(async (cid) => await app.pinOf(cid) ?? null),
+    pins: operation(async (_, options) => app.pins(options)),
+    isPinned: abortable(async (cid, options) => {
+      if (pinned !== undefined) return pinned.has(blockKey(cid))
+      if (await app.pinOf(cid) !== undefined) return true
+      const [keys, before] = [new Set<string>(), pinChanges]
+      for await (const pin of app.pins(options)) {
+        await visitStored(storage, pin, (block) => keys.add(blockKey(block)), options)
+      }
+      if (before === pinChanges) pinned = keys
+      return keys.has(blockKey(cid))
+    }),
+    read: operation(async (key) => await app.read(key) ?? null),
+    write: operation(async (entries) => await app.write(entries)),
+    entries: operation(async (prefix, options) => app.entries(prefix, options))
+  }
+  return { backend, idle: async () => await Promise.allSettled(running) }
+}
+
+async function putProtected (
+  { guard, app, write, freeSpace }: LocalBackendComponents,
+  blocks: readonly Block[]
+): Promise<void> {
+  const keys = blocks.map(({ cid }) => blockKey(cid))
+  // The guard protects the blocks until their stored protection is visible to the next garbage collection.
+  const protection = guard.protect()
+  try {
+    for (const key of keys) protection.visited(key)
+    await write(blocks).catch(async (error: unknown) => {
+      if (!isStorageFull(error)) throw error
+      await freeSpace()
+      await write(blocks)
+    })
+    await app.protect(keys)
+  } finally {
+    protection.done()
+  }
+}
+
+async function fetchAndPin (
+  { storage, guard, app, fetcher, pinTimeout }: LocalBackendComponents,
+  pin: AppPin,
+  options: AbortOptions
+): Promise<readonly CID[]> {
+  const progress = new ProgressWatch(pin.cid, pinTimeout, options.signal)
+  const protection = guard.protect()
+  const blocks: CID[] = []
+  try {
+    await walkDag(pin.cid, async (cid, { signal }, followsLinks) => {
+      if (followsLinks && !isSupportedCodec(cid)) throw new UnsupportedCodecError(cid)
+      blocks.push(cid)
+      return await fetcher.forPin({ allocations: [], origins: [] }, cid, { signal, onBytes: () => progress.moved() })
+    }, {
+      maxDepth: pin.maxDepth,
+      signal: progress.signal,
+      onVisit: protection.visited,
+      onBlock: (count) => progress.grew(count)
+    })
+    await storage.sync?.()
+    await app.putPin(pin)
+    return blocks
+  } finally {
+    progress.clear()
+    protection.done()
+  }
+}
