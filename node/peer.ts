@@ -23,6 +23,7 @@ import type { Folder } from './folder/folder.ts'
 import { defaultFolder, folderAt, loadFolder } from './folder/folder.ts'
 import type { Identity } from './folder/identity.ts'
 import { exists, peerIdOf, setUpFolder } from './folder/setup.ts'
+import { keepingSockets } from './transport/lasting-listener.ts'
 
 export interface NodePeerOptions {
   /** Folder for the configuration, identity and data. Defaults to `IPFS_CLUSTER_PATH`, or else `~/.ipfs-cluster`. */
@@ -204,7 +205,7 @@ class FullPeer implements NodePeer {
   }
 
   async start (abort?: AbortOptions): Promise<void> {
-    this.#starting ??= this.#start(abort).finally(() => {
+    this.#starting ??= keepingSockets(async () => await this.#start(abort)).finally(() => {
       this.#starting = undefined
     })
     await this.#starting

@@ -1,10 +1,10 @@
 /**
- * Keeps the UDP listener of a stopped peer open to work around a bug in libdatachannel 0.24. The library frees a
- * stopped listener but often leaves it registered, because `IceUdpMuxListener::mStopped` is not initialized. The next
- * connection to its port then crashes the process.
+ * Keeps the UDP socket of a stopped webrtc-direct listener open to work around a bug in libdatachannel 0.24. The
+ * library frees a stopped listener but often leaves it registered, because `IceUdpMuxListener::mStopped` is not
+ * initialized. The port then stays bound, and the next connection to it crashes the process.
  *
- * The listener therefore stays open, refusing connections, until nothing else keeps the process alive. As a result, a
- * process can listen on a given UDP port only once.
+ * The socket therefore stays open, refusing connections, until nothing else keeps the process alive. The next listener
+ * on its port takes it over.
  */
 import type { Libp2pComponents } from '../../src/transport/libp2p/libp2p.ts'
 import { needMembers } from '../../src/transport/private-members.ts'
@@ -12,38 +12,120 @@ import { needMembers } from '../../src/transport/private-members.ts'
 type TransportFactory = Libp2pComponents['transports'][number]
 
 interface StunServer {
-  close: () => Promise<void>
+  readonly close: () => Promise<void>
+  readonly address: () => { readonly address: string, readonly port: number }
 }
-/** The private property in which @libp2p/webrtc stores the UDP listener once it is listening. */
-export const listenerMembers = ['stunServer'] as const
+/** An entry of the library's process-wide list of sockets. The library finds entries by port. */
+interface MuxServer {
+  readonly peerId: unknown
+  readonly owner: DirectListener
+  port: number
+  readonly isIPv4: boolean
+  readonly isIPv6: boolean
+  readonly server: Promise<StunServer>
+}
+/** The private members of the listener in @libp2p/webrtc. */
+interface DirectListener {
+  readonly components: { readonly peerId: unknown }
+  startUDPMuxServer: (this: DirectListener, host: string, port: number, family: 4 | 6) => MuxServer
+}
+export const listenerMembers = ['components', 'startUDPMuxServer'] as const
+
+interface Socket {
+  /** The listener that receives the socket's connections. */
+  listener: DirectListener
+  readonly server: Promise<StunServer>
+}
+
+/** Sockets whose listener has stopped, by port. */
+const idle = new Map<number, { readonly socket: Socket, readonly host: string, readonly timer: NodeJS.Timeout }>()
+let holds = 0
 
 /** Interval between checks for resources that keep the process alive, in ms. */
 const pollInterval = 50
 /** Resource types that Node reports as active while open, although they do not keep the process alive. */
 const standardStreams = new Set(['PipeWrap', 'TTYWrap'])
 
-/** Wraps the webrtc-direct transport factory so that closing its UDP listener is deferred. */
+/**
+ * Keeps idle sockets open while `work` runs. Node does not report work in its thread pool, such as opening a database,
+ * so a process that is starting a peer can look finished.
+ */
+export async function keepingSockets<T> (work: () => Promise<T>): Promise<T> {
+  holds++
+  try {
+    return await work()
+  } finally {
+    holds--
+  }
+}
+
+/** Wraps the webrtc-direct transport factory so that its UDP sockets outlive their listeners. */
 export const lastingListener = (create: TransportFactory): TransportFactory => (components) => {
   const transport = create(components)
   const createListener = transport.createListener.bind(transport)
   transport.createListener = (options) => {
     const listener = createListener(options)
     needMembers('@libp2p/webrtc', listener, listenerMembers)
-    listener.addEventListener('listening', () => {
-      deferClose((listener as typeof listener & { readonly stunServer: StunServer }).stunServer)
-    }, { once: true })
+    reuseSockets(listener as typeof listener & DirectListener)
     return listener
   }
   return transport
 }
 
-function deferClose (server: StunServer): void {
-  const close = server.close.bind(server)
-  server.close = async () => {
-    const timer = setInterval(() => {
-      if (process.getActiveResourcesInfo().some((kind) => !standardStreams.has(kind))) return
-      clearInterval(timer)
-      void close()
-    }, pollInterval).unref()
+function reuseSockets (listener: DirectListener): void {
+  const start = listener.startUDPMuxServer
+  listener.startUDPMuxServer = (host, port, family) => {
+    const socket = takeOver(listener, host, port) ?? open(listener, (self) => start.call(self, host, port, family))
+    const mux: MuxServer = {
+      peerId: listener.components.peerId,
+      owner: listener,
+      port,
+      isIPv4: family === 4,
+      isIPv6: family === 6,
+      server: socket.server.then(
+        (server) => ({ address: server.address, close: async () => release(socket, server) }),
+        (cause: unknown) => {
+          // The library never removes the entry of a socket that failed to open. Hide it, so that a retry can succeed.
+          mux.port = -1
+          throw new Error(`cannot listen for webrtc-direct on ${host}, UDP port ${port}. Is the port in use?`, {
+            cause
+          })
+        }
+      )
+    }
+    return mux
   }
+}
+
+/** Opens a socket. The library binds it to its `this` for good, so `this` forwards to the current listener. */
+function open (listener: DirectListener, start: (self: DirectListener) => MuxServer): Socket {
+  const current = { listener }
+  const self = new Proxy({} as DirectListener, { get: (_, name): unknown => Reflect.get(current.listener, name) })
+  return Object.assign(current, { server: start(self).server })
+}
+
+function takeOver (listener: DirectListener, host: string, port: number): Socket | undefined {
+  const found = idle.get(port)
+  if (found === undefined) return undefined
+  if (found.host !== host) {
+    throw new Error(
+      `UDP port ${port} stays bound to ${found.host} until this process exits. Use that address or another port`
+    )
+  }
+  clearInterval(found.timer)
+  idle.delete(port)
+  found.socket.listener = listener
+  return found.socket
+}
+
+function release (socket: Socket, server: StunServer): void {
+  const { address: host, port } = server.address()
+  if (idle.has(port)) return
+  const timer = setInterval(() => {
+    if (holds > 0 || process.getActiveResourcesInfo().some((kind) => !standardStreams.has(kind))) return
+    clearInterval(timer)
+    idle.delete(port)
+    void server.close()
+  }, pollInterval).unref()
+  idle.set(port, { socket, host, timer })
 }

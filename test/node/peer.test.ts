@@ -1,6 +1,7 @@
 /** Tests `createNodePeer`, the library entry point for Node.js. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { CID } from 'multiformats/cid'
+import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { readdir } from 'node:fs/promises'
 import { connect } from 'node:net'
@@ -12,6 +13,8 @@ import type { AddEntry } from '../../src/adder/adder.ts'
 import type { Config } from '../../src/config/config.ts'
 import { freePort } from '../processes.ts'
 import { temporaryFolder } from './temporary-folder.ts'
+import { freeUdpPort, newMember } from './transport/network.ts'
+import { start as startMembers } from './transport/test-members.ts'
 
 const waitOptions = { timeout: 30_000, interval: 100 }
 let home = ''
@@ -194,4 +197,36 @@ test('serves the REST API and the Pinning Service API when they are enabled', as
   expect(held.closed).toBe(false)
   await stopping
   for (const each of [port, pinsvc]) await expect(fetch(`http://127.0.0.1:${each}/version`)).rejects.toThrow()
+})
+
+const listeningOn = (address: string): NodePeerOptions => ({
+  configure: (config) => ({
+    ...config,
+    cluster: { ...loopback(config, 0).cluster, listenMultiaddress: [multiaddr(address)] }
+  })
+})
+
+test('each peer that a process creates on one webrtc-direct port accepts connections', async () => {
+  const port = await freeUdpPort()
+  // The last peer has another identity and certificate.
+  for (const name of ['first', 'first', 'second']) {
+    const peer = await start(name, listeningOn(`/ip4/127.0.0.1/udp/${port}/webrtc-direct`))
+    const tab = await newMember({ secret: peer.config.cluster.secret, dialTimeout: 25_000 })
+    await startMembers(tab)
+    expect(await Promise.all(peer.addresses().map(async (address) => String(await tab.connect(address)))))
+      .toEqual([peer.peerId.toString()])
+    await tab.stop()
+    await peer.stop()
+  }
+  await expect(start('first', listeningOn(`/ip4/127.0.0.2/udp/${port}/webrtc-direct`)))
+    .rejects.toThrow(`UDP port ${port} stays bound to 127.0.0.1`)
+})
+
+test('a peer starts on a webrtc-direct port that was in use at its first attempt', async () => {
+  const socket = createSocket('udp4').bind(0, '127.0.0.1')
+  await once(socket, 'listening')
+  const options = listeningOn(`/ip4/127.0.0.1/udp/${socket.address().port}/webrtc-direct`)
+  await expect(start('peer', options)).rejects.toThrow('webrtc-direct')
+  await once(socket.close(), 'close')
+  expect((await start('peer', options)).addresses()).toHaveLength(1)
 })

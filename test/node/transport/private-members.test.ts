@@ -8,7 +8,8 @@ import { lastingListener, listenerMembers } from '../../../node/transport/lastin
 import { testedVersions } from '../../../src/transport/private-members.ts'
 
 it.each(listenerMembers)('throws if the webrtc-direct listener lacks %s', (member) => {
-  const listener = new EventTarget() as Listener
+  const others = listenerMembers.filter((name) => name !== member).map((name) => [name, {}] as const)
+  const listener = Object.assign(new EventTarget(), Object.fromEntries(others)) as unknown as Listener
   const transport = lastingListener(() => ({ createListener: () => listener }) as unknown as Transport)({})
   const options: CreateListenerOptions = { upgrader: {} as Upgrader }
   expect(() => transport.createListener(options)).toThrow(
