@@ -2,7 +2,8 @@
  * npm run check:package: checks the package as it would be published.
  *
  * - publint and arethetypeswrong report no problems.
- * - Type declarations import only dependencies, and the code imports only packages with exact versions.
+ * - Type declarations import only dependencies. The code imports only multiformats and packages with exact versions.
+ * - An application gets one copy of each class, can tree-shake, and has source maps and a valid SBOM.
  * - All programs start and all entry points can be imported.
  * - A consumer project type-checks for Node and for bundlers.
  * - The smoke test passes for this clone, the README's global installation and an installation from git.
@@ -14,6 +15,7 @@ import { delimiter, dirname, join, normalize } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { publint } from 'publint'
 import { formatMessage } from 'publint/utils'
+import { checkContents } from './package-contents.ts'
 import {
   checkInstallation,
   command,
@@ -60,7 +62,10 @@ interface Installed {
 const manifestOf = async (installed: string): Promise<Installed> =>
   JSON.parse(await readFile(join(installed, 'package.json'), 'utf8')) as Installed
 
-/** Returns the imported packages that are not pinned to an exact version. */
+/**
+ * Returns the imported packages that are not pinned to an exact version. multiformats is exempt: only with a version
+ * range does npm share it with the application.
+ */
 async function untested (consumer: string): Promise<readonly string[]> {
   const installed = join(consumer, 'node_modules/pinswarm')
   const { dependencies, optionalDependencies } = await manifestOf(installed)
@@ -72,7 +77,7 @@ async function untested (consumer: string): Promise<readonly string[]> {
       if (!isBuiltin(from)) imported.add(packageOf(from))
     }
   }
-  if (!imported.has('multiformats')) throw new Error('failed to find the imports in the built code')
+  if (!imported.delete('multiformats')) throw new Error('failed to find the imports in the built code')
   return [...imported].filter((name) => !/^\d/.test({ ...dependencies, ...optionalDependencies }[name] ?? ''))
 }
 
@@ -166,6 +171,7 @@ try {
     throw new Error(`imported packages that are neither bundled nor pinned to an exact version: ${loose.join(', ')}`)
   }
   checkInstallation(consumer)
+  await checkContents(consumer)
   for (const module of ['nodenext', 'preserve'] as const) await typeCheck(consumer, module)
   await smokeTest('npm start --', root)
   const prefix = join(folder, 'global')

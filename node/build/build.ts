@@ -13,6 +13,8 @@ import type { Plugin as VitePlugin } from 'vite'
 import { build as buildForBrowsers } from 'vite'
 import { dedupe } from './dedupe.ts'
 import { notice } from './licenses.ts'
+import { packagesOf, readPackage } from './packages.ts'
+import { sbom } from './sbom.ts'
 import { isPackageCurrent, lastBuilt } from './up-to-date.ts'
 
 const root = join(import.meta.dirname, '../..')
@@ -61,7 +63,8 @@ const bundledForBrowsers: VitePlugin = {
   }
 }
 
-const common: BuildOptions = {
+/** Build options for Node.js. The banner defines `require` for bundled CommonJS packages. */
+const forNode: BuildOptions = {
   absWorkingDir: root,
   outdir: dist,
   bundle: true,
@@ -71,11 +74,10 @@ const common: BuildOptions = {
   plugins: [bundled],
   metafile: true,
   legalComments: 'none',
-  logLevel: 'warning'
-}
-/** Build options for Node.js. The banner defines `require` for bundled CommonJS packages. */
-const forNode: BuildOptions = {
-  ...common,
+  logLevel: 'warning',
+  sourcemap: true,
+  // Enough for stack traces. The sources would add 20 MB.
+  sourcesContent: false,
   platform: 'node',
   keepNames: true,
   banner: {
@@ -87,30 +89,41 @@ const entries = { index: 'src/index.ts', client: 'src/api/client.ts' }
 const programs = (names: readonly string[]): Record<string, string> =>
   Object.fromEntries(names.map((name) => [`bin/${name}`, `node/bin/${name}.ts`]))
 
+/** Returns the output name of a browser module. Libraries go to `vendor/`, which `sideEffects` in package.json lists. */
+const browserFile = ({ name }: { readonly name: string }): string =>
+  `${name.replace(/^(?:node_modules|_virtual)\//, 'vendor/').replaceAll('node_modules/', '')}.js`
+
 /**
- * Builds the browser entry point with all dependencies included, so that it works with any bundler or directly in a
- * page.
+ * Builds the entry points for an application's bundler. They are built together, so that they share their classes.
+ * Each module stays a file of its own, so that the bundler can leave out the unused ones.
  */
-async function buildWebEntry (): Promise<void> {
+async function buildBrowserEntries (): Promise<void> {
   await buildForBrowsers({
     root,
     configFile: false,
     logLevel: 'warn',
     plugins: [dedupe(), bundledForBrowsers],
+    define: { 'process.env.NODE_ENV': '"production"' },
     build: {
-      outDir: dist,
-      emptyOutDir: false,
+      lib: { entry: { ...entries, web: 'web/index.ts' }, formats: ['es'] },
+      outDir: join(dist, 'browser'),
       copyPublicDir: false,
       target: 'es2024',
-      chunkSizeWarningLimit: 1500,
+      minify: false,
+      sourcemap: true,
+      reportCompressedSize: false,
       rolldownOptions: {
-        input: { web: join(root, 'web/index.ts') },
-        preserveEntrySignatures: 'strict',
-        output: { entryFileNames: '[name].js', chunkFileNames: 'chunks/web/[name]-[hash].js' }
+        external: externals,
+        output: { preserveModules: true, preserveModulesRoot: root, entryFileNames: browserFile }
       }
     }
   })
 }
+
+/** `pinswarm/web` as Node.js imports it, for example during server-side rendering. It shares the client's classes. */
+const webForNode = `export * from './browser/web.js'
+export { ApiError, ClusterClient } from './client.js'
+`
 
 async function buildTypes (): Promise<void> {
   const tsc = spawn(process.execPath, [
@@ -143,18 +156,14 @@ async function buildPackage (): Promise<void> {
     }),
     // Build `ctl` separately, so that it has fewer chunks and starts faster. It is run often, including in loops.
     build({ ...forNode, entryPoints: programs([ctl]), chunkNames: 'chunks/ctl/[name]-[hash]' }),
-    // Build the platform-independent entry points a second time, for use by browser bundlers.
-    build({
-      ...common,
-      entryPoints: Object.fromEntries(Object.entries(entries).map(([name, path]) => [`browser/${name}`, path])),
-      chunkNames: 'chunks/browser/[name]-[hash]',
-      platform: 'browser'
-    }),
-    buildWebEntry(),
+    buildBrowserEntries(),
     buildForBrowsers({ configFile: join(root, 'vite.config.ts'), logLevel: 'warn', plugins: [bundledForBrowsers] })
   ])
   for (const name of [...peers, ctl]) await chmod(join(dist, 'bin', `${name}.js`), 0o755)
-  await writeFile(lastBuilt, await notice(bundledModules))
+  await writeFile(join(dist, 'web.js'), webForNode)
+  const packages = await packagesOf(bundledModules)
+  await writeFile(join(dist, 'sbom.cdx.json'), `${JSON.stringify(sbom(await readPackage(root), packages), null, 2)}\n`)
+  await writeFile(lastBuilt, await notice(packages))
 }
 
 if (!process.argv.includes('--if-changed') || !await isPackageCurrent()) await buildPackage()

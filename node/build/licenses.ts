@@ -4,23 +4,12 @@
  */
 import { readdir, readFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
+import type { Package } from './packages.ts'
 
-const packageOf = /^(.*\/node_modules\/(?:@[^/]+\/)?[^/]+)\//
-
-interface Manifest {
-  readonly name: string
-  readonly version: string
-  readonly license?: string
-}
-
-/** Returns the license notice for the given module paths. */
-export async function notice (modules: Iterable<string>): Promise<string> {
-  const folders = new Set([...modules].flatMap((path) => packageOf.exec(path)?.[1] ?? []))
+/** Returns the license notice for the given packages. */
+export async function notice (packages: readonly Package[]): Promise<string> {
   const byText = new Map<string, Set<string>>()
-  for (const folder of folders) {
-    const { name, version, license = 'see below' } = JSON.parse(
-      await readFile(join(folder, 'package.json'), 'utf8')
-    ) as Manifest
+  for (const { folder, name, version, license = 'see below' } of packages) {
     const files = (await readdir(folder, { recursive: true })).filter((file) =>
       !file.includes('node_modules') && /^(?:licen[cs]e|copying|notice)[^/]*$/i.test(basename(file))
     ).toSorted()
