@@ -75,8 +75,8 @@ export const unsupported: Readonly<Record<string, readonly string[]>> = { inform
 
 export type GroupName = keyof typeof groups
 
-type Off = { readonly absent: 'off' }
-type Merged<T> = { readonly [P in keyof T]: T[P] }
+export type Off = { readonly absent: 'off' }
+export type Merged<T> = { readonly [P in keyof T]: T[P] }
 /** The values of a group's components by name. A disabled component is undefined. */
 export type GroupValues<G extends GroupName> = Merged<
   & {
@@ -90,7 +90,7 @@ export type GroupValues<G extends GroupName> = Merged<
       | undefined
   }
 >
-type SectionValues<S> = S extends { readonly schema: infer T } ? SchemaValues<T> : never
+export type SectionValues<S> = S extends { readonly schema: infer T } ? SchemaValues<T> : never
 
 export interface Group {
   readonly name: GroupName

@@ -4,7 +4,7 @@ import { StoreError } from './errors.ts'
 import type { BatchOptions, Store, StoreOperation, StoreRange } from './store.ts'
 import { rangeAfter } from './store.ts'
 
-type Entry = readonly [key: string, value: Uint8Array]
+export type Entry = readonly [key: string, value: Uint8Array]
 
 /** Items in one chunk of a range read. */
 const chunkSize = 1000

@@ -11,10 +11,10 @@ import type { Uint8ArrayList } from 'uint8arraylist'
  * A factory function as exported by libp2p packages. The type uses method syntax because method parameters are
  * bivariant, which lets each factory declare only the components that it needs.
  */
-type Factory<Part> = { create(components: object): Part }['create']
+export type Factory<Part> = { create(components: object): Part }['create']
 
-type Bytes = Uint8Array | Uint8ArrayList
-interface KeyPair {
+export type Bytes = Uint8Array | Uint8ArrayList
+export interface KeyPair {
   publicKey: Uint8Array
   privateKey: Uint8Array
 }

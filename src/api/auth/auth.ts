@@ -27,7 +27,7 @@ async function timingSafeEqual (a: string, b: string): Promise<boolean> {
 }
 
 /** The authenticated user, or the permissions of a scoped token. */
-interface Caller {
+export interface Caller {
   readonly user?: string | undefined
   readonly grant?: Grant | undefined
 }

@@ -33,7 +33,7 @@ export interface ApiRequest {
   readonly signal: AbortSignal
 }
 
-interface ResponseParts {
+export interface ResponseParts {
   readonly status: number
   readonly headers?: HeaderList | undefined
   readonly body?: Body | undefined

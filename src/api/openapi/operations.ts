@@ -10,7 +10,7 @@ import { pinOperations } from './operations/pins.ts'
 import { raftOperations } from './operations/raft.ts'
 import { rewardsOperations } from './operations/rewards.ts'
 
-const all = {
+export const all = {
   ...peerOperations,
   ...pinOperations,
   ...healthOperations,

@@ -6,7 +6,7 @@ import { webRTC, webRTCDirect } from '@libp2p/webrtc'
 import type { Libp2pComponents } from '../libp2p-options.ts'
 
 /** An RTCIceServer, declared here because not every platform's types include it. */
-interface IceServer {
+export interface IceServer {
   urls: string | string[]
   username?: string
   credential?: string
