@@ -10,7 +10,7 @@ import { onStop, StopStack } from '../src/cluster/assembly/stop-stack.ts'
 import { openFormerPins } from '../src/cluster/former-pins.ts'
 import { ipfsSources } from '../src/cluster/ipfs/ipfs-sources.ts'
 import { ClusterPeer, type Peer } from '../src/cluster/peer.ts'
-import { ReplicationHealth } from '../src/cluster/status/replication-health.ts'
+import { Replication } from '../src/cluster/replication/replication.ts'
 import { Scrub } from '../src/cluster/tasks/scrub.ts'
 import type { PeerTracing } from '../src/cluster/traced-components.ts'
 import { type AbortOptions, type ComponentLogger, type Startable, systemClock } from '../src/component.ts'
@@ -125,29 +125,33 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     // 5. Create the peer, with CRDT or Raft consensus. The peer starts and stops the network, the connector and the
     // consensus.
     const shared = { transport, logger, tracer }
-    const peer = new ClusterPeer({
-      transport,
-      monitor,
-      store,
-      services: [...services, exchange, members],
-      connector: former?.connector ?? connector,
-      contentStore: { kind: config.ipfsConnector.kind === 'helia' ? 'helia' : 'kubo' },
-      consensus: ({ hooks }) =>
-        raft === undefined
-          ? libp2pCrdt({ ...shared, hooks, monitor, store, exchange, stateBlocks, measures }, crdtOptions(config))
-          : new RaftConsensus(
-            { ...shared, hooks, storage: raft.storage, addressBook: transport, clock: systemClock },
-            raft.options
-          ),
-      informers: configuredInformers(config),
-      allocator: balancedAllocator({ allocateBy: config.allocator.balanced.allocateBy }),
-      adder: createAdder,
-      bootstrap: new Bootstrap({ transport, logger }, { ...bootstrapOptions(config), knownAddresses }),
-      addressBook: transport,
-      measures,
-      tracing,
-      logger
-    }, peerOptions(config))
+    const peer = new ClusterPeer(
+      {
+        transport,
+        monitor,
+        store,
+        services: [...services, exchange, members],
+        connector: former?.connector ?? connector,
+        contentStore: { kind: config.ipfsConnector.kind === 'helia' ? 'helia' : 'kubo' },
+        consensus: ({ hooks }) =>
+          raft === undefined
+            ? libp2pCrdt({ ...shared, hooks, monitor, store, exchange, stateBlocks, measures }, crdtOptions(config))
+            : new RaftConsensus(
+              { ...shared, hooks, storage: raft.storage, addressBook: transport, clock: systemClock },
+              raft.options
+            ),
+        informers: configuredInformers(config),
+        allocator: balancedAllocator({ allocateBy: config.allocator.balanced.allocateBy }),
+        adder: createAdder,
+        bootstrap: new Bootstrap({ transport, logger }, { ...bootstrapOptions(config), knownAddresses }),
+        addressBook: transport,
+        measures,
+        tracing,
+        logger
+      },
+      peerOptions(config),
+      (components) => new Replication(components)
+    )
     await stack.start(peer, abort)
 
     // 6. Create the services that use the running peer. Optional services are imported only if they are enabled.
@@ -164,12 +168,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
       await stack.start(new Scrub({ ...peer.context, store, measures, ready }, scrubInterval), abort)
     }
     if (former !== undefined) await stack.start(former.settling(peer), abort)
-    const replication = new ReplicationHealth({
-      ...peer.context,
-      members: () => peer.members(),
-      monotonic: () => performance.now()
-    })
-    await stack.start(replication, abort)
+    const { replication } = peer
     let rewards: Rewards | undefined
     if (config.rewards !== undefined) {
       const { openRewards } = await import('./rewards/open-rewards.ts')
@@ -286,7 +285,7 @@ async function openConnector (
 
 interface ServedComponents extends Pick<RunningPeer, 'peer' | 'transport'> {
   readonly connector: IpfsConnector
-  readonly replication: ReplicationHealth
+  readonly replication: Replication | undefined
   readonly rewards: Rewards | undefined
   readonly tracing: PeerTracing | undefined
 }
@@ -309,7 +308,7 @@ async function openApis (
       restapi,
       host,
       async () => await resolvedInvitation(config(), peer.peerId, transport.addresses()),
-      [...raftRoutes(peer.consensus), ...replicationRoutes(replication), ...rewardsRoutes(rewards)]
+      [...raftRoutes(peer.consensus), ...replication ? replicationRoutes(replication) : [], ...rewardsRoutes(rewards)]
     ),
     pinsvc: pinsvcapi && await openPinsvcApi(peer, pinsvcapi, host),
     proxy: ipfsproxy

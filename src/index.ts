@@ -2,7 +2,7 @@
  * The platform-independent core: a peer built from injected components, and the types that all entry points share. See
  * `pinswarm/node` for a ready-made Node.js peer, and `pinswarm/client` for the REST API client.
  */
-export { createPeer } from './cluster/peer.ts'
+export { createPeer } from './cluster/create-peer.ts'
 export type { Peer } from './cluster/peer.ts'
 export type { PeerComponents, PeerOptions } from './cluster/components.ts'
 export type { Cluster, ClusterEvents, RemoveOptions } from './cluster/cluster.ts'

@@ -5,7 +5,7 @@ import { type Api, createApi } from '../src/api/api.ts'
 import { libp2pCrdt } from '../src/cluster/assembly/libp2p-crdt.ts'
 import { StopStack } from '../src/cluster/assembly/stop-stack.ts'
 import { ipfsSources } from '../src/cluster/ipfs/ipfs-sources.ts'
-import { createPeer, type Peer } from '../src/cluster/peer.ts'
+import { ClusterPeer, type Peer } from '../src/cluster/peer.ts'
 import { type AbortOptions, type ComponentLogger, errorText } from '../src/component.ts'
 import { bitswapExchange } from '../src/exchange/bitswap.ts'
 import { ContentExchange } from '../src/exchange/content.ts'
@@ -117,7 +117,7 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
     // the consensus.
     /** True while the browser throttles this page's timers. */
     let isThrottled = false
-    const peer = createPeer({
+    const peer = new ClusterPeer({
       transport,
       monitor,
       store: state,

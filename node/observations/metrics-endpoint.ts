@@ -3,9 +3,9 @@ import { collectDefaultMetrics, Counter, Gauge, Registry } from 'prom-client'
 import type { Api } from '../../src/api/api.ts'
 import { ApiResponse, empty } from '../../src/api/http/response.ts'
 import type { Cluster } from '../../src/cluster/cluster.ts'
+import type { Replication } from '../../src/cluster/replication/replication.ts'
 import type { ClusterMetric, Readings } from '../../src/cluster/status/cluster-metrics.ts'
 import { clusterMetrics } from '../../src/cluster/status/cluster-metrics.ts'
-import type { ReplicationHealth } from '../../src/cluster/status/replication-health.ts'
 import type { ComponentLogger, Startable } from '../../src/component.ts'
 import type { MetricsConfig } from '../../src/config/sections/observations.ts'
 import type { Measures } from '../../src/observations/measures.ts'
@@ -14,7 +14,7 @@ import { createHttpServer } from '../http/server.ts'
 export interface MetricsComponents {
   readonly cluster: Pick<Cluster, 'sync' | 'bandwidth'>
   readonly measures: Measures
-  readonly replication: Pick<ReplicationHealth, 'counts'>
+  readonly replication: Pick<Replication, 'counts'> | undefined
   readonly logger: ComponentLogger
 }
 
@@ -54,7 +54,7 @@ function metricsText ({ cluster, measures, replication }: Omit<MetricsComponents
     measures,
     sync: cluster.sync(),
     bandwidth: cluster.bandwidth(),
-    replication: replication.counts,
+    replication: replication?.counts,
     now: Date.now()
   })
   const registry = new Registry()

@@ -210,13 +210,17 @@ export class ClusterClient {
   verify (options?: VerifyOptions): AsyncIterable<VerifyStep> {
     return mapped(this.json.verify(options), verifyStepFromJson)
   }
-  /** Counts the pins that have too few online holders. Go peers and browser tabs respond with 404. */
+  /** Counts the pins in each replication state. Go peers and browser tabs respond with 404. */
   async replication (options?: AbortOptions): Promise<ReplicationReport> {
     return replicationFromJson(await this.json.replication(options))
   }
   /** Lists the pins that `replication()` counts in a state. */
   replicationPins (state: ReplicationState, options?: AbortOptions): AsyncIterable<PinReplication> {
     return mapped(this.json.replicationPins(state, options), pinReplicationFromJson)
+  }
+  /** Removes a pin in the state `reappeared`, even if it is a shard. Any other CID causes a 404 error. */
+  async removeReappeared (cid: Identifier, options?: AbortOptions): Promise<Pin> {
+    return pinFromJson(await this.json.removeReappeared(cid, options))
   }
   /**
    * Lists the content that the peer still stores although its pin has moved to other peers. The peer keeps such a copy

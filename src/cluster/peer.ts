@@ -21,7 +21,7 @@ import type { PeerInfo, RepoGc } from '../rpc/methods.ts'
 import type { RetainedCopy } from '../tracker/tracker.ts'
 import type { Bandwidth } from '../transport/transport.ts'
 import { version } from '../version.ts'
-import { assemblePeer, type PeerServices } from './assembly/assembly.ts'
+import { assemblePeer, type PeerServices, type ReplicationFactory } from './assembly/assembly.ts'
 import type { Cluster, ClusterEvents, RemoveOptions } from './cluster.ts'
 import type { PeerComponents, PeerContext, PeerOptions } from './components.ts'
 import { repoGc, repoGcParts } from './ipfs/repo-gc.ts'
@@ -49,10 +49,6 @@ export interface Peer extends Cluster, Startable {
   announce: (options?: AnnounceOptions) => Promise<void>
 }
 
-/** Creates a peer without starting it. The peer starts and stops the given components. */
-export const createPeer = (components: PeerComponents, options: PeerOptions): Peer =>
-  new ClusterPeer(components, options)
-
 /** The implementation of `Peer`. It is not part of the public API. */
 export class ClusterPeer implements Peer {
   readonly #parts: PeerServices
@@ -60,14 +56,18 @@ export class ClusterPeer implements Peer {
   #state: 'new' | 'started' | 'stopped' = 'new'
   #starting: Promise<void> = Promise.resolve()
 
-  constructor (components: PeerComponents, options: PeerOptions) {
+  constructor (components: PeerComponents, options: PeerOptions, replicate?: ReplicationFactory) {
     this.#components = components
-    this.#parts = assemblePeer(components, options)
+    this.#parts = assemblePeer(components, options, replicate)
   }
 
   /** The peer's components, for services that are built on top of the peer, such as rewards. */
   get context (): PeerContext {
     return this.#parts.context
+  }
+  /** Undefined if the peer was created without this service, as a browser tab is. */
+  get replication (): PeerServices['replication'] {
+    return this.#parts.replication
   }
   get peerId (): PeerId {
     return this.context.self

@@ -89,6 +89,11 @@ export type TrustedPeers = '*' | readonly PeerId[]
 export interface Trust {
   isTrusted: (peer: PeerId) => boolean
   /**
+   * Returns false if the configured list names trusted peers, but not this one. Other peers with that list ignore this
+   * peer's changes. If this optional method is missing, the peer counts as listed.
+   */
+  includesSelf?: () => boolean
+  /**
    * Replaces the list of trusted peers that came from the configuration. Peers that were added with `trust()` stay
    * trusted.
    */

@@ -46,4 +46,6 @@ export interface PingValue {
    * used to estimate clock skew. The Go implementation neither writes nor reads this field.
    */
   readonly life?: number | undefined
+  /** Whether the peer offers to be the active reconciler. Go neither writes nor reads this field. @default false */
+  readonly reconciler?: boolean | undefined
 }

@@ -13,14 +13,17 @@ const maxAddresses = 1024
 export const maxInstance = 64
 
 /** Encodes a ping value as JSON, omitting empty fields. */
-export const encodePingValue = ({ peerName, ipfsId, ipfsAddresses, light, instance, life }: PingValue): string =>
+export const encodePingValue = (
+  { peerName, ipfsId, ipfsAddresses, light, instance, life, reconciler }: PingValue
+): string =>
   stringifyGo({
     ...(peerName === '' ? {} : { peer_name: peerName }),
     ...(ipfsId === undefined ? {} : { ipfs_id: ipfsId.toString() }),
     ...(ipfsAddresses.length === 0 ? {} : { ipfs_addresses: ipfsAddresses.map(String) }),
     ...(light === true ? { light: true } : {}),
     ...(instance === undefined ? {} : { instance }),
-    ...(life === undefined ? {} : { life })
+    ...(life === undefined ? {} : { life }),
+    ...(reconciler === true ? { reconciler } : {})
   })
 
 /**
@@ -31,14 +34,15 @@ export function decodePingValue (text: string): PingValue {
   if (text.length > maxPingLength) throw new DecodeError(`ping value is too long (${text.length} characters)`)
   const value = parse(text)
   if (!isObject(value)) throw new DecodeError('ping value is not a JSON object')
-  const { peer_name: peerName, ipfs_id: ipfsId, ipfs_addresses: addresses, light, instance, life } = value
+  const { peer_name: peerName, ipfs_id: ipfsId, ipfs_addresses: addresses, light, instance, life, reconciler } = value
   return {
     peerName: typeof peerName === 'string' ? peerName : '',
     ipfsId: typeof ipfsId === 'string' ? parsePeerId(ipfsId) : undefined,
     ipfsAddresses: Array.isArray(addresses) ? addressesAmong(addresses.slice(0, maxAddresses)) : nilList,
     ...light === true ? { light } : {},
     ...typeof instance === 'string' && instance.length <= maxInstance ? { instance } : {},
-    ...isAmount(life) ? { life } : {}
+    ...isAmount(life) ? { life } : {},
+    ...reconciler === true ? { reconciler } : {}
   }
 }
 

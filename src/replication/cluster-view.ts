@@ -54,7 +54,7 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
     this.#refreshedAt = now
     this.connectedFor = isConnected ? (this.connectedFor ?? 0) + elapsed : undefined
     if (!isConnected) return
-    this.downtime.advance(elapsed, new Set([...this.#servers, ...this.loads.keys()]), (peer) => this.#isUp(peer))
+    this.downtime.advance(elapsed, new Set([...this.#servers, ...this.loads.keys()]), (peer) => this.isUp(peer))
   }
 
   /** Returns the holders of a pin. For factor -1, returns the two servers that are most likely to have it. */
@@ -107,7 +107,7 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
     const peers = Array.from(this.peers, ([id, peer]) => ({
       ...peer,
       responsive: this.#isResponsive(id),
-      leaving: this.draining.has(id) || (!this.#isUp(id) && this.downtime.of(id) >= this.#timing.grace),
+      leaving: this.draining.has(id) || (!this.isUp(id) && this.downtime.of(id) >= this.#timing.grace),
       stable: this.downtime.isStable(id),
       load: this.loads.get(id) ?? 0,
       incoming: incoming.get(id)?.length ?? 0,
@@ -127,9 +127,15 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
     return new Set([...this.peers.keys()].filter((peer) => this.#isResponsive(peer) && !this.draining.has(peer)))
   }
 
+  /** Returns the peers that pins depend on and that are down. Pins with factor -1 need any two servers. */
+  offline (isUp = (peer: string) => this.isUp(peer), servers = this.#servers): readonly string[] {
+    const needed = servers.filter(isUp).length < 2 ? servers : []
+    return [...new Set([...this.loads.keys(), ...needed])].filter((peer) => !isUp(peer))
+  }
+
   /** Returns true if most of the other servers that respond refuse this peer's status requests. */
   isMostlyRefused (): boolean {
-    const others = this.#servers.filter((peer) => peer !== this.#host.self && this.#isUp(peer))
+    const others = this.#servers.filter((peer) => peer !== this.#host.self && this.isUp(peer))
     return others.filter((peer) => !this.#isResponsive(peer)).length > others.length / 2
   }
 
@@ -137,7 +143,8 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
     return this.peers.get(peer)?.online === true
   }
 
-  #isUp (peer: string): boolean {
+  /** Returns true if the peer is online, and its last status request did not go unanswered. */
+  isUp (peer: string): boolean {
     return this.isOnline(peer) && this.statuses.failures.get(peer) !== 'silent'
   }
 
@@ -146,7 +153,7 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
   }
 
   #stateOf (peer: string, problem: Problem | undefined, grace: number): ReplicaState {
-    if (!this.#isUp(peer)) return this.downtime.of(peer) >= grace ? 'unreachable' : 'pending'
+    if (!this.isUp(peer)) return this.downtime.of(peer) >= grace ? 'unreachable' : 'pending'
     if (!this.#isResponsive(peer)) return 'unverified'
     if (problem === undefined || problem.kind === 'outdated') return 'healthy'
     const deadline = problem.kind === 'error' ? problem.erredAt + grace : problem.since + this.#timing.day

@@ -30,7 +30,9 @@ export interface ConflictedPin {
   readonly kind: Conflict['kind']
 }
 
-export async function* conflictedPins (host: ReconcilerHost, options: AbortOptions): AsyncGenerator<ConflictedPin> {
+export type ConflictSource = Pick<ReconcilerHost, 'contested' | 'elements'>
+
+export async function* conflictedPins (host: ConflictSource, options: AbortOptions): AsyncGenerator<ConflictedPin> {
   for await (const cid of host.contested(options)) {
     const kind = conflictOf(await host.elements(cid, options))?.kind
     if (kind !== undefined) yield { cid, kind }

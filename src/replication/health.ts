@@ -1,24 +1,11 @@
-/** The health states of pins, and the report that counts them. */
-import type { BlockedReason, Decision, Replica } from './plan.ts'
+/** The health states of pins, and the findings that count them. */
+import type { Decision, Replica } from './plan.ts'
+import type { ReplicationReport, ReplicationState } from './report.ts'
 
-/** A pin can be in several of these states at once. */
-export type HealthState = 'under_replicated' | 'unavailable' | 'blocked' | 'unverified' | 'reappeared'
-
-export interface PinHealth {
-  readonly cid: string
-  readonly states: readonly HealthState[]
-  readonly reason?: BlockedReason | undefined
-}
-
-export interface HealthReport {
-  /** The active reconciler. If there is none, the report is based on pings only. */
-  readonly reconciler: string | undefined
-  /** The end of the scan, in Unix ms. */
-  readonly scannedAt: number
-  readonly pins: number
-  readonly counts: Readonly<Record<HealthState, number>>
-  /** The number of pins that have been under-replicated for the grace period. */
-  readonly overdue: number
+/** The result of a scan. */
+export interface Findings extends Pick<ReplicationReport, 'scannedAt' | 'pins' | 'counts' | 'blocked' | 'overdue'> {
+  /** The offline peers that pins depend on, with the number of pins allocated to each. */
+  readonly offline: ReadonlyMap<string, number>
   /** The number of pins that still name each draining peer. */
   readonly draining: ReadonlyMap<string, number>
 }
@@ -27,9 +14,13 @@ export const healthyCount = (replicas: readonly Replica[]): number =>
   replicas.filter(({ state }) => state === 'healthy').length
 
 /** Returns the states that follow from a pin's replicas, which is all of them except `reappeared`. */
-export function statesOf (min: number, replicas: readonly Replica[], decision: Decision | undefined): HealthState[] {
+export function statesOf (
+  min: number,
+  replicas: readonly Replica[],
+  decision: Decision | undefined
+): ReplicationState[] {
   const healthy = healthyCount(replicas)
-  const states: HealthState[] = []
+  const states: ReplicationState[] = []
   if (healthy < min) states.push('under_replicated')
   if (healthy === 0) states.push('unavailable')
   if (decision?.rule === 'blocked') states.push('blocked')

@@ -58,6 +58,8 @@ export interface ReportHost<Peer extends PeerPresence = PeerPresence> {
   readonly clock: Clock
   /** Returns a time in ms that never jumps. Only differences between its values are used. */
   monotonic: () => number
+  /** Returns a value that changes whenever the pinset does. */
+  pinsetVersion: () => string
 }
 
 export interface StatusRequests {

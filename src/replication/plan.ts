@@ -1,5 +1,6 @@
 /** Decides how the allocations of one pin change. Pure. docs/contributors/replication.md gives the reasons. */
 import { isUnderused, type Layout, place, type Site } from './placement.ts'
+import type { BlockedReason } from './report.ts'
 
 export type ReplicaState = 'healthy' | 'pending' | 'unreachable' | 'failed' | 'unverified'
 
@@ -37,8 +38,6 @@ export interface Change {
   /** The holder that is expected to be trimmed once the new replica is complete. */
   readonly replaces?: string | undefined
 }
-
-export type BlockedReason = 'no source' | 'no eligible peer' | 'too many failed replicas'
 
 export type Decision =
   | Change

@@ -3,20 +3,32 @@ import { TokenBucket } from '../async/token-bucket.ts'
 import type { AbortOptions } from '../component.ts'
 import type { PinJson } from '../pin/pin-json.ts'
 import { ClusterView, type Transfer } from './cluster-view.ts'
-import { conflictedPins, conflictOf } from './conflicts.ts'
-import type { HealthReport, HealthState, PinHealth } from './health.ts'
+import { conflictOf } from './conflicts.ts'
+import type { Findings } from './health.ts'
 import type { PeerFacts, ReconcilerHost } from './host.ts'
 import type { Layout } from './placement.ts'
 import { type Change, type Decision, plan, type Replica } from './plan.ts'
+import type { PinReplication, ReplicationState } from './report.ts'
 import { needsReplicas, Scanner } from './scanner.ts'
-import { confirmationLifetime, type Timing, timingFor } from './timing.ts'
+import { confirmationLifetime, restAfter, type Timing, timingFor } from './timing.ts'
 
 export interface ReconcilerOptions {
   /** How long a holder may be offline or in error before it is replaced, in ms. @default 3_600_000 */
   readonly gracePeriod?: number | undefined
   /** @default false */
   readonly rebalance?: boolean | undefined
+  /** Called after each write. `restore` means that an overwritten edit was written again. */
+  readonly onWrite?: ((rule: WriteRule, cid: string) => void) | undefined
 }
+
+export type WriteRule = Change['rule'] | 'restore'
+
+/** Returns the active reconciler: the trusted candidate with the lowest peer ID. */
+export const activeAmong = (
+  peers: Iterable<Pick<PeerFacts, 'id' | 'online' | 'light' | 'trusted' | 'candidate'>>
+): string | undefined =>
+  [...peers].filter(({ online, trusted, candidate, light }) => online && trusted && candidate && !light)
+    .map(({ id }) => id).sort()[0]
 
 const writesPerSecond = 100
 /** The number of pins that are confirmed in one round of requests. */
@@ -26,6 +38,7 @@ export class Reconciler {
   readonly timing: Timing
   readonly #host: ReconcilerHost
   readonly #rebalance: boolean
+  readonly #onWrite: ReconcilerOptions['onWrite']
   readonly #view: ClusterView<PeerFacts>
   readonly #scanner: Scanner
   readonly #writes: TokenBucket
@@ -36,17 +49,22 @@ export class Reconciler {
   #backlog: string[] = []
   /** The CIDs that wait for a transfer to end. */
   #waiting: string[] = []
-  #report: HealthReport | undefined
+  #findings: Findings | undefined
+  /** The inputs and the time of the last scan of the pinset, if it found nothing to do. */
+  #idle: { readonly inputs: string, readonly at: number } | undefined
   #active: string | undefined
   #scannedAt = -Infinity
+  #restsUntil = -Infinity
+  #isScanRequested = false
   #pausedAt = -Infinity
   #currentAt: number
   #isRefused = false
 
-  constructor (host: ReconcilerHost, { gracePeriod = 3_600_000, rebalance = false }: ReconcilerOptions = {}) {
+  constructor (host: ReconcilerHost, { gracePeriod = 3_600_000, rebalance = false, onWrite }: ReconcilerOptions = {}) {
     this.timing = timingFor(gracePeriod)
     this.#host = host
     this.#rebalance = rebalance
+    this.#onWrite = onWrite
     this.#view = new ClusterView(host, this.timing)
     this.#scanner = new Scanner(host, this.#view, this.timing)
     this.#writes = new TokenBucket({ perSecond: writesPerSecond, burst: 1 }, () => host.monotonic())
@@ -59,29 +77,35 @@ export class Reconciler {
     return this.#host.mayReconcile() && !this.#isRefused && !isStuck
   }
 
-  /** The active reconciler: the trusted candidate with the lowest peer ID. */
+  /** The active reconciler as of the last tick. */
   get active (): string | undefined {
     return this.#active
   }
 
-  /** The result of the last scan. Undefined before the first one, and while another peer is active. */
-  get report (): HealthReport | undefined {
-    return this.#report
+  /** The result of the last scan. Undefined before the first one, and unless this peer is active. */
+  get findings (): Findings | undefined {
+    return this.#findings
   }
 
-  async *list (state: HealthState, options: AbortOptions = {}): AsyncGenerator<PinHealth> {
-    if (state === 'reappeared') {
-      for await (const { cid, kind } of conflictedPins(this.#host, options)) {
-        if (kind === state) yield { cid, states: [state] }
-      }
-      return
-    }
+  /** The replicas that were added and are not complete yet. */
+  get transfers (): readonly Transfer[] {
+    return this.#transfers
+  }
+
+  /** The number of pins that probably need a write. */
+  get queued (): number {
+    return this.#backlog.length + this.#waiting.length
+  }
+
+  list (state: ReplicationState, options: AbortOptions = {}): AsyncIterable<PinReplication> {
     const layout = this.#view.layout(this.#transfers)
-    const pins = this.#scanner.list(state, {
-      ...options,
-      decide: (pin, replicas) => this.#decide(pin, replicas, layout)
-    })
-    for await (const { pin, states, reason } of pins) yield { cid: pin.cid, states, reason }
+    return this.#scanner.list(state, { ...options, decide: (pin, replicas) => this.#decide(pin, replicas, layout) })
+  }
+
+  /** Makes the next tick scan, or a later one if a scan has just ended. Returns false in the latter case. */
+  requestScan (): boolean {
+    this.#isScanRequested = true
+    return this.#isScanWanted()
   }
 
   /** Pauses removals. Must be called whenever a marked element from another peer is merged. */
@@ -97,27 +121,35 @@ export class Reconciler {
       if (now - at < this.timing.day) break
       this.#removedAt.delete(key)
     }
-    if (now - this.#scannedAt >= this.timing.scan) await this.#scan(options)
+    if (now - this.#scannedAt >= this.timing.scan || this.#isScanWanted()) await this.#scan(options)
     await this.#pollTransfers(options)
     const nextScan = this.#host.monotonic() + this.timing.scan
     while (this.#backlog.length > 0 && this.#mayWrite() && this.#host.monotonic() < nextScan) {
       await this.#reconcile(this.#backlog.splice(0, batchSize), options)
+      if (this.#isScanWanted()) break
     }
+  }
+
+  #isScanWanted (): boolean {
+    return this.#isScanRequested && this.#host.monotonic() >= this.#restsUntil
   }
 
   #refresh (): void {
     const { self } = this.#host
     this.#view.refresh()
     if (this.#host.isCurrent()) this.#currentAt = this.#host.monotonic()
-    let active = this.isCandidate ? self : undefined
-    for (const { id, online, trusted, candidate, light } of this.#view.peers.values()) {
-      if (id !== self && online && trusted && candidate && !light && (active === undefined || id < active)) active = id
-    }
+    const candidate = this.isCandidate
+    const active = activeAmong(
+      Array.from(this.#view.peers.values(), (peer) => peer.id === self ? { ...peer, trusted: true, candidate } : peer)
+    )
     if (active === self && this.#active !== self) {
       this.#pausedAt = this.#host.monotonic()
       this.#scannedAt = -Infinity
     }
-    if (active !== self) [this.#transfers, this.#backlog, this.#waiting] = [[], [], []]
+    if (active !== self) {
+      ;[this.#transfers, this.#backlog, this.#waiting] = [[], [], []]
+      this.#findings = undefined
+    }
     this.#active = active
   }
 
@@ -126,32 +158,50 @@ export class Reconciler {
       && (this.#view.connectedFor ?? -1) >= this.timing.scan
   }
 
+  #mayRemove (): boolean {
+    return this.#host.monotonic() - this.#pausedAt >= this.timing.pause
+  }
+
   async #scan (options: AbortOptions): Promise<void> {
     const view = this.#view
+    const started = this.#scannedAt = this.#host.monotonic()
+    this.#isScanRequested = false
     // A refused candidate keeps sending requests, to notice when they are accepted again.
-    const requests = this.#active === this.#host.self || this.#isRefused
-    this.#scannedAt = this.#host.monotonic()
-    if (!requests) view.statuses.clear()
-    if (!requests && this.#active !== undefined) {
-      this.#report = undefined
-      return
-    }
-    const layout = view.layout(this.#transfers)
-    const { report, backlog } = await this.#scanner.scan({
-      ...options,
-      requests: requests ? this.#host : undefined,
-      conflicts: conflictedPins(this.#host, options),
-      decide: (pin, replicas) => this.#decide(pin, replicas, layout),
-      mayRebalance: ({ allocations, replication_factor_max: max }) =>
-        this.#rebalance && requests && max >= 2
-        && ((allocations?.length ?? 0) < max ? layout.targets : layout.underused).length > 0
-    })
-    this.#backlog = backlog
-    this.#waiting = []
+    if (this.#active !== this.#host.self && !this.#isRefused) return view.statuses.clear()
+    await view.statuses.poll(this.#host, view.polled(), options)
     this.#isRefused = view.isMostlyRefused()
     this.#refresh()
-    const isOwn = this.#active === undefined || this.#active === this.#host.self
-    this.#report = isOwn ? { ...report, reconciler: this.#active } : undefined
+    if (this.#active !== this.#host.self) return
+    await this.#scanPinset(options)
+    this.#restsUntil = this.#host.monotonic() + restAfter(this.#host.monotonic() - started)
+  }
+
+  /** While nothing changes in a healthy cluster, the pinset is read only once per grace period, for the daily checks. */
+  async #scanPinset (options: AbortOptions): Promise<void> {
+    const view = this.#view
+    const at = this.#host.monotonic()
+    const layout = view.layout(this.#transfers)
+    const targets = this.#rebalance ? [layout.targets, layout.underused].map((sites) => sites.map(({ id }) => id)) : []
+    const inputs = [this.#host.pinsetVersion(), this.#mayRemove(), ...view.sound(), ...targets].join(' ')
+    const isQuiet = !view.statuses.hasProblems && view.draining.size === 0 && this.#host.audit === undefined
+    if (
+      isQuiet && this.#findings !== undefined && this.#idle?.inputs === inputs && at - this.#idle.at < this.timing.grace
+    ) {
+      this.#findings = { ...this.#findings, scannedAt: this.#host.clock.now() }
+      return
+    }
+    const { findings, backlog } = await this.#scanner.scan({
+      ...options,
+      requests: this.#host,
+      decide: (pin, replicas) => this.#decide(pin, replicas, layout),
+      mayRebalance: ({ allocations, replication_factor_max: max }) =>
+        this.#rebalance && max >= 2 && ((allocations?.length ?? 0) < max ? layout.targets : layout.underused).length > 0
+    })
+    const isIdle = isQuiet && backlog.length + findings.offline.size + findings.counts.under_replicated === 0
+    this.#idle = isIdle ? { inputs, at } : undefined
+    this.#findings = findings
+    this.#backlog = backlog
+    this.#waiting = []
   }
 
   /** Checks the unfinished transfers, and queues the pins of those that have ended. */
@@ -183,7 +233,7 @@ export class Reconciler {
       const conflict = conflictOf(elements)
       if (conflict?.kind === 'overwritten') {
         await this.#pace(options)
-        if (this.#mayWrite()) await this.#host.write(conflict.restored, pin, options)
+        if (this.#mayWrite() && await this.#host.write(conflict.restored, pin, options)) this.#onWrite?.('restore', cid)
       } else if (needsReplicas(pin, this.#host.clock.now())) {
         const rule = this.#decide(pin, view.replicasOf(pin), layout)?.rule
         if (rule === 'wait') this.#waiting.push(cid)
@@ -218,7 +268,7 @@ export class Reconciler {
 
   #decide (pin: PinJson, replicas: readonly Replica[], layout: Layout): Decision | undefined {
     return plan({ min: pin.replication_factor_min, max: pin.replication_factor_max }, replicas, layout, {
-      mayRemove: this.#host.monotonic() - this.#pausedAt >= this.timing.pause,
+      mayRemove: this.#mayRemove(),
       rebalance: this.#rebalance,
       wasRemoved: (peer) => this.#removedAt.size > 0 && this.#removedAt.has(pin.cid + peer),
       random: this.#host.random
@@ -231,9 +281,10 @@ export class Reconciler {
   }
 
   /** Accounts for a write, so that the following decisions see its effect before the next scan. */
-  #record (pin: PinJson, before: readonly Replica[], { allocations, replaces }: Change, { sites }: Layout): void {
+  #record (pin: PinJson, before: readonly Replica[], { rule, allocations, replaces }: Change, { sites }: Layout): void {
     const { loads, statuses, downtime } = this.#view
     const max = pin.replication_factor_max
+    this.#onWrite?.(rule, pin.cid)
     this.#view.total += Math.min(allocations.length, max) - Math.min(before.length, max)
     const count = (peer: string | undefined, field: 'load' | 'incoming' | 'outgoing', by: number): void => {
       const site = sites.get(peer ?? '')

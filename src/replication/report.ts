@@ -1,8 +1,18 @@
 /** The replication report of a peer, as the REST API and its client present it. */
 
-/** The states that pings can reveal. An unavailable pin is also under-replicated. */
-export const replicationStates = ['under_replicated', 'unavailable'] as const
+/**
+ * A pin can be in several of these states at once:
+ * - `under_replicated`: it has fewer healthy replicas than its minimum.
+ * - `unavailable`: it has no healthy replica.
+ * - `blocked`: it needs another replica, but the reconciler cannot add one.
+ * - `unverified`: one of its holders refuses the reconciler's status requests.
+ * - `reappeared`: it was probably removed while a reconciler was changing its allocations.
+ */
+export const replicationStates = ['under_replicated', 'unavailable', 'blocked', 'unverified', 'reappeared'] as const
 export type ReplicationState = typeof replicationStates[number]
+
+export const blockedReasons = ['no source', 'no eligible peer', 'too many failed replicas'] as const
+export type BlockedReason = typeof blockedReasons[number]
 
 /**
  * A reason why a report may be wrong:
@@ -13,41 +23,65 @@ export type ReplicationState = typeof replicationStates[number]
 export const replicationCaveats = ['starting', 'isolated', 'syncing'] as const
 export type ReplicationCaveat = typeof replicationCaveats[number]
 
-export interface OfflineHolder {
+export interface NamedPeer {
   readonly id: string
   /** Empty if the name is unknown. */
   readonly name: string
-  /** Unix time in ms of its last ping. Undefined if none is recorded. */
-  readonly lastSeen: number | undefined
-  /** The number of pins allocated to it. Pins with factor -1 have no allocations. */
+}
+
+/** A peer with a number of pins. */
+export interface PeerPins extends NamedPeer {
   readonly pins: number
 }
 
-/** A replica counts as healthy if its holder's ping is valid. The content is not checked. */
+/** `pins` is the number of pins allocated to it. Pins with factor -1 have no allocations. */
+export interface OfflineHolder extends PeerPins {
+  /** Unix time in ms of its last ping. Undefined if none is recorded. */
+  readonly lastSeen: number | undefined
+}
+
 export interface ReplicationReport {
+  /** The active reconciler, if there is one. */
+  readonly reconciler: NamedPeer | undefined
+  /**
+   * With `statuses`, this is the report of the active reconciler. With `pings`, there is none or it did not provide its
+   * report, and a replica counts as healthy if its holder is online.
+   */
+  readonly basis: 'statuses' | 'pings'
   /** When the pinset was last scanned, in Unix ms. A scan is skipped if its result cannot have changed. */
   readonly scannedAt: number
   /** The number of pins that need replicas, which excludes meta pins and expired pins. */
   readonly pins: number
   readonly counts: Readonly<Record<ReplicationState, number>>
+  /** The number of blocked pins, by reason. */
+  readonly blocked: Readonly<Record<BlockedReason, number>>
   /** The number of pins that have been under-replicated for the grace period. */
   readonly overdue: number
   /** In ms. */
   readonly gracePeriod: number
-  /** Whether this peer reallocates the pins of lost peers. A follower never does. */
-  readonly repinning: 'on' | 'off' | 'follower'
+  /** Whether repair is enabled on the peer that made the report. A follower never repairs. */
+  readonly repair: 'on' | 'off' | 'follower'
   readonly caveats: readonly ReplicationCaveat[]
   /** The offline peers that pins depend on, those with the most pins first. */
   readonly offline: readonly OfflineHolder[]
+  /** The peers that are fetching replicas that the reconciler has added, with the number of those replicas. */
+  readonly transfers: readonly PeerPins[]
+  /** The number of pins whose allocations the reconciler is about to change. */
+  readonly queued: number
+  /** The draining peers, with the number of pins that are still allocated to each. */
+  readonly draining: readonly PeerPins[]
 }
 
 export interface PinReplication {
   readonly cid: string
   readonly name: string
-  /** The number of holders that are online. */
+  /** The number of healthy replicas. */
   readonly healthy: number
   /** The number of healthy replicas below which the pin is under-replicated. */
   readonly minimum: number
-  /** The allocated peers that are offline. */
+  readonly allocations: readonly string[]
+  /** The holders that are offline or do not respond. */
   readonly offline: readonly string[]
+  /** Set if the pin is blocked. */
+  readonly reason?: BlockedReason | undefined
 }

@@ -3,31 +3,27 @@ import type { AbortOptions } from '../component.ts'
 import { formatGoTime } from '../encoding/go/time.ts'
 import type { PinJson } from '../pin/pin-json.ts'
 import type { ClusterView } from './cluster-view.ts'
-import type { ConflictedPin } from './conflicts.ts'
-import { type HealthReport, type HealthState, healthyCount, type PinHealth, statesOf } from './health.ts'
+import { conflictedPins, type ConflictSource } from './conflicts.ts'
+import { type Findings, healthyCount, statesOf } from './health.ts'
 import type { ReconcilerHost, ReportHost, StatusRequests } from './host.ts'
 import type { Decision, Replica } from './plan.ts'
+import type { PinReplication, ReplicationState } from './report.ts'
 import type { Timing } from './timing.ts'
 
 /** A reconciler passes these options. Without them, a scan relies on pings and plans nothing. */
 export interface ScanOptions extends AbortOptions {
+  /** For checks of single replicas. The caller must have polled the holders' unfinished pins. */
   readonly requests?: StatusRequests | undefined
-  readonly conflicts?: AsyncIterable<ConflictedPin>
   /** Applies `plan` to a pin. */
   readonly decide?: (pin: PinJson, replicas: readonly Replica[]) => Decision | undefined
   /** Returns true if rebalancing might change a pin whose replicas are all in order. */
   readonly mayRebalance?: (pin: PinJson) => boolean
 }
 
-export interface AssessedPin extends Omit<PinHealth, 'cid'> {
-  readonly pin: PinJson
-  readonly replicas: readonly Replica[]
-}
-
-type Host = ReportHost & Pick<ReconcilerHost, 'audit'>
+export type ScanHost = ReportHost & ConflictSource & Partial<Pick<ReconcilerHost, 'audit' | 'draining'>>
 
 export interface ScanResult {
-  readonly report: Omit<HealthReport, 'reconciler'>
+  readonly findings: Findings
   /** The CIDs that probably need a write, most urgent first. */
   readonly backlog: string[]
 }
@@ -51,7 +47,7 @@ export const needsReplicas = ({ type, expire_at: expiry }: PinJson, now: number)
   type !== 'meta-pin' && (expiry === never || Date.parse(expiry) > now)
 
 export class Scanner {
-  readonly #host: Host
+  readonly #host: ScanHost
   readonly #view: ClusterView
   readonly #timing: Timing
   /**
@@ -61,17 +57,18 @@ export class Scanner {
   #shortSince = new Map<string, number>()
   #lastSlot: number | undefined
 
-  constructor (host: Host, view: ClusterView, timing: Timing) {
+  constructor (host: ScanHost, view: ClusterView, timing: Timing) {
     this.#host = host
     this.#view = view
     this.#timing = timing
   }
 
-  async scan ({ requests, conflicts, decide, mayRebalance, ...options }: ScanOptions): Promise<ScanResult> {
+  async scan ({ requests, decide, mayRebalance, ...options }: ScanOptions): Promise<ScanResult> {
     const view = this.#view
     const started = this.#host.monotonic()
     const now = this.#host.clock.now()
     const counts = { under_replicated: 0, unavailable: 0, blocked: 0, unverified: 0, reappeared: 0 }
+    const blocked = { 'no source': 0, 'no eligible peer': 0, 'too many failed replicas': 0 }
     const shortSince = new Map<string, number>()
     let overdue = 0
     const loads = new Map<string, number>()
@@ -92,6 +89,7 @@ export class Scanner {
         if (started - since >= this.#timing.grace) overdue++
       }
       for (const { peer, outOfSpace } of replicas) if (outOfSpace) view.downtime.failed(peer)
+      if (decision?.rule === 'blocked') blocked[decision.reason]++
       if (decision === undefined || decision.rule === 'blocked') return
       const isBalancing = decision.rule !== 'trim'
         && replicas.every(({ confirmed, draining }) => confirmed && !draining)
@@ -99,7 +97,6 @@ export class Scanner {
       enqueue(isBalancing ? 5 : 1 + Math.min(3, healthyCount(replicas)), pin.cid)
     }
 
-    if (requests !== undefined) await view.statuses.poll(requests, view.polled(), options)
     const isDue = this.#dueToday(now)
     const sound = view.sound()
     let unchecked: PinJson[] = []
@@ -121,7 +118,7 @@ export class Scanner {
       unchecked = []
     }
     if (requests !== undefined) await this.#check(requests, unchecked, assess, options)
-    for await (const { cid, kind } of conflicts ?? []) {
+    for await (const { cid, kind } of conflictedPins(this.#host, options)) {
       if (kind === 'overwritten') enqueue(0, cid)
       else counts.reappeared++
     }
@@ -129,18 +126,27 @@ export class Scanner {
     view.loads = loads
     view.total = total
     this.#shortSince = shortSince
-    const draining = new Map([...view.draining].map((peer) => [peer, loads.get(peer) ?? 0]))
+    const withLoads = (peers: Iterable<string>): ReadonlyMap<string, number> =>
+      new Map(Array.from(peers, (peer) => [peer, loads.get(peer) ?? 0]))
+    const [offline, draining] = [withLoads(view.offline()), withLoads(view.draining)]
     return {
-      report: { scannedAt: this.#host.clock.now(), pins, counts, overdue, draining },
+      findings: { scannedAt: this.#host.clock.now(), pins, counts, blocked, overdue, offline, draining },
       backlog: [...new Set(queues.flat())].slice(0, maxBacklog)
     }
   }
 
   /** Lists the pins in a state. The list is computed on demand, because it may be as long as the pinset. */
   async *list (
-    state: Exclude<HealthState, 'reappeared'>,
+    state: ReplicationState,
     { decide, ...options }: Pick<ScanOptions, 'decide' | 'signal'>
-  ): AsyncGenerator<AssessedPin> {
+  ): AsyncGenerator<PinReplication> {
+    if (state === 'reappeared') {
+      for await (const { cid, kind } of conflictedPins(this.#host, options)) {
+        const pin = kind === state ? (await this.#host.elements(cid, options))[0]?.pin : undefined
+        if (pin !== undefined) yield this.#describe(pin, this.#view.replicasOf(pin), undefined)
+      }
+      return
+    }
     const sound = this.#view.sound()
     const now = this.#host.clock.now()
     for await (const chunk of this.#host.pins(options)) {
@@ -148,10 +154,22 @@ export class Scanner {
         if (!needsReplicas(pin, now) || this.#isInOrder(pin, sound)) continue
         const replicas = this.#view.replicasOf(pin)
         const decision = decide?.(pin, replicas)
-        const states = statesOf(this.#view.minimumOf(pin), replicas, decision)
-        const reason = decision?.rule === 'blocked' ? decision.reason : undefined
-        if (states.includes(state)) yield { pin, replicas, states, reason }
+        if (statesOf(this.#view.minimumOf(pin), replicas, decision).includes(state)) {
+          yield this.#describe(pin, replicas, decision)
+        }
       }
+    }
+  }
+
+  #describe (pin: PinJson, replicas: readonly Replica[], decision: Decision | undefined): PinReplication {
+    return {
+      cid: pin.cid,
+      name: pin.name,
+      healthy: healthyCount(replicas),
+      minimum: this.#view.minimumOf(pin),
+      allocations: pin.allocations ?? [],
+      offline: replicas.map(({ peer }) => peer).filter((peer) => !this.#view.isUp(peer)),
+      ...decision?.rule === 'blocked' ? { reason: decision.reason } : {}
     }
   }
 

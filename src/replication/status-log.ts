@@ -1,7 +1,7 @@
 /** Sends status requests to holders, and remembers the replicas that are not in order. Stores nothing about the rest. */
 import { forEachConcurrently } from '../async/concurrently.ts'
 import type { AbortOptions } from '../component.ts'
-import type { PinJson } from '../pin/pin-json.ts'
+import { type PinJson, timeOfPinJson } from '../pin/pin-json.ts'
 import type { HolderStatus, ReportHost, StatusRequests, StatusResponse } from './host.ts'
 
 export interface Problem {
@@ -23,8 +23,10 @@ const concurrentRequests = 128
 const kindOf = ({ status, outOfSpace }: HolderStatus): Problem['kind'] =>
   status === 'pinning' || status === 'pin_queued' ? 'fetching' : outOfSpace ? 'full' : 'error'
 
+/** A holder reports an arbitrary time for a pin without a timestamp, such as one from an old Go release. */
 const isSameVersion = (status: HolderStatus, pin: PinJson): boolean =>
-  status.timestamp === pin.timestamp && (status.allocations ?? []).join() === (pin.allocations ?? []).join()
+  (status.timestamp === pin.timestamp || timeOfPinJson(pin) === undefined)
+  && (status.allocations ?? []).join() === (pin.allocations ?? []).join()
 
 export class StatusLog {
   readonly #host: Pick<ReportHost, 'monotonic'>
@@ -38,6 +40,10 @@ export class StatusLog {
 
   constructor (host: Pick<ReportHost, 'monotonic'>) {
     this.#host = host
+  }
+
+  get hasProblems (): boolean {
+    return this.#problems.size > 0
   }
 
   problemsOf (cid: string): ReadonlyMap<string, Problem> | undefined {

@@ -19,10 +19,16 @@ export interface Timing {
 /** How long a confirmation is valid, in ms. It does not scale, because it must outlast a status request. */
 export const confirmationLifetime = 60_000
 
+/**
+ * Returns how long to wait after a scan before another one starts on request, so that such scans take at most a tenth of
+ * the time. The wait is at most a minute, because a scan can appear slow if the process was suspended.
+ */
+export const restAfter = (duration: number): number => Math.min(60_000, 9 * duration)
+
 export const timingFor = (grace: number): Timing => ({
   grace,
   shortGrace: grace / 6,
-  tick: Math.max(100, grace / 720),
+  tick: Math.max(100, Math.min(1000, grace / 24), grace / 720),
   scan: grace / 12,
   pause: grace / 6,
   day: grace * 24,

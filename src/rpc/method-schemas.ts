@@ -93,6 +93,8 @@ export const methodSchemas: { readonly [M in RpcMethodName]: MethodSchema<M> } =
   'PinTracker.Holds': method('unary', cid, bool),
   'PinTracker.Recover': method('unary', cid, pinInfo),
   'PeerMonitor.IsDoubled': method('unary', str, bool),
+  'Replication.Report': method('unary', bool, str),
+  'Replication.Pins': method('stream', str, str),
   // An IPFS block is normally at most 2 MiB. The limit is higher because a user can force a larger block.
   'IPFSConnector.BlockStream': method('stream', nodeWithMeta, empty, { maxArgument: 8 * mib }),
   'IPFSConnector.RepoStat': method('unary', empty, repoStat),

@@ -60,6 +60,13 @@ export interface RpcMethods {
    * caller's process. It is needed because the called peer may receive pings from only one of the two processes.
    */
   'PeerMonitor.IsDoubled': Unary<string, boolean>
+  /**
+   * pinswarm only: returns the active reconciler's report as JSON, as in the REST API. If the argument is true, the
+   * reconciler scans first.
+   */
+  'Replication.Report': Unary<boolean, string>
+  /** pinswarm only: lists the pins in a replication state as JSON, as in the REST API. */
+  'Replication.Pins': Stream<string, string>
   'IPFSConnector.BlockStream': Stream<NodeWithMeta, Empty>
   'IPFSConnector.RepoStat': Unary<Empty, RepoStat>
   'IPFSConnector.SwarmPeers': Unary<Empty, readonly PeerId[]>
@@ -140,6 +147,8 @@ export const rpcPolicy = {
   'PinTracker.StatusAll': 'trusted',
   'PinTracker.StatusMany': 'trusted',
   'PinTracker.Recover': 'trusted',
+  'Replication.Report': 'trusted',
+  'Replication.Pins': 'trusted',
   'IPFSConnector.BlockStream': 'trusted',
   'IPFSConnector.RepoStat': 'trusted',
   'IPFSConnector.SwarmPeers': 'trusted',

@@ -43,6 +43,7 @@ const calls: Readonly<Record<Exclude<keyof ClusterClient, 'json'>, (client: Clus
   replication: (client) => client.replication(),
   replicationPins: (client) => client.replicationPins('unavailable'),
   retained: (client) => client.retained(),
+  removeReappeared: (client) => client.removeReappeared(cid),
   release: (client) => client.release(cid),
   health: (client) => client.health(),
   lacking: (client) => client.lacking(),

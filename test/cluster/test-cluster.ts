@@ -4,8 +4,8 @@ import type { CID } from 'multiformats/cid'
 import { onTestFinished } from 'vitest'
 import { createAdder } from '../../src/adder/unixfs.ts'
 import type { PeerComponents, PeerOptions } from '../../src/cluster/components.ts'
+import { createPeer } from '../../src/cluster/create-peer.ts'
 import type { Peer } from '../../src/cluster/peer.ts'
-import { createPeer } from '../../src/cluster/peer.ts'
 import { silentLogger } from '../../src/component.ts'
 import type { CrdtConsensusOptions } from '../../src/consensus/crdt/crdt-consensus.ts'
 import { createCrdtConsensus } from '../../src/consensus/crdt/crdt-consensus.ts'
@@ -159,11 +159,12 @@ export async function runningCluster (count: number, options: MemberOptions = {}
   return cluster
 }
 
-/** Options for members that replicate each pin to between `min` and `max` peers, and repin when a peer is lost. */
+/** Options for members that replicate each pin to between `min` and `max` peers, and repair with a short grace period. */
 export const repinning = (min: number, max = min): MemberOptions => ({
   replicationFactorMin: min,
   replicationFactorMax: max,
-  disableRepinning: false
+  disableRepinning: false,
+  replicationGracePeriod: 120_000
 })
 
 /** Returns a deterministic generator of numbers in [0, 1). */

@@ -1,6 +1,6 @@
 /**
  * Runs three peer processes with embedded stores on disk, and checks that content stays intact through replication, a
- * crash, repinning and restarts.
+ * crash, repair and restarts.
  */
 import { createHash, randomBytes } from 'node:crypto'
 import { createReadStream } from 'node:fs'
@@ -69,7 +69,8 @@ beforeAll(async () => {
   await writeFile(join(files, 'big'), randomBytes(bigSize))
   const secret = randomBytes(32).toString('hex')
   const env = {
-    CLUSTER_DISABLEREPINNING: 'false',
+    CLUSTER_REPLICATION_REPAIR: 'true',
+    CLUSTER_REPLICATION_GRACEPERIOD: '30s',
     CLUSTER_REPLICATIONFACTORMIN: '2',
     CLUSTER_REPLICATIONFACTORMAX: '2'
   }

@@ -604,13 +604,13 @@ const texts: readonly Decoder[] = [
   ofText(
     'replication-report',
     [...decodeError, ...invalidValue],
-    ['{"scanned_at":"2026-11-25T12:00:00Z","pins":2,"counts":{"under_replicated":1,"unavailable":0},"overdue":1,"grace_period_seconds":0.5,"repinning":"on","caveats":["syncing"],"offline":[{"id":"a","peername":"b","last_seen":null,"pins":1}]}'],
+    ['{"scanned_at":"2026-11-25T12:00:00Z","pins":2,"counts":{"under_replicated":1,"unavailable":0,"blocked":1,"unverified":0,"reappeared":0},"blocked":{"no source":1,"no eligible peer":0,"too many failed replicas":0},"reconciler":{"id":"a","peername":"b"},"basis":"statuses","transfers":[{"id":"a","peername":"","pins":1}],"queued":0,"draining":[],"overdue":1,"grace_period_seconds":0.5,"repair":"on","caveats":["syncing"],"offline":[{"id":"a","peername":"b","last_seen":null,"pins":1}]}'],
     (text) => replicationFromJson(asObject(parseJson(text), 'report'))
   ),
   ofText(
     'replication-pin',
     [...decodeError, ...invalidValue],
-    ['{"cid":"a","name":"b","healthy":1,"minimum":2,"offline":["c"]}'],
+    ['{"cid":"a","name":"b","healthy":1,"minimum":2,"allocations":["c"],"offline":["c"],"reason":"no source"}'],
     (text) => pinReplicationFromJson(parseJson(text))
   ),
   ofText('range', [], ['bytes=0-5', 'bytes=-7', 'bytes=3-'], (text) => parseRange(text, 100n)),

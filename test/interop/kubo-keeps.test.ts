@@ -82,7 +82,8 @@ describe.runIf(has('kubo'))(
     beforeAll(async () => {
       const secret = newSecret()
       const env = {
-        CLUSTER_DISABLEREPINNING: 'false',
+        CLUSTER_REPLICATION_REPAIR: 'true',
+        CLUSTER_REPLICATION_GRACEPERIOD: '30s',
         CLUSTER_MONITORPINGINTERVAL: '2s',
         CLUSTER_DISK_METRICTTL: '5s',
         CLUSTER_TAGS_METRICTTL: '5s',

@@ -91,8 +91,7 @@ const common: NodeJS.ProcessEnv = {
   CLUSTER_CRDT_REBROADCASTINTERVAL: '5s',
   CLUSTER_DISK_METRICTTL: '10s',
   CLUSTER_TAGS_METRICTTL: '10s',
-  CLUSTER_IPFSHTTP_CONNECTSWARMSDELAY: '1s',
-  CLUSTER_DISABLEREPINNING: 'false'
+  CLUSTER_IPFSHTTP_CONNECTSWARMSDELAY: '1s'
 }
 
 /**
@@ -172,7 +171,7 @@ export async function pinnedAt (member: Pick<Member, 'get'>): Promise<string[]> 
   ).toSorted()
 }
 
-/** Returns the peer whose ID is closest to the CID. That peer is responsible for repinning and expiring the pin. */
+/** Returns the peer whose ID is closest to the CID. That peer is responsible for expiring the pin. */
 export function closestOf (cid: string, members: readonly Member[]): Member {
   const closest = members.find((one) =>
     closestAmong(peerIdFromString(one.id), members.flatMap(({ id }) => id === one.id ? [] : [peerIdFromString(id)]))(

@@ -76,10 +76,10 @@ describe('Raft changes', () => {
     expect(cluster.clock.now() - begin).toBeLessThan(cluster.options.heartbeatTimeout)
   })
 
-  it('only the leader expires and reallocates pins', async () => {
+  it('only the leader expires pins, and the reconciler replaces a lost holder', async () => {
     const cluster = new MemoryCluster(
       {},
-      { stateSyncInterval: 2000, monitorPingInterval: 1000, disableRepinning: false }
+      { stateSyncInterval: 2000, monitorPingInterval: 1000, disableRepinning: false, replicationGracePeriod: 12_000 }
     )
     const [leader, follower, lost] = await cluster.found(3)
     await cluster.until(() => leader.peer.metrics('freespace').length === 3)
@@ -92,8 +92,12 @@ describe('Raft changes', () => {
       })
     }
     await lost.stop()
-    await cluster.until(() => leader.lines.includes('re-allocated 8 pins, 0 failed') && leader.peer.pinCount() === 8)
-    expect(follower.lines.filter((line) => /re-allocat|unpinned expired pin/.test(line))).toEqual([])
+    const survivors = [follower.peerId, leader.peerId].join()
+    await cluster.until(async () => {
+      const pins = await collect(leader.peer.pins())
+      return pins.length === 8 && pins.every(({ allocations }) => allocations.join() === survivors)
+    })
+    expect(follower.lines.filter((line) => line.includes('unpinned expired pin'))).toEqual([])
   })
 })
 

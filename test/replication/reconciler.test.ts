@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import type { HealthState, PinHealth } from '../../src/replication/health.ts'
+import type { PinReplication, ReplicationState } from '../../src/replication/report.ts'
 import { pinJson } from './fixtures.ts'
 import { Cluster } from './simulator/cluster.ts'
 import { day, hour, minute } from './simulator/world.ts'
@@ -16,11 +16,11 @@ async function start (holders: string, { pins = 1, ...settings }: Partial<Cluste
   return cluster
 }
 
-const reportOf = (cluster: Cluster, id = 'a') => cluster.peer(id).reconciler?.report
+const reportOf = (cluster: Cluster, id = 'a') => cluster.peer(id).reconciler?.findings
 const holdersOf = (cluster: Cluster) => cluster.pinAt(cluster.peer('b'), 'c0')?.allocations ?? []
 
-async function listed (cluster: Cluster, state: HealthState): Promise<readonly PinHealth[]> {
-  const pins: PinHealth[] = []
+async function listed (cluster: Cluster, state: ReplicationState): Promise<readonly PinReplication[]> {
+  const pins: PinReplication[] = []
   for await (const pin of cluster.peer('a').reconciler?.list(state) ?? []) pins.push(pin)
   return pins
 }
@@ -33,7 +33,7 @@ it('a healthy cluster writes nothing for an hour, and sends one request per peer
   expect(cluster.writes).toEqual([])
   // The daily check of a pin may fall into this hour.
   expect(cluster.requests).toBeLessThanOrEqual((12 + 3) * 5)
-  expect(reportOf(cluster)).toMatchObject({ reconciler: 'a', pins: 3, overdue: 0 })
+  expect(reportOf(cluster)).toMatchObject({ pins: 3, overdue: 0 })
   expect(Object.values(reportOf(cluster)?.counts ?? {})).toEqual([0, 0, 0, 0, 0])
   expect(reportOf(cluster, 'b')).toBeUndefined()
 })
@@ -141,7 +141,7 @@ it('a removed holder is not added again for a day', async () => {
   await cluster.run(10 * minute)
   cluster.peer('a').draining = new Set('e')
   await cluster.run(23 * hour, hour)
-  expect(await listed(cluster, 'blocked')).toEqual([{ cid: 'c0', states: ['blocked'], reason: 'no eligible peer' }])
+  expect(await listed(cluster, 'blocked')).toMatchObject([{ cid: 'c0', reason: 'no eligible peer' }])
   await cluster.run(3 * hour, hour)
   expect(holdersOf(cluster).join('')).toBe('abcd')
 })
@@ -157,7 +157,7 @@ it('the daily check finds a replica that is missing without an error', async () 
   const cluster = await start('de')
   cluster.peer('e').copies.clear()
   cluster.peer('e').stallsUntil = Infinity
-  await cluster.run(day + 30 * minute, 5 * minute)
+  await cluster.run(day + 90 * minute, 5 * minute)
   expect(cluster.tally['repair']).toBe(1)
 })
 
@@ -201,17 +201,16 @@ it('the report counts and lists each state', async () => {
     unverified: ['c1'],
     reappeared: ['c2']
   }
-  for (const state of Object.keys(expected) as HealthState[]) {
+  for (const state of Object.keys(expected) as ReplicationState[]) {
     expect((await listed(cluster, state)).map(({ cid }) => cid), state).toEqual(expected[state])
     expect(reportOf(cluster)?.counts[state], state).toBe(expected[state].length)
   }
   expect(reportOf(cluster)?.overdue).toBe(3)
 })
 
-it('without a reconciler, the report uses only pings', async () => {
+it('without a candidate, nothing is requested or written', async () => {
   const cluster = await start('de', { overrides: { mayReconcile: () => false } })
   cluster.stop(cluster.peer('e'))
   await cluster.run(2 * hour)
-  expect(reportOf(cluster)).toMatchObject({ reconciler: undefined, counts: { under_replicated: 1 }, overdue: 1 })
-  expect([cluster.requests, cluster.writes.length]).toEqual([0, 0])
+  expect([reportOf(cluster), cluster.requests, cluster.writes.length]).toEqual([undefined, 0, 0])
 })

@@ -12,6 +12,8 @@ it('spends a tenth of the time on scans while the pinset keeps changing, and ret
       monotonic: () => now,
       peers: () => [{ id: 'a', online: true, light: false }],
       pinsetVersion: () => String(now),
+      elements: async () => [],
+      async *contested () {},
       async *pins () {
         if (scans++ === 0) throw new Error('the disk failed')
         now += 1000

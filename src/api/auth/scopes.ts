@@ -37,6 +37,7 @@ export const restScopes = {
   bandwidth: ['read'],
   replication: ['read'],
   replicationPins: ['read'],
+  removeReappeared: ['admin'],
   retained: ['read'],
   release: ['admin'],
   sync: ['read'],

@@ -199,6 +199,9 @@ export class JsonClient {
   replicationPins (state: string, options: AbortOptions = {}): AsyncGenerator<JsonObject> {
     return this.#stream('GET', '/health/replication/pins', { ...options, query: new URLSearchParams({ state }) })
   }
+  async removeReappeared (cid: Identifier, options: AbortOptions = {}): Promise<JsonObject> {
+    return await this.#value('DELETE', `/health/replication/reappeared/${encodeURIComponent(cid.toString())}`, options)
+  }
   retained (options: AbortOptions = {}): AsyncGenerator<JsonObject> {
     return this.#stream('GET', '/health/retained', options)
   }

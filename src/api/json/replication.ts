@@ -1,50 +1,78 @@
 /** JSON codecs for the replication report. */
 import type { Json, JsonObject } from '../../encoding/go/json.ts'
 import { asInteger, asList, asNumber, asObject, asText } from '../../encoding/go/json.ts'
-import type { PinReplication, ReplicationCaveat, ReplicationReport } from '../../replication/report.ts'
+import type {
+  BlockedReason,
+  NamedPeer,
+  PeerPins,
+  PinReplication,
+  ReplicationCaveat,
+  ReplicationReport
+} from '../../replication/report.ts'
+import { blockedReasons, replicationStates } from '../../replication/report.ts'
 import { formatTime, timeOf } from './time.ts'
+
+const peerToJson = ({ id, name }: NamedPeer): JsonObject => ({ id, peername: name })
+const peerPinsToJson = (peer: PeerPins): JsonObject => ({ ...peerToJson(peer), pins: peer.pins })
 
 export const replicationToJson = (report: ReplicationReport): JsonObject => ({
   scanned_at: formatTime(report.scannedAt),
-  basis: 'pings',
+  reconciler: report.reconciler === undefined ? null : peerToJson(report.reconciler),
+  basis: report.basis,
   pins: report.pins,
   counts: report.counts,
+  blocked: report.blocked,
   overdue: report.overdue,
   grace_period_seconds: report.gracePeriod / 1000,
-  repinning: report.repinning,
+  repair: report.repair,
   caveats: report.caveats,
-  offline: report.offline.map(({ id, name, lastSeen, pins }) => ({
-    id,
-    peername: name,
-    last_seen: lastSeen === undefined ? null : formatTime(lastSeen),
-    pins
-  }))
+  offline: report.offline.map((peer) => ({
+    ...peerPinsToJson(peer),
+    last_seen: peer.lastSeen === undefined ? null : formatTime(peer.lastSeen)
+  })),
+  transfers: report.transfers.map(peerPinsToJson),
+  queued: report.queued,
+  draining: report.draining.map(peerPinsToJson)
 })
+
+export const pinReplicationToJson = ({ reason, ...pin }: PinReplication): JsonObject =>
+  reason === undefined ? pin : { ...pin, reason }
 
 const integer = (object: JsonObject, key: string): number => asInteger(object[key], key)
 const text = (object: JsonObject, key: string): string => asText(object[key], key)
 const texts = (object: JsonObject, key: string): string[] => asList(object[key], key).map((item) => asText(item, key))
 
-/** Passes unknown values of `repinning` and `caveats` through, so that the report of a newer peer stays readable. */
+const objects = (object: JsonObject, key: string): JsonObject[] =>
+  asList(object[key], key).map((item) => asObject(item, key))
+const peerOf = (peer: JsonObject): NamedPeer => ({ id: text(peer, 'id'), name: text(peer, 'peername') })
+const peerPinsOf = (peer: JsonObject): PeerPins => ({ ...peerOf(peer), pins: integer(peer, 'pins') })
+
+function countsOf<Key extends string> (object: JsonObject, key: string, names: readonly Key[]): Record<Key, number> {
+  const counts = asObject(object[key], key)
+  return Object.fromEntries(names.map((name) => [name, integer(counts, name)])) as Record<Key, number>
+}
+
+/** Passes unknown values of `basis`, `repair` and `caveats` through, so that a newer peer's report stays readable. */
 export function replicationFromJson (report: JsonObject): ReplicationReport {
-  const counts = asObject(report['counts'], 'counts')
+  const reconciler = report['reconciler'] ?? undefined
   return {
     scannedAt: timeOf(report['scanned_at'], 'scanned_at') ?? 0,
+    reconciler: reconciler === undefined ? undefined : peerOf(asObject(reconciler, 'reconciler')),
+    basis: text(report, 'basis') as ReplicationReport['basis'],
     pins: integer(report, 'pins'),
-    counts: { under_replicated: integer(counts, 'under_replicated'), unavailable: integer(counts, 'unavailable') },
+    counts: countsOf(report, 'counts', replicationStates),
+    blocked: countsOf(report, 'blocked', blockedReasons),
     overdue: integer(report, 'overdue'),
     gracePeriod: asNumber(report['grace_period_seconds'], 'grace_period_seconds') * 1000,
-    repinning: text(report, 'repinning') as ReplicationReport['repinning'],
+    repair: text(report, 'repair') as ReplicationReport['repair'],
     caveats: texts(report, 'caveats') as ReplicationCaveat[],
-    offline: asList(report['offline'], 'offline').map((value) => {
-      const peer = asObject(value, 'offline')
-      return {
-        id: text(peer, 'id'),
-        name: text(peer, 'peername'),
-        lastSeen: timeOf(peer['last_seen'], 'last_seen'),
-        pins: integer(peer, 'pins')
-      }
-    })
+    offline: objects(report, 'offline').map((peer) => ({
+      ...peerPinsOf(peer),
+      lastSeen: timeOf(peer['last_seen'], 'last_seen')
+    })),
+    transfers: objects(report, 'transfers').map(peerPinsOf),
+    queued: integer(report, 'queued'),
+    draining: objects(report, 'draining').map(peerPinsOf)
   }
 }
 
@@ -55,6 +83,8 @@ export function pinReplicationFromJson (value: Json): PinReplication {
     name: text(pin, 'name'),
     healthy: integer(pin, 'healthy'),
     minimum: integer(pin, 'minimum'),
-    offline: texts(pin, 'offline')
+    allocations: texts(pin, 'allocations'),
+    offline: texts(pin, 'offline'),
+    ...pin['reason'] === undefined ? {} : { reason: text(pin, 'reason') as BlockedReason }
   }
 }

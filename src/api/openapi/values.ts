@@ -1,7 +1,7 @@
 /** JSON Schemas of the API's response bodies. */
 import { pinTypes } from '../../pin/pin.ts'
 import { trackerStatusBits } from '../../pin/status.ts'
-import { replicationCaveats } from '../../replication/report.ts'
+import { blockedReasons, replicationCaveats } from '../../replication/report.ts'
 import type { Schema } from './schema.ts'
 import { boolean, choice, int64, integer, listOf, mapOf, object, orNull, text } from './schema.ts'
 
@@ -149,27 +149,42 @@ const peers = {
   }),
   ReplicationReport: object({
     scanned_at: time,
-    basis: choice(['pings'], 'a replica counts as healthy if its holder is online; the content is not checked'),
+    reconciler: orNull(object({ id: peerId, peername: text() })),
+    basis: choice(
+      ['statuses', 'pings'],
+      'statuses: the report of the active reconciler. pings: a replica counts as healthy if its holder is online'
+    ),
     pins: integer('number of pins, without meta pins and expired pins'),
     counts: object({
-      under_replicated: integer('number of pins with fewer online holders than their minimum'),
-      unavailable: integer('number of pins without an online holder')
+      under_replicated: integer('number of pins with fewer healthy replicas than their minimum'),
+      unavailable: integer('number of pins without a healthy replica'),
+      blocked: integer('number of pins that need a replica that the reconciler cannot add'),
+      unverified: integer('number of pins with a holder that refuses status requests'),
+      reappeared: integer('number of pins that were probably removed while a reconciler changed them')
     }),
+    blocked: object(Object.fromEntries(blockedReasons.map((reason) => [reason, integer('number of blocked pins')]))),
     overdue: integer('number of pins that have been under-replicated for the grace period'),
     grace_period_seconds: { type: 'number' },
-    repinning: choice(['on', 'off', 'follower'], 'whether this peer reallocates the pins of lost peers'),
-    caveats: listOf(choice(replicationCaveats, 'a condition of this peer that may make the report wrong')),
+    repair: choice(['on', 'off', 'follower'], 'whether repair is enabled on the peer that made the report'),
+    caveats: listOf(choice(replicationCaveats, 'a condition of the reporting peer that may make the report wrong')),
     offline: listOf(
       object({ id: peerId, peername: text(), last_seen: orNull(time), pins: integer('number of pins allocated to it') })
-    )
+    ),
+    transfers: listOf(
+      object({ id: peerId, peername: text(), pins: integer('number of added replicas that it is fetching') })
+    ),
+    queued: integer('number of pins whose allocations the reconciler is about to change'),
+    draining: listOf(object({ id: peerId, peername: text(), pins: integer('number of pins still allocated to it') }))
   }),
   PinReplication: object({
     cid,
     name: text(),
-    healthy: integer('number of online holders'),
+    healthy: integer('number of healthy replicas'),
     minimum: integer(),
-    offline: listOf(peerId)
-  }),
+    allocations: listOf(peerId),
+    offline: listOf(peerId),
+    reason: choice(blockedReasons, 'why the pin is blocked')
+  }, ['reason']),
   RetainedCopy: object({
     cid,
     reason: text('why the copy is kept: the confirmed replicas, and the state of each holder')

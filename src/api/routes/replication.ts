@@ -1,18 +1,28 @@
 /** Routes for the replication report. They are not bundled for browser tabs. */
-import type { ReplicationHealth } from '../../cluster/status/replication-health.ts'
+import type { Replication } from '../../cluster/replication/replication.ts'
+import { pinToJson } from '../../pin/pin-json.ts'
 import { replicationStates } from '../../replication/report.ts'
 import { ApiError } from '../errors.ts'
 import { json } from '../http/response.ts'
 import { linesOf, listing } from '../http/stream.ts'
-import { replicationToJson } from '../json/replication.ts'
+import { pinReplicationToJson, replicationToJson } from '../json/replication.ts'
+import { cidParameter } from '../query.ts'
 import type { RestRoute } from './route.ts'
 
-export const replicationRoutes = (health: Pick<ReplicationHealth, 'report' | 'list'>): readonly RestRoute[] => [
+export const replicationRoutes = (
+  health: Pick<Replication, 'report' | 'list' | 'removeReappeared'>
+): readonly RestRoute[] => [
   ['GET', '/health/replication', async () => json(replicationToJson(await health.report())), 'replication'],
   ['GET', '/health/replication/pins', async ({ request, query }) => {
     const wanted = query.get('state') ?? 'under_replicated'
     const state = replicationStates.find((each) => each === wanted)
-    if (state === undefined) throw new ApiError(400, `state must be ${replicationStates.join(' or ')}`)
-    return await listing(request, linesOf(health.list(state, request), (pin) => ({ ...pin })))
-  }, 'replicationPins']
+    if (state === undefined) throw new ApiError(400, `state must be one of ${replicationStates.join(', ')}`)
+    return await listing(request, linesOf(health.list(state, request), pinReplicationToJson))
+  }, 'replicationPins'],
+  ['DELETE', '/health/replication/reappeared/:cid', async ({ request, param }) => {
+    const cid = cidParameter(param('cid'))
+    const pin = await health.removeReappeared(cid, request)
+    if (pin === undefined) throw new ApiError(404, `${cid.toString()} is not a reappeared pin`)
+    return json({ ...pinToJson(pin) })
+  }, 'removeReappeared']
 ]

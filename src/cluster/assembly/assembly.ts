@@ -27,8 +27,8 @@ import { Members } from '../members/members.ts'
 import { PeerDiscovery } from '../members/peer-discovery.ts'
 import { PeersService } from '../members/peers.ts'
 import { PinPipeline } from '../pins/pin-pipeline.ts'
-import { Repinner } from '../pins/repin.ts'
 import { ReplicaCheck } from '../pins/replica-check.ts'
+import type { Replication, ReplicationComponents } from '../replication/replication.ts'
 import { StatusService } from '../status/status.ts'
 import { Background } from '../tasks/background.ts'
 import { Maintenance } from '../tasks/maintenance.ts'
@@ -49,13 +49,20 @@ export interface PeerServices {
   readonly metrics: MetricsPublisher
   readonly peers: PeersService
   readonly pipeline: PinPipeline
-  readonly repinner: Repinner
+  readonly replication: Replication | undefined
   readonly status: StatusService
   /** Started in this order, and stopped in reverse order. */
   readonly startables: readonly Startable[]
 }
 
-export function assemblePeer (components: PeerComponents, chosen: PeerOptions): PeerServices {
+/** Creates the replication service. The caller supplies it, so that the service stays out of the browser bundle. */
+export type ReplicationFactory = (components: ReplicationComponents) => Replication | undefined
+
+export function assemblePeer (
+  components: PeerComponents,
+  chosen: PeerOptions,
+  replicate?: ReplicationFactory
+): PeerServices {
   if (components.informers.length === 0) throw new InvalidConfigError('informer', 'no informers are passed')
   const { transport, bootstrap, addressBook, services = [], tracing, logger = silentLogger } = components
   // These hooks and the RPC handlers use services that are declared later in this function. That is safe, because no
@@ -67,7 +74,6 @@ export function assemblePeer (components: PeerComponents, chosen: PeerOptions): 
       tracker.track(pin)
       kuboFeeder?.pinned(pin)
       members.pinned(pin)
-      repinner.pinned(pin)
     },
     unpinned: (cid) => {
       tracing?.changed(cid)
@@ -92,8 +98,6 @@ export function assemblePeer (components: PeerComponents, chosen: PeerOptions): 
     }
   })
   const pipeline = new PinPipeline({ ...context, replicas })
-  const repinner = new Repinner({ ...context, pipeline, replicas })
-
   const status = new StatusService(context)
   const peers = new PeersService(context)
   const background = new Background({
@@ -114,10 +118,18 @@ export function assemblePeer (components: PeerComponents, chosen: PeerOptions): 
     members,
     metrics,
     peers,
-    repinner,
     maintenance: new Maintenance({ ...context, pipeline })
   })
-  Object.assign(handlers, rpcHandlers({ context, background, members, peers, repinner, status }))
+  const replication = replicate?.({
+    ...context,
+    members: () => members.all(),
+    isReady: () => background.isReady,
+    announce: async (isCandidate, abort) => {
+      metrics.isReconciler = isCandidate
+      await metrics.publishPing(abort)
+    }
+  })
+  Object.assign(handlers, rpcHandlers({ context, background, members, peers, status }), replication?.handlers)
 
   return {
     context,
@@ -128,7 +140,7 @@ export function assemblePeer (components: PeerComponents, chosen: PeerOptions): 
     metrics,
     peers,
     pipeline,
-    repinner,
+    replication,
     status,
     startables: [
       transport,
@@ -141,7 +153,8 @@ export function assemblePeer (components: PeerComponents, chosen: PeerOptions): 
       onStop(async () => await tracker.stop()),
       consensus,
       peerEvents({ context, background, events }),
-      background
+      background,
+      ...replication === undefined ? [] : [replication]
     ]
   }
 }
@@ -167,7 +180,7 @@ function createContext (
   const rpc = tracing?.rpc(calls) ?? calls
   const metrics = new MetricsPublisher({ self, options, connector, monitor, clock, log })
   const identity = (): PingValue => metrics.identity
-  const replicas = new ReplicaCheck({ monitor, rpc, clock, log })
+  const replicas = new ReplicaCheck({ monitor, rpc, clock, random, log })
   const tracker = statelessTracker(
     {
       peerId: self,

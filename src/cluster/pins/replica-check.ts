@@ -12,7 +12,7 @@ import { responseTimeout } from '../../rpc/rpc.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
 
-type Components = Pick<PeerContext, 'monitor' | 'rpc' | 'clock' | 'log'>
+type Components = Pick<PeerContext, 'monitor' | 'rpc' | 'clock' | 'random' | 'log'>
 
 /** Whether a holder has the pin, or the reason why that is unknown. */
 type Replica = { readonly pinned: boolean } | { readonly unknown: string }
@@ -62,27 +62,17 @@ export class ReplicaCheck {
 
   /** Returns true if a server has the pin. The local peer reports `remote` during its own check, so it never counts. */
   async #isOnServer (cid: CID, options: AbortOptions): Promise<boolean> {
-    const { monitor } = this.#components
+    const { monitor, random } = this.#components
     const servers = monitor.latestValid('ping').map(({ peer }) => peer).filter((peer) =>
       monitor.latestPing(peer)?.light !== true && this.#lastServer?.equals(peer) !== true
     )
-    for (const peer of [this.#lastServer ?? [], shuffled(servers, Math.random)].flat().slice(0, maxServers)) {
+    for (const peer of [this.#lastServer ?? [], shuffled(servers, random)].flat().slice(0, maxServers)) {
       const replica = await this.#query(peer, cid, options)
       if ('unknown' in replica || !replica.pinned) continue
       this.#lastServer = peer
       return true
     }
     return false
-  }
-
-  /**
-   * Returns true if a pin can be moved to other peers without risk of data loss. That is the case if a reachable holder
-   * has the content, or if all holders respond that they do not have it.
-   */
-  async canReallocate ({ cid, allocations }: Pin, options: AbortOptions): Promise<boolean> {
-    const replicas = await Promise.all(allocations.map(async (peer) => await this.#query(peer, cid, options)))
-    return replicas.some((replica) => 'pinned' in replica && replica.pinned)
-      || replicas.every((replica) => 'pinned' in replica)
   }
 
   /** Returns false only if the peer responds that it does not have the pin. */

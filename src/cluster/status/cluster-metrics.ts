@@ -128,7 +128,7 @@ const ownMetrics: readonly ClusterMetric[] = [
   metric(
     'gauge',
     'replication_pins',
-    'Current number of pins with too few online holders, by state',
+    'Current number of pins with a replication problem, by state',
     ({ replication }) => new Map(replication && replicationStates.map((state) => [state, replication[state]])),
     'state'
   )

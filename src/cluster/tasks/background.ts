@@ -9,7 +9,6 @@ import type { Members } from '../members/members.ts'
 import type { PeerDiscovery } from '../members/peer-discovery.ts'
 import { discoveryInterval } from '../members/peer-discovery.ts'
 import type { PeersService } from '../members/peers.ts'
-import type { Repinner } from '../pins/repin.ts'
 import type { Maintenance } from './maintenance.ts'
 import type { MetricsPublisher } from './metrics-publisher.ts'
 import { waitForIpfs } from './readiness.ts'
@@ -34,7 +33,6 @@ export interface BackgroundComponents {
   readonly members: Members
   readonly metrics: MetricsPublisher
   readonly peers: PeersService
-  readonly repinner: Repinner
   readonly maintenance: Maintenance
 }
 
@@ -75,17 +73,8 @@ export class Background implements Startable {
   }
 
   async start (): Promise<void> {
-    const { bootstrap, members, metrics, context: { monitor, transport, tracker, options } } = this.#components
+    const { bootstrap, members, metrics, context: { transport, tracker, options } } = this.#components
     this.#undo.push(
-      monitor.onAlert(({ name, peer, value }) => {
-        // Start repinning only if the expired ping was a real one. A ping with an empty value is a placeholder that
-        // `logFakePing` stored, so its expiry only means that the peer's first ping has not arrived yet.
-        if (name === 'ping' && value !== '') {
-          this.spawn('repinning', async (abort) => {
-            await this.#components.repinner.peerLost(peer, abort)
-          })
-        }
-      }),
       transport.onConnect(() => {
         this.#schedulePing()
       }),

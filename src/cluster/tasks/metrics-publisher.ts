@@ -31,6 +31,8 @@ export class MetricsPublisher {
   #identity: PingValue
   #isIpfsUp = false
   #onIpfsBack: (() => void) | undefined
+  /** Whether the ping announces this peer as a reconciler candidate. */
+  isReconciler = false
 
   constructor (components: Components) {
     this.#components = components
@@ -157,7 +159,11 @@ export class MetricsPublisher {
   }
 
   async #publishPing (life: number, options: AbortOptions): Promise<void> {
-    const value = life === this.#defaultTtl ? this.#identity : { ...this.#identity, life }
+    const value = {
+      ...this.#identity,
+      life: life === this.#defaultTtl ? undefined : life,
+      reconciler: this.isReconciler
+    }
     await this.#components.monitor.publish(this.#ping(this.#components.self, encodePingValue(value), life), options)
   }
 

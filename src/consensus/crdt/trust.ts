@@ -29,6 +29,7 @@ export function createTrust (
   configure(configured)
   return {
     isTrusted: (peer) => trustsAll || peer.equals(self) || named.has(peer.toString()) || added.has(peer.toString()),
+    includesSelf: () => named.size === 0 || named.has(self.toString()),
     configure: (peers) => {
       configure(peers)
       onMore()

@@ -67,7 +67,12 @@ it('an explicit unpin removes a pin on every peer even though the pin has not ex
 
 it("when a peer's clock jumps forward and the others appear offline, no pins are removed or re-allocated", async () => {
   const cluster = new TestCluster()
-  const factors = { replicationFactorMin: 1, replicationFactorMax: 1, disableRepinning: false }
+  const factors = {
+    replicationFactorMin: 1,
+    replicationFactorMax: 1,
+    disableRepinning: false,
+    replicationGracePeriod: 6 * minute
+  }
   let lead = 0
   cluster.create({
     ...factors,

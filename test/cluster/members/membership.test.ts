@@ -3,7 +3,7 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { describe, expect, it } from 'vitest'
 import { collect, settle, testCid, testPeer } from '../../contract/values.ts'
 import type { Member } from '../test-cluster.ts'
-import { repinning, runningCluster, TestCluster } from '../test-cluster.ts'
+import { runningCluster, TestCluster } from '../test-cluster.ts'
 
 const texts = (items: ReadonlyArray<{ toString: () => string }>): readonly string[] => items.map(String).toSorted()
 
@@ -74,13 +74,6 @@ describe('cluster peers', () => {
     await expect(cluster.at(0).peer.peerRemove(cluster.at(1).id)).rejects.toThrow(
       'crdt consensus component cannot remove peers'
     )
-  })
-
-  it('re-allocate the pins of a peer that is being removed', async () => {
-    const cluster = await runningCluster(3, repinning(1))
-    await cluster.at(0).peer.pin(testCid(1), { userAllocations: [cluster.at(2).id] })
-    await expect(cluster.at(0).peer.peerRemove(cluster.at(2).id)).rejects.toThrow('cannot remove peers')
-    expect(texts((await cluster.at(0).peer.pinGet(testCid(1))).allocations)).not.toContain(cluster.at(2).id.toString())
   })
 
   it('build the connectivity graph', async () => {

@@ -86,7 +86,7 @@ it('explains for every known peer why it can or cannot hold the pin', async () =
   ])
 })
 
-it('logs the candidates when an add or a re-allocation fails', async () => {
+it('logs the candidates when an add fails', async () => {
   const { logger, warnings } = recordingLogger()
   const cluster = await runningCluster(2, { ...repinning(2), components: { logger } })
   await cluster.at(0).peer.pin(testCid(1))
@@ -108,14 +108,6 @@ it('logs the candidates when an add or a re-allocation fails', async () => {
     );
   })()).rejects.toThrow('not enough peers')
   expect(warnings).toContainEqual(expect.stringMatching(/^"folder": not enough peers .* eligible: peer-1, peer-2$/))
-  cluster.network.partition([cluster.at(1).id])
-  await cluster.until(() => {
-    expect(warnings).toContainEqual(
-      expect.stringMatching(
-        /failed to re-allocate \w+: not enough peers (?=.*offline or being removed: peer-2)(?=.*already allocated: peer-1)/
-      )
-    )
-  }, 300_000)
 })
 
 it('names a limited number of peers per reason, and reports the total count', () => {

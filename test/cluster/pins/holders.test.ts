@@ -48,7 +48,7 @@ describe('a holder without a free space metric', () => {
     await other.peer.stop()
     await cluster.until(async () => {
       expect(await holders()).not.toContain(other.id.toString())
-    })
+    }, 300_000)
     expect(await holders()).toEqual([full.id.toString(), expect.any(String)])
   })
 
@@ -62,7 +62,7 @@ describe('a holder without a free space metric', () => {
   )
 })
 
-it('repinning restores a replica in each of two zones', async () => {
+it('repair restores a replica in each of two zones', async () => {
   const cluster = new TestCluster()
   const create = (group: string, storageMax: bigint): Member =>
     cluster.create({ ...repinning(2), tags: { group }, storageMax })
@@ -72,7 +72,7 @@ it('repinning restores a replica in each of two zones', async () => {
   await lost.peer.stop()
   await cluster.until(async () => {
     expect((await kept.peer.pinGet(cid)).allocations.map(String).toSorted()).toEqual(ids(kept, spare))
-  })
+  }, 300_000)
 })
 
 describe('a pin that is converted to replication factor -1', () => {

@@ -14,7 +14,7 @@ import { TestPinset } from '../../contract/tracker.ts'
 import { collect, ManualClock, testCid, testPeer } from '../../contract/values.ts'
 import { MemoryConnector } from '../../doubles/memory-connector.ts'
 import type { Member } from '../test-cluster.ts'
-import { runningCluster, TestCluster } from '../test-cluster.ts'
+import { repinning, runningCluster, TestCluster } from '../test-cluster.ts'
 
 const cid = testCid(1)
 const holds = async ({ connector }: Pick<Member, 'connector'>): Promise<boolean> =>
@@ -133,6 +133,7 @@ describe('a pin holder that does not support the PinTracker.Holds RPC method', (
   const check = (status: () => string, calls: string[] = []): ReplicaCheck =>
     new ReplicaCheck({
       clock: new ManualClock(),
+      random: () => 0,
       log: silentLogger.forComponent('test'),
       monitor: { latestValid: () => [{ peer: holder }], latestPing: () => undefined } as never,
       rpc: {
@@ -158,12 +159,11 @@ describe('a pin holder that does not support the PinTracker.Holds RPC method', (
       throw new RpcError('client does not have permissions', 'authorization')
     })
     expect(await replicas.reasonToRetain(allocatedTo([holder]), {})).toContain('refuses status requests')
-    expect(await replicas.canReallocate(allocatedTo([holder]), {})).toBe(false)
   })
 })
 
-describe('repinning', () => {
-  const options = { replicationFactorMin: 2, replicationFactorMax: 2, disableRepinning: false }
+describe('repair', () => {
+  const options = repinning(2)
 
   it('waits to move a pin whose holders are all offline until one of them returns', async () => {
     const cluster = await runningCluster(4, options)

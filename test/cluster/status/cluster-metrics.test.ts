@@ -70,7 +70,7 @@ it('exposes each value under exactly one metric name', () => {
     pinError: 20,
     oldestQueued: 1_000_000 - 25_000
   }
-  const replication = { under_replicated: 24, unavailable: 23 }
+  const replication = { under_replicated: 24, unavailable: 23, blocked: 3, unverified: 4, reappeared: 5 }
   const bandwidth = new Map([
     ['/a', { totalIn: 21n, totalOut: 22n, rateIn: 0, rateOut: 0 }],
     ['/b', { totalIn: 2n ** 40n, totalOut: 0n, rateIn: 0, rateOut: 0 }]
@@ -106,7 +106,13 @@ it('exposes each value under exactly one metric name', () => {
     pins_pin_queued_oldest_seconds: 25,
     pins_pinning: 19,
     pins_pin_error: 20,
-    replication_pins: new Map([['under_replicated', 24], ['unavailable', 23]]),
+    replication_pins: new Map([
+      ['under_replicated', 24],
+      ['unavailable', 23],
+      ['blocked', 3],
+      ['unverified', 4],
+      ['reappeared', 5]
+    ]),
     received_bytes: new Map([['/a', 21], ['/b', 2 ** 40]]),
     sent_bytes: new Map([['/a', 22], ['/b', 0]])
   })

@@ -1,6 +1,6 @@
 /**
- * Tests repinning in a cluster of two Go and two pinswarm peers by killing one peer of each kind in turn. All surviving
- * peers must raise alerts, and the peer closest to each CID must reallocate its pin. After a restart, the killed peer
+ * Tests repair in a cluster of two Go and two pinswarm peers by killing one peer of each kind in turn. All surviving
+ * peers must raise alerts, and a pinswarm peer must replace the lost holder. After a restart, the killed peer
  * must unpin the content that was moved to other peers.
  */
 import { randomBytes } from 'node:crypto'
@@ -10,19 +10,20 @@ import { join } from 'node:path'
 import { beforeAll, describe, expect, test, vi } from 'vitest'
 import { has, needs } from '../../prerequisites.ts'
 import type { Member, MixedCluster } from '../members.ts'
-import { closestOf, sides, startMixed, statusOf, wait } from '../members.ts'
+import { sides, startMixed, statusOf, wait } from '../members.ts'
 
 vi.setConfig({ testTimeout: 300_000, hookTimeout: 240_000 })
 
 describe.runIf(has('go', 'kubo'))(
-  `repinning in a cluster of two Go and two pinswarm peers${needs('go', 'kubo')}`,
+  `repair in a cluster of two Go and two pinswarm peers${needs('go', 'kubo')}`,
   () => {
     let cluster: MixedCluster
     const contents = new Map<string, Buffer>()
 
     beforeAll(async () => {
       const env = (): NodeJS.ProcessEnv => ({
-        IPFS_CLUSTER_LOG_LEVEL: 'info,cluster:debug',
+        CLUSTER_REPLICATION_REPAIR: 'true',
+        CLUSTER_REPLICATION_GRACEPERIOD: '24s',
         CLUSTER_REPLICATIONFACTORMIN: '2',
         CLUSTER_REPLICATIONFACTORMAX: '2'
       })
@@ -70,7 +71,6 @@ describe.runIf(has('go', 'kubo'))(
           expect(await statusOf(others[0] as Member, cid), cid).toMatchObject({ [victim.name]: 'pinned' })
         }
       }, wait)
-      const logged = new Map(others.map((member) => [member, member.log().length]))
 
       await victim.stop('SIGKILL')
       // Wait until each pin again has two replicas on the surviving peers, according to every peer's status and to
@@ -94,12 +94,6 @@ describe.runIf(has('go', 'kubo'))(
             `${cid} at ${nameOf(id)}`
           ).toBe(true)
         }
-        await vi.waitFor(() => {
-          const repinned = others.filter((member) =>
-            member.log().slice(logged.get(member)).match(`repinning ${cid} from peer|re-allocated ${cid}`) !== null
-          )
-          expect(repinned.map(({ name }) => name), cid).toEqual([closestOf(cid, others).name])
-        }, wait)
       }
 
       // Wait until every surviving peer has raised an alert for each metric of the killed peer. Check this with both
@@ -130,10 +124,10 @@ describe.runIf(has('go', 'kubo'))(
       }, wait)
     }
 
-    test('repins the content of a killed Go peer', async () => {
+    test('replaces a killed Go peer', async () => {
       await killAndRestart(cluster.member('go b'))
     })
-    test('repins the content of a killed pinswarm peer', async () => {
+    test('replaces a killed pinswarm peer', async () => {
       await killAndRestart(cluster.member('our a'))
     })
   }

@@ -69,6 +69,7 @@ export class Cluster extends World {
       [...self.keys.keys()].filter((cid) => this.winner(self, cid)?.marked === true)
     return {
       self: self.id,
+      pinsetVersion: () => JSON.stringify(pins()),
       pins: async function* () {
         yield pins()
       },

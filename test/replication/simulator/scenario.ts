@@ -88,7 +88,9 @@ class Scenario {
     if (this.#repairs && active.reconciler?.active !== active.id) throw new Violation(6, 'no reconciler is active')
     const reappeared = new Set<string>()
     for await (const { cid } of active.reconciler?.list('reappeared') ?? []) reappeared.add(cid)
-    if (active.reconciler?.report?.counts.reappeared !== reappeared.size) throw new Violation(4, 'the report is wrong')
+    if (active.reconciler?.findings?.counts.reappeared !== reappeared.size) {
+      throw new Violation(4, 'the report is wrong')
+    }
     cluster.invariants.checkEnd(active, reappeared)
   }
 

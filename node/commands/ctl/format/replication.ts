@@ -2,83 +2,152 @@
 import { pinReplicationFromJson } from '../../../../src/api/json/replication.ts'
 import { formatDuration } from '../../../../src/encoding/go/duration.ts'
 import type { JsonObject } from '../../../../src/encoding/go/json.ts'
-import type { OfflineHolder, ReplicationCaveat, ReplicationReport } from '../../../../src/replication/report.ts'
+import type {
+  BlockedReason,
+  NamedPeer,
+  OfflineHolder,
+  PeerPins,
+  ReplicationCaveat,
+  ReplicationReport
+} from '../../../../src/replication/report.ts'
+import { blockedReasons, replicationStates } from '../../../../src/replication/report.ts'
 import { formatCount, humanTime } from './humanize.ts'
 
-/** The number of offline peers in the text. The JSON lists all of them. */
+/** The number of peers in each list of the text. The JSON lists all of them. */
 const maxListed = 20
 
 const caveatTexts: Readonly<Record<ReplicationCaveat, string>> = {
-  starting: 'This peer has just started, and may not have received the pings of all other peers yet.',
-  isolated: 'No other server is online, so this peer may be cut off. Check its network, or run this on another peer.',
-  syncing: 'The pinset of this peer is not fully synchronized, so the report may miss pins.'
+  starting: 'The reporting peer has just started, and may not have received the pings of all other peers yet.',
+  isolated:
+    'No other server is online, so the reporting peer may be cut off. Check its network, or run this on another peer.',
+  syncing: 'The pinset of the reporting peer is not fully synchronized, so the report may miss pins.'
 }
-const repinningTexts: Readonly<Record<ReplicationReport['repinning'], string>> = {
-  on: 'Repinning is on: this peer reallocates the pins of a holder when its ping expires.',
-  off: 'Repinning is off: this peer does not replace lost holders.',
-  follower: 'Repinning is off: this peer is a follower, and cannot change the pinset.'
+const blockedRemedies: Readonly<Record<BlockedReason, string>> = {
+  'no source': 'A pin without a source needs one of its holders back, or its content added again.',
+  'no eligible peer': 'A pin without an eligible peer needs another server with free space.',
+  'too many failed replicas':
+    'For a pin with too many failed replicas, fix the errors that "status CID" shows, or pin it again.'
 }
+const enable = 'run "ipfs-cluster-service replication enable" on the trusted servers, and restart them'
 
 export const pinCount = (count: number): string => `${formatCount(count)} ${count === 1 ? 'pin' : 'pins'}`
 
-const holderLine = ({ id, name, lastSeen, pins }: OfflineHolder, now: number): string =>
-  [
-    `  ${id}`,
-    ...name === '' ? [] : [name],
-    lastSeen === undefined ? 'no ping recorded' : `last seen ${humanTime(lastSeen, now)}`,
-    ...pins === 0 ? [] : [`${pinCount(pins)} allocated`]
-  ].join(' | ')
+const peerLine = ({ id, name }: NamedPeer, ...details: readonly string[]): string =>
+  [id, ...name === '' ? [] : [name], ...details].join(' | ')
 
-function remedies ({ counts, offline, repinning }: ReplicationReport, program: string): readonly string[] {
-  const list = `List the affected pins with "${program} health replication --list under_replicated".`
-  if (repinning === 'follower') return ['Notify the operator of the cluster.', list]
-  const remove = `run "${program} peers rm ID"`
+const holderLine = (holder: OfflineHolder, now: number): string =>
+  peerLine(
+    holder,
+    holder.lastSeen === undefined ? 'no ping recorded' : `last seen ${humanTime(holder.lastSeen, now)}`,
+    ...holder.pins === 0 ? [] : [`${pinCount(holder.pins)} allocated`]
+  )
+
+const section = <Peer extends PeerPins>(
+  title: string,
+  peers: readonly Peer[],
+  line: (peer: Peer) => string
+): string[] =>
+  peers.length === 0 ? [] : [
+    title,
+    ...peers.slice(0, maxListed).map((peer) => `  ${line(peer)}`),
+    ...peers.length > maxListed ? [`  and ${formatCount(peers.length - maxListed)} more`] : []
+  ]
+
+function countLines (
+  { pins, counts, blocked, overdue, gracePeriod, basis, queued }: ReplicationReport
+): readonly string[] {
+  const line = (label: string, count: number, detail = ''): string =>
+    `${`${label}:`.padEnd(18)}${formatCount(count)}${count > 0 && detail !== '' ? ` (${detail})` : ''}`
+  const reasons = blockedReasons.filter((reason) => blocked[reason] > 0)
+  return [
+    line('Pins', pins),
+    line(
+      'Under-replicated',
+      counts.under_replicated,
+      `${formatCount(overdue)} for longer than the grace period of ${formatDuration(gracePeriod)}`
+    ),
+    line('Unavailable', counts.unavailable),
+    ...basis === 'pings' ? [] : [
+      line('Blocked', counts.blocked, reasons.map((reason) => `${reason}: ${formatCount(blocked[reason])}`).join(', ')),
+      line('Unverified', counts.unverified)
+    ],
+    ...basis === 'pings' && counts.reappeared === 0 ? [] : [line('Reappeared', counts.reappeared)],
+    ...queued === 0 ? [] : [line('Queued changes', queued)]
+  ]
+}
+
+/** Says who repairs pins, and what the report is based on. */
+function sourceLines ({ reconciler, basis, repair }: ReplicationReport): readonly string[] {
+  const pings = 'This report uses only pings: it assumes that an online holder has the content.'
+  if (reconciler !== undefined) {
+    const line = `Repair is on. Active reconciler: ${peerLine(reconciler)}`
+    return basis === 'pings'
+      ? [line, 'It did not provide its report. Run this command on that peer for more detail.', pings]
+      : [line]
+  }
+  const why = {
+    on:
+      'Repair is enabled on this peer, but it is still starting, its pinset or clock is out of date, or the other peers do not trust it.',
+    off: `To turn repair on, ${enable}.`,
+    follower: 'This peer is a follower, and cannot change the pinset.'
+  }
+  return ['No peer is repairing pins, so lost replicas are not replaced.', why[repair], pings]
+}
+
+function shortageRemedies (report: ReplicationReport, program: string): readonly string[] {
+  const { counts, offline, reconciler } = report
   const steps = offline.length === 0 ? [] : ['Bring the offline peers back online.']
-  if (offline.some(({ pins }) => pins > 0)) {
-    steps.push(
-      repinning === 'on'
-        ? `If a holder is lost for good, check that enough other peers have free space, and ${remove}.`
-        : `If a holder is lost for good, set cluster.disable_repinning to false, restart this peer, and ${remove}.`
-    )
-  } else if (offline.length > 0) steps.push(`If a server is lost for good, add another one, and ${remove}.`)
-  else steps.push('These pins are allocated to too few peers. Pin them again with the same options.')
-  if (counts.unavailable > 0) {
+  if (offline.length > 0 && offline.every(({ pins }) => pins === 0)) {
+    steps.push(`If a server is lost for good, add another one, and run "${program} peers rm ID".`)
+  } else if (reconciler === undefined) steps.push('Turn repair on, so that missing replicas are added on other peers.')
+  else if (counts.blocked < counts.under_replicated) {
+    steps.push('Wait for running transfers. Offline and failed holders are replaced within the grace period.')
+  }
+  if (counts.unavailable > 0 && report.basis === 'pings') {
     steps.push('An unavailable pin needs one of its holders back, or its content added again.')
   }
-  return [...steps, list]
+  return steps
+}
+
+function remedies (report: ReplicationReport, program: string): readonly string[] {
+  const { counts, blocked, repair } = report
+  const state = replicationStates.find((each) => counts[each] > 0)
+  if (state === undefined) return []
+  const list = `List the affected pins with "${program} health replication --list ${state}".`
+  if (repair === 'follower') return ['Notify the operator of the cluster.', list]
+  return [
+    ...counts.under_replicated > 0 ? shortageRemedies(report, program) : [],
+    ...blockedReasons.filter((reason) => blocked[reason] > 0).map((reason) => blockedRemedies[reason]),
+    ...counts.unverified > 0 ? ['Add the reconciler to trusted_peers on the holders of the unverified pins.'] : [],
+    ...counts.reappeared > 0
+      ? [`Remove the reappeared pins with "${program} pin rm --reappeared". To keep one, add it again first.`]
+      : [],
+    list
+  ]
 }
 
 export function formatReplication (report: ReplicationReport, program: string, now: number): string {
-  const { pins, counts, overdue, gracePeriod, offline, caveats, repinning } = report
-  const isShort = counts.under_replicated > 0
+  const { offline, transfers, draining, caveats } = report
+  const steps = caveats.includes('starting') ? [] : remedies(report, program)
   const paragraphs = [
-    [
-      `Pins:             ${formatCount(pins)}`,
-      `Under-replicated: ${formatCount(counts.under_replicated)}${
-        isShort ? ` (${formatCount(overdue)} for longer than the grace period of ${formatDuration(gracePeriod)})` : ''
-      }`,
-      `Unavailable:      ${formatCount(counts.unavailable)}`
-    ],
-    offline.length === 0 ? [] : [
-      'Offline peers:',
-      ...offline.slice(0, maxListed).map((holder) => holderLine(holder, now)),
-      ...offline.length > maxListed ? [`  and ${formatCount(offline.length - maxListed)} more`] : []
-    ],
-    [
-      'No reconciler is active, so this report uses only pings: it assumes that an online holder has the content.',
-      repinningTexts[repinning],
-      ...caveats.map((caveat) => caveatTexts[caveat])
-    ],
-    isShort && !caveats.includes('starting')
-      ? ['What to do:', ...remedies(report, program).map((step) => `  - ${step}`)]
-      : []
+    countLines(report),
+    section('Offline peers:', offline, (holder) => holderLine(holder, now)),
+    section('Fetching new replicas:', transfers, (peer) => peerLine(peer, pinCount(peer.pins))),
+    section('Draining peers:', draining, (peer) => peerLine(peer, `${pinCount(peer.pins)} allocated`)),
+    [...sourceLines(report), ...caveats.map((caveat) => caveatTexts[caveat])],
+    steps.length === 0 ? [] : ['What to do:', ...steps.map((step) => `  - ${step}`)]
   ]
   return `${paragraphs.filter((lines) => lines.length > 0).map((lines) => lines.join('\n')).join('\n\n')}\n`
 }
 
 export function formatPinReplication (json: JsonObject): string {
-  const { cid, name, healthy, minimum, offline } = pinReplicationFromJson(json)
-  return `${cid} | ${name} | ${healthy} of ${minimum} replicas online${
-    offline.length === 0 ? '' : ` | offline: ${offline.join(', ')}`
-  }\n`
+  const { cid, name, healthy, minimum, offline, reason } = pinReplicationFromJson(json)
+  const columns = [
+    cid,
+    ...name === '' ? [] : [name],
+    `${healthy} of ${minimum} replicas healthy`,
+    ...offline.length === 0 ? [] : [`offline: ${offline.join(', ')}`],
+    ...reason === undefined ? [] : [`blocked: ${reason}`]
+  ]
+  return `${columns.join(' | ')}\n`
 }

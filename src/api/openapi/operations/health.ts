@@ -34,8 +34,8 @@ export const healthOperations = {
     failures: {}
   },
   replication: {
-    summary: 'Count the pins that have too few online holders',
-    answers: value('ReplicationReport', 'the report of this peer'),
+    summary: 'Count the pins in each replication state',
+    answers: value('ReplicationReport', 'the report of the active reconciler, or else of this peer'),
     failures: { 500: 'failed to read the pinset' }
   },
   replicationPins: {
@@ -43,6 +43,12 @@ export const healthOperations = {
     parameters: [inQuery('state', 'the default is under_replicated', choice(replicationStates))],
     answers: listing('PinReplication', 'the pins'),
     failures: { 400: 'unknown state', 500: 'failed to read the pinset' }
+  },
+  removeReappeared: {
+    summary: 'Remove a reappeared pin, even if it is a shard',
+    path: { cid: cidInPath },
+    answers: value('Pin', 'the removed pin'),
+    failures: { 400: 'invalid CID', 404: 'the CID is not a reappeared pin', 500: 'failed to change the pinset' }
   },
   retained: {
     summary: 'List the copies that this peer still keeps after their pins were reallocated to other peers',

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest'
 import { replicationRoutes } from '../../../../src/api/routes/replication.ts'
-import { watched } from '../../../cluster/status/watched.ts'
+import { watched } from '../../../cluster/replication/watched.ts'
 import { runningCluster } from '../../../cluster/test-cluster.ts'
 import { testCid } from '../../../contract/values.ts'
 import { createPeerProcess, freePort } from '../../../processes.ts'
@@ -31,18 +31,19 @@ it('exits with 0 if all is well, with 1 if it cannot tell yet, and with 4 and th
     Offline peers:
       C | peer-3 | last seen … | 1 pin allocated
 
-    No reconciler is active, so this report uses only pings: it assumes that an online holder has the content.
-    Repinning is off: this peer does not replace lost holders.
+    No peer is repairing pins, so lost replicas are not replaced.
+    To turn repair on, run "ipfs-cluster-service replication enable" on the trusted servers, and restart them.
+    This report uses only pings: it assumes that an online holder has the content.
 
     What to do:
       - Bring the offline peers back online.
-      - If a holder is lost for good, set cluster.disable_repinning to false, restart this peer, and run "ipfs-cluster-ctl peers rm ID".
+      - Turn repair on, so that missing replicas are added on other peers.
       - List the affected pins with "ipfs-cluster-ctl health replication --list under_replicated".
     "
   `)
   expect(await ctl('health', 'replication', '--list', 'under_replicated')).toMatchObject({
     code: 0,
-    out: `${testCid(1).toString()} | a\\nb | 1 of 2 replicas online | offline: ${c.id.toString()}\n`
+    out: `${testCid(1).toString()} | a\\nb | 1 of 2 replicas healthy | offline: ${c.id.toString()}\n`
   })
 })
 
@@ -81,6 +82,7 @@ it('a Raft daemon reports a killed holder', { timeout: 120_000 }, async ({ onTes
   expect((await a.ctl('health', 'replication')).code).toBe(4)
   expect([...(await scrape(port)).get('ipfscluster_replication_pins')?.samples ?? []]).toEqual([
     ['ipfscluster_replication_pins{state="under_replicated"}', 1],
-    ['ipfscluster_replication_pins{state="unavailable"}', 0]
+    ['ipfscluster_replication_pins{state="unavailable"}', 0],
+    ...['blocked', 'unverified', 'reappeared'].map((state) => [`ipfscluster_replication_pins{state="${state}"}`, 0])
   ])
 })

@@ -45,19 +45,30 @@ it('reports the pins of a dead holder, and raises one alert after the grace peri
     counts: { under_replicated: 2, unavailable: 1 },
     overdue: 0,
     gracePeriod: grace,
-    repinning: 'off',
+    repair: 'off',
+    reconciler: undefined,
+    basis: 'pings',
     caveats: [],
     offline: [{ id: c.id.toString(), name: 'peer-3', lastSeen: expect.any(Number) as number, pins: 3 }]
   })
   expect(await collect(client.replicationPins('under_replicated'))).toHaveLength(2)
   expect(await collect(client.replicationPins('unavailable'))).toEqual([
-    { cid: testCid(2).toString(), name: 'pin 2', healthy: 0, minimum: 1, offline: [c.id.toString()] }
+    {
+      cid: testCid(2).toString(),
+      name: 'pin 2',
+      healthy: 0,
+      minimum: 1,
+      allocations: [c.id.toString()],
+      offline: [c.id.toString()]
+    }
   ])
   await expect(collect(client.json.replicationPins('lost'))).rejects.toMatchObject({ code: 400 })
   expect(alertsOf(a)).toEqual([])
 
   await cluster.clock.advance(3 * grace)
-  expect(alertsOf(a)).toEqual([expect.stringMatching(/^2 pins have been under-replicated.*online holder: 1\. Run/)])
+  expect(alertsOf(a)).toEqual([
+    expect.stringMatching(/^2 pins have been under-replicated.*unavailable: 1\. No peer is repairing pins\. Run/)
+  ])
   // A second loss is reported without waiting for the daily reminder.
   await b.peer.stop()
   await cluster.clock.advance(2 * grace)
@@ -117,7 +128,7 @@ it('reports on a follower, which raises no alert', async () => {
   await allocate(a, 1, [a.id, follower.id])
   await allocate(a, 2, [follower.id, testPeer(9)])
   await cluster.until(async () => {
-    expect(await health.report()).toMatchObject({ pins: 2, counts: { under_replicated: 1 }, repinning: 'follower' })
+    expect(await health.report()).toMatchObject({ pins: 2, counts: { under_replicated: 1 }, repair: 'follower' })
   })
   await cluster.clock.advance(2 * grace)
   expect([(await health.report()).overdue, raise.mock.calls]).toEqual([1, []])
@@ -145,15 +156,4 @@ it('scans only after a change that can affect the report', async () => {
   scans.mockClear()
   await cluster.clock.advance(grace)
   expect(scans).toHaveBeenCalledTimes(0)
-})
-
-it('is healthy again after the suggested remedy: repinning and the removal of the lost holder', async () => {
-  const cluster = await runningCluster(2, { disableRepinning: false })
-  const a = cluster.at(0)
-  const health = await watched(a)
-  await allocate(a, 1, [a.id, testPeer(9)])
-  await cluster.clock.advance(minute)
-  expect(await health.report()).toMatchObject({ counts: { under_replicated: 1 }, repinning: 'on' })
-  await a.peer.peerRemove(testPeer(9))
-  expect(await health.report()).toMatchObject({ counts: { under_replicated: 0 }, offline: [] })
 })

@@ -1,0 +1,71 @@
+/** Sends the reconciler's status requests to holders. */
+import { CID } from 'multiformats/cid'
+import { mapInOrder } from '../../async/concurrently.ts'
+import { within } from '../../async/signals.ts'
+import { type AbortOptions, errorText } from '../../component.ts'
+import { formatGoTime } from '../../encoding/go/time.ts'
+import { peerIdFromText } from '../../encoding/peer-ids.ts'
+import type { PinInfo } from '../../pin/pin-info.ts'
+import { matchesFilter, trackerStatusBits } from '../../pin/status.ts'
+import type { HolderStatus, StatusRequests, StatusResponse } from '../../replication/host.ts'
+import { responseTimeout } from '../../rpc/rpc.ts'
+import type { PeerContext } from '../components.ts'
+import { isAuthorizationError } from '../errors.ts'
+
+const unfinishedBits = trackerStatusBits.pin_error | trackerStatusBits.pinning | trackerStatusBits.pin_queued
+/** The maximum number of statuses that are read from one response. */
+const maxStatuses = 100_000
+/** Matches the errors of a full embedded store, of a full disk under kubo, and of an exhausted storage budget. */
+const spaceError = /store is full|no space left|not enough space|disk quota exceeded|storage budget/i
+
+const statusOf = ({ cid, allocations, created, status, error }: PinInfo): HolderStatus => ({
+  cid: cid.toString(),
+  allocations: allocations.map(String),
+  // The pinset stores whole seconds.
+  timestamp: formatGoTime(Math.floor(created / 1000) * 1000),
+  status,
+  outOfSpace: status === 'pin_error' && spaceError.test(error)
+})
+
+export function holderRequests (
+  { rpc, monitor, clock, log }: Pick<PeerContext, 'rpc' | 'monitor' | 'clock' | 'log'>
+): StatusRequests {
+  /** A response that breaks off still counts, because a missing status confirms nothing. */
+  const collect = async (
+    peer: string,
+    options: AbortOptions,
+    request: (options: AbortOptions) => AsyncIterable<PinInfo>
+  ): Promise<StatusResponse> => {
+    const statuses: HolderStatus[] = []
+    try {
+      await within(clock, responseTimeout, options, async (limited) => {
+        for await (const info of request(limited)) if (statuses.push(statusOf(info)) >= maxStatuses) break
+      })
+    } catch (error) {
+      options.signal?.throwIfAborted()
+      log.debug('status request to %s failed: %s', peer, errorText(error))
+      if (statuses.length === 0) return isAuthorizationError(error) ? 'refused' : 'silent'
+    }
+    return statuses
+  }
+  return {
+    unfinished: async (peer, options) => {
+      const response = await collect(
+        peer,
+        options,
+        (limited) => rpc.stream(peerIdFromText(peer), 'PinTracker.StatusAll', [unfinishedBits], limited)
+      )
+      return typeof response === 'string'
+        ? response
+        : response.filter(({ status }) => matchesFilter(status, unfinishedBits))
+    },
+    statuses: async (peer, texts, options) =>
+      await collect(peer, options, (limited) => {
+        const [id, cids] = [peerIdFromText(peer), texts.map((text) => CID.parse(text))]
+        // Go peers, whose pings have no instance ID, accept only one CID per call.
+        return monitor.latestPing(id)?.instance === undefined
+          ? mapInOrder(cids, async (cid) => await rpc.call(id, 'PinTracker.Status', cid, limited))
+          : rpc.stream(id, 'PinTracker.StatusMany', cids, limited)
+      })
+  }
+}

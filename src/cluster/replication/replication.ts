@@ -1,0 +1,253 @@
+/** The replication service of a server: runs the reconciler, provides the report and its gauge, and raises the alert. */
+import type { CID } from 'multiformats/cid'
+import { pinReplicationFromJson, replicationFromJson, replicationToJson } from '../../api/json/replication.ts'
+import type { AbortOptions, Startable } from '../../component.ts'
+import { errorText, every } from '../../component.ts'
+import { asObject, parseJson } from '../../encoding/go/json.ts'
+import { peerIdFromText } from '../../encoding/peer-ids.ts'
+import { FollowerModeError, InvalidValueError } from '../../errors.ts'
+import type { Pin } from '../../pin/pin.ts'
+import { conflictOf } from '../../replication/conflicts.ts'
+import type { Findings } from '../../replication/health.ts'
+import type { Reconciler } from '../../replication/reconciler.ts'
+import type {
+  NamedPeer,
+  PeerPins,
+  PinReplication,
+  ReplicationCaveat,
+  ReplicationReport,
+  ReplicationState
+} from '../../replication/report.ts'
+import { replicationCaveats, replicationStates } from '../../replication/report.ts'
+import { Reporter } from '../../replication/reporter.ts'
+import { type Timing, timingFor } from '../../replication/timing.ts'
+import type { RpcHandlers } from '../../rpc/rpc.ts'
+import { timedCall } from '../../rpc/timed-call.ts'
+import { PeerHost } from './host.ts'
+import { Repair, type RepairComponents } from './repair.ts'
+
+export type ReplicationComponents = RepairComponents
+
+/** The number of ping intervals after the start in which a holder that appears offline may just not have pinged yet. */
+const startupPings = 3
+
+export class Replication implements Startable {
+  readonly #components: ReplicationComponents
+  readonly #timing: Timing
+  readonly #abort = new AbortController()
+  readonly #host: PeerHost
+  readonly #reporter: Reporter
+  readonly #repair: Repair | undefined
+  #running: Promise<unknown> = Promise.resolve()
+  #startedAt = Infinity
+  #counts: ReplicationReport['counts'] | undefined
+  /** The result of the last request for the report of another peer. */
+  #fetched: { readonly from: string, readonly at: number, readonly report: ReplicationReport | undefined } | undefined
+  /** The last alert, while pins are overdue or reappeared. */
+  #alerted: { readonly at: number, readonly pins: number } | undefined
+
+  constructor (components: ReplicationComponents) {
+    const { replicationGracePeriod, replicationRepair, followerMode } = components.options
+    this.#components = components
+    this.#timing = timingFor(replicationGracePeriod)
+    const host = this.#host = new PeerHost(components)
+    const { self, clock, monotonic, pins, pinsetVersion, elements, contested, draining, presence: peers } = host
+    this.#reporter = new Reporter(
+      { self, clock, monotonic, pins, pinsetVersion, elements, contested, draining, peers },
+      this.#timing,
+      this.#abort.signal
+    )
+    this.#repair = replicationRepair && !followerMode ? new Repair(components, host) : undefined
+  }
+
+  /** The counts of the last periodic check. Undefined until the pings of other peers have had time to arrive. */
+  get counts (): ReplicationReport['counts'] | undefined {
+    return this.#counts
+  }
+
+  /** The peer ID of the active reconciler, if there is one. */
+  get active (): string | undefined {
+    return this.#host.active()
+  }
+
+  /** Serves the requests that other peers forward. They are never forwarded again. */
+  get handlers (): RpcHandlers {
+    const active = (): Reconciler => {
+      const reconciler = this.#repair?.reconciler
+      if (reconciler?.findings === undefined) throw new Error('this peer is not the active reconciler')
+      return reconciler
+    }
+    return {
+      'Replication.Report': async (isFresh) => {
+        const report = await this.#ownReport(isFresh)
+        if (report === undefined) throw new Error('this peer is not the active reconciler')
+        return JSON.stringify(replicationToJson(report))
+      },
+      'Replication.Pins': async function* (states, { signal }) {
+        for await (const wanted of states) {
+          const state = replicationStates.find((each) => each === wanted)
+          if (state === undefined) throw new InvalidValueError('state', 'unknown replication state')
+          for await (const pin of active().list(state, { signal })) yield JSON.stringify(pin)
+          return
+        }
+      }
+    }
+  }
+
+  async start (): Promise<void> {
+    const { clock, log, options } = this.#components
+    const { signal } = this.#abort
+    const interval = Math.max(this.#timing.tick, Math.min(options.monitorPingInterval, this.#timing.scan))
+    this.#startedAt = this.#host.monotonic()
+    this.#running = Promise.all([
+      this.#repair?.run(signal),
+      every(clock, interval, async () => await this.#check(), {
+        signal,
+        onError: (error) => log.error('failed to check the replication of pins:', errorText(error))
+      })
+    ])
+  }
+
+  async stop (): Promise<void> {
+    this.#abort.abort(new Error('the peer is stopping'))
+    await Promise.all([this.#running, this.#reporter.idle()])
+  }
+
+  /**
+   * Makes the active reconciler scan, and returns its report. If that scan takes long, the report is that of the previous
+   * one. Falls back to a report from pings.
+   */
+  async report (): Promise<ReplicationReport> {
+    return await this.#report(true)
+  }
+
+  /** Lists the pins that `report` counts in a state. */
+  async *list (state: ReplicationState, { signal }: AbortOptions = {}): AsyncGenerator<PinReplication> {
+    const { reconciler, basis } = await this.report()
+    if (reconciler === undefined || basis === 'pings') return yield* this.#reporter.list(state, { signal })
+    const lines = this.#components.rpc.stream(peerIdFromText(reconciler.id), 'Replication.Pins', [state], { signal })
+    for await (const line of lines) yield pinReplicationFromJson(parseJson(line))
+  }
+
+  /** Makes this peer scan soon, if it is the active reconciler. */
+  requestScan (): void {
+    this.#repair?.reconciler.requestScan()
+  }
+
+  /** Removes a reappeared pin, which may be a shard. Returns undefined, and removes nothing, for any other CID. */
+  async removeReappeared (cid: CID, { signal }: AbortOptions = {}): Promise<Pin | undefined> {
+    const { consensus: { log }, options } = this.#components
+    if (options.followerMode) throw new FollowerModeError()
+    const pin = await log.pinset.get(cid, { signal })
+    if (conflictOf(await this.#host.elements(cid.toString(), { signal }))?.kind !== 'reappeared') return undefined
+    await log.delete(cid, { signal, unlessChanged: pin })
+    return pin
+  }
+
+  async #report (isFresh: boolean): Promise<ReplicationReport> {
+    const { active } = this
+    const report = active === this.#host.self ? await this.#ownReport(isFresh) : await this.#fetch(active, isFresh)
+    return report ?? this.#present(await this.#reporter.findings(isFresh ? 0 : this.#timing.scan), active)
+  }
+
+  /** Returns undefined unless this peer is the active reconciler, and has completed a scan. */
+  async #ownReport (isFresh: boolean): Promise<ReplicationReport | undefined> {
+    if (isFresh) await this.#repair?.scan()
+    const reconciler = this.#repair?.reconciler
+    return reconciler?.findings && this.#present(reconciler.findings, this.#host.self, reconciler)
+  }
+
+  /** Requests another peer's report. Periodic checks do so every minute, or every 5 minutes while it fails. */
+  async #fetch (from: string | undefined, isFresh: boolean): Promise<ReplicationReport | undefined> {
+    if (from === undefined) return undefined
+    const [last, at, { signal }] = [this.#fetched, this.#host.monotonic(), this.#abort]
+    const maxAge = last?.report === undefined ? this.#timing.scan : this.#timing.scan / 5
+    if (!isFresh && last?.from === from && at - last.at < maxAge) return last.report
+    let report: ReplicationReport | undefined
+    try {
+      const text = await timedCall(this.#components, peerIdFromText(from), 'Replication.Report', isFresh, { signal })
+      report = replicationFromJson(asObject(parseJson(text), 'report'))
+    } catch (error) {
+      signal.throwIfAborted()
+      this.#components.log.debug('failed to get the replication report of %s: %s', from, errorText(error))
+    }
+    this.#fetched = { from, at, report }
+    return report
+  }
+
+  #present (
+    { offline, draining, ...findings }: Findings,
+    active: string | undefined,
+    source?: Reconciler
+  ): ReplicationReport {
+    const { options: { followerMode, replicationRepair }, members } = this.#components
+    const known = new Map(members().map((member) => [member.id.toString(), member]))
+    const named = (id: string): NamedPeer => ({ id, name: known.get(id)?.name ?? '' })
+    const ranked = (counts: Iterable<readonly [string, number]>): PeerPins[] =>
+      Array.from(counts, ([id, pins]) => ({ ...named(id), pins })).sort((one, other) => other.pins - one.pins)
+    const transfers = Map.groupBy(source?.transfers ?? [], ({ peer }) => peer)
+    return {
+      ...findings,
+      reconciler: active === undefined ? undefined : named(active),
+      basis: source === undefined ? 'pings' : 'statuses',
+      gracePeriod: this.#timing.grace,
+      repair: followerMode ? 'follower' : replicationRepair ? 'on' : 'off',
+      caveats: this.#caveats(),
+      offline: ranked(offline).map((peer) => ({ ...peer, lastSeen: known.get(peer.id)?.lastSeen })),
+      transfers: ranked(Array.from(transfers, ([id, { length }]) => [id, length])),
+      queued: source?.queued ?? 0,
+      draining: ranked(draining)
+    }
+  }
+
+  #isStarting (): boolean {
+    return this.#host.monotonic() - this.#startedAt < startupPings * this.#components.options.monitorPingInterval
+  }
+
+  #caveats (): readonly ReplicationCaveat[] {
+    const others = this.#host.presence().filter(({ id, light }) => !light && id !== this.#host.self)
+    const starting = this.#isStarting()
+    const applies = {
+      starting,
+      isolated: !starting && others.length > 0 && others.every(({ online }) => !online),
+      syncing: !this.#host.isSynchronized()
+    }
+    return replicationCaveats.filter((caveat) => applies[caveat])
+  }
+
+  async #check (): Promise<void> {
+    if (this.#isStarting()) return
+    const report = await this.#report(false)
+    this.#counts = report.counts
+    if (!this.#components.options.followerMode) this.#alert(report)
+  }
+
+  /**
+   * Raises the alert when pins become overdue or reappear. Repeats it daily, or after a grace period if there are more
+   * such pins.
+   */
+  #alert ({ overdue, counts, caveats, reconciler }: ReplicationReport): void {
+    const { self, monitor, log } = this.#components
+    const [last, now, pins] = [this.#alerted, this.#host.monotonic(), overdue + counts.reappeared]
+    if (pins === 0) {
+      if (last === undefined || counts.under_replicated > 0) return
+      log.info('all pins have their minimum number of replicas again')
+      this.#alerted = undefined
+      return
+    }
+    if (last !== undefined && now - last.at < this.#timing[pins > last.pins ? 'grace' : 'day']) return
+    this.#alerted = { at: now, pins }
+    const have = (count: number): string => count === 1 ? '1 pin has' : `${count} pins have`
+    const value = [
+      ...overdue > 0 ? [`${have(overdue)} been under-replicated for the grace period`] : [],
+      ...counts.reappeared > 0 ? [`${have(counts.reappeared)} reappeared after a removal`] : [],
+      ...(['unavailable', 'blocked', 'unverified'] as const).filter((state) => counts[state] > 0)
+        .map((state) => `Pins that are ${state}: ${counts[state]}`),
+      ...reconciler === undefined && overdue > 0 ? ['No peer is repairing pins'] : [],
+      ...caveats.includes('isolated') ? ['No other server is online, so this peer may be cut off'] : [],
+      'Run "ipfs-cluster-ctl health replication" on this peer'
+    ].join('. ')
+    log.warn(value)
+    monitor.raise({ peer: self, name: 'replication', value })
+  }
+}
