@@ -5,6 +5,7 @@ import type { Invitation } from '../../src/api/routes/route.ts'
 import { withTimeout } from '../../src/async/signals.ts'
 import { systemClock } from '../../src/component.ts'
 import type { Config } from '../../src/config/config.ts'
+import { replicationMode } from '../../src/config/replication.ts'
 import { browserAddresses } from '../../src/join/browser-addresses.ts'
 import type { NameResolver } from '../../src/transport/dial/dns-addresses.ts'
 import { isDnsaddr, resolveNames } from '../../src/transport/dial/dns-addresses.ts'
@@ -24,6 +25,7 @@ export function invitationOf (
     secret: cluster.secret,
     ...raft === undefined ? {} : { isRaft: true },
     ...rewards === undefined ? {} : { payer: rewards.payer },
+    replication: replicationMode(cluster),
     allowLightPeers: cluster.allowLightPeers,
     addresses: browserAddresses(addresses, cluster.announceMultiaddress),
     trustedPeers: trustedPeers === '*' || trustedPeers.some((peer) => peer.equals(self))

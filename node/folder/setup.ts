@@ -9,6 +9,7 @@ import { defaultConfig } from '../../src/config/config.ts'
 import { decodeConfig, readConfig } from '../../src/config/decode.ts'
 import { configText, encodeConfig } from '../../src/config/encode.ts'
 import type { JsonObject } from '../../src/config/json.ts'
+import { withRepair } from '../../src/config/replication.ts'
 import { defaultsOf } from '../../src/config/schema/schema.ts'
 import { raftSchema } from '../../src/config/sections/raft.ts'
 import { peerIdOfText } from '../../src/encoding/parse-address.ts'
@@ -29,6 +30,12 @@ export interface SetupOptions {
   readonly secret?: string | undefined
   /** Initial peers, which are trusted. With Raft, they are the other members of the initial peerset. */
   readonly peers?: readonly Multiaddr[] | undefined
+  /**
+   * Enables repair and scrubbing, like `ipfs-cluster-service replication enable`, unless the environment sets
+   * `CLUSTER_DISABLEREPINNING`.
+   * @default false
+   */
+  readonly repair?: boolean | undefined
   /** @default false */
   readonly randomPorts?: boolean | undefined
   /** Replace only the ports that are in use, as needed for a second peer on one machine. @default false */
@@ -92,11 +99,14 @@ async function newDocument (options: SetupOptions): Promise<JsonObject> {
       'is set, but empty: set it to the cluster secret, or unset it to generate a new secret'
     )
   }
-  const { config, document, findings } = readConfig(
-    encodeConfig(withPorts, options.datastore === undefined ? {} : { datastore: { [options.datastore]: {} } }),
-    environment,
-    { peername: defaultPeerName() }
+  const plain = encodeConfig(
+    withPorts,
+    options.datastore === undefined ? {} : { datastore: { [options.datastore]: {} } }
   )
+  const repairs = options.repair === true && environment['CLUSTER_DISABLEREPINNING'] === undefined
+  const { config, document, findings } = readConfig(repairs ? withRepair(plain, 'repair') : plain, environment, {
+    peername: defaultPeerName()
+  })
   findings.settle(options.warn ?? ((): void => {}))
   const ids = (options.peers ?? []).flatMap((peer) => peerIdOf(peer) ?? [])
   const { crdt, raft } = config.consensus

@@ -7,6 +7,7 @@ import { componentsIn, lookUp } from './document.ts'
 import { withVariables } from './environment.ts'
 import type { Json, JsonObject } from './json.ts'
 import { warnAboutOpenApis } from './open-apis.ts'
+import { warnAboutReplication } from './replication.ts'
 import { Findings } from './schema/diagnostics.ts'
 import { readSection } from './schema/read-section.ts'
 import type { Fields, Values } from './schema/schema.ts'
@@ -108,6 +109,7 @@ function readCluster (section: Json | undefined, peername: string, findings: Fin
   if (cluster.secret === '' && findings.errors.length === before) {
     findings.warn('cluster.secret', ' is empty: this peer accepts connections from any peer')
   }
+  if (findings.errors.length === before) warnAboutReplication(cluster, findings)
   return cluster.peername === '' ? { ...cluster, peername } : cluster
 }
 

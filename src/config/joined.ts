@@ -2,8 +2,10 @@
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { isObject, spellingOf } from '../encoding/object-fields.ts'
+import { withKeys, withSection } from './document.ts'
 import { replaced } from './for-go.ts'
-import type { Json, JsonObject } from './json.ts'
+import type { JsonObject } from './json.ts'
+import { type ReplicationMode, withoutRepair, withRepair } from './replication.ts'
 import { defaultsOf } from './schema/schema.ts'
 import { encodeSection } from './schema/write-section.ts'
 import { raftSchema } from './sections/raft.ts'
@@ -30,24 +32,8 @@ export interface Membership extends Offer {
   readonly isRaft?: boolean | undefined
   /** Whether the cluster allows light peers, which run in browser tabs. If omitted, the current setting is kept. */
   readonly allowLightPeers?: boolean | undefined
-}
-
-/** Sets keys in a section. A value of undefined removes the key. */
-function withKeys (section: JsonObject, values: Readonly<Record<string, Json | undefined>>): JsonObject {
-  const kept = Object.entries(section).filter(([name]) => !Object.hasOwn(values, name.toLowerCase()))
-  return Object.fromEntries([
-    ...kept,
-    ...Object.entries(values).flatMap(([key, value]) =>
-      value === undefined ? [] : [[spellingOf(section, key) ?? key, value] as const]
-    )
-  ])
-}
-
-/** Sets keys in a nested section, creating the section if necessary. */
-function withSection (object: JsonObject, [key, ...deeper]: readonly string[], values: JsonObject): JsonObject {
-  if (key === undefined) return withKeys(object, values)
-  const name = spellingOf(object, key) ?? key
-  return { ...object, [name]: withSection(isObject(object[name]) ? object[name] : {}, deeper, values) }
+  /** What the cluster's reconciler does. If omitted, the current settings are kept. */
+  readonly replication?: ReplicationMode | 'off' | undefined
 }
 
 export const withTrusted = (document: JsonObject, peers: readonly string[]): JsonObject =>
@@ -73,6 +59,15 @@ const withStorage = (document: JsonObject, bytes: number): JsonObject =>
     (group) => replaced(group, 'helia', (helia) => withKeys(helia, { storage_max: bytes }))
   )
 
+/** Any member may become the reconciler, so none may repair or rebalance unless the cluster does. */
+const withReplication = (document: JsonObject, mode: ReplicationMode | 'off'): JsonObject =>
+  mode === 'off'
+    ? withoutRepair(document)
+    : withRepair(
+      mode === 'repair' ? withSection(document, ['cluster', 'replication'], { rebalance: undefined }) : document,
+      mode
+    )
+
 /**
  * Returns the document with the settings of the cluster to join. If the peer has state from its old cluster, pass the
  * name of a new datastore folder as `pinset`. The folder must change at the same time as the secret, so that the peer
@@ -80,11 +75,13 @@ const withStorage = (document: JsonObject, bytes: number): JsonObject =>
  */
 export function joined (
   document: JsonObject,
-  { secret, clusterName, trustedPeers, addresses, isReader, isRaft, allowLightPeers, payer, payTo, maxStorage }:
+  { secret, clusterName, trustedPeers, addresses, isReader, isRaft, allowLightPeers, replication, ...offer }:
     Membership,
   pinset?: string
 ): JsonObject {
-  const offered = withPayer(maxStorage === undefined ? document : withStorage(document, maxStorage), payer, payTo)
+  const { payer, payTo, maxStorage } = offer
+  const repairing = replication === undefined ? document : withReplication(document, replication)
+  const offered = withPayer(maxStorage === undefined ? repairing : withStorage(repairing, maxStorage), payer, payTo)
   const cluster = replaced(offered, 'cluster', (section) => withKeys(section, {
     secret,
     previous_secrets: undefined,

@@ -28,6 +28,8 @@ export interface JoinLink {
   readonly isRaft?: boolean | undefined
   /** The `rewards.payer` setting: the ID of the peer that pays the rewards. Absent if the cluster has no rewards. */
   readonly payer?: string | undefined
+  /** Whether the cluster repairs lost replicas, or also rebalances them. Absent if it does neither. */
+  readonly replication?: 'repair' | 'rebalance' | undefined
 }
 
 /** Thrown for an invalid join link. The message gives the reason and never contains the secret. */
@@ -49,7 +51,7 @@ const maxTrusted = 12_000
  * Encodes the URL fragment of a link, without the `#`. Throws InvalidJoinLinkError if there are too many trusted peers.
  */
 export function encodeJoinFragment (
-  { clusterName, secret, addresses, role, trustedPeers, allowLightPeers, isRaft, payer }: JoinLink
+  { clusterName, secret, addresses, role, trustedPeers, allowLightPeers, isRaft, payer, replication }: JoinLink
 ): string {
   if (trustedPeers.length > maxTrusted) {
     throw new InvalidJoinLinkError(
@@ -64,6 +66,8 @@ export function encodeJoinFragment (
     a: addresses.map(String),
     r: role,
     p: payer,
+    // Releases without repair ignore this field, so it needs no new version.
+    e: replication && (replication === 'repair' ? 1 : 2),
     ...trustedPeers === '*' ? {} : { t: trustedPeers.map(String) },
     ...allowLightPeers ? { l: true } : {}
   }
@@ -85,7 +89,7 @@ export function decodeJoinLink (text: string, assumeLink = false): JoinLink | un
   }
   if (at < 0) throw new InvalidJoinLinkError(damaged)
   const fields = parse(letters.slice(at, at + maxLength))
-  const { v: version, n: clusterName, s: secret, a: addresses, r: role, t: trusted, l: light, p: payer } = fields
+  const { v: version, n: clusterName, s: secret, a: addresses, r: role, t: trusted, l: light, p: payer, e } = fields
   if (version !== 1 && version !== 2) {
     throw new InvalidJoinLinkError('unsupported join link version')
   }
@@ -103,6 +107,7 @@ export function decodeJoinLink (text: string, assumeLink = false): JoinLink | un
     allowLightPeers: light === true,
     ...version === 2 ? { isRaft: true } : {},
     ...payer === undefined ? {} : { payer: list([payer], 'payers', 1, peerIdOfText).join() },
+    ...e === 1 || e === 2 ? { replication: e === 1 ? 'repair' : 'rebalance' } : {},
     addresses: list(addresses, 'addresses', maxAddresses, addressOf),
     trustedPeers: trusted === undefined ? '*' : list(trusted, 'trusted peers', maxTrusted, peerIdOfText)
   }

@@ -370,7 +370,12 @@ describe('service.json', () => {
 
   test('matches keys case-insensitively', () => {
     const { config, warnings } = read(
-      set('cluster', { Secret: secret, PeerName: 'x', Connection_Manager: { HIGH_WATER: 7, low_water: 6 } })
+      set('cluster', {
+        Secret: secret,
+        PeerName: 'x',
+        Disable_Repinning: true,
+        Connection_Manager: { HIGH_WATER: 7, low_water: 6 }
+      })
     )
     expect(warnings).toEqual([])
     expect(config.cluster).toMatchObject({ secret, peername: 'x', connectionManager: { highWater: 7, lowWater: 6 } })

@@ -15,7 +15,8 @@ const init = command({
   summary: 'Create a configuration, and an identity if there is none',
   usage: '[source]',
   flags: initFlags,
-  notes: '[source] is the URL of a remote configuration to use instead of a local file.',
+  notes:
+    '[source] is the URL of a remote configuration to use instead of a local file.\n\nWith --ipfs helia, repair is enabled, as by `replication enable`.',
   run: async (context) => await (await import('./init.ts')).init(context, context.args[0], context.flags)
 })
 
@@ -115,6 +116,23 @@ immediately. Quotas count the owner's pins in the whole cluster.`,
   }
 })
 
+const replication = command({
+  summary: 'Configure the repair of lost replicas',
+  commands: {
+    enable: command({
+      summary: 'Replace lost replicas automatically, and check stored content every 30 days',
+      flags: { rebalance: toggle('also move replicas to peers that hold less than their share, such as new peers') },
+      notes:
+        `Sets \`repair\` and \`scrub_interval\` under \`cluster.replication\` in service.json, and sets \`cluster.disable_repinning\`
+to true. A grace period or scrub interval that is already in the file is kept. Run it on every trusted server, and
+restart them. Then follow the repairs with \`ipfs-cluster-ctl health replication\`.
+
+To turn repair off again, set \`cluster.replication.repair\` to false.`,
+      run: async (context) => await (await import('./replication-enable.ts')).enableReplication(context, context.flags)
+    })
+  }
+})
+
 const rewards = command({
   summary: 'Pay peer owners for verified storage',
   commands: {
@@ -191,6 +209,7 @@ export const serviceProgram: Program<ServiceContext> = {
     secret,
     identity,
     token,
+    replication,
     rewards,
     config,
     completion: command({

@@ -41,6 +41,7 @@ export async function init (context: ServiceContext, source: string | undefined,
   const options: SetupOptions = {
     ipfs: flags.ipfs === 'helia' ? 'helia' : 'ipfshttp',
     consensus: flags.consensus === 'raft' ? 'raft' : 'crdt',
+    repair: flags.ipfs === 'helia',
     peers,
     secret,
     randomPorts: flags.randomports,

@@ -5,6 +5,7 @@
 import { configText } from '../../../src/config/encode.ts'
 import { applyEnvironment } from '../../../src/config/environment.ts'
 import { withPayer, withTrusted } from '../../../src/config/joined.ts'
+import { withRepair } from '../../../src/config/replication.ts'
 import { sourceOf } from '../../../src/config/source.ts'
 import { readAmount } from '../../../src/rewards/amounts.ts'
 import { readTerms } from '../../../src/rewards/policy.ts'
@@ -57,12 +58,14 @@ export async function rewardsInit (context: ServiceContext, flags: RewardsInitFl
     // Leave the `closes` setting out of the reward terms file, so that its value is derived from the number of
     // auditors.
     const terms = { ...readTerms(given, payer), closes: undefined }
-    const changed = withPayer(flags.onlyThisPeerPins === true ? withTrusted(document, [payer]) : document, payer)
+    const trusting = flags.onlyThisPeerPins === true ? withTrusted(document, [payer]) : document
+    const changed = withRepair(withPayer(trusting, payer), 'rebalance')
     decoded(applyEnvironment(changed, environment))
     await writeAtomic(folder.config, configText(changed), 0o600)
     await writeAtomic(path, `${JSON.stringify(terms, null, 2)}\n`, 0o644)
   })
   err(`This peer is the payer and the auditor. The terms are in ${path}.
+Repair, rebalancing and scrubbing are enabled in cluster.replication.
 Start or restart the peer. Rewards accrue from the next midnight (UTC).
 Then send peer owners the output of \`ipfs-cluster-service invite\`.
 `)

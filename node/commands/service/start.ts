@@ -99,6 +99,7 @@ async function start (context: ServiceContext, flags: StartFlags, onReady?: (pee
       async () =>
         await setUpFolder(folder, {
           ipfs: 'helia',
+          repair: true,
           environment,
           randomPorts: flags.randomports
         })
@@ -129,7 +130,7 @@ async function joinAndStart (
   invitation: string | undefined,
   flags: StartFlags & JoinFlags
 ): Promise<void> {
-  const overriding = await (await import('./join/join.ts')).join(context, invitation, flags)
+  const overriding = await (await import('./join/join.ts')).join(context, invitation, { ...flags, starts: true })
   if (overriding.length > 0) {
     throw new CommandError(
       'starting cluster',

@@ -3,6 +3,7 @@ import type { PeerId } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
 import { networkInterfaces } from 'node:os'
 import type { Config } from '../../../../src/config/config.ts'
+import { replicationMode } from '../../../../src/config/replication.ts'
 import { noRaftFollowers } from '../../../../src/config/sections/raft.ts'
 import { reachRank } from '../../../../src/join/browser-addresses.ts'
 import { noTabsInRaft } from '../../../../src/join/join-link.ts'
@@ -90,10 +91,16 @@ function forPeers (
   { role, withSecret }: LinkOptions
 ): readonly string[] {
   const { clusterName, trustedPeers } = config.consensus.crdt
+  const [repairs, isRaft] = [replicationMode(config.cluster) !== undefined, config.consensus.raft !== undefined]
   const environment = [
     `CLUSTER_SECRET=${withSecret ? config.cluster.secret : 'SECRET'}`,
     ...clusterName === 'ipfs-cluster' ? [] : [`CLUSTER_CRDT_CLUSTERNAME=${quoted(clusterName)}`],
-    ...role === 'reader' ? ['CLUSTER_FOLLOWERMODE=true'] : []
+    // The commands below enable repair with CRDT, but not with Raft.
+    ...role === 'reader'
+      ? ['CLUSTER_FOLLOWERMODE=true']
+      : repairs === isRaft
+      ? [`CLUSTER_REPLICATION_REPAIR=${repairs}`]
+      : []
   ].join(' ')
   const isLong = whole.length > maxCopied
   const text = isLong ? `- < ${file}` : whole
@@ -118,7 +125,7 @@ function forPeers (
     ...config.rewards === undefined ? [] : [rewardsHint],
     ''
   ]
-  if (config.consensus.raft !== undefined) {
+  if (isRaft) {
     return [
       ...byInvitation,
       'Or with environment variables, which also works for Go peers:',

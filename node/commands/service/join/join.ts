@@ -8,6 +8,7 @@ import { configText } from '../../../../src/config/encode.ts'
 import { applyEnvironment } from '../../../../src/config/environment.ts'
 import { joined, type Offer } from '../../../../src/config/joined.ts'
 import type { JsonObject } from '../../../../src/config/json.ts'
+import { replicationChanges } from '../../../../src/config/replication.ts'
 import { readRaftInfo } from '../../../../src/consensus/raft/offline.ts'
 import type { Folder } from '../../../folder/folder.ts'
 import { readDocument } from '../../../folder/folder.ts'
@@ -37,6 +38,8 @@ export interface JoinFlags extends OfferFlags {
   readonly dropPins?: boolean
   readonly clusterName?: string | undefined
   readonly ipfs?: string | undefined
+  /** True if the command goes on to start the peer. */
+  readonly starts?: boolean
 }
 
 const joining = 'joining'
@@ -203,15 +206,20 @@ async function replace (
     )
   }
   const pins = isLeaving ? await useCrdtState(context, config, async (state) => state.info().pins) : undefined
-  err(changesText(config, next, pins, choice))
+  err(changesText(config, next, replicationChanges(document, changed), pins, choice))
   if (flags.yes !== true && await confirm(context, 'A backup will be saved.') !== true) {
     fail('cancelled: nothing was changed. Confirm with y, or use --yes')
   }
   await backUp(context, config, place, choice)
-  await save(context, changed, config)
+  await save(context, changed, config, flags)
 }
 
-async function save ({ folder, err, logger }: ServiceContext, document: JsonObject, config: Config): Promise<void> {
+async function save (
+  { folder, err, logger }: ServiceContext,
+  document: JsonObject,
+  config: Config,
+  { starts }: JoinFlags
+): Promise<void> {
   const { cluster: { peerAddresses }, rewards, consensus: { crdt, raft } } = decoded(document)
   await doing('saving configuration', async () => {
     if (raft !== undefined) await new RaftFolder(folder, raft, logger.forComponent('raft')).setMembership('invited')
@@ -222,7 +230,11 @@ async function save ({ folder, err, logger }: ServiceContext, document: JsonObje
       0o644
     )
   })
-  err(`Joined ${crdt.clusterName}. Updated ${folder.config}; the peer connects at its next start.\n`)
+  err(
+    `Joined ${crdt.clusterName}. Updated ${folder.config}${
+      starts === true ? '' : '; the peer connects at its next start'
+    }.\n`
+  )
   if (rewards?.payTo === '') err('This cluster pays for storage. To be paid, join again with --pay-to.\n')
   else if (rewards !== undefined) err('Once the peer is running, see its earnings with `ipfs-cluster-ctl rewards`.\n')
 }
@@ -232,8 +244,9 @@ async function joinAsNewPeer (
   context: ServiceContext,
   invited: Invited & Offer,
   secret: string,
-  { ipfs, clusterName }: JoinFlags
+  flags: JoinFlags
 ): Promise<void> {
+  const { ipfs, clusterName } = flags
   const { folder, environment, logger } = context
   await doing(
     'saving configuration',
@@ -250,7 +263,7 @@ async function joinAsNewPeer (
   await whileStopped(context, async () => {
     const document = await ownDocument(context)
     const config = decoded(document)
-    await save(context, joined(document, membershipOf(invited, secret, config, clusterName)), config)
+    await save(context, joined(document, membershipOf(invited, secret, config, clusterName)), config, flags)
   })
 }
 

@@ -33,6 +33,7 @@ export function membershipOf (
     isReader: invited.role === undefined ? undefined : invited.role === 'reader',
     isRaft: invited.role === undefined ? raft !== undefined : invited.isRaft === true,
     allowLightPeers: invited.allowLightPeers,
+    replication: invited.replication ?? (isSame(cluster.secret, secret) ? undefined : 'off'),
     payer: invited.payer ?? (isSame(cluster.secret, secret) ? rewards?.payer : undefined),
     payTo: invited.payTo,
     maxStorage: invited.maxStorage
@@ -57,6 +58,7 @@ const outcomes = {
 export function changesText (
   { cluster, rewards, pinTracker, consensus: { crdt, raft } }: Config,
   next: Membership,
+  replicationChanges: readonly string[],
   pins: number | undefined,
   choice: FormerChoice | undefined
 ): string {
@@ -70,6 +72,7 @@ export function changesText (
     ...change('consensus.crdt.cluster_name', crdt.clusterName, next.clusterName),
     ...change('consensus.crdt.trusted_peers', String(crdt.trustedPeers), String(next.trustedPeers)),
     ...change('cluster.peer_addresses', cluster.peerAddresses.join(' '), next.addresses.join(' ')),
+    ...replicationChanges,
     ...change('rewards.payer', rewards?.payer ?? '(none)', next.payer ?? '(none)'),
     ...next.payTo === undefined ? [] : change('rewards.pay_to', rewards?.payTo ?? '', next.payTo),
     ...next.maxStorage === undefined

@@ -226,7 +226,7 @@ describe('invite', () => {
     const { code, stdout, stderr } = await service(['invite'])
     expect([code, stderr]).toEqual([0, ''])
     expect(stdout).toContain(
-      `CLUSTER_SECRET=${cluster.secret} CLUSTER_CRDT_CLUSTERNAME='my cluster' npm start -- --bootstrap /ip4/10.1.2.3/tcp/9096/p2p/${id}\n`
+      `CLUSTER_SECRET=${cluster.secret} CLUSTER_CRDT_CLUSTERNAME='my cluster' CLUSTER_REPLICATION_REPAIR=false npm start -- --bootstrap /ip4/10.1.2.3/tcp/9096/p2p/${id}\n`
     )
     expect(stdout).toContain(`/ip4/10.1.2.3/tcp/9098/ws/p2p/${id}`)
     expect(stdout).not.toContain('quic')

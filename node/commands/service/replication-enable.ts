@@ -1,0 +1,76 @@
+/** `ipfs-cluster-service replication enable`: turns on repair and scrubbing in `service.json`. */
+import type { Config, Environment } from '../../../src/config/config.ts'
+import { configText } from '../../../src/config/encode.ts'
+import { applyEnvironment } from '../../../src/config/environment.ts'
+import type { JsonObject } from '../../../src/config/json.ts'
+import { replicationChanges, type ReplicationMode, withRepair } from '../../../src/config/replication.ts'
+import { formatDuration } from '../../../src/encoding/go/duration.ts'
+import { writeAtomic } from '../../system/files.ts'
+import { doing, type ServiceContext } from './context.ts'
+import { localDocument } from './folder-access.ts'
+import { decoded } from './join/membership.ts'
+
+const enabling = 'enabling repair'
+
+/** Returns the configuration that the peer would run with. Throws if the environment would undo the change. */
+function effectiveConfig (document: JsonObject, environment: Environment, mode: ReplicationMode): Config {
+  const config = decoded(applyEnvironment(document, environment))
+  const { repair, rebalance } = config.cluster.replication
+  const variable = repair !== true ? 'REPAIR' : mode === 'rebalance' && !rebalance ? 'REBALANCE' : undefined
+  if (variable === undefined) return config
+  throw new Error(
+    `CLUSTER_REPLICATION_${variable} is false and overrides service.json. Unset it, including in any service unit or Compose file`
+  )
+}
+
+/** Describes what the peer will do, and what is left to the operator. */
+function notes ({ cluster }: Config): readonly string[] {
+  const { replication: { gracePeriod, scrubInterval, rebalance }, followerMode, disableRepinning } = cluster
+  const scrub = scrubInterval === 0
+    ? 'Stored content is not checked, because cluster.replication.scrub_interval or its variable is 0s.'
+    : `This peer hashes its stored content once every ${formatDuration(scrubInterval)}.`
+  if (followerMode) {
+    return [scrub, 'This peer is a follower, so it repairs no other peer. Run this command on the trusted servers.']
+  }
+  return [
+    `The replicas of a peer that is offline for ${formatDuration(gracePeriod)} are replaced.`,
+    rebalance
+      ? 'Replicas also move to peers that hold less than their share.'
+      : 'To also move replicas to new peers, add --rebalance.',
+    scrub,
+    '',
+    'Run this command on every trusted server. Go peers and pinswarm 0.2.0 need cluster.disable_repinning: true.',
+    ...disableRepinning ? [] : ['CLUSTER_DISABLEREPINNING no longer has an effect. Unset it.'],
+    ...cluster.replicationFactorMin === -1
+      ? [
+        'The default replication factor is -1 (every peer), so only pins with their own factors are repaired. To store',
+        'new pins on some peers only, set cluster.replication_factor_min and replication_factor_max, such as 2 and 3.'
+      ]
+      : []
+  ]
+}
+
+export async function enableReplication (
+  { folder, environment, err }: ServiceContext,
+  flags: { readonly rebalance?: boolean }
+): Promise<void> {
+  const mode = flags.rebalance === true ? 'rebalance' : 'repair'
+  const document = await localDocument(
+    folder,
+    enabling,
+    `Merge this into that configuration, and restart its peers: ${JSON.stringify(withRepair({}, mode))}`
+  )
+  // Validate first, so that a malformed section is reported instead of overwritten.
+  await doing('loading configurations', () => decoded(applyEnvironment(document, environment)))
+  const changed = withRepair(document, mode)
+  const config = await doing(enabling, () => effectiveConfig(changed, environment, mode))
+  const changes = replicationChanges(document, changed)
+  if (changes.length === 0) {
+    return err(['Repair is already enabled. Nothing was changed.', '', ...notes(config), ''].join('\n'))
+  }
+  await doing('saving configuration', async () => await writeAtomic(folder.config, configText(changed), 0o600))
+  err(
+    [`Updated ${folder.config}:`, ...changes, '', ...notes(config), '', 'Restart this peer to apply the changes.', '']
+      .join('\n')
+  )
+}
