@@ -1,21 +1,8 @@
 import { playwright } from '@vitest/browser-playwright'
 import { availableParallelism } from 'node:os'
 import { defineConfig } from 'vitest/config'
+import { chromiumOptions, firefoxOptions } from './test/launch-options.ts'
 
-// CHROMIUM_PATH selects the browser. Without it, Playwright uses its own installation.
-const executablePath = process.env['CHROMIUM_PATH']
-const launchOptions = {
-  ...(executablePath === undefined ? {} : { executablePath }),
-  args: [
-    '--no-sandbox',
-    '--disable-gpu',
-    '--disable-quic',
-    '--no-first-run',
-    '--disable-background-networking',
-    '--disable-component-update',
-    '--disable-sync'
-  ]
-}
 const runtimeOnly = [
   'test/node/**',
   'test/web/**',
@@ -60,6 +47,11 @@ const portable = process.env['ALL_IN_CHROMIUM'] === '1' ? [] : [
   'api/openapi-requests.test.ts',
   'transport/{memory,stream-scheduler}.test.ts'
 ].map((files) => `test/${files}`)
+
+/** The tests that run in Firefox too. ALL_IN_FIREFOX=1 selects all of test/web. */
+const inFirefox = [
+  process.env['ALL_IN_FIREFOX'] === '1' ? 'test/web/**/*.test.{ts,tsx}' : 'test/web/{idb-*,webrtc-direct}.test.ts'
+]
 
 /** Tests that use `vi.mock`. They need isolation, because a module that another test file has loaded is not mocked. */
 const withModuleMocks = ['test/node/commands/ctl/get.test.ts']
@@ -122,7 +114,7 @@ export default defineConfig({
           ]
         },
         test: {
-          name: 'core in chromium',
+          name: 'browsers',
           isolate: false,
           testTimeout: 30_000,
           include: ['test/**/*.test.ts', 'test/web/**/*.test.{ts,tsx}'],
@@ -131,8 +123,18 @@ export default defineConfig({
             enabled: true,
             headless: true,
             screenshotFailures: false,
-            provider: playwright({ launchOptions }),
-            instances: [{ browser: 'chromium' }]
+            provider: playwright({ launchOptions: chromiumOptions }),
+            instances: [
+              { browser: 'chromium', name: 'core in chromium' },
+              ...firefoxOptions === undefined
+                ? []
+                : [{
+                  browser: 'firefox' as const,
+                  name: 'web in firefox',
+                  provider: playwright({ launchOptions: firefoxOptions }),
+                  include: inFirefox
+                }]
+            ]
           }
         }
       }

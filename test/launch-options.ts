@@ -38,7 +38,10 @@ export const firefoxOptions = firefoxPath === undefined ? undefined : {
     'network.dns.disabled': true,
     // Otherwise, WebRTC announces its addresses by multicast DNS.
     'media.peerconnection.ice.obfuscate_host_addresses': false,
+    // Confines WebRTC to loopback. Without the camera permission, it can use only the interface of the default route.
+    'media.peerconnection.ice.force_interface': process.platform === 'darwin' ? 'lo0' : 'lo',
     'media.peerconnection.ice.loopback': true,
+    'permissions.default.camera': 1,
     // Saves the processor time of processes that no test uses.
     'dom.ipc.processPrelaunch.enabled': false
   }

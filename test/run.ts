@@ -1,6 +1,6 @@
 /**
- * npm test [-- arguments]: runs the vitest projects in Node and Chromium, the browser tab tests with Playwright, and
- * then the network suite. Arguments select tests: names that end in `.spec.ts` go to Playwright, and all other
+ * npm test [-- arguments]: runs the vitest projects in Node and in browsers, the browser tab tests with Playwright,
+ * and then the network suite. Arguments select tests: names that end in `.spec.ts` go to Playwright, and all other
  * arguments go to vitest.
  *
  * If TEST_REQUIRES is set, a test may be skipped only for a missing prerequisite that TEST_REQUIRES does not list; any
@@ -14,7 +14,7 @@ import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
 import { needBrowser } from './browser.ts'
 import { escapedErrorsFile } from './escaped-errors.ts'
-import { has, missingIn, remedy, required } from './prerequisites.ts'
+import { has, missingIn, needs, remedy, required } from './prerequisites.ts'
 
 interface Outcome {
   readonly passed: number
@@ -159,14 +159,26 @@ async function runPlaywright (folder: string, env: NodeJS.ProcessEnv, args: read
   }
 }
 
+/** Reports the Firefox projects as one skipped test. Without Firefox, the runners' configurations omit them. */
+const withoutFirefox = (): Outcome => ({
+  passed: 0,
+  failed: 0,
+  skipped: 1,
+  skippedNames: [`all tests in Firefox${needs('firefox')}`],
+  failedNames: [],
+  escaped: [],
+  success: true
+})
+
 /** Runs all vitest and Playwright projects in turn, or only the tests that `args` select. */
 async function runSteps (folder: string, env: NodeJS.ProcessEnv, args: readonly string[]): Promise<Outcome[]> {
   if (args.length === 0) {
     return [
       await runVitest(folder, env, ['--project=!network']),
-      await runPlaywright(folder, env, ['--project=pages']),
+      await runPlaywright(folder, env, ['--project=pages', ...has('firefox') ? ['--project=firefox'] : []]),
       await runPlaywright(folder, env, ['--project=crowds']),
-      await runVitest(folder, env, ['--project=network', '--passWithNoTests'])
+      await runVitest(folder, env, ['--project=network', '--passWithNoTests']),
+      ...has('firefox') ? [] : [withoutFirefox()]
     ]
   }
   const specs = args.filter((arg) => arg.endsWith('.spec.ts'))

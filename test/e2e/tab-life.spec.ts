@@ -8,23 +8,27 @@ import { ctl, expect, idOf, joinTab, statusesOf, test } from './support/fixtures
 const devtools = async (page: Page): Promise<CDPSession> => await page.context().newCDPSession(page)
 const roleOf = async (page: Page): Promise<string> => await page.evaluate(() => lab.peer.role)
 
-test('a second tab shares the peer of the first tab and takes over when that tab closes', async ({ browser, cluster, tabs }) => {
-  const node = await cluster.peer('node')
-  const link = await cluster.link([node])
-  const first = await tabs.open(browser)
-  const id = await joinTab(first, { join: link })
-  const second = await tabs.another(first)
-  expect(await second.evaluate(async () => await lab.join({}))).toBe(id)
-  expect([await roleOf(first), await roleOf(second)]).toEqual(['leader', 'follower'])
+test(
+  'a second tab shares the peer of the first tab and takes over when that tab closes',
+  { tag: '@firefox' },
+  async ({ browser, cluster, tabs }) => {
+    const node = await cluster.peer('node')
+    const link = await cluster.link([node])
+    const first = await tabs.open(browser)
+    const id = await joinTab(first, { join: link })
+    const second = await tabs.another(first)
+    expect(await second.evaluate(async () => await lab.join({}))).toBe(id)
+    expect([await roleOf(first), await roleOf(second)]).toEqual(['leader', 'follower'])
 
-  const cid = await second.evaluate(async () => await lab.addBytes('through-the-leader.txt', new Uint8Array([9, 9])))
-  expect(await first.evaluate(async () => await lab.pins())).toEqual([cid])
+    const cid = await second.evaluate(async () => await lab.addBytes('through-the-leader.txt', new Uint8Array([9, 9])))
+    expect(await first.evaluate(async () => await lab.pins())).toEqual([cid])
 
-  await first.close()
-  await expect.poll(async () => await roleOf(second)).toBe('leader')
-  expect(await second.evaluate(async () => await lab.pins())).toEqual([cid])
-  await expect.poll(async () => (await statusesOf(node, cid))[id], { timeout: 60_000 }).toBe('pinned')
-})
+    await first.close()
+    await expect.poll(async () => await roleOf(second)).toBe('leader')
+    expect(await second.evaluate(async () => await lab.pins())).toEqual([cid])
+    await expect.poll(async () => (await statusesOf(node, cid))[id], { timeout: 60_000 }).toBe('pinned')
+  }
+)
 
 test('a tab closed during writes loses no acknowledged pins', async ({ browser, cluster, tabs }) => {
   const node = await cluster.peer('node')

@@ -277,7 +277,9 @@ it('closes the other databases if one of them fails to open', async () => {
   const opened = await Promise.all(opening)
   expect(new Set(opened.map(({ name }) => name.split('-').at(-1)))).toEqual(new Set(['pins', 'blocks']))
   for (const database of opened) {
-    expect(() => database.transaction([...database.objectStoreNames]), database.name).toThrow(/connection is closing/)
+    expect(() => database.transaction([...database.objectStoreNames]), database.name).toThrow(
+      /connection is closing|closed database/
+    )
   }
 })
 

@@ -1,6 +1,6 @@
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect, it } from 'vitest'
-import { dependsOnWebRtcDirect } from '../../web/transport/webrtc-direct.ts'
+import { dependsOnWebRtcDirect, isBlockedByBrowser } from '../../web/transport/webrtc-direct.ts'
 
 const direct = '/ip4/203.0.113.7/udp/9098/webrtc-direct'
 const plain = '/ip4/203.0.113.7/tcp/9098/ws'
@@ -16,4 +16,8 @@ it.each([
   { addresses: [plain], page: 'https', depends: false }
 ])('an $page page with $addresses depends on webrtc-direct: $depends', ({ addresses, page, depends }) => {
   expect(dependsOnWebRtcDirect(addresses.map((text) => multiaddr(text)), page === 'https')).toBe(depends)
+})
+
+it('does not report a browser that accepts replaced ICE credentials', async () => {
+  expect(await isBlockedByBrowser([multiaddr(direct)])).toBe(false)
 })
