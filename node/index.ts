@@ -1,4 +1,8 @@
-/** The `pinswarm/node` entry point: a ready-made full peer, and the building blocks for custom ones. */
+/**
+ * The `pinswarm/node` entry point: a ready-made full peer, and the building blocks for custom ones.
+ *
+ * @module pinswarm/node
+ */
 export { createNodePeer } from './peer.ts'
 export type { NodeAddOptions, NodePeer, NodePeerOptions } from './peer.ts'
 export { FolderLockedError } from './folder/lock.ts'
@@ -8,15 +12,18 @@ export { setUpFolder } from './folder/setup.ts'
 export type { SetupOptions, SetupResult } from './folder/setup.ts'
 export { defaultFolder, folderAt, loadFolder, saveConfig } from './folder/folder.ts'
 export type { Folder, Loaded as LoadedFolder, LoadOptions } from './folder/folder.ts'
+export type { Identity } from './folder/identity.ts'
 export { createHttpServer } from './http/server.ts'
 export type { Certificate, HttpServer, HttpServerOptions, TlsOptions } from './http/server.ts'
+export type { TurnsOptions } from './http/response-scheduler.ts'
 export { openLevelStore } from './store/level-store.ts'
+export type { LevelStoreOptions } from './store/level-store.ts'
+export { ApiError } from '../src/api/errors.ts'
+export type { AllocationRequest, Allocator } from '../src/allocator/allocator.ts'
+export type { InformerFactory } from '../src/informer/index.ts'
+export type { Informer, MetricValue } from '../src/informer/informer.ts'
 export type { Config } from '../src/config/config.ts'
 export type { Added, AddEntry } from '../src/adder/adder.ts'
 export type { Cluster, ClusterEvents } from '../src/cluster/cluster.ts'
 export type { ContentNode } from '../src/ipfs/dag/content-reader.ts'
 export type { Pin, PinOptions } from '../src/pin/pin.ts'
-export { ApiError } from '../src/api/errors.ts'
-export type { Identity } from './folder/identity.ts'
-export type { LevelStoreOptions } from './store/level-store.ts'
-export type { TurnsOptions } from './http/response-scheduler.ts'

@@ -1,6 +1,8 @@
 /**
  * The platform-independent core: a peer built from injected components, and the types that all entry points share. See
  * `pinswarm/node` for a ready-made Node.js peer, and `pinswarm/client` for the REST API client.
+ *
+ * @module pinswarm
  */
 export { createPeer } from './cluster/create-peer.ts'
 export type { Peer } from './cluster/peer.ts'
@@ -52,5 +54,7 @@ export type { GlobalPinInfo, PinInfo, PinInfoShort } from './pin/pin-info.ts'
 export type { StatusFilter, TrackerStatus } from './pin/status.ts'
 export type { AbortOptions, Clock, ComponentLogger, Logger, Startable } from './component.ts'
 export { silentLogger, systemClock } from './component.ts'
+export { ApiError } from './api/errors.ts'
 export * from './errors.ts'
 export { ownVersion, referenceVersion, version } from './version.ts'
+export type * from './public-types.ts'

@@ -58,7 +58,7 @@ if (!((await client.pinGet('bafkqaaa')).cid instanceof CID)) throw new Error('se
 `
 
 async function checkClasses (consumer: string): Promise<void> {
-  const portable = ['pinswarm/client', 'pinswarm/web']
+  const portable = ['pinswarm', 'pinswarm/client', 'pinswarm/web']
   command(process.execPath, ['--input-type=module', '-e', sameClasses([...portable, 'pinswarm/node'])], consumer)
   command(process.execPath, [(await bundle(consumer, 'classes', sameClasses(portable))).path], consumer)
 }

@@ -1,4 +1,8 @@
-/** The `pinswarm/web` entry point, which runs a cluster peer in a browser tab. */
+/**
+ * The `pinswarm/web` entry point, which runs a cluster peer in a browser tab.
+ *
+ * @module pinswarm/web
+ */
 export { createWebPeer } from './create-web-peer.ts'
 export {
   LeaderGoneError,
