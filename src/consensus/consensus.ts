@@ -153,7 +153,7 @@ export interface Consensus extends Startable {
   /** Calls the listener whenever the pinset sync makes progress. Returns a function that removes the listener. */
   onProgress: (listener: () => void) => () => void
   /**
-   * Tells which peer is responsible for expiring and reallocating pins. Returns true if this peer handles all pins, and
+   * Tells which peer is responsible for expiring pins. Returns true if this peer handles all pins, and
    * false if another peer does. Returns undefined if the peers share the work, with each peer handling the CIDs closest
    * to it.
    */

@@ -1,5 +1,5 @@
 /**
- * Finds the peer closest to a CID. That peer handles tasks that only one peer should perform, such as repinning and
+ * Finds the peer closest to a CID. That peer handles tasks that only one peer should perform, such as
  * expiry.
  */
 import type { PeerId } from '@libp2p/interface'

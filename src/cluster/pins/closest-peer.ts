@@ -1,20 +1,18 @@
 /**
- * Decides which peer is responsible for a CID, so that only one peer expires or reallocates its pin. That is the Raft
+ * Decides which peer is responsible for a CID, so that only one peer expires its pin. That is the Raft
  * leader, or the trusted peer that is closest to the CID.
  */
-import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { closestAmong } from '../../pin/distance.ts'
 import type { PeerContext } from '../components.ts'
 
 /**
  * Returns a function that tests whether this peer is responsible for a CID. The trusted peer that is closest to the CID
- * is responsible. Peers in `except` are ignored. Browser tabs are ignored too, because they may be asleep or read-only.
+ * is responsible. Browser tabs are ignored, because they may be asleep or read-only.
  * If a Raft cluster's leader runs pinswarm, that leader is responsible for every CID.
  */
 export async function closestFor (
-  { self, consensus, monitor }: Pick<PeerContext, 'self' | 'consensus' | 'monitor'>,
-  except: readonly PeerId[] = []
+  { self, consensus, monitor }: Pick<PeerContext, 'self' | 'consensus' | 'monitor'>
 ): Promise<(cid: CID) => boolean> {
   const { peerset, trust } = consensus
   if (consensus.isInCharge?.() !== undefined) return () => consensus.isInCharge?.() === true
@@ -22,7 +20,6 @@ export async function closestFor (
     self,
     (await peerset.peers()).filter((peer) =>
       !peer.equals(self) && trust.isTrusted(peer) && monitor.latestPing(peer)?.light !== true
-      && !except.some((left) => left.equals(peer))
     )
   )
 }

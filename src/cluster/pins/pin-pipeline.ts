@@ -63,18 +63,6 @@ export class PinPipeline {
     return peerName === '' ? peer.toString() : `${peerName} (${peer.toString()})`
   }
 
-  /**
-   * Returns a copy of the pin with new allocations that replace the `lost` peers, or undefined if no change is needed.
-   * Does not commit the copy.
-   */
-  async reallocate (existing: Pin, lost: readonly PeerId[], abort: AbortOptions): Promise<Pin | undefined> {
-    this.#refuseFollower()
-    const prepared = this.#prepare({ ...existing, allocations: [] }, existing)
-    const allocations = this.#allocation.allocate(prepared, await this.#allocation.holders(existing, abort), lost)
-    if (samePeers(allocations, existing.allocations)) return undefined
-    return { ...prepared, allocations, timestamp: this.#components.clock.now() }
-  }
-
   /** Returns the peers that should receive the blocks of a future pin: its allocations, or all live peers. */
   async allocate (requested: Pin, abort: AbortOptions = {}): Promise<readonly PeerId[]> {
     this.#refuseFollower()
@@ -262,6 +250,3 @@ export class PinPipeline {
 
 /** Placeholder CID for content that is still being added. */
 const unknownCid = CID.parse('bafkqaaa')
-
-const samePeers = (one: readonly PeerId[], other: readonly PeerId[]): boolean =>
-  one.length === other.length && one.every((peer) => other.some((candidate) => candidate.equals(peer)))

@@ -15,6 +15,7 @@ import { activeAmong } from '../../replication/reconciler.ts'
 import { timedCall } from '../../rpc/timed-call.ts'
 import type { PeerContext } from '../components.ts'
 import { clockLead } from '../members/clock-skew.ts'
+import { exclusionOf } from '../pins/candidates.ts'
 import type { Member } from '../types.ts'
 import { holderRequests } from './holder-requests.ts'
 
@@ -91,7 +92,7 @@ export class PeerHost implements ReconcilerHost {
   presence = (): readonly PeerPresence[] => this.#components.members().map(presenceOf)
 
   peers = (): readonly PeerFacts[] => {
-    const { monitor, allocator: { metricNames }, consensus: { trust }, options, members } = this.#components
+    const { monitor, allocator: { metricNames }, consensus: { trust }, members } = this.#components
     const metrics = Map.groupBy(monitor.newest(), ({ peer }) => peer.toString())
     const disk = metricNames.includes('reposize') ? 'reposize' : 'freespace'
     const hasRoom = new Set(monitor.latestValid(disk).map(({ peer }) => peer.toString()))
@@ -99,7 +100,6 @@ export class PeerHost implements ReconcilerHost {
     return members().map((member) => {
       const presence = presenceOf(member)
       const metric = (name: string): Metric | undefined => metrics.get(presence.id)?.find((each) => each.name === name)
-      const trusted = trust.isTrusted(member.id)
       const capacity = this.#capacities.get(presence.id) ?? 0
       const left = metricNames.includes('freespace')
         ? bytesOf(metric('freespace'))
@@ -109,9 +109,9 @@ export class PeerHost implements ReconcilerHost {
       const free = presence.online && metricNames.includes(disk) && !hasRoom.has(presence.id) ? 0 : left
       return {
         ...presence,
-        trusted,
+        trusted: trust.isTrusted(member.id),
         candidate: monitor.latestPing(member.id)?.reconciler === true,
-        allocatable: !(trusted ? options.pinOnlyOnUntrustedPeers : options.pinOnlyOnTrustedPeers)
+        allocatable: exclusionOf(this.#components, member.id) === undefined
           && metricNames.every((name) => name === disk || metric(name) !== undefined),
         domain: metric(domain)?.value ?? '',
         used: Math.max(0, capacity - free),

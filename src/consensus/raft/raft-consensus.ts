@@ -167,7 +167,7 @@ export class RaftConsensus implements Consensus {
   }
 
   /**
-   * Returns true if this peer is the leader, and therefore expires and reallocates all pins. Returns undefined if the
+   * Returns true if this peer is the leader, and therefore expires all pins. Returns undefined if the
    * leader is a Go peer. A Go leader handles only the CIDs closest to it, so every other peer must handle its own
    * share.
    */

@@ -160,7 +160,7 @@ export function OptionsFields (
               set({ min })
             }}
             error={errorOf('copies')}
-            hint="If repinning is on, the cluster adds copies when the count falls below this number."
+            hint="If repair is on, the cluster adds copies when the count falls below this number."
           />
           <Field
             label="Maximum copies"
