@@ -85,8 +85,8 @@ describe.runIf(has('kubo'))(
         CLUSTER_REPLICATION_REPAIR: 'true',
         CLUSTER_REPLICATION_GRACEPERIOD: '30s',
         CLUSTER_MONITORPINGINTERVAL: '2s',
-        CLUSTER_DISK_METRICTTL: '5s',
-        CLUSTER_TAGS_METRICTTL: '5s',
+        CLUSTER_DISK_METRICTTL: '20s',
+        CLUSTER_TAGS_METRICTTL: '20s',
         CLUSTER_CRDT_REBROADCASTINTERVAL: '3s',
         CLUSTER_STATESYNCINTERVAL: '2s',
         CLUSTER_PINRECOVERINTERVAL: '1h'
@@ -105,6 +105,11 @@ describe.runIf(has('kubo'))(
         ...await addFiles(kubo, [randomBytes(large * 256)], 'chunker=size-256'),
         ...await addFiles(kubo, Array.from({ length: small }, () => randomBytes(1000)), '')
       ]
+      await vi.waitFor(async () => {
+        for (const name of ['freespace', 'tag:group']) {
+          expect((await get(`/monitor/metrics/${name}`)).match(/"peer"/g)).toHaveLength(2)
+        }
+      }, wait)
       await pinAll('first')
       await settled()
       return async () => {

@@ -1,6 +1,6 @@
 /**
- * Tests repair in a cluster of two Go and two pinswarm peers by killing one peer of each kind in turn. All surviving
- * peers must raise alerts, and a pinswarm peer must replace the lost holder. After a restart, the killed peer
+ * Tests repair in a cluster of two Go and two pinswarm peers by killing one peer of each kind in turn. The surviving
+ * pinswarm peers must raise alerts, and one of them must replace the lost holder. After a restart, the killed peer
  * must unpin the content that was moved to other peers.
  */
 import { randomBytes } from 'node:crypto'
@@ -96,10 +96,10 @@ describe.runIf(has('go', 'kubo'))(
         }
       }
 
-      // Wait until every surviving peer has raised an alert for each metric of the killed peer. Check this with both
-      // the Go and the pinswarm ctl.
+      // Check the alerts with both the Go and the pinswarm ctl. A Go peer with `disable_repinning` stops recording alerts
+      // after the first expired ping.
       await vi.waitFor(async () => {
-        for (const member of others) {
+        for (const member of others.filter(({ side }) => side === 'ours')) {
           for (const side of sides) {
             const alerts = await cluster.ctl(side, member, 'health', 'alerts')
             for (const metric of ['ping', 'freespace', 'tag:group']) {
