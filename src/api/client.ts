@@ -8,6 +8,7 @@
 import type { Added } from '../adder/adder.ts'
 import type { RemoveOptions } from '../cluster/cluster.ts'
 import type { VerifyOptions, VerifyStep } from '../cluster/ipfs/verify.ts'
+import type { DrainStatus } from '../cluster/replication/drain-status.ts'
 import type { ConnectGraph, Lacking, Member, RepoGcOptions, StorageState, SyncState } from '../cluster/types.ts'
 import type { AbortOptions } from '../component.ts'
 import type { Json, JsonObject } from '../encoding/go/json.ts'
@@ -33,6 +34,7 @@ import { waitForStatus } from './client/wait.ts'
 import { ApiError } from './errors.ts'
 import type { ApiEvent } from './events.ts'
 import { addedFromJson, bandwidthFromJson, graphFromJson, readinessFromJson, repoGcFromJson } from './json/cluster.ts'
+import { drainFromJson } from './json/drain.ts'
 import { eventFromJson, storageFromJson, syncFromJson } from './json/events.ts'
 import { cidOf } from './json/ids.ts'
 import type { Invite } from './json/invite.ts'
@@ -54,6 +56,7 @@ export type { AddCallOptions, ClientOptions, ScopeOptions } from './client/json-
 export type { ContentOptions, DirectoryEntry, RemoteNode } from './client/content.ts'
 export type { AddRequest, EventsRequest, InviteRequest, SelectionRequest } from './client/query.ts'
 export type { Identifier, PinRequest } from '../pin/pin.ts'
+export type { BlockedPin, DrainStatus } from '../cluster/replication/drain-status.ts'
 export type { PinReplication, ReplicationReport, ReplicationState } from '../replication/report.ts'
 export type { Invite } from './json/invite.ts'
 export type { ClientRequest, ClientResponse, Transport } from './client/transport.ts'
@@ -109,6 +112,17 @@ export class ClusterClient {
   }
   async peerRemove (peer: Identifier, options?: RemoveOptions): Promise<void> {
     await this.json.peerRemove(peer, options)
+  }
+  /** Starts to move all pins of a peer to other peers. Requires repair. Go peers and browser tabs respond with 404. */
+  async peerDrain (peer: Identifier, options?: AbortOptions): Promise<void> {
+    await this.json.peerDrain(peer, options)
+  }
+  /** Returns the progress of a drain. Each call scans the pinset. */
+  async peerDrainStatus (peer: Identifier, options?: AbortOptions): Promise<DrainStatus> {
+    return drainFromJson(await this.json.peerDrainStatus(peer, options))
+  }
+  async peerDrainCancel (peer: Identifier, options?: AbortOptions): Promise<void> {
+    await this.json.peerDrainCancel(peer, options)
   }
 
   /** Pins a CID, or the CID that an /ipfs/, /ipns/ or /ipld/ path resolves to. */

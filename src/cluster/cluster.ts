@@ -33,7 +33,11 @@ export interface ClusterEvents {
 }
 
 export interface RemoveOptions extends AbortOptions {
-  /** Raft only: removes the peer even if the remaining reachable voters would not form a majority. @default false */
+  /**
+   * Removes a running peer even if it has not been drained, if it holds the last replica of a pin, or if the remaining
+   * reachable Raft voters would not form a majority.
+   * @default false
+   */
   readonly force?: boolean | undefined
 }
 
@@ -50,6 +54,8 @@ export interface Cluster {
    * `peers`.
    */
   members?: (() => readonly Member[]) | undefined
+  /** Returns the IDs of the peers that are being drained. This method is optional. */
+  draining?: (() => ReadonlySet<string>) | undefined
   peerAdd: (peer: PeerId, options?: AbortOptions) => Promise<PeerInfo>
   peerRemove: (peer: PeerId, options?: RemoveOptions) => Promise<void>
   /** Joins the cluster through the peer at `address`. */

@@ -115,6 +115,9 @@ export class ClusterPeer implements Peer {
   members (): readonly Member[] {
     return this.#parts.members.all()
   }
+  draining (): ReadonlySet<string> {
+    return this.#parts.drains?.draining() ?? new Set()
+  }
   async peerAdd (peer: PeerId, options?: AbortOptions): Promise<PeerInfo> {
     return await this.#parts.peers.add(peer, options)
   }

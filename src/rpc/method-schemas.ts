@@ -15,7 +15,7 @@ import {
 import type { ValueReader } from '../encoding/msgpack/value-reader.ts'
 import { DecodeError } from '../errors.ts'
 import { encodeReport, readReport, repoGc } from './gc-report.ts'
-import type { RepoGcRequest, RpcMethodName, RpcMethods, RpcStreamName, RpcUnaryName } from './methods.ts'
+import type { DrainRecord, RepoGcRequest, RpcMethodName, RpcMethods, RpcStreamName, RpcUnaryName } from './methods.ts'
 import { nodeWithMeta, peerInfo, pin, pinInfo, repoStat, serviceId, version } from './types.ts'
 
 /** Wire format of one method. */
@@ -50,6 +50,12 @@ const none: Schema<never> = {
 }
 
 const repoGcRequest = struct<RepoGcRequest>('RepoGCRequest', { force: ['f', optional(bool)] })
+
+export const maxDrainRecords = 1024
+const drainRecords = list(
+  struct<DrainRecord>('DrainRecord', { peer: ['p', peerId], state: ['s', str], time: ['t', int] }),
+  maxDrainRecords
+)
 
 interface Sizes {
   readonly maxArgument?: number
@@ -91,10 +97,12 @@ export const methodSchemas: { readonly [M in RpcMethodName]: MethodSchema<M> } =
   'PinTracker.StatusAll': method('stream', int, pinInfo),
   'PinTracker.StatusMany': method('stream', cid, pinInfo),
   'PinTracker.Holds': method('unary', cid, bool),
+  'PinTracker.Retained': method('stream', none, cid),
   'PinTracker.Recover': method('unary', cid, pinInfo),
   'PeerMonitor.IsDoubled': method('unary', str, bool),
   'Replication.Report': method('unary', bool, str),
   'Replication.Pins': method('stream', str, str),
+  'Replication.Drains': method('unary', drainRecords, drainRecords, { maxArgument: 256 * kib }),
   // An IPFS block is normally at most 2 MiB. The limit is higher because a user can force a larger block.
   'IPFSConnector.BlockStream': method('stream', nodeWithMeta, empty, { maxArgument: 8 * mib }),
   'IPFSConnector.RepoStat': method('unary', empty, repoStat),

@@ -22,6 +22,14 @@ export interface NodeWithMeta extends Block {
   readonly cumulativeSize: bigint
 }
 
+/** The newest change of a peer's drain. `state` is a string, so that a peer can skip the states of newer versions. */
+export interface DrainRecord {
+  readonly peer: PeerId
+  readonly state: string
+  /** Unix time in ms, or one more than the time of the record that it replaces. */
+  readonly time: number
+}
+
 interface Call<Kind extends 'unary' | 'stream', Argument, Reply> {
   readonly kind: Kind
   readonly argument: Argument
@@ -54,6 +62,8 @@ export interface RpcMethods {
    * peer uses it to verify that another peer has taken over a pin.
    */
   'PinTracker.Holds': Unary<CID, boolean>
+  /** pinswarm only: lists the CIDs of the retained copies. */
+  'PinTracker.Retained': Stream<never, CID>
   'PinTracker.Recover': Unary<CID, PinInfo>
   /**
    * pinswarm only: checks whether another process uses the caller's peer ID. The argument is the random ID of the
@@ -67,6 +77,8 @@ export interface RpcMethods {
   'Replication.Report': Unary<boolean, string>
   /** pinswarm only: lists the pins in a replication state as JSON, as in the REST API. */
   'Replication.Pins': Stream<string, string>
+  /** pinswarm only: merges the caller's drain records, and returns all records of the callee. */
+  'Replication.Drains': Unary<readonly DrainRecord[], readonly DrainRecord[]>
   'IPFSConnector.BlockStream': Stream<NodeWithMeta, Empty>
   'IPFSConnector.RepoStat': Unary<Empty, RepoStat>
   'IPFSConnector.SwarmPeers': Unary<Empty, readonly PeerId[]>
@@ -146,9 +158,11 @@ export const rpcPolicy = {
   'PinTracker.Status': 'trusted',
   'PinTracker.StatusAll': 'trusted',
   'PinTracker.StatusMany': 'trusted',
+  'PinTracker.Retained': 'trusted',
   'PinTracker.Recover': 'trusted',
   'Replication.Report': 'trusted',
   'Replication.Pins': 'trusted',
+  'Replication.Drains': 'trusted',
   'IPFSConnector.BlockStream': 'trusted',
   'IPFSConnector.RepoStat': 'trusted',
   'IPFSConnector.SwarmPeers': 'trusted',

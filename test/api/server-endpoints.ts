@@ -1,4 +1,5 @@
 import { endpointOf, endpoints } from '../../src/api/api.ts'
+import { drainRoutes } from '../../src/api/routes/drain.ts'
 import { raftRoutes } from '../../src/api/routes/raft.ts'
 import { replicationRoutes } from '../../src/api/routes/replication.ts'
 import { rewardsRoutes } from '../../src/api/routes/rewards.ts'
@@ -9,7 +10,12 @@ import { rewardsRoutes } from '../../src/api/routes/rewards.ts'
  */
 export const serverEndpoints = [
   ...endpoints,
-  ...[...raftRoutes(undefined as never), ...replicationRoutes(undefined as never), ...rewardsRoutes(undefined)].map(
+  ...[
+    ...raftRoutes(undefined as never),
+    ...replicationRoutes(undefined as never),
+    ...drainRoutes(undefined as never),
+    ...rewardsRoutes(undefined)
+  ].map(
     endpointOf
   )
 ]

@@ -117,7 +117,7 @@ export class MemoryMember {
     const { transport, addressBook } = this.#cluster.wrap(this.transport)
     const write = (...words: unknown[]): void => void this.lines.push(words.join(' '))
     const logger = { forComponent: () => ({ debug: () => {}, info: write, warn: write, error: write }) }
-    this.peer = createPeer(
+    this.peer = this.#cluster.createPeer(
       {
         transport,
         clock,
@@ -147,6 +147,8 @@ export class MemoryCluster {
   readonly network = createMemoryNetwork({ clock: this.clock })
   /** Wraps the transport of each member that starts from now on. */
   wrap = (transport: Transport): WrappedTransport => ({ transport })
+  /** Creates the peer of each member that starts from now on. */
+  createPeer = createPeer
   readonly members: MemoryMember[] = []
   readonly options: RaftOptions
   readonly peerOptions: Partial<PeerOptions>

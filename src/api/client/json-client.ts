@@ -40,6 +40,7 @@ export interface ClientOptions {
   readonly transport?: Transport | undefined
 }
 
+const drainPath = (peer: Identifier): string => `/peers/${encodeURIComponent(peer.toString())}/drain`
 const gcQuery = (local = false, force = false): URLSearchParams =>
   new URLSearchParams({ local: String(local), ...force ? { force: 'true' } : {} })
 
@@ -218,6 +219,15 @@ export class JsonClient {
   async peerRemove (peer: Identifier, { force, ...abort }: RemoveOptions = {}): Promise<void> {
     const options = { ...abort, query: new URLSearchParams(force === true ? { force: 'true' } : {}) }
     await valueOf(await this.#send('DELETE', `/peers/${encodeURIComponent(peer.toString())}`, options))
+  }
+  async peerDrain (peer: Identifier, options: AbortOptions = {}): Promise<void> {
+    await valueOf(await this.#send('POST', drainPath(peer), options))
+  }
+  async peerDrainStatus (peer: Identifier, options: AbortOptions = {}): Promise<JsonObject> {
+    return await this.#value('GET', drainPath(peer), options)
+  }
+  async peerDrainCancel (peer: Identifier, options: AbortOptions = {}): Promise<void> {
+    await valueOf(await this.#send('DELETE', drainPath(peer), options))
   }
 
   async pin (target: Identifier, pin: PinRequest = {}, options: AbortOptions = {}): Promise<JsonObject> {

@@ -119,8 +119,25 @@ const peers = {
     error: text('why the peer did not respond; if set, `id` is the only other valid field'),
     ipfs: to('IpfsId'),
     peername: text(),
-    light: boolean('true if the peer runs in a browser tab')
-  }, ['light']),
+    light: boolean('true if the peer runs in a browser tab'),
+    draining: boolean('true if the peer is being drained; only in the list of peers')
+  }, ['light', 'draining']),
+  DrainStatus: object({
+    peer: peerId,
+    draining: boolean(),
+    complete: boolean('true if the peer is draining, and can be removed without losing a replica'),
+    online: boolean('true if the peer responds to requests'),
+    reconciler: orNull(peerId),
+    allocated: integer('number of pins allocated to the peer'),
+    unprotected: integer('number of those pins that only Go or pinswarm 0.2.0 peers hold, which have no retention'),
+    unconfirmed: orNull(
+      integer(
+        'number of pins with factor -1 and retained copies that no other server confirms; null until `allocated` is 0'
+      )
+    ),
+    blocked: integer('number of pins that cannot leave the peer at present'),
+    blocked_pins: listOf(object({ cid, reason: text('why the pin is blocked; the list has at most 100 pins') }))
+  }),
   Member: object({
     id: peerId,
     name: text('the peer name; empty if unknown'),

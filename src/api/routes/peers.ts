@@ -22,6 +22,15 @@ async function bodyText ({ body }: ApiRequest): Promise<string> {
   return text + decoder.decode()
 }
 
+const list: Handler = async ({ cluster, request }) =>
+  await listing(
+    request,
+    linesOf(cluster.peers(request), (peer) => ({
+      ...peerInfoToJson(peer),
+      ...cluster.draining?.().has(peer.id.toString()) === true ? { draining: true } : {}
+    }))
+  )
+
 const add: Handler = async ({ cluster, request }) => {
   const text = await bodyText(request)
   const value = orBadRequest(() => parseJson(text), () => 'error decoding request body')
@@ -40,12 +49,7 @@ const remove: Handler = async ({ cluster, request, param, query }) => {
 export const peerRoutes: readonly RestRoute[] = [
   ['GET', '/id', async ({ cluster, request }) => json(peerInfoToJson(await cluster.id(request))), 'id'],
   ['GET', '/version', ({ cluster }) => json({ version: cluster.version() }), 'version'],
-  [
-    'GET',
-    '/peers',
-    async ({ cluster, request }) => await listing(request, linesOf(cluster.peers(request), peerInfoToJson)),
-    'peers'
-  ],
+  ['GET', '/peers', list, 'peers'],
   ['GET', '/members', ({ cluster }) => {
     if (cluster.members === undefined) throw new ApiError(404, 'this peer does not support listing members')
     return json(cluster.members().map(memberToJson))

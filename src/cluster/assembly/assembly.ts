@@ -44,6 +44,7 @@ export interface PeerServices {
   readonly context: PeerContext
   readonly adder: Adder
   readonly background: Background
+  readonly drains: Replication['drains'] | undefined
   readonly events: ClusterEmitter
   readonly members: Members
   readonly metrics: MetricsPublisher
@@ -97,7 +98,7 @@ export function assemblePeer (
       events.emit('member:changed', member)
     }
   })
-  const pipeline = new PinPipeline({ ...context, replicas })
+  const pipeline = new PinPipeline({ ...context, replicas, draining: () => drains?.draining() ?? new Set() })
   const status = new StatusService(context)
   const peers = new PeersService(context)
   const background = new Background({
@@ -123,18 +124,22 @@ export function assemblePeer (
   const replication = replicate?.({
     ...context,
     members: () => members.all(),
+    membership: members,
+    store: components.store,
     isReady: () => background.isReady,
     announce: async (isCandidate, abort) => {
       metrics.isReconciler = isCandidate
       await metrics.publishPing(abort)
     }
   })
-  Object.assign(handlers, rpcHandlers({ context, background, members, peers, status }), replication?.handlers)
+  const drains = replication?.drains
+  Object.assign(handlers, rpcHandlers({ context, background, drains, members, peers, status }), replication?.handlers)
 
   return {
     context,
     adder: components.adder(adderComponents(context, pipeline, logger)),
     background,
+    drains,
     events,
     members,
     metrics,
@@ -146,6 +151,8 @@ export function assemblePeer (
       transport,
       ...services.map((service) => typeof service === 'function' ? service(context) : service),
       monitor,
+      // The drain records are needed from the first request until the consensus has left the cluster.
+      ...drains === undefined ? [] : [drains],
       rpcService({ context, handlers, logger, tracer: tracing?.tracer }),
       connector,
       // Only register the tracker's shutdown here. The tracker is started elsewhere, once the IPFS node has responded.

@@ -23,7 +23,7 @@ export interface ServedComponents extends RemovalComponents {
  * call.
  */
 export function rpcHandlers (components: ServedComponents): RpcHandlers {
-  const { context: { connector, consensus, monitor, tracker }, peers, status } = components
+  const { context: { connector, consensus, monitor, tracker }, drains, peers, status } = components
   return {
     'Cluster.ID': async (_, call) => await peers.id(call),
     'Cluster.IDStream': async function* (_, call) {
@@ -50,6 +50,9 @@ export function rpcHandlers (components: ServedComponents): RpcHandlers {
     },
     'PinTracker.StatusMany': (cids, call) => mapInOrder(cids, async (cid) => await tracker.status(cid, call)),
     'PinTracker.Holds': async (cid, call) => (await tracker.status(cid, call)).status === 'pinned',
+    'PinTracker.Retained': async function* () {
+      for (const { cid } of tracker.retained()) yield cid
+    },
     'PinTracker.Recover': async (cid, call) => await tracker.recover(cid, call),
     'PeerMonitor.IsDoubled': async (instance, { caller }) => {
       monitor.met(caller, instance)
@@ -73,7 +76,12 @@ export function rpcHandlers (components: ServedComponents): RpcHandlers {
       return {}
     },
     'Consensus.RmPeer': async (peer, call) => {
-      await consensus.peerset.remove(peer, call)
+      const remove = async (): Promise<void> => await consensus.peerset.remove(peer, call)
+      // A pinswarm peer has checked or forced the removal that it forwards. The ping of a Go peer has no instance ID.
+      const ping = monitor.latestPing(call.caller)
+      await (drains !== undefined && ping !== undefined && ping.instance === undefined
+        ? drains.leave(peer, remove)
+        : remove())
       return {}
     }
   }

@@ -3,19 +3,29 @@ import type { PeerId } from '@libp2p/interface'
 import type { RemoveOptions } from '../cluster.ts'
 import type { PeerContext } from '../components.ts'
 import type { Members } from '../members/members.ts'
+import type { Drains } from '../replication/drains.ts'
 
 export interface RemovalComponents {
   readonly context: PeerContext
   readonly members: Members
+  /** Protects the replicas of the peer. Without this service, only an offline CRDT peer can be removed. */
+  readonly drains: Drains | undefined
 }
 
 export async function removePeer (
-  { context: { consensus }, members }: RemovalComponents,
+  { context: { consensus }, members, drains }: RemovalComponents,
   peer: PeerId,
   { force = false, ...options }: RemoveOptions = {}
 ): Promise<void> {
-  if (!force) await consensus.peerset.checkRemoval?.(peer, options)
-  // With CRDT consensus, first try to delete the peer from the local member list. If the peer is unresponsive, nothing
-  // more is needed.
-  if (consensus.name === 'raft' || !await members.forget(peer, options)) await consensus.peerset.remove(peer, options)
+  const check = force ? undefined : consensus.peerset.checkRemoval
+  const remove = async (): Promise<void> => {
+    await check?.(peer, options)
+    // With CRDT consensus, first try to delete the peer from the local member list. If the peer is unresponsive,
+    // nothing more is needed.
+    if (consensus.name === 'raft' || !await members.forget(peer, options)) await consensus.peerset.remove(peer, options)
+  }
+  if (drains === undefined) return await remove()
+  // This check brings a Raft pinset up to date. It is repeated, because a voter may fail while replicas are confirmed.
+  await check?.(peer, options)
+  await drains.remove(peer, { ...options, force }, remove)
 }

@@ -23,15 +23,19 @@ import { Reporter } from '../../replication/reporter.ts'
 import { type Timing, timingFor } from '../../replication/timing.ts'
 import type { RpcHandlers } from '../../rpc/rpc.ts'
 import { timedCall } from '../../rpc/timed-call.ts'
+import type { BlockedPin } from './drain-status.ts'
+import { Drains, type DrainsComponents } from './drains.ts'
 import { PeerHost } from './host.ts'
 import { Repair, type RepairComponents } from './repair.ts'
 
-export type ReplicationComponents = RepairComponents
+export type ReplicationComponents = RepairComponents & Omit<DrainsComponents, 'reconciler'>
 
 /** The number of ping intervals after the start in which a holder that appears offline may just not have pinged yet. */
 const startupPings = 3
 
 export class Replication implements Startable {
+  /** The peer starts it earlier than this service, and stops it later. */
+  readonly drains: Drains
   readonly #components: ReplicationComponents
   readonly #timing: Timing
   readonly #abort = new AbortController()
@@ -50,7 +54,15 @@ export class Replication implements Startable {
     const { replicationGracePeriod, replicationRepair, followerMode } = components.options
     this.#components = components
     this.#timing = timingFor(replicationGracePeriod)
-    const host = this.#host = new PeerHost(components)
+    this.drains = new Drains({
+      ...components,
+      reconciler: {
+        active: () => this.active,
+        blocked: (options) => this.#blocked(options),
+        requestScan: () => this.requestScan()
+      }
+    })
+    const host = this.#host = new PeerHost({ ...components, draining: () => this.drains.draining() })
     const { self, clock, monotonic, pins, pinsetVersion, elements, contested, draining, presence: peers } = host
     this.#reporter = new Reporter(
       { self, clock, monotonic, pins, pinsetVersion, elements, contested, draining, peers },
@@ -78,6 +90,7 @@ export class Replication implements Startable {
       return reconciler
     }
     return {
+      'Replication.Drains': async (records) => await this.drains.exchange(records),
       'Replication.Report': async (isFresh) => {
         const report = await this.#ownReport(isFresh)
         if (report === undefined) throw new Error('this peer is not the active reconciler')
@@ -142,6 +155,12 @@ export class Replication implements Startable {
     if (conflictOf(await this.#host.elements(cid.toString(), { signal }))?.kind !== 'reappeared') return undefined
     await log.delete(cid, { signal, unlessChanged: pin })
     return pin
+  }
+
+  /** Lists the blocked pins, unless the last scan found none. Polling a drain thus causes no scans while it runs well. */
+  async *#blocked (options: AbortOptions): AsyncGenerator<BlockedPin> {
+    if (this.active === undefined || (await this.#report(false)).counts.blocked === 0) return
+    for await (const { cid, reason } of this.list('blocked', options)) yield { cid, reason: reason ?? 'unknown' }
   }
 
   async #report (isFresh: boolean): Promise<ReplicationReport> {

@@ -10,6 +10,7 @@ export async function watched (member: Member): Promise<Replication> {
   const replication = new Replication({
     ...peer.context,
     members: () => peer.members(),
+    membership: { all: () => peer.members(), left: async () => {}, forget: async () => false },
     isReady: () => peer.isReady,
     announce: async () => {}
   })

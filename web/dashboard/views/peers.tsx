@@ -110,10 +110,11 @@ const columns = (open: (row: PeerRow) => void): ReadonlyArray<Column<PeerRow>> =
 async function removePeer (session: Session, row: PeerRow, isVoter: boolean, done: () => void): Promise<void> {
   const afterwards = isVoter
     ? 'The peer will lose its Raft vote and shut down. To return, it must join the cluster again.'
-    : 'If the peer is still running, it rejoins automatically with its next ping.'
+    : 'A running peer stays a member until you stop it.'
   const isConfirmed = await confirm({
     title: `Remove ${nameOf(row)}?`,
-    text: `If repinning is enabled, this peer’s pins will be allocated to other peers. ${afterwards}`,
+    text:
+      `If the peer is offline and repair is enabled, other peers take over its pins. If it is running and pins depend on it, first run “ipfs-cluster-ctl peers drain” with its ID. ${afterwards}`,
     action: 'Remove',
     danger: true
   })

@@ -15,6 +15,7 @@ export function formatPeer (peer: JsonObject): string {
     `${id} | ${asText(peer['peername'], 'peername')} | Sees ${
       asList(peer['cluster_peers'], 'cluster_peers').length - 1
     } other peers`,
+    ...peer['draining'] === true ? ['  > Draining'] : [],
     '  > Addresses:',
     ...texts(peer['addresses'], 'addresses').map((address) => `    - ${address}`),
     ...ipfsError === ''

@@ -5,6 +5,8 @@ import { goBoolean } from '../parameters.ts'
 import { choice, listOf, object } from '../schema.ts'
 import { ref } from '../values.ts'
 
+const drained = { peer: { description: 'the ID of the peer', schema: ref('PeerId') } }
+
 export const peerOperations = {
   id: {
     summary: 'Get information about this peer',
@@ -34,7 +36,7 @@ export const peerOperations = {
     parameters: [
       inQuery(
         'force',
-        'Raft only: remove the peer even if too few reachable voters would remain to form a majority',
+        'remove the peer even if content would be lost, or too few reachable Raft voters would remain to form a majority',
         goBoolean
       )
     ],
@@ -42,8 +44,30 @@ export const peerOperations = {
     failures: {
       400: 'invalid peer ID',
       500:
-        'the cluster uses CRDT consensus, which does not support removing peers, or the removal would leave Raft without a majority'
+        'the peer is running and holds the last replica of a pin, or has not been drained; or the removal would leave Raft without a majority; or, with CRDT, the peer is unknown, or is running and repair is off'
     }
+  },
+  peerDrain: {
+    summary: 'Start to move all pins of a peer to other peers',
+    path: drained,
+    answers: emptyResponse('the peer is draining'),
+    failures: {
+      400: 'invalid peer ID',
+      500: 'repair is off, the peer is not a member, or this peer is a follower or is not trusted'
+    }
+  },
+  peerDrainStatus: {
+    summary: 'Get the progress of a drain',
+    description: 'Each request scans the pinset.',
+    path: drained,
+    answers: value('DrainStatus', 'the status, also for a peer that is not draining'),
+    failures: { 400: 'invalid peer ID', 500: 'failed to read the pinset, or to query a peer' }
+  },
+  peerDrainCancel: {
+    summary: 'Cancel a drain',
+    path: drained,
+    answers: emptyResponse('the peer is not draining'),
+    failures: { 400: 'invalid peer ID', 500: 'this peer is a follower or is not trusted' }
   },
   token: {
     summary: 'Create a token that can be used instead of the credentials',

@@ -1,0 +1,96 @@
+/**
+ * Exchanges drain records with trusted servers. A server is called only if it may lack a record: after the records
+ * have changed, or after it has restarted. An idle cluster therefore sends nothing.
+ */
+import type { PeerId } from '@libp2p/interface'
+import { backoffTime } from '../../async/backoff.ts'
+import { forEachConcurrently } from '../../async/concurrently.ts'
+import { LruMap } from '../../collections/bounded-map.ts'
+import { type AbortOptions, errorText, timeSince } from '../../component.ts'
+import { timedCall } from '../../rpc/timed-call.ts'
+import type { PeerContext } from '../components.ts'
+import { isAuthorizationError } from '../errors.ts'
+import type { DrainRecords } from './drain-records.ts'
+
+type Components = Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'rpc' | 'clock' | 'log'>
+type Result = 'accepted' | 'refused' | 'failed'
+
+interface Attempt {
+  /** The version of the local records, and the process of the other server. */
+  readonly stamp: string
+  readonly at: number
+  /** The number of consecutive failures. */
+  readonly failures: number
+}
+
+/** The number of concurrent calls, and the number of servers that one call of `catchUp` handles. */
+const maxCalls = 16
+const maxServers = 4096
+const longestBackoff = 3_600_000
+
+export class DrainExchange {
+  readonly #components: Components
+  readonly #records: DrainRecords
+  readonly #attempts = new LruMap<string, Attempt>(maxServers)
+
+  constructor (components: Components, records: DrainRecords) {
+    this.#components = components
+    this.#records = records
+  }
+
+  /** Exchanges records with all online trusted servers. Returns false if some refuse the call and none accepts it. */
+  async withAll (options: AbortOptions): Promise<boolean> {
+    const results = new Set<Result>()
+    await forEachConcurrently(this.#servers(), maxCalls, async (peer) => {
+      results.add(await this.#exchange(peer, options))
+    })
+    return results.has('accepted') || !results.has('refused')
+  }
+
+  /** Exchanges records with some of the servers that may lack one. */
+  async catchUp (options: AbortOptions): Promise<void> {
+    if (this.#records.all().length === 0) return
+    const due = this.#servers().filter((peer) => this.#isDue(peer)).slice(0, maxCalls)
+    await Promise.all(due.map(async (peer) => await this.#exchange(peer, options)))
+  }
+
+  /** Returns the online trusted servers. Go peers, whose pings have no instance ID, are left out. */
+  #servers (): readonly PeerId[] {
+    const { self, monitor, consensus: { trust } } = this.#components
+    return monitor.latestValid('ping').map(({ peer }) => peer).filter((peer) => {
+      const ping = monitor.latestPing(peer)
+      return !peer.equals(self) && trust.isTrusted(peer) && ping?.instance !== undefined && ping.light !== true
+    })
+  }
+
+  #stampOf (peer: PeerId): string {
+    return `${this.#records.version} ${this.#components.monitor.latestPing(peer)?.instance ?? ''}`
+  }
+
+  #isDue (peer: PeerId): boolean {
+    const { clock, options } = this.#components
+    const last = this.#attempts.get(peer.toString())
+    if (last?.stamp !== this.#stampOf(peer)) return true
+    return last.failures > 0
+      && timeSince(clock, last.at) >= backoffTime(last.failures, options.monitorPingInterval, longestBackoff)
+  }
+
+  async #exchange (peer: PeerId, options: AbortOptions): Promise<Result> {
+    const { clock, log } = this.#components
+    const key = peer.toString()
+    const stamp = this.#stampOf(peer)
+    const last = this.#attempts.get(key)
+    try {
+      await this.#records.merge(
+        await timedCall(this.#components, peer, 'Replication.Drains', this.#records.all(), options)
+      )
+      this.#attempts.set(key, { stamp, at: clock.now(), failures: 0 })
+      return 'accepted'
+    } catch (error) {
+      options.signal?.throwIfAborted()
+      log.debug('failed to exchange drain records with %s: %s', peer, errorText(error))
+      this.#attempts.set(key, { stamp, at: clock.now(), failures: last?.stamp === stamp ? last.failures + 1 : 1 })
+      return isAuthorizationError(error) ? 'refused' : 'failed'
+    }
+  }
+}

@@ -1,0 +1,31 @@
+/** The progress of a drain, as the REST API and its client present it. */
+
+export interface BlockedPin {
+  readonly cid: string
+  readonly reason: string
+}
+
+export interface DrainStatus {
+  readonly peer: string
+  /** True if the peer gets no new pins, and its pins are moved to other peers. */
+  readonly draining: boolean
+  /** True if the peer is draining, no pin names it, and `unconfirmed` is 0. */
+  readonly complete: boolean
+  /** True if the peer responds to requests. */
+  readonly online: boolean
+  /** The active reconciler. Without one, no pin is moved. */
+  readonly reconciler: string | undefined
+  /** The number of pins that are allocated to the peer. */
+  readonly allocated: number
+  /** The number of those pins whose holders are all peers without retention: Go peers, and pinswarm up to 0.2.0. */
+  readonly unprotected: number
+  /**
+   * The number of pins with factor -1 and of retained copies that the peer may hold, and that no other server confirms.
+   * Undefined while `allocated` is not 0, because the check needs a request for each of them.
+   */
+  readonly unconfirmed: number | undefined
+  /** The number of pins that cannot leave the peer at present. It includes the unconfirmed ones. */
+  readonly blocked: number
+  /** The first 100 blocked pins. */
+  readonly blockedPins: readonly BlockedPin[]
+}

@@ -1,0 +1,160 @@
+/** Finds the pins that depend on a peer. An instance serves one request, because it remembers failed calls. */
+import type { PeerId } from '@libp2p/interface'
+import { CID } from 'multiformats/cid'
+import { mapInOrder } from '../../async/concurrently.ts'
+import { within } from '../../async/signals.ts'
+import type { AbortOptions } from '../../component.ts'
+import type { PinJson } from '../../pin/pin-json.ts'
+import { pinWith } from '../../pin/pin.ts'
+import { needsReplicas } from '../../replication/scanner.ts'
+import { responseTimeout } from '../../rpc/rpc.ts'
+import { timedCall } from '../../rpc/timed-call.ts'
+import type { PeerContext } from '../components.ts'
+import { ReplicaCheck } from '../pins/replica-check.ts'
+import type { BlockedPin } from './drain-status.ts'
+
+/** A pin that the peer may hold, with the other peers that should have it too. */
+interface Copy extends BlockedPin {
+  readonly others: readonly PeerId[]
+  readonly isRetained?: boolean
+}
+
+/** Maximum number of servers that are asked for a pin with factor -1. */
+const maxServers = 16
+const anyCid = CID.parse('bafkqaaa')
+
+/** Returns true if the remote peer sent the error, for example because it lacks the method or denies the call. */
+const isResponse = (error: unknown): boolean =>
+  error instanceof Error && error.name === 'RpcError' && 'kind' in error && error.kind !== 'client'
+
+export class DrainSurvey {
+  readonly #components: PeerContext
+  readonly #peer: PeerId
+  readonly #id: string
+  readonly #options: AbortOptions
+  readonly #replicas: ReplicaCheck
+  /** The peers with a valid ping, by ID. */
+  readonly #online: ReadonlyMap<string, PeerId>
+  readonly #retains = new Map<string, boolean>()
+  #responds: Promise<boolean> | undefined
+  #reportsStatus = true
+
+  constructor (components: PeerContext, peer: PeerId, options: AbortOptions) {
+    this.#components = components
+    this.#peer = peer
+    this.#id = peer.toString()
+    this.#options = options
+    this.#replicas = new ReplicaCheck(components)
+    this.#online = new Map(components.monitor.latestValid('ping').map((ping) => [ping.peer.toString(), ping.peer]))
+  }
+
+  /** Returns true if the peer responds. Its ping is no proof, because a ping stays valid after its sender has died. */
+  async isRunning (): Promise<boolean> {
+    const { self, transport } = this.#components
+    if (this.#peer.equals(self)) return true
+    if (!this.#online.has(this.#id) && !transport.connectedPeers().some((peer) => peer.equals(this.#peer))) return false
+    this.#responds ??= timedCall(this.#components, this.#peer, 'Cluster.Version', {}, this.#options)
+      .then(() => true, isResponse)
+    const responds = await this.#responds
+    this.#options.signal?.throwIfAborted()
+    return responds
+  }
+
+  /** Yields the pins that are allocated to the peer. */
+  async *allocated (): AsyncGenerator<PinJson> {
+    for await (const pins of this.#pins()) yield* pins.filter(({ allocations }) => allocations?.includes(this.#id))
+  }
+
+  /** Returns one pin that is allocated to the peer, if there is any. */
+  async anyAllocated (): Promise<PinJson | undefined> {
+    for await (const pin of this.allocated()) return pin
+    return undefined
+  }
+
+  /** Returns true if every holder of the pin is known to unpin its copy without waiting for the new holders. */
+  async lacksRetention ({ allocations }: PinJson): Promise<boolean> {
+    for (const id of [this.#id, ...allocations ?? []]) {
+      const peer = this.#online.get(id)
+      if (peer === undefined) return false
+      const retains = this.#retains.get(id)
+        ?? await timedCall(this.#components, peer, 'PinTracker.Holds', anyCid, this.#options)
+          .then(() => true, (error: unknown) => !isResponse(error))
+      this.#retains.set(id, retains)
+      if (retains) return false
+    }
+    return true
+  }
+
+  /** Yields the pins that the peer may hold, and that no other server confirms. The `ignored` servers do not count. */
+  async *lastReplicas (ignored: ReadonlySet<string> = new Set()): AsyncGenerator<BlockedPin> {
+    const checked = mapInOrder(this.#copies(ignored), async (copy) => await this.#isLast(copy) ? copy : undefined)
+    for await (const copy of checked) if (copy !== undefined) yield { cid: copy.cid, reason: copy.reason }
+  }
+
+  async *#pins (): AsyncGenerator<readonly PinJson[]> {
+    const { consensus: { log: { pinset } }, clock } = this.#components
+    const now = clock.now()
+    for await (const pins of pinset.listed(this.#options)) yield pins.filter((pin) => needsReplicas(pin, now))
+  }
+
+  async *#copies (ignored: ReadonlySet<string>): AsyncGenerator<Copy> {
+    const { monitor, consensus: { trust, log: { pinset } } } = this.#components
+    const others = (ids: Iterable<string>): readonly PeerId[] =>
+      [...ids].flatMap((id) => id === this.#id || ignored.has(id) ? [] : this.#online.get(id) ?? [])
+    const servers = others(this.#online.keys()).filter((peer) => monitor.latestPing(peer)?.light !== true)
+      .sort((one, other) => Number(trust.isTrusted(other)) - Number(trust.isTrusted(one))).slice(0, maxServers)
+    for await (const pins of this.#pins()) {
+      for (const { cid, allocations, replication_factor_max: max } of pins) {
+        if (max < 0) yield { cid, others: servers, reason: 'no other server confirms this pin with factor -1' }
+        else if (allocations?.includes(this.#id) === true) {
+          yield { cid, others: others(allocations), reason: 'no other holder confirms this pin' }
+        }
+      }
+    }
+    for (const cid of await this.#retained()) {
+      const pin = await pinset.get(cid, this.#options)
+      if (pin === undefined) continue
+      yield {
+        cid: cid.toString(),
+        others: pin.allocations.length === 0 ? servers : others(pin.allocations.map(String)),
+        reason: 'the peer retains a copy, and no holder confirms this pin',
+        isRetained: true
+      }
+    }
+  }
+
+  /** Returns the retained copies of the peer. A peer without the method has none. */
+  async #retained (): Promise<readonly CID[]> {
+    const { rpc, clock } = this.#components
+    const cids: CID[] = []
+    if (!await this.isRunning()) return cids
+    try {
+      await within(clock, responseTimeout, this.#options, async (limited) => {
+        for await (const cid of rpc.stream(this.#peer, 'PinTracker.Retained', [], limited)) cids.push(cid)
+      })
+    } catch (error) {
+      if (!isResponse(error)) throw error
+    }
+    return cids
+  }
+
+  async #isLast ({ cid: text, others, isRetained = false }: Copy): Promise<boolean> {
+    const cid = CID.parse(text)
+    const elsewhere = { ...pinWith(cid, { replicationFactorMin: 1, replicationFactorMax: 1 }), allocations: others }
+    if (await this.#replicas.reasonToRetain(elsewhere, this.#options) === undefined) return false
+    return isRetained || await this.#mayHold(cid)
+  }
+
+  /** Returns false only if the peer reports that it lacks the content. With `cluster_error`, its IPFS is down. */
+  async #mayHold (cid: CID): Promise<boolean> {
+    if (!this.#reportsStatus || !await this.isRunning()) return true
+    try {
+      const { status } = await timedCall(this.#components, this.#peer, 'PinTracker.Status', cid, this.#options)
+      return status === 'pinned' || status === 'cluster_error'
+    } catch {
+      this.#options.signal?.throwIfAborted()
+      this.#reportsStatus = false
+      return true
+    }
+  }
+}
