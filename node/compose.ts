@@ -19,6 +19,8 @@ import { RaftConsensus } from '../src/consensus/raft/raft-consensus.ts'
 import { bitswapExchange } from '../src/exchange/bitswap.ts'
 import { ContentExchange } from '../src/exchange/content.ts'
 import { ServedBlocks } from '../src/exchange/served-blocks.ts'
+import type { HeliaBackend } from '../src/ipfs/embedded/backend.ts'
+import { HeliaConnector } from '../src/ipfs/embedded/helia.ts'
 import type { IpfsConnector } from '../src/ipfs/ipfs.ts'
 import { KuboConnector } from '../src/ipfs/kubo/kubo.ts'
 import { withMembers } from '../src/ipfs/kubo/member-fetch.ts'
@@ -73,6 +75,8 @@ export interface RunOptions {
 export interface RunningPeer {
   readonly peer: Peer
   readonly transport: Libp2pTransport
+  /** The embedded store. Undefined if the peer uses kubo. */
+  readonly embedded: HeliaBackend | undefined
   readonly rest?: HttpServer | undefined
   readonly pinsvc?: HttpServer | undefined
   readonly proxy?: HttpServer | undefined
@@ -196,7 +200,8 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     }
 
     abort.signal?.throwIfAborted()
-    return { peer, transport, ...apis, stop: async () => await stack.stop() }
+    const embedded = connector instanceof HeliaConnector ? connector.backend : undefined
+    return { peer, transport, embedded, ...apis, stop: async () => await stack.stop() }
   } catch (error) {
     await stack.stop().catch((failure: unknown) => log.error('failed to clean up after a failed start', failure))
     throw error

@@ -1,4 +1,5 @@
 /** The ready-made full peer, which runs a cluster peer from a configuration folder. */
+import type { Helia } from '@helia/interface'
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
@@ -23,6 +24,7 @@ import type { Folder } from './folder/folder.ts'
 import { defaultFolder, folderAt, loadFolder } from './folder/folder.ts'
 import type { Identity } from './folder/identity.ts'
 import { exists, peerIdOf, setUpFolder } from './folder/setup.ts'
+import { LazyHelia } from './ipfs/lazy-helia.ts'
 import { keepingSockets } from './transport/lasting-listener.ts'
 
 export interface NodePeerOptions {
@@ -97,6 +99,11 @@ export interface NodePeer extends Startable {
   ) => AsyncIterable<Added>
   /** Returns the file or directory at a CID or `CID/path` that the cluster stores. */
   readonly get: (path: CID | string, options?: AbortOptions) => Promise<ContentNode>
+  /**
+   * Returns the Helia node of the embedded store, for modules such as `@helia/unixfs`. Rejects if the peer uses kubo or
+   * is not running.
+   */
+  readonly helia: () => Promise<Helia>
   readonly pins: (filter?: PinsFilter) => AsyncIterable<Pin>
   readonly status: (cid: CID, options?: LocalOptions) => Promise<GlobalPinInfo>
   readonly addEventListener: <K extends keyof ClusterEvents>(
@@ -168,6 +175,7 @@ class FullPeer implements NodePeer {
   readonly #abort = new AbortController()
   readonly #end = Promise.withResolvers<Error>()
   readonly ended = this.#end.promise
+  readonly #helia = new LazyHelia()
   #running: RunningPeer | undefined
   #starting: Promise<void> | undefined
   #joining: Promise<void> = Promise.resolve()
@@ -257,7 +265,7 @@ class FullPeer implements NodePeer {
     // Ignore a startup error, because the caller of `start` has already received it.
     await this.#starting?.catch(() => {})
     await this.#joining
-    await this.#running?.stop()
+    await this.#helia.stop().finally(async () => await this.#running?.stop())
   }
 
   async [Symbol.asyncDispose] (): Promise<void> {
@@ -293,6 +301,13 @@ class FullPeer implements NodePeer {
   async get (path: CID | string, options?: AbortOptions): Promise<ContentNode> {
     const text = path.toString()
     return await this.#peer.content(text.startsWith('/') ? text : `/ipfs/${text}`, options)
+  }
+
+  async helia (): Promise<Helia> {
+    if (this.#running === undefined || this.#stopping !== undefined) {
+      throw new Error('the peer is not running. Call start() first')
+    }
+    return await this.#helia.get(this.#running.embedded)
   }
 
   pins (filter?: PinsFilter): AsyncIterable<Pin> {
