@@ -18,6 +18,8 @@ import { resolverOf } from '../src/transport/dial/dns-addresses.ts'
 import type { Libp2pTransport } from '../src/transport/libp2p/libp2p.ts'
 import { createLibp2pTransport } from '../src/transport/libp2p/libp2p.ts'
 import { version } from '../src/version.ts'
+import { serveCall } from './helia/calls.ts'
+import type { TabHelia } from './helia/tab-helia.ts'
 import { IdleReplication } from './ipfs/idle-replication.ts'
 import { kuboNetwork } from './ipfs/kubo-network.ts'
 import { ReplicaEvictor } from './ipfs/replica-evictor.ts'
@@ -45,6 +47,7 @@ export interface RunOptions
   extends Pick<WebPeerOptions, 'name' | 'storageMax' | 'keepEverywhere' | 'copyMax' | 'iceServers' | 'dnsResolver'>
 {
   readonly profile: Profile
+  readonly helia: TabHelia
   readonly logger: ComponentLogger
   /** This tab's current term as leader. Only the leader may write to the databases. */
   readonly turn: Pick<Turn, 'isContested' | 'confirm'>
@@ -109,7 +112,12 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
 
     // 3. IPFS.
     const network = await kuboNetwork({ logger, blocks: storage, sources: () => ipfsSources(monitor, self) })
-    const connector = new TabConnector({ storage, store: pins, network, members, logger })
+    const connector = new TabConnector(
+      { storage, store: pins, network, members, logger },
+      options.helia.node.blockstore
+    )
+    const detach = options.helia.attach(connector.backend)
+    stack.defer(async () => detach())
     contentBlocks.add({ get: async (cid) => await connector.blockGetLocal(cid) })
     const copying = new IdleReplication(async () => await storage.size(), options.copyMax)
 
@@ -184,14 +192,14 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
     })
     for (const part of [peer, keepAddresses(state, transport, log), life, search]) await stack.start(part, abort)
 
-    // 6. The REST API, which all tabs call. Background replication pauses while it is in use.
+    // 6. The REST API and the operations of Helia, which all tabs call. Background replication pauses while it is in use.
     const served = createApi(peer, { invitation: () => link })
     stack.defer(() => served.close())
     const api: Api = {
       ...served,
       fetch: async (request) => {
         copying.noteRequest()
-        return await served.fetch(request).finally(() => {
+        return await (serveCall(connector.backend, request) ?? served.fetch(request)).finally(() => {
           copying.noteRequest()
         })
       }
@@ -201,6 +209,7 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
       transport,
       api,
       stop: async () => {
+        detach()
         // Tell the cluster that this peer is leaving, but only if this tab is still the leader. If another tab has
         // taken over, the peer keeps running there.
         if (await turn.confirm().then(() => true, () => false)) await announce({ isLeaving: true })

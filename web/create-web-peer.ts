@@ -2,6 +2,7 @@
  * Creates a preconfigured browser peer that joins a cluster through a join link. Tabs of one browser that join the same
  * cluster share a peer, unless they set different `store` options.
  */
+import type { Helia } from '@helia/interface'
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { ClusterClient } from '../src/api/client.ts'
@@ -19,6 +20,7 @@ import {
   SleepingTabError,
   WebRtcDirectUnsupportedError
 } from './errors.ts'
+import { TabHelia } from './helia/tab-helia.ts'
 import { LocalOnlyContent } from './ipfs/local-only.ts'
 import type { Profile } from './profile/profile.ts'
 import { firstStore, forget, openProfile } from './profile/select-profile.ts'
@@ -27,6 +29,7 @@ import { tabChannel } from './tabs/channel.ts'
 import { Election } from './tabs/election.ts'
 import { resumable } from './tabs/resumable.ts'
 import { TabSession } from './tabs/session.ts'
+import { browserDns } from './transport/dns.ts'
 import { isBlockedByBrowser } from './transport/webrtc-direct.ts'
 import type { WebPeer, WebPeerEvents, WebPeerOptions, WebPeerRole } from './web-peer.ts'
 
@@ -90,6 +93,7 @@ class TabPeer implements WebPeer {
   readonly #log: Logger
   readonly #events = new EventTarget()
   readonly #localOnly: LocalOnlyContent
+  readonly #helia: TabHelia
   #role: WebPeerRole = 'electing'
   #session: Session | undefined
   #hasLeft = false
@@ -109,6 +113,10 @@ class TabPeer implements WebPeer {
         isOver: () => this.#role === 'stopped'
       })
     })
+    this.#helia = new TabHelia(
+      async (request) => await this.#current().transport(request),
+      browserDns(options.dnsResolver)
+    )
     this.#localOnly = new LocalOnlyContent(this.client, options.askBeforeClose ?? true)
   }
 
@@ -161,6 +169,11 @@ class TabPeer implements WebPeer {
         stopListening?.()
       }
     }
+  }
+
+  async helia (): Promise<Helia> {
+    this.#current().signal.throwIfAborted()
+    return await this.#helia.started()
   }
 
   async persist (): Promise<boolean> {
@@ -254,7 +267,15 @@ class TabPeer implements WebPeer {
         },
         run: async ({ turn, onLost, signal }) =>
           await runPeer(
-            { ...this.#options, name: this.#profile.name, logger, profile: this.#profile, turn, onLost },
+            {
+              ...this.#options,
+              name: this.#profile.name,
+              logger,
+              profile: this.#profile,
+              helia: this.#helia,
+              turn,
+              onLost
+            },
             { signal }
           )
       })
@@ -284,7 +305,8 @@ class TabPeer implements WebPeer {
   }
 
   async #end (session: Session): Promise<void> {
-    session.ending ??= session.tab.stop()
+    // Stopping the node also stops the block brokers and routers that the application has added to it.
+    session.ending ??= session.tab.stop().finally(async () => await this.#helia.node.stop())
     await session.ending
   }
 }

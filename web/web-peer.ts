@@ -1,4 +1,5 @@
 /** The public interface of a peer in a browser tab, exported from `pinswarm/web`. */
+import type { Helia } from '@helia/interface'
 import type { PeerId } from '@libp2p/interface'
 import type { AddOptions } from '../src/adder/adder.ts'
 import type { ClusterClient } from '../src/api/client.ts'
@@ -81,6 +82,11 @@ export interface WebPeer extends Startable {
    * the join link depends on `/webrtc-direct` and the browser cannot dial it. The peer keeps running in that case.
    */
   readonly connected: (options?: AbortOptions) => Promise<void>
+  /**
+   * Returns the Helia node of this peer's store, for modules such as `@helia/unixfs`. It works in every tab, and keeps
+   * working when another tab takes over. Rejects if the peer is not running.
+   */
+  readonly helia: () => Promise<Helia>
   /** Asks the browser not to evict this peer's data. Best called from a click handler. */
   readonly persist: () => Promise<boolean>
   /**

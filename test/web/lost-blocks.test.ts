@@ -8,12 +8,14 @@ import { HeliaConnector } from '../../src/ipfs/embedded/helia.ts'
 import { lostPinSearch } from '../../src/ipfs/embedded/lost-pins.ts'
 import { pinWith } from '../../src/pin/pin.ts'
 import { statelessTracker } from '../../src/tracker/stateless.ts'
+import { TabHelia } from '../../web/helia/tab-helia.ts'
 import { kuboNetwork } from '../../web/ipfs/kubo-network.ts'
 import { ReplicaEvictor } from '../../web/ipfs/replica-evictor.ts'
 import { TabConnector } from '../../web/ipfs/tab-connector.ts'
 import { deleteDatabase } from '../../web/store/database.ts'
 import { openIdbBlocks } from '../../web/store/idb-blocks.ts'
 import { openIdbStore } from '../../web/store/idb-store.ts'
+import { browserDns } from '../../web/transport/dns.ts'
 import { putAll, sampleDag } from '../contract/ipfs-connector.ts'
 import { TestPinset } from '../contract/tracker.ts'
 import { collect, testPeer } from '../contract/values.ts'
@@ -86,7 +88,9 @@ it('marks a pin with a corrupt root as incomplete, and does not evict its blocks
   const name = `corrupt-${crypto.randomUUID()}`
   const [storage, store] = [await openIdbBlocks(name), await openIdbStore(`${name}-pins`)]
   const network = await kuboNetwork({ sources: () => [], logger: silentLogger })
-  const connector = new TabConnector({ storage, store, network, logger: silentLogger })
+  const helia = new TabHelia(async () => await Promise.reject(new Error('there is no other tab')), browserDns())
+  const connector = new TabConnector({ storage, store, network, logger: silentLogger }, helia.node.blockstore)
+  helia.attach(connector.backend)
   onTestFinished(() => connector.stop())
   const { root, blocks } = await sampleDag('corrupt')
   for (const block of blocks) await storage.put(block)

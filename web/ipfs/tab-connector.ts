@@ -1,10 +1,16 @@
-/** The IPFS connector of a tab. Tracks locally added content, which has priority over replicas of other peers' pins. */
+/**
+ * The IPFS connector of a tab. Adds and reads content through the tab's Helia node. Tracks locally added content, which
+ * has priority over replicas of other peers' pins.
+ */
+import type { Blocks } from '@helia/interface'
 import type { CID } from 'multiformats/cid'
 import { LruMap } from '../../src/collections/bounded-map.ts'
 import type { AbortOptions } from '../../src/component.ts'
 import { blockKey } from '../../src/ipfs/block.ts'
+import type { PutOptions } from '../../src/ipfs/embedded/backend.ts'
 import type { HeliaComponents } from '../../src/ipfs/embedded/helia.ts'
 import { HeliaConnector } from '../../src/ipfs/embedded/helia.ts'
+import { joined } from '../../src/ipfs/helia/local-blockstore.ts'
 import type { Block, PinProgressOptions } from '../../src/ipfs/ipfs.ts'
 import type { Pin } from '../../src/pin/pin.ts'
 import type { Store } from '../../src/store/store.ts'
@@ -19,24 +25,49 @@ const maxRecent = 10_000
 
 export class TabConnector extends HeliaConnector {
   readonly #store: Store
+  readonly #blockstore: Blocks
   readonly #recent = new LruMap<string, true>(maxRecent)
-  /** Number of uploads in progress. */
+  /** Number of uploads and writes in progress. */
   #adding = 0
 
-  constructor (components: HeliaComponents) {
+  /** `blockstore` belongs to the Helia node that uses this connector's `backend`. */
+  constructor (components: HeliaComponents, blockstore: Blocks) {
     super(components)
+    this.#blockstore = blockstore
     this.#store = components.store
   }
 
   override async *blockPutStream (blocks: AsyncIterable<Block>, options?: AbortOptions): AsyncGenerator<CID> {
     this.#adding++
     try {
-      for await (const cid of super.blockPutStream(blocks, options)) {
-        this.#recent.set(blockKey(cid), true)
-        yield cid
-      }
+      yield* super.blockPutStream(blocks, options)
     } finally {
       this.#adding--
+    }
+  }
+
+  protected override async uploadBlocks (blocks: readonly Block[]): Promise<void> {
+    // Helia's types do not declare this option, which the node passes on to the store.
+    const options: object = { isUpload: true } satisfies PutOptions
+    for await (const _ of this.#blockstore.putMany(blocks, options));
+  }
+
+  protected override async storeBlocks (blocks: readonly Block[]): Promise<void> {
+    this.#adding++
+    try {
+      await super.storeBlocks(blocks)
+      for (const { cid } of blocks) this.#recent.set(blockKey(cid), true)
+    } finally {
+      this.#adding--
+    }
+  }
+
+  override async blockGet (cid: CID, { signal }: AbortOptions = {}): Promise<Uint8Array> {
+    try {
+      return await joined(this.#blockstore.get(cid, signal === undefined ? {} : { signal }))
+    } catch (error) {
+      // Helia lists the error of each block broker. The first broker is the cluster.
+      throw error instanceof AggregateError ? error.errors[0] : error
     }
   }
 
@@ -52,7 +83,7 @@ export class TabConnector extends HeliaConnector {
     if (await this.isOwn(cid)) await this.#store.batch([{ type: 'del', key: ownPrefix + cid.toString() }])
   }
 
-  /** True while an upload is in progress. */
+  /** True while content is being added in this browser. */
   get isAdding (): boolean {
     return this.#adding > 0
   }
