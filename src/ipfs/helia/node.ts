@@ -4,6 +4,7 @@
  */
 import type { BlockBroker, Blocks, Helia } from '@helia/interface'
 import * as dagCbor from '@ipld/dag-cbor'
+import * as dagJson from '@ipld/dag-json'
 import type { DNS } from '@multiformats/dns'
 import { createHeliaLight } from 'helia'
 import * as json from 'multiformats/codecs/json'
@@ -45,12 +46,7 @@ export function createStoreNode (backend: HeliaBackend, { dns }: StoreNodeOption
     datastore: storeDatastore(backend),
     blockBrokers: [cluster],
     hashers,
-    codecs: [dagCbor, json],
-    loadCodec: async (code) => {
-      const dagJson = await import('@ipld/dag-json')
-      if (code === dagJson.code) return dagJson
-      throw Object.assign(new Error(`the codec 0x${code.toString(16)} is not supported`), { name: 'UnknownCodecError' })
-    },
+    codecs: [dagCbor, dagJson, json],
     maxIdentityHashDigestLength: Infinity,
     ...dns === undefined ? {} : { dns }
   })
