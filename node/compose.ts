@@ -2,6 +2,7 @@
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { createAdder } from '../src/adder/unixfs.ts'
 import { balancedAllocator } from '../src/allocator/balanced.ts'
+import { drainRoutes } from '../src/api/routes/drain.ts'
 import { raftRoutes } from '../src/api/routes/raft.ts'
 import { replicationRoutes } from '../src/api/routes/replication.ts'
 import { rewardsRoutes } from '../src/api/routes/rewards.ts'
@@ -313,7 +314,11 @@ async function openApis (
       restapi,
       host,
       async () => await resolvedInvitation(config(), peer.peerId, transport.addresses()),
-      [...raftRoutes(peer.consensus), ...replication ? replicationRoutes(replication) : [], ...rewardsRoutes(rewards)]
+      [
+        ...raftRoutes(peer.consensus),
+        ...replication ? [...replicationRoutes(replication), ...drainRoutes(replication.drains)] : [],
+        ...rewardsRoutes(rewards)
+      ]
     ),
     pinsvc: pinsvcapi && await openPinsvcApi(peer, pinsvcapi, host),
     proxy: ipfsproxy

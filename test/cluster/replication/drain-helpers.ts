@@ -4,8 +4,12 @@ import type { Drains } from '../../../src/cluster/replication/drains.ts'
 import { collect } from '../../contract/values.ts'
 import type { MemberOptions } from '../test-cluster.ts'
 
-/** Repair with a grace period of two minutes, which makes the reconciler scan every 10 s. */
-export const repairing = { replicationRepair: true, replicationGracePeriod: 120_000 } satisfies MemberOptions
+/** Repair with a scan every 10 s, and a ping every 5 s. */
+export const repairing = {
+  replicationRepair: true,
+  replicationGracePeriod: 120_000,
+  monitorPingInterval: 5000
+} satisfies MemberOptions
 
 export const heldBy = (...userAllocations: readonly PeerId[]) => ({
   userAllocations,

@@ -96,14 +96,14 @@ describe('drain records', () => {
   it('reach a server that was cut off, after which no more calls are made', async () => {
     const { cluster, a, b, c } = await three()
     cluster.network.partition([c.id])
-    await cluster.clock.advance(60_000)
+    await cluster.clock.advance(15_000)
     await drainsOf(a).drain(b.id)
     expect(drainingAt(c)).toEqual([])
     cluster.network.heal()
     await cluster.until(() => expect(drainingAt(c)).toEqual([b.id.toString()]))
-    await cluster.clock.advance(60_000)
+    await cluster.clock.advance(15_000)
     const spies = [a, b, c].map((member) => vi.spyOn(rpcOf(member), 'call'))
-    await cluster.clock.advance(600_000)
+    await cluster.clock.advance(60_000)
     expect(spies.flatMap(({ mock }) => mock.calls).filter(([, method]) => method === 'Replication.Drains')).toEqual([])
   })
 
@@ -111,7 +111,7 @@ describe('drain records', () => {
     const { cluster, a, b, c } = await three()
     await drainsOf(a).exchange([{ peer: c.id, state: 'draining', time: cluster.clock.now() + 1e12 }])
     await drainsOf(b).cancel(c.id)
-    await cluster.clock.advance(60_000)
+    await cluster.clock.advance(15_000)
     expect([a, b, c].flatMap(drainingAt)).toEqual([])
   })
 
@@ -132,7 +132,7 @@ describe('peers rm with CRDT', () => {
     expect(drainingAt(a)).toEqual([])
     await drainsOf(a).drain(c.id)
     await cluster.until(async () => await a.peer.peerRemove(c.id))
-    await cluster.clock.advance(120_000)
+    await cluster.clock.advance(40_000)
     expect(drainingAt(b)).toEqual([c.id.toString()])
     await c.peer.stop()
     await cluster.until(() => expect([a, b].flatMap(drainingAt)).toEqual([]), 300_000)
@@ -147,15 +147,15 @@ describe('peers rm with CRDT', () => {
   })
 
   it('repairs the pins of a dead holder within the grace period, and then ends its drain', async () => {
-    const { cluster, a, b, c } = await three({ replicationGracePeriod: 3_600_000 })
+    const { cluster, a, b, c } = await three({ replicationGracePeriod: 600_000 })
     await a.peer.pin(cid, heldBy(c.id, b.id))
-    await cluster.clock.advance(660_000)
+    await cluster.clock.advance(110_000)
     cluster.network.partition([c.id])
     await cluster.clock.advance(5000)
     await b.peer.peerRemove(c.id)
     await cluster.until(
       async () => expect((await holdersAt(a)).toSorted()).toEqual([a.id, b.id].map(String).toSorted()),
-      60_000
+      30_000
     )
     await cluster.until(() => expect([a, b].flatMap(drainingAt)).toEqual([]), 400_000)
   })
@@ -166,9 +166,9 @@ describe('peers rm with CRDT', () => {
     await untilPinned(cluster, c)
     cluster.network.partition([c.id])
     const removal = a.peer.peerRemove(c.id)
-    await cluster.clock.advance(40_000)
+    await cluster.clock.advance(20_000)
     await removal
-    await cluster.clock.advance(300_000)
+    await cluster.clock.advance(40_000)
     expect([drainingAt(b), await holdersAt(b)]).toEqual([[c.id.toString()], [c.id.toString()]])
     cluster.network.heal()
     await cluster.until(() => expect([a, b, c].flatMap(drainingAt)).toEqual([]))
