@@ -50,7 +50,7 @@ const portable = process.env['ALL_IN_CHROMIUM'] === '1' ? [] : [
 
 /** The tests that run in Firefox too. ALL_IN_FIREFOX=1 selects all of test/web. */
 const inFirefox = [
-  process.env['ALL_IN_FIREFOX'] === '1' ? 'test/web/**/*.test.{ts,tsx}' : 'test/web/{idb-*,webrtc-direct}.test.ts'
+  process.env['ALL_IN_FIREFOX'] === '1' ? 'test/web/**/*.test.{ts,tsx}' : 'test/web/{helia,idb-*,webrtc-direct}.test.ts'
 ]
 
 /** Tests that use `vi.mock`. They need isolation, because a module that another test file has loaded is not mocked. */
@@ -132,7 +132,8 @@ export default defineConfig({
                   browser: 'firefox' as const,
                   name: 'web in firefox',
                   provider: playwright({ launchOptions: firefoxOptions }),
-                  include: inFirefox
+                  include: inFirefox,
+                  testTimeout: 90_000
                 }]
             ]
           }

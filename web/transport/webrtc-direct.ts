@@ -30,8 +30,9 @@ async function rejectsWebRtcDirect (): Promise<boolean> {
 }
 
 /**
- * Returns true if a page depends on the `/webrtc-direct` addresses of a join link. An HTTPS page can use plain
- * WebSocket only to loopback. That does not count, because most links contain the inviting peer's loopback address.
+ * Returns true if a page depends on the `/webrtc-direct` addresses of a join link. On an HTTPS page, plain
+ * WebSocket does not count. Browsers allow it at most to loopback and private addresses, which most links contain but
+ * few devices can reach.
  */
 export function dependsOnWebRtcDirect (addresses: readonly Multiaddr[], isHttps: boolean): boolean {
   const usable = ['wss', 'tls', 'dnsaddr', ...isHttps ? [] : ['ws']]
