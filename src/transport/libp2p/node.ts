@@ -97,7 +97,9 @@ export async function createNode (
     services: {
       identify: identify(),
       identifyPush: identifyPush(),
-      ping: ping(),
+      // The connection monitor sends its next ping before the previous one has timed out. With the default limit of one
+      // stream, that closes the connection to a peer that is only slow.
+      ping: ping({ maxOutboundStreams: 4 }),
       relayReservations: relayReservations(),
       ...components.services,
       pubsub: gossipsub(gossipOptions(options.pubsub))

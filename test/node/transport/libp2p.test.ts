@@ -52,6 +52,15 @@ it('interoperates with a node that uses @libp2p/pnet', async () => {
   })
 })
 
+it('can open a second ping stream while the first is unfinished, as the connection monitor does', async () => {
+  const [one, other] = [await newMember(), await newMember()]
+  await start(one)
+  await start(other)
+  const peer = await one.connect(address(other))
+  await one.openStream(peer, '/ipfs/ping/1.0.0')
+  await expect(one.openStream(peer, '/ipfs/ping/1.0.0')).resolves.toBeDefined()
+})
+
 it.each([['TCP', {}], ['WebSocket', { listen: webSocketListen }]])(
   'refuses a peer with a different secret over %s, logs this once on each side, and delays redials',
   async (_, options) => {
