@@ -2,7 +2,7 @@
 import type { CID } from 'multiformats/cid'
 import { withAnySignal } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
-import { blockKey, inlineBlock, isSupportedCodec } from '../block.ts'
+import { blockKey, inlineBlock, isSupportedCodec, maxBlockSize } from '../block.ts'
 import { walkDag } from '../dag/dag-walk.ts'
 import { isStorageFull, UnsupportedCodecError } from '../errors.ts'
 import type { Block, RepoGcKey } from '../ipfs.ts'
@@ -111,6 +111,12 @@ async function putProtected (
   { guard, app, write, freeSpace }: LocalBackendComponents,
   blocks: readonly Block[]
 ): Promise<void> {
+  for (const { cid, bytes } of blocks) {
+    if (bytes.length <= maxBlockSize) continue
+    throw new RangeError(
+      `block ${cid} exceeds the ${maxBlockSize} bytes that peers exchange; split it into smaller blocks`
+    )
+  }
   const keys = blocks.map(({ cid }) => blockKey(cid))
   // The guard protects the blocks until their stored protection is visible to the next garbage collection.
   const protection = guard.protect()

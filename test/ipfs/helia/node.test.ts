@@ -1,10 +1,12 @@
 import { unixfs } from '@helia/unixfs'
+import fc from 'fast-check'
 import { Key } from 'interface-datastore'
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { create } from 'multiformats/hashes/digest'
 import { expect, it, onTestFinished } from 'vitest'
 import { silentLogger } from '../../../src/component.ts'
+import { maxBlockSize } from '../../../src/ipfs/block.ts'
 import { putProtection } from '../../../src/ipfs/embedded/app-records.ts'
 import { MemoryBlockStorage } from '../../../src/ipfs/embedded/block-storage.ts'
 import { HeliaConnector } from '../../../src/ipfs/embedded/helia.ts'
@@ -146,6 +148,28 @@ it.for(['/locals/filesroot', '/my/own/root'])('keeps the MFS tree at %s, even if
   expect(await stored(root)).toEqual([true])
   expect(await textOf(fs.cat(folder, { path: 'new.txt', offline: true }))).toBe('new')
   expect(await helia.blockstore.has(old)).toBe(false)
+})
+
+it('keeps the blocks of a pin whose record is damaged', async () => {
+  const leaf = await rawBlock('leaf')
+  const root = await nodeBlock([leaf])
+  const { helia, store, gcLater, stored } = await open()
+  await drain(helia.blockstore.putMany([leaf, root]))
+  const damage = fc.oneof(fc.uint8Array(), fc.json().map((text) => new TextEncoder().encode(text)))
+  await fc.assert(
+    fc.asyncProperty(damage, async (value) => {
+      await store.batch([{ type: 'put', key: `helia/pin/${root.cid}`, value }])
+      await store.batch([{ type: 'put', key: 'helia/data//any', value }])
+      await gcLater()
+      expect(await stored(root, leaf)).toEqual([true, true])
+    }),
+    { seed: 1, numRuns: 25 }
+  )
+})
+
+it('rejects a block that is too large to replicate', async () => {
+  const { cid, bytes } = await rawBlock('x'.repeat(maxBlockSize + 1))
+  await expect((await open()).helia.blockstore.put(cid, bytes)).rejects.toThrow('split it into smaller blocks')
 })
 
 it('reads and pins content that only a cluster peer has, with any hash function', async () => {
