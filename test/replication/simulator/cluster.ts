@@ -69,7 +69,7 @@ export class Cluster extends World {
       [...self.keys.keys()].filter((cid) => this.winner(self, cid)?.marked === true)
     return {
       self: self.id,
-      pinsetVersion: () => JSON.stringify(pins()),
+      pinsetVersion: () => String(self.merged),
       pins: async function* () {
         yield pins()
       },

@@ -88,7 +88,7 @@ class Scenario {
     if (this.#repairs && active.reconciler?.active !== active.id) throw new Violation(6, 'no reconciler is active')
     const reappeared = new Set<string>()
     for await (const { cid } of active.reconciler?.list('reappeared') ?? []) reappeared.add(cid)
-    if (active.reconciler?.findings?.counts.reappeared !== reappeared.size) {
+    if ((active.reconciler?.findings?.counts.reappeared ?? 0) !== reappeared.size) {
       throw new Violation(4, 'the report is wrong')
     }
     cluster.invariants.checkEnd(active, reappeared)
