@@ -32,6 +32,11 @@ export class Reporter {
     this.#scanner = new Scanner(host, this.#view, timing)
   }
 
+  /** True if the last scan found a pin with allocations. */
+  get hasAllocations (): boolean {
+    return this.#view.total > 0
+  }
+
   /**
    * Returns the findings, after a scan if they may be outdated. A change of the online holders always outdates them.
    * Other changes are ignored until the findings are `maxAge` ms old.

@@ -44,6 +44,7 @@ export class Replication implements Startable {
   readonly #repair: Repair | undefined
   #running: Promise<unknown> = Promise.resolve()
   #startedAt = Infinity
+  #hasWarned = false
   #counts: ReplicationReport['counts'] | undefined
   /** The result of the last request for the report of another peer. */
   #fetched: { readonly from: string, readonly at: number, readonly report: ReplicationReport | undefined } | undefined
@@ -238,7 +239,18 @@ export class Replication implements Startable {
     if (this.#isStarting()) return
     const report = await this.#report(false)
     this.#counts = report.counts
-    if (!this.#components.options.followerMode) this.#alert(report)
+    if (this.#components.options.followerMode) return
+    this.#alert(report)
+    this.#warnWithoutRepair(report)
+  }
+
+  /** Warns once per run that pins depend on single peers, and that no peer would replace them. */
+  #warnWithoutRepair ({ repair, reconciler }: ReplicationReport): void {
+    if (this.#hasWarned || repair !== 'off' || reconciler !== undefined || !this.#reporter.hasAllocations) return
+    this.#hasWarned = true
+    this.#components.log.warn(
+      'repair is off: if a peer fails, the pins that are allocated to it keep one replica fewer. To replace lost replicas, run "ipfs-cluster-service replication enable" on the trusted servers, and restart them'
+    )
   }
 
   /**

@@ -86,29 +86,32 @@ it('explains for every known peer why it can or cannot hold the pin', async () =
   ])
 })
 
-it('logs the candidates when an add fails', async () => {
-  const { logger, warnings } = recordingLogger()
-  const cluster = await runningCluster(2, { ...repinning(2), components: { logger } })
-  await cluster.at(0).peer.pin(testCid(1))
-  await expect((async () => {
-    for await (
-      const _added of cluster.at(0).peer.add(
-        (async function* () {
-          yield { kind: 'directory' as const, path: 'd' }
-        })(),
-        {
-          pin: {
-            ...await cluster.at(0).peer.pinGet(testCid(1)),
-            name: 'folder',
-            replicationFactorMin: 3,
-            replicationFactorMax: 3
+it.each([['folder', '"folder"'], ['', 'new content']])(
+  'logs the candidates when an add fails (%j)',
+  async (name, logged) => {
+    const { logger, warnings } = recordingLogger()
+    const cluster = await runningCluster(2, { ...repinning(2), components: { logger } })
+    await cluster.at(0).peer.pin(testCid(1))
+    await expect((async () => {
+      for await (
+        const _added of cluster.at(0).peer.add(
+          (async function* () {
+            yield { kind: 'directory' as const, path: 'd' }
+          })(),
+          {
+            pin: {
+              ...await cluster.at(0).peer.pinGet(testCid(1)),
+              name,
+              replicationFactorMin: 3,
+              replicationFactorMax: 3
+            }
           }
-        }
-      )
-    );
-  })()).rejects.toThrow('not enough peers')
-  expect(warnings).toContainEqual(expect.stringMatching(/^"folder": not enough peers .* eligible: peer-1, peer-2$/))
-})
+        )
+      );
+    })()).rejects.toThrow('not enough peers')
+    expect(warnings).toContainEqual(expect.stringMatching(`^${logged}: not enough peers .* eligible: peer-1, peer-2$`))
+  }
+)
 
 it('names a limited number of peers per reason, and reports the total count', () => {
   const peers = testPeers(300)

@@ -5,6 +5,7 @@ import { createApi } from '../../../src/api/api.ts'
 import { ClusterClient, localTransport } from '../../../src/api/client.ts'
 import { replicationRoutes } from '../../../src/api/routes/replication.ts'
 import type { ClusterPeer } from '../../../src/cluster/peer.ts'
+import { silentLogger } from '../../../src/component.ts'
 import { pinWith } from '../../../src/pin/pin.ts'
 import { collect, testCid, testPeer } from '../../contract/values.ts'
 import type { Member } from '../test-cluster.ts'
@@ -156,4 +157,26 @@ it('scans only after a change that can affect the report', async () => {
   scans.mockClear()
   await cluster.clock.advance(grace)
   expect(scans).toHaveBeenCalledTimes(0)
+})
+
+it.each([
+  ['warns once if repair is off and a pin has allocations', {}, {}, 1],
+  ['does not warn about repair on a follower', { followerMode: true }, {}, 0],
+  ['does not warn about repair if another peer reconciles', {}, { replicationRepair: true }, 0]
+])('%s', async (_, own, others, count) => {
+  const warn = vi.fn()
+  const logger = { forComponent: () => ({ ...silentLogger.forComponent(''), warn }) }
+  const warnings = (): number => warn.mock.calls.filter(([text]) => String(text).includes('replication enable')).length
+  const cluster = new TestCluster()
+  const local = cluster.create({ ...options, ...own, components: { logger } })
+  const writer = cluster.create({ ...options, ...others })
+  await cluster.start()
+  await watched(local)
+  await writer.peer.pin(testCid(1))
+  await cluster.clock.advance(2 * minute)
+  expect(warnings()).toBe(0)
+  await allocate(writer, 2, [writer.id])
+  await cluster.until(async () => expect(await local.peer.pinGet(testCid(2))).toBeDefined())
+  await cluster.clock.advance(2 * minute)
+  expect(warnings()).toBe(count)
 })

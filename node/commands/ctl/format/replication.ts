@@ -26,7 +26,7 @@ const blockedRemedies: Readonly<Record<BlockedReason, string>> = {
   'no source': 'A pin without a source needs one of its holders back, or its content added again.',
   'no eligible peer': 'A pin without an eligible peer needs another server with free space.',
   'too many failed replicas':
-    'For a pin with too many failed replicas, fix the errors that "status CID" shows, or pin it again.'
+    'For a pin with too many failed replicas, fix the errors that "status CID" shows, or add its content again.'
 }
 const enable = 'run "ipfs-cluster-service replication enable" on the trusted servers, and restart them'
 
