@@ -107,16 +107,30 @@ export type { ReplicaStats } from './replica/replica.ts'
 export type { DagSyncOptions } from './replica/sync/dag-sync.ts'
 export type { BatchingOptions } from './replica/writer.ts'
 export type { PinElement } from './replication/host.ts'
-export type { OfflineHolder, ReplicationCaveat, replicationCaveats, replicationStates } from './replication/report.ts'
 export type {
+  BlockedReason,
+  blockedReasons,
+  NamedPeer,
+  OfflineHolder,
+  PeerPins,
+  ReplicationCaveat,
+  replicationCaveats,
+  replicationStates
+} from './replication/report.ts'
+export type {
+  Call as RpcSignature,
+  DrainRecord,
   Empty as RpcEmpty,
   NodeWithMeta,
+  OfKind as RpcNamesOfKind,
   RepoGcRequest,
   RpcCallName,
   RpcMethodName,
   RpcMethods,
   RpcStreamName,
-  RpcUnaryName
+  RpcUnaryName,
+  Stream as RpcStream,
+  Unary as RpcUnary
 } from './rpc/methods.ts'
 export type { RpcClient } from './rpc/rpc.ts'
 export type { Entry as MemoryStoreEntry } from './store/memory.ts'

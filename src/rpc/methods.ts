@@ -30,13 +30,13 @@ export interface DrainRecord {
   readonly time: number
 }
 
-interface Call<Kind extends 'unary' | 'stream', Argument, Reply> {
+export interface Call<Kind extends 'unary' | 'stream', Argument, Reply> {
   readonly kind: Kind
   readonly argument: Argument
   readonly reply: Reply
 }
-type Unary<Argument, Reply> = Call<'unary', Argument, Reply>
-type Stream<Argument, Reply> = Call<'stream', Argument, Reply>
+export type Unary<Argument, Reply> = Call<'unary', Argument, Reply>
+export type Stream<Argument, Reply> = Call<'stream', Argument, Reply>
 
 /**
  * The methods that other peers may call (access level `open` or `trusted`). Methods with the access level `closed` are
@@ -89,7 +89,7 @@ export interface RpcMethods {
 }
 
 export type RpcMethodName = keyof RpcMethods
-type OfKind<Kind> = { [M in RpcMethodName]: RpcMethods[M]['kind'] extends Kind ? M : never }[RpcMethodName]
+export type OfKind<Kind> = { [M in RpcMethodName]: RpcMethods[M]['kind'] extends Kind ? M : never }[RpcMethodName]
 export type RpcUnaryName = OfKind<'unary'>
 export type RpcStreamName = OfKind<'stream'>
 /**
