@@ -61,9 +61,16 @@ const sharedBy = ({ store, databases }: Profile) => {
  * InvalidJoinLinkError.
  *
  * @example
+ * ```ts
+ * import { createWebPeer } from 'pinswarm/web'
+ *
  * const peer = await createWebPeer({ join: location.hash })
  * await peer.start()
- * for await (const pin of peer.client.pins()) console.log(pin.cid, pin.name)
+ * await peer.connected()
+ * const file = { kind: 'file', path: 'hello.txt', content: new Blob(['hello']) } as const
+ * for await (const { cid } of peer.add([file], { durable: true })) console.log('added', String(cid))
+ * for await (const pin of peer.client.pins()) console.log(String(pin.cid), pin.name)
+ * ```
  */
 export async function createWebPeer (options: WebPeerOptions = {}): Promise<WebPeer> {
   checkPage()
