@@ -17,13 +17,15 @@ import type { Transport } from '../transport/transport.ts'
 export interface PinsetHooks {
   /** Called when a pin is added or replaced, with the version that is now in effect for its CID. */
   pinned: (pin: Pin) => void
-  /** Called when the CID leaves the pinset. */
-  unpinned: (cid: CID) => void
+  /** Called when the CID leaves the pinset, with its last pin if that is known. */
+  unpinned: (cid: CID, removed?: Pin) => void
 }
 
 export interface ChangeOptions extends AbortOptions {
   /** If set, the change is applied only if the pinset still contains exactly this pin. */
   readonly unlessChanged?: Pin | undefined
+  /** If true, a pin is added only if its CID is not in the pinset. @default false */
+  readonly unlessExists?: boolean | undefined
 }
 
 /** The reconciler's access to the log. CIDs are strings, and pins are in their stored JSON form. */

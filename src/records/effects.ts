@@ -21,6 +21,8 @@ export interface ItemChange<T> {
   readonly key: string
   /** Undefined if the item was removed. */
   readonly item: T | undefined
+  /** The last version of a removed item. */
+  readonly removed?: T | undefined
   /** False if the item was written again with the same value, and true otherwise. */
   readonly isChanged: boolean
 }
@@ -58,7 +60,7 @@ export function recordEffects<T extends object> (
   const item = view.read(key, winner.value)
   const part = isSame ? before.part : item && view.part(item)
   return {
-    operations: [put(part), ...isSame ? [] : indexed(view, layout, key, before, item)],
+    operations: [put(part), ...isSame ? [] : indexed(view, layout, key, itemOf(view, key, before), item)],
     count: countOf(part) - countOf(before?.part),
     // If the value cannot be decoded, report no change. A newer version of pinswarm may have written the value, and
     // reporting it as removed would unpin its content.
@@ -68,26 +70,31 @@ export function recordEffects<T extends object> (
 
 const countOf = (part: KeyRecord['part']): number => part === undefined ? 0 : 1
 
-const removal = <T extends object>(
+const itemOf = <T extends object>(view: View<T>, key: string, record: KeyRecord | undefined): T | undefined =>
+  record?.part === undefined ? undefined : view.read(key, record.winner.value)
+
+function removal<T extends object> (
   view: View<T>,
   layout: RecordLayout,
   key: string,
   before: KeyRecord
-): RecordEffects<T> => ({
-  operations: [{ type: 'del', key: layout.record(key) }, ...indexed(view, layout, key, before, undefined)],
-  count: -countOf(before.part),
-  change: before.part && { key, item: undefined, isChanged: true }
-})
+): RecordEffects<T> {
+  const removed = itemOf(view, key, before)
+  return {
+    operations: [{ type: 'del', key: layout.record(key) }, ...indexed(view, layout, key, removed, undefined)],
+    count: -countOf(before.part),
+    change: before.part && { key, item: undefined, removed, isChanged: true }
+  }
+}
 
 /** Returns the operations that update a key's index entries from the old item to the new one. */
 function indexed<T extends object> (
   view: View<T>,
   layout: RecordLayout,
   key: string,
-  before: KeyRecord | undefined,
+  old: T | undefined,
   item: T | undefined
 ): readonly StoreOperation[] {
-  const old = before?.part === undefined ? undefined : view.read(key, before.winner.value)
   const left = new Set(old && view.entries(key, old))
   const operations: StoreOperation[] = []
   for (const entry of item === undefined ? [] : view.entries(key, item)) {

@@ -120,6 +120,17 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
       ])
     })
 
+    it('skips an `unlessExists` write if the CID is in the pinset', async () => {
+      for (const [number, { consensus }] of (await openMany(2)).entries()) {
+        await consensus.ready()
+        const put = async (name: string): Promise<void> =>
+          await consensus.log.put(testPin(number, { name }), { unlessExists: true })
+        await Promise.all([put('first'), put('same batch')])
+        await put('later')
+        expect((await consensus.log.pinset.get(testCid(number)))?.name).toBe('first')
+      }
+    })
+
     it('skips an `unlessChanged` write if the pin has since been changed or removed', async () => {
       const { consensus: { log } } = await openOne()
       const read = async (): Promise<Pin | undefined> => await log.pinset.get(testCid(1))

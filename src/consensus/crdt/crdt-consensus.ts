@@ -147,9 +147,9 @@ class MerkleCrdtConsensus implements CrdtConsensus {
         namespace: options.namespace ?? '/c',
         view: pinView,
         rules: pinRules,
-        onChange: (key, pin) => {
+        onChange: (key, pin, removed) => {
           if (pin === undefined) {
-            hooks.unpinned(keyToCid(key))
+            hooks.unpinned(keyToCid(key), removed)
           } else hooks.pinned(pin)
         }
       }
@@ -231,7 +231,7 @@ class MerkleCrdtConsensus implements CrdtConsensus {
     await (tracer === undefined ? write() : traced(tracer, name, { attributes: { 'ipfs.cid': cid.toString() } }, write))
   }
 
-  async #put (pin: Pin, { signal, unlessChanged }: ChangeOptions = {}): Promise<void> {
+  async #put (pin: Pin, { signal, unlessChanged, unlessExists }: ChangeOptions = {}): Promise<void> {
     signal?.throwIfAborted()
     const value = encodePin(pin)
     if (value.length > maxValueBytes) {
@@ -243,7 +243,7 @@ class MerkleCrdtConsensus implements CrdtConsensus {
       key: cidKey(pin.cid),
       value,
       item: asStored(pin),
-      when: unlessChanged && ifUnchanged(unlessChanged)
+      when: unlessExists === true ? (now) => now === undefined : unlessChanged && ifUnchanged(unlessChanged)
     })
   }
 

@@ -11,7 +11,7 @@ import type { Position } from './core/messages.ts'
 import { MembershipError, NotAcceptedError, OutcomeUnknownError } from './errors.ts'
 import type { RaftNode } from './node.ts'
 import type { StateMachine } from './state-machine.ts'
-import type { Change } from './wire/forward-frames.ts'
+import { type Change, isConditional } from './wire/forward-frames.ts'
 import { maxVoters } from './wire/frames.ts'
 
 export class Proposer {
@@ -75,7 +75,7 @@ export class Proposer {
     const { machine, raft: { log } } = this.#node
     const leader = this.#leader()
     let changes = group
-    if (group.some(({ ifStill }) => ifStill !== undefined)) {
+    if (group.some(isConditional)) {
       await this.#whileLeading(leader, () => machine.applied === log.last.index)
       changes = await stillWanted(machine, group)
     }
@@ -118,14 +118,15 @@ export class Proposer {
 }
 
 /**
- * Filters out the conditional changes whose pin no longer has the expected value (`ifStill`). Earlier changes in the
+ * Filters out the conditional changes whose condition (`ifStill` or `ifAbsent`) does not hold. Earlier changes in the
  * list count as already applied.
  */
 export async function stillWanted (machine: StateMachine, changes: readonly Change[]): Promise<readonly Change[]> {
-  const keys = changes.flatMap(({ command, ifStill }) => ifStill === undefined ? [] : command.key)
+  const keys = changes.filter(isConditional).map(({ command }) => command.key)
   const stored = await machine.values(keys)
   const values = new Map(keys.map((key, index) => [key, stored[index]]))
-  return changes.filter(({ command: { key, value }, ifStill }) => {
+  return changes.filter(({ command: { key, value }, ifStill, ifAbsent }) => {
+    if (ifAbsent === true && values.get(key) !== undefined) return false
     if (ifStill !== undefined) {
       const now = values.get(key)
       // Re-encode the stored pin before comparing, because a Go snapshot may encode the same pin with different bytes.

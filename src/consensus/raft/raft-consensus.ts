@@ -192,8 +192,9 @@ export class RaftConsensus implements Consensus {
     return () => this.#listeners.delete(listener)
   }
 
-  async #change (action: 'pin' | 'unpin', pin: Pin, { unlessChanged, signal }: ChangeOptions = {}): Promise<void> {
-    const change = { command: makeCommand(pin, action), ifStill: unlessChanged && encodePin(unlessChanged) }
+  async #change (action: 'pin' | 'unpin', pin: Pin, options: ChangeOptions = {}): Promise<void> {
+    const { unlessChanged, unlessExists: ifAbsent, signal } = options
+    const change = { command: makeCommand(pin, action), ifStill: unlessChanged && encodePin(unlessChanged), ifAbsent }
     const commit = async (): Promise<void> => await this.#redirect.change(change, { signal })
     if (this.#tracer === undefined) return await commit()
     const name = action === 'pin' ? 'consensus/LogPin' : 'consensus/LogUnpin'

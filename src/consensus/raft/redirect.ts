@@ -11,7 +11,7 @@ import type { NodeComponents, RaftNode } from './node.ts'
 import { stillWanted } from './proposer.ts'
 import type { Running, Voter } from './voter.ts'
 import { isUnsupported } from './wire/client.ts'
-import { type Change, maxForwarded } from './wire/forward-frames.ts'
+import { type Change, isConditional, maxForwarded } from './wire/forward-frames.ts'
 
 /**
  * Size limit in bytes for a batch of changes that is forwarded to the leader. Once a batch reaches it, further changes
@@ -185,7 +185,7 @@ export class Redirect {
    * pinset, which may be stale.
    */
   async #sendToGo ({ leader, node }: Target, change: Change): Promise<void> {
-    if (change.ifStill !== undefined && (await stillWanted(node.machine, [change])).length === 0) return
+    if (isConditional(change) && (await stillWanted(node.machine, [change])).length === 0) return
     const { pin, value } = change.command
     const method = value === undefined ? 'Consensus.LogUnpin' : 'Consensus.LogPin'
     await this.#byRpc(async (limited) => await this.#components.rpc.call(peerIdOfText(leader), method, pin, limited))

@@ -6,7 +6,7 @@ import { keyToCid } from '../../pin/keys.ts'
 import { asStored } from '../../pin/pin-json.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { pinView } from '../../pinset/pin-view.ts'
-import { recordEffects } from '../../records/effects.ts'
+import { type ItemChange, recordEffects } from '../../records/effects.ts'
 import { recordLayout } from '../../records/layout.ts'
 import { decodeRecord, readRecord } from '../../records/record.ts'
 import type { Records } from '../../records/records.ts'
@@ -164,7 +164,7 @@ export class StateMachine implements Records {
     const changes = [...new Map(all.map((change) => [change.key, change])).values()]
     const records = await this.store.getMany(changes.map(({ key }) => raftLayout.record(key)))
     const operations: StoreOperation[] = []
-    const notifications: Array<readonly [string, Pin | undefined]> = []
+    const notifications: Array<Omit<ItemChange<Pin>, 'isChanged'>> = []
     let { count } = this.#progress
     for (const [index, { key, value, pin }] of changes.entries()) {
       const record = records[index]
@@ -177,15 +177,15 @@ export class StateMachine implements Records {
       operations.push(...effects.operations)
       count += effects.count
       // Call the hooks even if the pin is unchanged, because users pin a CID again to make the tracker retry it.
-      if (effects.change !== undefined || item !== undefined) notifications.push([key, effects.change?.item ?? item])
+      if (effects.change !== undefined || item !== undefined) notifications.push(effects.change ?? { key, item })
     }
     const progress = { view: pinView.version, applied, count }
     operations.push({ type: 'put', key: progressKey, value: encode(progressSchema, progress) })
     await this.store.batch(operations)
     this.#progress = progress
-    for (const [key, pin] of notifications) {
-      if (pin === undefined) hooks?.unpinned(keyToCid(key))
-      else hooks?.pinned(pin)
+    for (const { key, item, removed } of notifications) {
+      if (item === undefined) hooks?.unpinned(keyToCid(key), removed)
+      else hooks?.pinned(item)
     }
   }
 

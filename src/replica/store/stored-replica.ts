@@ -47,8 +47,8 @@ export interface StoredReplicaOptions<T extends object> {
    * @default false
    */
   readonly sync?: boolean | undefined
-  /** Called for each change once it is durable, in order. `item` is undefined if the key was removed. */
-  readonly onChange?: ((key: string, item: T | undefined) => void) | undefined
+  /** Called for each change once it is durable, in order. If the key was removed, `item` is undefined. */
+  readonly onChange?: ((key: string, item: T | undefined, removed?: T) => void) | undefined
   /** Called after blocks are merged and their changes are reported. */
   readonly onMerged?: (() => void) | undefined
 }
@@ -464,7 +464,7 @@ export class StoredReplica<T extends object> {
     for (const { id } of blocks) this.#wanted.delete(id)
     for (const [id, cid] of missing) this.#wanted.set(id, cid)
     if (!this.#rebuilding) this.observer?.merged(blocks, keys, isLocal)
-    for (const { key, item } of changes) this.#notify(key, item)
+    for (const { key, item, removed } of changes) this.#notify(key, item, removed)
     this.#options.onMerged?.()
   }
 
@@ -480,10 +480,10 @@ export class StoredReplica<T extends object> {
     this.#options.onMerged?.()
   }
 
-  #notify (key: string, item: T | undefined): void {
+  #notify (key: string, item: T | undefined, removed: T | undefined): void {
     if (this.#rebuilding) return
     try {
-      this.#options.onChange?.(key, item)
+      this.#options.onChange?.(key, item, removed)
     } catch (error) {
       this.#logger.error('the change listener threw an error', errorText(error))
     }

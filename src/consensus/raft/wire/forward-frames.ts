@@ -2,7 +2,7 @@
  * The messages that a pinswarm follower forwards to a pinswarm leader. A request either submits a batch of changes, or
  * asks for the log position that a consistent read must wait for.
  */
-import { bytes, list, mapped, optional, type Schema, struct, uint } from '../../../encoding/msgpack/msgpack.ts'
+import { bool, bytes, list, mapped, optional, type Schema, struct, uint } from '../../../encoding/msgpack/msgpack.ts'
 import type { Position } from '../core/messages.ts'
 import { type Command, readCommand, remember } from './commands.ts'
 
@@ -13,7 +13,11 @@ export interface Change {
   readonly command: Command
   /** If set, the change is skipped unless the pin still has this value. */
   readonly ifStill: Uint8Array | undefined
+  /** If true, the change is skipped if the pin exists. A leader that runs pinswarm 0.2.0 ignores this. */
+  readonly ifAbsent?: boolean | undefined
 }
+
+export const isConditional = ({ ifStill, ifAbsent }: Change): boolean => ifStill !== undefined || ifAbsent === true
 
 const command: Schema<Command> = mapped(
   { read: bytes.read, write: bytes.write, isZero: bytes.isZero },
@@ -25,7 +29,11 @@ const command: Schema<Command> = mapped(
  * The changes that a follower forwards to the leader. An empty list asks only for the leader's committed log position.
  */
 export const changesSchema: Schema<readonly Change[]> = list(
-  struct<Change>('Change', { command: ['c', command], ifStill: ['s', optional(bytes)] }),
+  struct<Change>('Change', {
+    command: ['c', command],
+    ifStill: ['s', optional(bytes)],
+    ifAbsent: ['a', optional(bool)]
+  }),
   maxForwarded
 )
 
