@@ -2,7 +2,7 @@
 import { lstat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { printable } from '../../../../src/encoding/printable.ts'
-import { command, text } from '../command.ts'
+import { command, text, UsageError } from '../command.ts'
 import { download } from '../download.ts'
 import { parseTarget } from '../ids.ts'
 import { searchTimeout, timeoutOf } from './cat.ts'
@@ -31,7 +31,8 @@ restored. If the file system treats two names as equal, one entry is skipped and
     searchTimeout
   },
   run: async ({ client, args, flags, signal, err }) => {
-    const target = parseTarget(args[0] ?? '')
+    if (args[0] === undefined) throw new UsageError('error : get needs a CID or path, as in: get bafy… -o photos')
+    const target = parseTarget(args[0])
     const wanted = flags.output === '' ? '.' : flags.output
     const path = await isFolder(wanted) ? join(wanted, nameOf(target)) : wanted
     const skipped = await download(client, target, path, { signal, timeout: timeoutOf(flags) })
