@@ -3,11 +3,13 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import { createAdder } from '../src/adder/unixfs.ts'
 import { balancedAllocator } from '../src/allocator/balanced.ts'
 import { drainRoutes } from '../src/api/routes/drain.ts'
+import { editingRoutes } from '../src/api/routes/editing.ts'
 import { raftRoutes } from '../src/api/routes/raft.ts'
 import { replicationRoutes } from '../src/api/routes/replication.ts'
 import { rewardsRoutes } from '../src/api/routes/rewards.ts'
 import { libp2pCrdt } from '../src/cluster/assembly/libp2p-crdt.ts'
 import { onStop, StopStack } from '../src/cluster/assembly/stop-stack.ts'
+import { pinEditor } from '../src/cluster/editing/pin-editor.ts'
 import { openFormerPins } from '../src/cluster/former-pins.ts'
 import { ipfsSources } from '../src/cluster/ipfs/ipfs-sources.ts'
 import { ClusterPeer, type Peer } from '../src/cluster/peer.ts'
@@ -148,6 +150,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
         informers: configuredInformers(config),
         allocator: balancedAllocator({ allocateBy: config.allocator.balanced.allocateBy }),
         adder: createAdder,
+        pinEditor: pinEditor(),
         bootstrap: new Bootstrap({ transport, logger }, { ...bootstrapOptions(config), knownAddresses }),
         addressBook: transport,
         measures,
@@ -315,6 +318,7 @@ async function openApis (
       host,
       async () => await resolvedInvitation(config(), peer.peerId, transport.addresses()),
       [
+        ...editingRoutes,
         ...raftRoutes(peer.consensus),
         ...replication ? [...replicationRoutes(replication), ...drainRoutes(replication.drains)] : [],
         ...rewardsRoutes(rewards)

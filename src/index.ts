@@ -22,6 +22,24 @@ export { loginWith } from './api/auth/auth.ts'
 export type { Api, ApiOptions } from './api/api.ts'
 export { createAdder } from './adder/unixfs.ts'
 export type { Added, AddEntry, Adder, AddOptions } from './adder/adder.ts'
+export { pinEditor } from './cluster/editing/pin-editor.ts'
+export type { RemovalLogOptions } from './cluster/editing/removal-log.ts'
+export type {
+  ContentState,
+  contentStates,
+  EditOptions,
+  editOutcomes,
+  EditResult,
+  PinEdit,
+  PinEditing,
+  RemovedPin,
+  RemovedSelection,
+  RestoreOptions,
+  restoreOutcomes,
+  RestoreResult
+} from './cluster/editing/types.ts'
+export type { PinEditor, PinEditorComponents, PinEditorFactory } from './cluster/components.ts'
+export type { DagRoot } from './rpc/methods.ts'
 export { balancedAllocator } from './allocator/balanced.ts'
 export type { AllocationRequest, Allocator } from './allocator/allocator.ts'
 export { createCrdtConsensus } from './consensus/crdt/crdt-consensus.ts'

@@ -7,6 +7,7 @@
  */
 import type { Added } from '../adder/adder.ts'
 import type { RemoveOptions } from '../cluster/cluster.ts'
+import type { EditResult, PinEdit, RemovedPin, RestoreResult } from '../cluster/editing/types.ts'
 import type { VerifyOptions, VerifyStep } from '../cluster/ipfs/verify.ts'
 import type { DrainStatus } from '../cluster/replication/drain-status.ts'
 import type { ConnectGraph, Lacking, Member, RepoGcOptions, StorageState, SyncState } from '../cluster/types.ts'
@@ -25,6 +26,7 @@ import type { RetainedCopy } from '../tracker/tracker.ts'
 import type { Bandwidth } from '../transport/transport.ts'
 import type { ContentOptions, RemoteNode } from './client/content.ts'
 import { nodeOf } from './client/content.ts'
+import type { EditCallOptions, RemovedRequest, RestoreCallOptions } from './client/editing.ts'
 import type { AddCallOptions, ClientOptions, ScopeOptions } from './client/json-client.ts'
 import { JsonClient } from './client/json-client.ts'
 import { named } from './client/named.ts'
@@ -35,6 +37,7 @@ import { ApiError } from './errors.ts'
 import type { ApiEvent } from './events.ts'
 import { addedFromJson, bandwidthFromJson, graphFromJson, readinessFromJson, repoGcFromJson } from './json/cluster.ts'
 import { drainFromJson } from './json/drain.ts'
+import { editResultFromJson, removedFromJson, restoreResultFromJson } from './json/editing.ts'
 import { eventFromJson, storageFromJson, syncFromJson } from './json/events.ts'
 import { cidOf } from './json/ids.ts'
 import type { Invite } from './json/invite.ts'
@@ -58,6 +61,8 @@ export type { AddRequest, EventsRequest, InviteRequest, SelectionRequest } from 
 export type { Identifier, PinRequest } from '../pin/pin.ts'
 export type { BlockedPin, DrainStatus } from '../cluster/replication/drain-status.ts'
 export type { PinReplication, ReplicationReport, ReplicationState } from '../replication/report.ts'
+export type { EditCallOptions, RemovedRequest, RestoreCallOptions } from './client/editing.ts'
+export type { ContentState, EditResult, PinEdit, RemovedPin, RestoreResult } from '../cluster/editing/types.ts'
 export type { Invite } from './json/invite.ts'
 export type { ClientRequest, ClientResponse, Transport } from './client/transport.ts'
 export type { WaitOptions } from './client/wait.ts'
@@ -132,6 +137,28 @@ export class ClusterClient {
   /** Unpins a CID or path, and returns the pin that was removed. */
   async unpin (target: Identifier, options?: AbortOptions): Promise<Pin> {
     return pinFromJson(await this.json.unpin(target, options))
+  }
+  /**
+   * Changes the given options of the pins with these CIDs, or of all selected pins, and yields one result per pin. An
+   * empty selection means all pins. Go peers and browser tabs respond with 404, as for the next two methods.
+   */
+  pinSet (
+    pins: readonly Identifier[] | SelectionRequest,
+    edit: PinEdit,
+    options?: EditCallOptions
+  ): AsyncIterable<EditResult> {
+    return mapped(this.json.pinSet(pins, edit, options), editResultFromJson)
+  }
+  /** Lists the pins that were removed in the last 30 days, latest first. */
+  removedPins (request?: RemovedRequest & AbortOptions): AsyncIterable<RemovedPin> {
+    return mapped(this.json.removedPins(request), removedFromJson)
+  }
+  /** Adds removed pins again with their options, and yields one result per pin. Never replaces an existing pin. */
+  pinRestore (
+    pins: readonly Identifier[] | RemovedRequest,
+    options?: RestoreCallOptions
+  ): AsyncIterable<RestoreResult> {
+    return mapped(this.json.pinRestore(pins, options), restoreResultFromJson)
   }
   async pinGet (cid: Identifier, options?: AbortOptions): Promise<Pin> {
     return pinFromJson(await this.json.allocation(cid, options))

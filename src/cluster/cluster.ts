@@ -15,6 +15,7 @@ import type { PinsFilter } from '../pinset/pinset.ts'
 import type { PeerInfo, RepoGc } from '../rpc/methods.ts'
 import type { PinProgress, RetainedCopy } from '../tracker/tracker.ts'
 import type { Bandwidth } from '../transport/transport.ts'
+import type { PinEditing } from './editing/types.ts'
 import type { VerifyOptions, VerifyStep } from './ipfs/verify.ts'
 import type { ConnectGraph, Lacking, LocalOptions, Member, RepoGcOptions, StorageState, SyncState } from './types.ts'
 
@@ -68,6 +69,12 @@ export interface Cluster {
   /** Returns the removed pin. Rejects with PinNotFoundError if the CID is not pinned. */
   unpin: (cid: CID, options?: AbortOptions) => Promise<Pin>
   unpinPath: (path: string, options?: AbortOptions) => Promise<Pin>
+  /** Changes some options of pins, and keeps the others. Browser tabs lack this optional method and the next two. */
+  pinSet?: PinEditing['pinSet'] | undefined
+  /** Lists the pins that were removed in the last 30 days, latest first. */
+  removedPins?: PinEditing['removedPins'] | undefined
+  /** Adds removed pins again, with their options. */
+  pinRestore?: PinEditing['pinRestore'] | undefined
   /** Returns the pin of a CID. Rejects with PinNotFoundError if it is not in the pinset. */
   pinGet: (cid: CID, options?: AbortOptions) => Promise<Pin>
   /** Like `pinGet`, but returns the pin as a line of REST API JSON, without the newline. */

@@ -13,12 +13,14 @@ import type { Monitor } from '../monitor/monitor.ts'
 import type { PubsubMonitorOptions } from '../monitor/pubsub-monitor.ts'
 import type { Measures } from '../observations/measures.ts'
 import type { Pin, PinOptions } from '../pin/pin.ts'
+import type { DagRoot } from '../rpc/methods.ts'
 import type { RpcClient } from '../rpc/rpc.ts'
 import type { Store } from '../store/store.ts'
 import type { LightOptions } from '../tracker/light/light-keeper.ts'
 import type { StatelessTrackerOptions } from '../tracker/stateless.ts'
 import type { PinTracker } from '../tracker/tracker.ts'
 import type { AddressBook, Transport } from '../transport/transport.ts'
+import type { ContentState, PinEditing } from './editing/types.ts'
 import type { PeerTracing } from './traced-components.ts'
 import type { StorageState } from './types.ts'
 
@@ -52,6 +54,23 @@ export interface PeerAdderComponents {
   readonly logger: ComponentLogger
   readonly clock: Clock
 }
+
+/** The dependencies that the peer passes to its pin editor. */
+export interface PinEditorComponents extends PeerContext {
+  readonly store: Store
+  /** Completes the `current` holders of a pin. Those in `counted` count even if they are full or offline. */
+  readonly place: (pin: Pin, current: readonly PeerId[], counted: readonly PeerId[]) => readonly PeerId[]
+  /** Returns true if pins may be allocated to the peer. */
+  readonly isEligible: (peer: PeerId) => boolean
+}
+
+export interface PinEditor extends PinEditing, Startable {
+  /** Called with each pin that leaves the pinset. */
+  unpinned: (pin: Pin) => void
+  /** Checks whether the local IPFS node stores each of the DAGs, pinned or not. */
+  hasContent: (roots: readonly DagRoot[], options: AbortOptions) => Promise<readonly ContentState[]>
+}
+export type PinEditorFactory = (components: PinEditorComponents) => PinEditor
 
 /** Connects to known peers at startup, and whenever there are too few connections. */
 export interface Bootstrapping extends Startable {
@@ -94,6 +113,11 @@ export interface PeerComponents {
    */
   readonly addressBook?: Pick<AddressBook, 'remember'> | undefined
   readonly adder: (components: PeerAdderComponents) => Adder
+  /**
+   * Pass `pinEditor()` to give the peer `pinSet`, `removedPins` and `pinRestore`. It has no effect without a `store`,
+   * in which it keeps the removed pins.
+   */
+  readonly pinEditor?: PinEditorFactory | undefined
   /**
    * Additional services, such as block exchanges. They start after the transport and stop before it. An entry can also
    * be a function that creates a service from the peer's context.

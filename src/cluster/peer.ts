@@ -158,6 +158,16 @@ export class ClusterPeer implements Peer {
     )
   }
 
+  get pinSet (): Cluster['pinSet'] {
+    return this.#parts.editor?.pinSet
+  }
+  get removedPins (): Cluster['removedPins'] {
+    return this.#parts.editor?.removedPins
+  }
+  get pinRestore (): Cluster['pinRestore'] {
+    return this.#parts.editor?.pinRestore
+  }
+
   /**
    * Rejects if the consensus has no leader. Peers publish no metrics while there is no leader, so without this check,
    * allocating a pin would fail with a misleading error.

@@ -15,7 +15,15 @@ import {
 import type { ValueReader } from '../encoding/msgpack/value-reader.ts'
 import { DecodeError } from '../errors.ts'
 import { encodeReport, readReport, repoGc } from './gc-report.ts'
-import type { DrainRecord, RepoGcRequest, RpcMethodName, RpcMethods, RpcStreamName, RpcUnaryName } from './methods.ts'
+import type {
+  DagRoot,
+  DrainRecord,
+  RepoGcRequest,
+  RpcMethodName,
+  RpcMethods,
+  RpcStreamName,
+  RpcUnaryName
+} from './methods.ts'
 import { nodeWithMeta, peerInfo, pin, pinInfo, repoStat, serviceId, version } from './types.ts'
 
 /** Wire format of one method. */
@@ -49,6 +57,7 @@ const none: Schema<never> = {
   }
 }
 
+const dagRoot = struct<DagRoot>('DagRoot', { cid: ['c', cid], maxDepth: ['d', int] })
 const repoGcRequest = struct<RepoGcRequest>('RepoGCRequest', { force: ['f', optional(bool)] })
 
 export const maxDrainRecords = 1024
@@ -105,6 +114,7 @@ export const methodSchemas: { readonly [M in RpcMethodName]: MethodSchema<M> } =
   'Replication.Drains': method('unary', drainRecords, drainRecords, { maxArgument: 256 * kib }),
   // An IPFS block is normally at most 2 MiB. The limit is higher because a user can force a larger block.
   'IPFSConnector.BlockStream': method('stream', nodeWithMeta, empty, { maxArgument: 8 * mib }),
+  'IPFSConnector.HasContent': method('unary', list(dagRoot, 100), list(str, 100), { maxArgument: 128 * kib }),
   'IPFSConnector.RepoStat': method('unary', empty, repoStat),
   'IPFSConnector.SwarmPeers': method('unary', empty, list(peerId)),
   'Consensus.LogPin': method('unary', pin, empty, { maxArgument: 2 * mib }),

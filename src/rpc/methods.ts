@@ -17,6 +17,8 @@ export type Empty = Record<string, never>
 export interface RepoGcRequest {
   readonly force?: boolean | undefined
 }
+/** A DAG, down to `maxDepth` links from its root. -1 means all of it. */
+export type DagRoot = Pick<Pin, 'cid' | 'maxDepth'>
 /** A block to store in IPFS. `cumulativeSize` is the value computed by the adder. */
 export interface NodeWithMeta extends Block {
   readonly cumulativeSize: bigint
@@ -80,6 +82,8 @@ export interface RpcMethods {
   /** pinswarm only: merges the caller's drain records, and returns all records of the callee. */
   'Replication.Drains': Unary<readonly DrainRecord[], readonly DrainRecord[]>
   'IPFSConnector.BlockStream': Stream<NodeWithMeta, Empty>
+  /** pinswarm servers only: returns `present`, `missing` or `unknown` for each DAG, whether it is pinned or not. */
+  'IPFSConnector.HasContent': Unary<readonly DagRoot[], readonly string[]>
   'IPFSConnector.RepoStat': Unary<Empty, RepoStat>
   'IPFSConnector.SwarmPeers': Unary<Empty, readonly PeerId[]>
   'Consensus.LogPin': Unary<Pin, Empty>
@@ -164,6 +168,7 @@ export const rpcPolicy = {
   'Replication.Pins': 'trusted',
   'Replication.Drains': 'trusted',
   'IPFSConnector.BlockStream': 'trusted',
+  'IPFSConnector.HasContent': 'trusted',
   'IPFSConnector.RepoStat': 'trusted',
   'IPFSConnector.SwarmPeers': 'trusted',
   'Consensus.LogPin': 'trusted',

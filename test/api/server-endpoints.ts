@@ -1,5 +1,6 @@
 import { endpointOf, endpoints } from '../../src/api/api.ts'
 import { drainRoutes } from '../../src/api/routes/drain.ts'
+import { editingRoutes } from '../../src/api/routes/editing.ts'
 import { raftRoutes } from '../../src/api/routes/raft.ts'
 import { replicationRoutes } from '../../src/api/routes/replication.ts'
 import { rewardsRoutes } from '../../src/api/routes/rewards.ts'
@@ -11,6 +12,7 @@ import { rewardsRoutes } from '../../src/api/routes/rewards.ts'
 export const serverEndpoints = [
   ...endpoints,
   ...[
+    ...editingRoutes,
     ...raftRoutes(undefined as never),
     ...replicationRoutes(undefined as never),
     ...drainRoutes(undefined as never),

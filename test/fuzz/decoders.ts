@@ -13,6 +13,7 @@ import { readCar } from '../../src/adder/car.ts'
 import { decodeTokens, encodeTokens } from '../../src/api/auth/tokens.ts'
 import { parseRange } from '../../src/api/http/range.ts'
 import { encodeSentEvent, sentEvents } from '../../src/api/http/sse.ts'
+import { editFromJson, removedFromJson, restoreResultFromJson } from '../../src/api/json/editing.ts'
 import { pinReplicationFromJson, replicationFromJson } from '../../src/api/json/replication.ts'
 import { entryOf } from '../../src/api/multipart/entries.ts'
 import { parseMultipart } from '../../src/api/multipart/parser.ts'
@@ -20,6 +21,7 @@ import { multipartChunks } from '../../src/api/multipart/writer.ts'
 import { readPin } from '../../src/api/pinsvc/body.ts'
 import { parseCreated } from '../../src/api/pinsvc/created.ts'
 import { parseTarget } from '../../src/api/proxy/target.ts'
+import { decodeRemoval, encodeRemoval } from '../../src/cluster/editing/removal-log.ts'
 import { decodeMember, encodeMember } from '../../src/cluster/members/member-records.ts'
 import { decodeScrubProgress, encodeScrubProgress, newPass } from '../../src/cluster/tasks/scrub-progress.ts'
 import { defaultConfig } from '../../src/config/config.ts'
@@ -613,6 +615,30 @@ const texts: readonly Decoder[] = [
     ['{"cid":"a","name":"b","healthy":1,"minimum":2,"allocations":["c"],"offline":["c"],"reason":"no source"}'],
     (text) => pinReplicationFromJson(parseJson(text))
   ),
+  ofText(
+    'pin-edit',
+    [...decodeError, ...invalidValue],
+    ['{"name":"a","replication_factor_min":2,"expire_at":"2030-01-01T00:00:00Z","metadata":{"a":"b","c":null}}'],
+    (text) => editFromJson(parseJson(text))
+  ),
+  ofText(
+    'restore-result',
+    [...decodeError, ...invalidValue],
+    pins.map(({ pin }) => JSON.stringify({ cid: cid.toString(), outcome: 'restored', pin, expiry_cleared: true })),
+    (text) => restoreResultFromJson(parseJson(text))
+  ),
+  ofText(
+    'removed-pin',
+    [...decodeError, ...invalidValue],
+    pins.map(({ pin }) => JSON.stringify({ ...pin, removed_at: '2030-01-01T00:00:00Z' })),
+    (text) => removedFromJson(parseJson(text))
+  ),
+  {
+    name: 'removal-record',
+    errors: [],
+    seeds: () => pins.map(({ hex }) => encodeRemoval({ pin: decodePin(fromHex(hex)), removedAt: 1 })),
+    decode: (bytes) => decodeRemoval('/AFKQAAA', bytes)
+  },
   ofText('range', [], ['bytes=0-5', 'bytes=-7', 'bytes=3-'], (text) => parseRange(text, 100n)),
   ofText(
     'pin-json',

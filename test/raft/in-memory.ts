@@ -8,6 +8,7 @@ import { onTestFinished } from 'vitest'
 import { createAdder } from '../../src/adder/unixfs.ts'
 import type { PeerOptions } from '../../src/cluster/components.ts'
 import { createPeer } from '../../src/cluster/create-peer.ts'
+import { pinEditor } from '../../src/cluster/editing/pin-editor.ts'
 import type { Peer } from '../../src/cluster/peer.ts'
 import { replacing } from '../../src/collections/override-methods.ts'
 import { defaultsOf } from '../../src/config/schema/schema.ts'
@@ -125,6 +126,7 @@ export class MemoryMember {
         connector: new MemoryConnector(),
         informers: [informers.disk(), informers.tags()],
         adder: createAdder,
+        ...this.#cluster.hasEditors ? { store: new MemoryStore(), pinEditor: pinEditor() } : {},
         consensus: ({ hooks }) =>
           new RaftConsensus({ transport, addressBook, storage, clock, random, logger, hooks }, { ...options, ...more })
       },
@@ -149,6 +151,8 @@ export class MemoryCluster {
   wrap = (transport: Transport): WrappedTransport => ({ transport })
   /** Creates the peer of each member that starts from now on. */
   createPeer = createPeer
+  /** Gives each member that starts from now on a pin editor. */
+  hasEditors = false
   readonly members: MemoryMember[] = []
   readonly options: RaftOptions
   readonly peerOptions: Partial<PeerOptions>

@@ -41,6 +41,11 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
       commands: {
         add: lazy('Pin a CID or path', async () => (await import('./commands/pin-add.ts')).pinAdd),
         rm: lazy('Unpin a CID or path', async () => (await import('./commands/pin-rm.ts')).pinRm),
+        set: lazy('Change some options of pins', async () => (await import('./commands/pin-set.ts')).pinSet),
+        restore: lazy(
+          'List or restore removed pins',
+          async () => (await import('./commands/pin-restore.ts')).pinRestore
+        ),
         import: lazy(
           'Import the pins of a pinning service',
           async () => (await import('./commands/pin-import.ts')).pinImport

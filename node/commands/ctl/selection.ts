@@ -7,11 +7,15 @@ import { dashed, integer, repeated, text, UsageError } from './command.ts'
 import { parseCid } from './ids.ts'
 import { metadataOf } from './pin-options.ts'
 
-export const selectionFlags = {
+export const filterFlags = {
   name: text('name', 'only pins with this name', 'n'),
   namePrefix: text('text', 'only pins whose name has this prefix'),
   metadata: repeated('key=value', 'only pins with this metadata; can be repeated'),
-  owner: text('owner', "only pins created with one of this owner's tokens"),
+  owner: text('owner', "only pins created with one of this owner's tokens")
+} as const
+
+export const selectionFlags = {
+  ...filterFlags,
   limit: integer('maximum number of pins; the cursor for the next page is printed to stderr'),
   after: text('CID', 'start after this CID, even if it is no longer pinned')
 } as const
@@ -24,13 +28,18 @@ export function rejectSelection (flags: Values<typeof selectionFlags>): void {
   if (given !== undefined) throw new UsageError(`error : --${dashed(given)} cannot be used with a CID`)
 }
 
-function requestOf ({ after, limit, metadata, ...names }: Values<typeof selectionFlags>): SelectionRequest {
+/** Returns the filter that the flags describe, or undefined if none is set. */
+export const filterOf = (
+  { name, namePrefix, owner, metadata }: Values<typeof filterFlags>
+): SelectionRequest | undefined =>
+  name + namePrefix + owner === '' && metadata.length === 0
+    ? undefined
+    : { name, namePrefix, owner, metadata: metadataOf(metadata) }
+
+function requestOf ({ after, limit, ...filter }: Values<typeof selectionFlags>): SelectionRequest {
   if (limit < 0) throw new UsageError('error : --limit must be at least 1')
   return {
-    name: names.name,
-    namePrefix: names.namePrefix,
-    owner: names.owner,
-    metadata: metadataOf(metadata),
+    ...filterOf(filter),
     after: after === '' ? undefined : parseCid(after, 'after'),
     limit: limit === 0 ? undefined : limit
   }

@@ -5,6 +5,7 @@
 import type { CID } from 'multiformats/cid'
 import type { Added } from '../../adder/adder.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
+import type { EditOptions } from '../../cluster/editing/types.ts'
 import { replacing } from '../../collections/override-methods.ts'
 import type { AbortOptions } from '../../component.ts'
 import type { Pin, PinOptions } from '../../pin/pin.ts'
@@ -15,9 +16,7 @@ import { ownerKey } from './tokens.ts'
 
 const forbidden = (message: string): ApiError => new ApiError(403, `forbidden: ${message}`)
 
-/**
- * Wraps the cluster so that `pin`, `pinPath`, `unpin`, `unpinPath` and `add` enforce the token's permissions (`grant`).
- */
+/** Wraps the cluster so that the methods that change the pinset enforce the token's permissions (`grant`). */
 export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
   const { owner, namePrefix, maxPins } = grant
 
@@ -100,7 +99,32 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
     }
   }
 
+  const checking = <T extends EditOptions>(options: T): T => ({
+    ...options,
+    check: (pin) => {
+      checkName(pin.name)
+      options.check?.(pin)
+    }
+  })
+  const [pinSet, pinRestore] = [cluster.pinSet?.bind(cluster), cluster.pinRestore?.bind(cluster)]
+
   return replacing(cluster, {
+    pinSet: pinSet && ((pins, edit, options = {}) => {
+      if (edit.name !== undefined) checkName(edit.name)
+      if (!grant.scopes.includes('admin')) {
+        if (edit.metadata?.[ownerKey] !== undefined) {
+          throw forbidden('changing the owner of a pin needs the scope admin')
+        }
+        if (typeof edit.expireAt === 'number' && !grant.scopes.includes('unpin')) {
+          throw forbidden('setting the expiry of existing pins needs the scope unpin')
+        }
+      }
+      return pinSet(pins, edit, checking(options))
+    }),
+    pinRestore: pinRestore && ((pins, options = {}) => {
+      if (maxPins !== undefined) throw forbidden('a token with a quota cannot restore pins. Pin the CIDs again instead')
+      return pinRestore(pins, checking(options))
+    }),
     pin: async (cid, options = {}, abort = {}) => {
       const { name = '', pinUpdate } = options
       const isUpdate = pinUpdate !== undefined && !pinUpdate.equals(cid)

@@ -3,6 +3,7 @@
  * that print JSON use this client directly.
  */
 import type { RemoveOptions } from '../../cluster/cluster.ts'
+import type { PinEdit } from '../../cluster/editing/types.ts'
 import type { VerifyOptions } from '../../cluster/ipfs/verify.ts'
 import type { RepoGcOptions } from '../../cluster/types.ts'
 import type { AbortOptions } from '../../component.ts'
@@ -20,6 +21,8 @@ import type { RaftJson } from '../json/raft.ts'
 import type { UploadEntry } from '../multipart/writer.ts'
 import { contentTypeOf, multipartBlob, multipartChunks, newBoundary } from '../multipart/writer.ts'
 import type { ContentOptions } from './content.ts'
+import type { EditCallOptions, RemovedRequest, RestoreCallOptions } from './editing.ts'
+import { editingCalls, editToJson, removedQuery } from './editing.ts'
 import { named } from './named.ts'
 import type { AddRequest, EventsRequest, InviteRequest, SelectionRequest } from './query.ts'
 import { addQuery, eventsQuery, pinQuery, selectionQuery } from './query.ts'
@@ -235,6 +238,22 @@ export class JsonClient {
   }
   async unpin (target: Identifier, options: AbortOptions = {}): Promise<JsonObject> {
     return await this.#value('DELETE', `/pins${escapedPath(contentPath(target))}`, options)
+  }
+  async *pinSet (
+    pins: readonly Identifier[] | SelectionRequest,
+    edit: PinEdit,
+    options: EditCallOptions = {}
+  ): AsyncGenerator<JsonObject> {
+    for (const call of editingCalls(pins, editToJson(edit), options)) yield* this.#stream('POST', '/pinset/edit', call)
+  }
+  removedPins ({ signal, ...selection }: RemovedRequest & AbortOptions = {}): AsyncGenerator<JsonObject> {
+    return this.#stream('GET', '/pinset/removed', { signal, query: removedQuery(selection) })
+  }
+  async *pinRestore (
+    pins: readonly Identifier[] | RemovedRequest,
+    options: RestoreCallOptions = {}
+  ): AsyncGenerator<JsonObject> {
+    for (const call of editingCalls(pins, undefined, options)) yield* this.#stream('POST', '/pinset/restore', call)
   }
   async allocation (cid: Identifier, options: AbortOptions = {}): Promise<JsonObject> {
     return await this.#value('GET', `/allocations/${encodeURIComponent(cid.toString())}`, options)

@@ -4,6 +4,7 @@
  */
 import type { Operation } from './operation.ts'
 import { contentOperations } from './operations/content.ts'
+import { editingOperations } from './operations/editing.ts'
 import { healthOperations } from './operations/health.ts'
 import { peerOperations } from './operations/peers.ts'
 import { pinOperations } from './operations/pins.ts'
@@ -13,6 +14,7 @@ import { rewardsOperations } from './operations/rewards.ts'
 export const all = {
   ...peerOperations,
   ...pinOperations,
+  ...editingOperations,
   ...healthOperations,
   ...contentOperations,
   ...raftOperations,

@@ -1,4 +1,5 @@
 /** JSON Schemas of the API's response bodies. */
+import { contentStates, editOutcomes, restoreOutcomes } from '../../cluster/editing/types.ts'
 import { pinTypes } from '../../pin/pin.ts'
 import { trackerStatusBits } from '../../pin/status.ts'
 import { blockedReasons, replicationCaveats } from '../../replication/report.ts'
@@ -71,6 +72,21 @@ const pins = {
     reference: orNull(cid),
     timestamp: time
   }),
+  EditResult: object({
+    cid,
+    outcome: choice(editOutcomes, '`unchanged`: the pin already had the values'),
+    pin: to('Pin'),
+    error: text()
+  }, ['pin', 'error']),
+  RemovedPin: { allOf: [to('Pin'), object({ removed_at: time })] },
+  RestoreResult: object({
+    cid,
+    outcome: choice(restoreOutcomes, '`exists` and `expired`: the pin was skipped'),
+    pin: to('Pin'),
+    content: choice(contentStates, 'whether a former holder still stores all blocks'),
+    expiry_cleared: boolean('the expiry had passed, and was removed'),
+    error: text()
+  }, ['pin', 'content', 'expiry_cleared', 'error']),
   PinInfoShort: object({
     peername: text(),
     ipfs_peer_id: peerId,

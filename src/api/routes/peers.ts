@@ -1,7 +1,7 @@
 /** Routes for peer identity and the peerset. */
 import { asObject, parseJson } from '../../encoding/go/json.ts'
-import { ApiError, badRequest, orBadRequest } from '../errors.ts'
-import type { ApiRequest } from '../http/response.ts'
+import { ApiError, orBadRequest } from '../errors.ts'
+import { bodyText } from '../http/body.ts'
 import { json, noContent } from '../http/response.ts'
 import { linesOf, listing } from '../http/stream.ts'
 import { peerIdOf } from '../json/ids.ts'
@@ -11,16 +11,6 @@ import { flag, peerParameter } from '../query.ts'
 import type { Handler, RestRoute } from './route.ts'
 
 const maxBody = 65_536
-
-async function bodyText ({ body }: ApiRequest): Promise<string> {
-  const decoder = new TextDecoder()
-  let text = ''
-  for await (const chunk of body ?? []) {
-    text += decoder.decode(chunk, { stream: true })
-    if (text.length > maxBody) throw badRequest('request body too large')
-  }
-  return text + decoder.decode()
-}
 
 const list: Handler = async ({ cluster, request }) =>
   await listing(
@@ -32,7 +22,7 @@ const list: Handler = async ({ cluster, request }) =>
   )
 
 const add: Handler = async ({ cluster, request }) => {
-  const text = await bodyText(request)
+  const text = await bodyText(request, maxBody)
   const value = orBadRequest(() => parseJson(text), () => 'error decoding request body')
   const peer = orBadRequest(
     () => peerIdOf(asObject(value, 'body')['peer_id'], 'peer_id'),

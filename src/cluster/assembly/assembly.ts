@@ -18,6 +18,7 @@ import type {
   PeerComponents,
   PeerContext,
   PeerOptions,
+  PinEditor,
   ResolvedPeerOptions
 } from '../components.ts'
 import { resolveOptions } from '../components.ts'
@@ -45,6 +46,7 @@ export interface PeerServices {
   readonly adder: Adder
   readonly background: Background
   readonly drains: Replication['drains'] | undefined
+  readonly editor: PinEditor | undefined
   readonly events: ClusterEmitter
   readonly members: Members
   readonly metrics: MetricsPublisher
@@ -76,10 +78,11 @@ export function assemblePeer (
       kuboFeeder?.pinned(pin)
       members.pinned(pin)
     },
-    unpinned: (cid) => {
+    unpinned: (cid, removed) => {
       tracing?.changed(cid)
       events.emit('pin:removed', cid)
       tracker.untrack(cid)
+      if (removed !== undefined) editor?.unpinned(removed)
     }
   }
   const handlers: RpcHandlers = {}
@@ -99,6 +102,13 @@ export function assemblePeer (
     }
   })
   const pipeline = new PinPipeline({ ...context, replicas, draining: () => drains?.draining() ?? new Set() })
+  const editor = components.store && components.pinEditor?.({
+    ...context,
+    store: components.store,
+    place: (pin, current, full) => pipeline.allocation.allocate(pin, { current, full }),
+    isEligible: (peer) => pipeline.allocation.isEligible(peer)
+  })
+  if (editor !== undefined) Object.assign(handlers, { 'IPFSConnector.HasContent': editor.hasContent })
   const status = new StatusService(context)
   const peers = new PeersService(context)
   const background = new Background({
@@ -140,6 +150,7 @@ export function assemblePeer (
     adder: components.adder(adderComponents(context, pipeline, logger)),
     background,
     drains,
+    editor,
     events,
     members,
     metrics,
@@ -158,7 +169,10 @@ export function assemblePeer (
       // Only register the tracker's shutdown here. The tracker is started elsewhere, once the IPFS node has responded.
       // Until then, it queues the pins that it receives.
       onStop(async () => await tracker.stop()),
+      // The editor starts after the consensus, but must also stop after it, because the last batch may remove pins.
+      onStop(async () => await editor?.stop()),
       consensus,
+      { start: async () => await editor?.start(), stop: async () => {} },
       peerEvents({ context, background, events }),
       background,
       ...replication === undefined ? [] : [replication]

@@ -58,6 +58,12 @@ export class PinAllocation {
     return { current: allocations, full: unmeasured.filter((_, index) => holds[index]) }
   }
 
+  /** Returns false for a peer that is draining, or that the local settings exclude. */
+  isEligible (peer: PeerId): boolean {
+    return this.#components.draining?.().has(peer.toString()) !== true
+      && exclusionOf(this.#components, peer) === undefined
+  }
+
   /** Runs the allocator. Draining holders do not count, but stay listed until the reconciler has replaced them. */
   allocate (pin: Pin, holders: Holders, blacklist: readonly PeerId[] = []): readonly PeerId[] {
     const { allocator, monitor, options: { allowLightPeers, replicationRepair } } = this.#components

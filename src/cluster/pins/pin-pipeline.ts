@@ -1,5 +1,4 @@
 /** Validates, allocates and commits pins and unpins. */
-import * as dagCbor from '@ipld/dag-cbor'
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import type { AddedPinOptions } from '../../adder/adder.ts'
@@ -21,6 +20,7 @@ import type { PeerContext } from '../components.ts'
 import { type AllocationComponents, noHolders, PinAllocation } from './allocation.ts'
 import { NoDestinationsError, requireCopies } from './copies.ts'
 import { preparePin } from './pin-rules.ts'
+import { shardsOf } from './shards.ts'
 
 type Components = AllocationComponents & Pick<PeerContext, 'self' | 'connector' | 'clock' | 'log'>
 
@@ -29,12 +29,12 @@ export class PinPipeline {
   readonly #components: Components
   /** Rate-limited log for messages that users can trigger. */
   readonly #limitedLog: Logger
-  readonly #allocation: PinAllocation
+  readonly allocation: PinAllocation
 
   constructor (components: Components) {
     this.#components = components
     this.#limitedLog = limitedLog(components.log, components.clock.now)
-    this.#allocation = new PinAllocation(components)
+    this.allocation = new PinAllocation(components)
   }
 
   /** Pins a CID. If `pinUpdate` names an existing pin, the new pin copies that pin's settings. */
@@ -77,7 +77,7 @@ export class PinPipeline {
     const pin = this.#prepare(pinWith(unknownCid, options), undefined)
     if (isEverywhere(pin)) return this.#livePeers()
     try {
-      return this.#allocation.allocate(pin, noHolders)
+      return this.allocation.allocate(pin, noHolders)
     } catch (error) {
       this.#logCandidates(pin, 'new content', error)
       throw error
@@ -181,7 +181,7 @@ export class PinPipeline {
 
   async #choose (pin: Pin, existing: Pin | undefined, abort: AbortOptions): Promise<readonly PeerId[]> {
     try {
-      return await this.#allocation.choose(pin, existing, abort)
+      return await this.allocation.choose(pin, existing, abort)
     } catch (error) {
       this.#logCandidates(pin, pin.cid.toString(), error)
       throw error
@@ -224,9 +224,7 @@ export class PinPipeline {
         'could not get clusterDAG pin from state. Malformed pin?: pin is not part of the pinset'
       )
     }
-    const node: unknown = dagCbor.decode(await this.#components.connector.blockGet(clusterDag.cid, abort))
-    const links = typeof node === 'object' && node !== null ? Object.values(node) : []
-    return [...links.flatMap((link) => CID.asCID(link) ?? []), clusterDag.cid]
+    return [...await shardsOf(this.#components.connector, clusterDag.cid, abort), clusterDag.cid]
   }
 
   async #resolve (path: string, abort?: AbortOptions): Promise<CID> {

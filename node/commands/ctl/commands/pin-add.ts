@@ -13,6 +13,8 @@ export const pinAdd = command({
     `Pins a CID, or the CID that a path or gateway URL resolves to. Returns once the pin is in the pinset; the peers then
 fetch the content. Prints the status of a single pin, or one line for each of several pins.
 
+Pinning a CID again replaces all of its options, including its name and metadata. To change only some, use \`pin set\`.
+
 --from reads a list, and detects the fields with the CIDs and the names. Each CID in the file is pinned, ignored for a
 stated reason, or reported with its line; then the exit code is 1. The JSON of \`pin ls\` keeps its pin options unless
 flags override them. Existing pins are not changed, so you can interrupt the command and run it again.`,

@@ -150,11 +150,16 @@ export function checkListFlags ({ args, flags }: Pick<CommandContext<Flags>, 'ar
   }
 }
 
-/** Prompts for confirmation. Throws UsageError if there is no terminal. */
-export async function askToConfirm (question: string, { err, signal }: Terminal): Promise<boolean> {
+/** Throws UsageError if there is no terminal on which to ask for confirmation. */
+export function requireTerminal (): void {
   if (!process.stdin.isTTY || !process.stderr.isTTY) {
     throw new UsageError('error : confirmation required, but there is no terminal. Use --yes')
   }
+}
+
+/** Prompts for confirmation. Throws UsageError if there is no terminal. */
+export async function askToConfirm (question: string, { err, signal }: Terminal): Promise<boolean> {
+  requireTerminal()
   err(`${question} [y/N] `)
   return isYes(await raceSignal(nextLine(process), signal) ?? '')
 }

@@ -1,0 +1,78 @@
+/** `ipfs-cluster-ctl pin restore`. */
+import type { JsonObject } from '../../../../src/encoding/go/json.ts'
+import { asObject, asText } from '../../../../src/encoding/go/json.ts'
+import { command, text, toggle, UsageError } from '../command.ts'
+import { printResults, supported } from '../editing.ts'
+import { parseCid } from '../ids.ts'
+import { failOn, plural } from '../lists/lists.ts'
+import { duration } from '../pin-options.ts'
+import { filterFlags, filterOf } from '../selection.ts'
+
+const formatRemoved = ({ cid, name, removed_at: time }: JsonObject): string =>
+  `${asText(cid, 'cid')} | ${asText(name, 'name')} | Removed: ${asText(time, 'removed_at').slice(0, 19)}Z\n`
+
+/** Validates `--since`. A duration is sent as such, so that only the clock of the peer matters. */
+function sinceOf (given: string): string | undefined {
+  if (given === '') return undefined
+  return given.includes(':') ? given : `${duration('').read(given, 'since', 0)}ms`
+}
+
+export const pinRestore = command({
+  usage: '[CID]…',
+  description:
+    `Adds removed pins again, with their options and their former holders. Each server remembers removed pins for 30 days.
+Select them by CID, or with --since and the filters. Existing pins are never changed.
+
+The content survives only until the next garbage collection. Each pin is reported with "content present" if a former
+holder has all of it, "missing" if none has, and "unknown" if a holder is offline, runs Go or takes too long to check.
+A pin with missing content is restored too, in case another IPFS node provides it; the exit code is then 1.`,
+  examples: [
+    ['pin restore --list', 'list the removed pins, latest first'],
+    ['pin restore QmT78z…', 'restore one pin'],
+    ['pin restore --since 1h --dry-run', 'show which pins and content can be restored'],
+    ['pin restore --since 2d --name-prefix photos/', 'restore the matching pins']
+  ],
+  flags: {
+    since: text('duration|time', 'only pins removed within this duration, such as 1h, or since this RFC 3339 time'),
+    ...filterFlags,
+    includeExpired: toggle('also restore pins whose expiry has passed, without an expiry; implied for a CID'),
+    list: toggle('list the removed pins instead of restoring them'),
+    dryRun: toggle('show the result without changing anything; the exit code is the same as without this flag')
+  },
+  run: async (context) => {
+    const { client, args, flags, out, err, signal } = context
+    const { dryRun, includeExpired } = flags
+    const selection = { ...filterOf(flags), since: sinceOf(flags.since) }
+    if (args.length > 0 && (flags.list || Object.values(selection).some((value) => value !== undefined))) {
+      throw new UsageError('error : --list, --since and the filters cannot be used with a CID')
+    }
+    if (flags.list) return await out.values(supported(client.removedPins({ ...selection, signal })), formatRemoved)
+    if (args.length === 0 && selection.since === undefined) {
+      throw new UsageError('error : give a CID or --since. To see the removed pins, use --list')
+    }
+    const counts = new Map<string, number>()
+    const format = ({ cid, outcome, pin, content, expiry_cleared: isCleared }: JsonObject): string => {
+      const state = asText(content ?? outcome, 'content')
+      counts.set(state, (counts.get(state) ?? 0) + 1)
+      if (outcome !== 'restored') return ''
+      const name = asText(asObject(pin, 'pin')['name'], 'name')
+      return `${asText(cid, 'cid')} | ${name} | content ${state}${isCleared === true ? ' | expiry removed' : ''}`
+    }
+    const pins = args.length > 0 ? args.map((each) => parseCid(each)) : selection
+    const failed = await printResults(client.pinRestore(pins, { dryRun, includeExpired, signal }), {
+      total: args.length,
+      labels: {
+        restored: dryRun ? 'would be restored' : 'restored',
+        exists: 'already pinned',
+        expired: 'expired and skipped (see --include-expired)'
+      },
+      format
+    }, context)
+    const [missing = 0, unknown = 0] = [counts.get('missing'), counts.get('unknown')]
+    if (unknown > 0) err(`The content of ${plural(unknown, 'pin')} could not be checked. Follow it with "status".\n`)
+    failOn([
+      ...failed > 0 ? [`${plural(failed, 'pin')} failed`] : [],
+      ...missing > 0 ? [`no former holder has the content of ${plural(missing, 'pin')}`] : []
+    ], dryRun ? 'would be restored' : 'was restored')
+  }
+})

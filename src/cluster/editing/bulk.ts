@@ -1,0 +1,102 @@
+/** The steps that editing and restoring share: working in chunks, and writing conditionally. */
+import type { CID } from 'multiformats/cid'
+import { forEachConcurrently, mapConcurrently } from '../../async/concurrently.ts'
+import { within } from '../../async/signals.ts'
+import type { AbortOptions } from '../../component.ts'
+import { errorText } from '../../component.ts'
+import { FollowerModeError, PinRefusedError } from '../../errors.ts'
+import type { Pin } from '../../pin/pin.ts'
+import { responseTimeout } from '../../rpc/rpc.ts'
+import type { PinEditorComponents } from '../components.ts'
+import { shardsOf } from '../pins/shards.ts'
+
+const chunkSize = 500
+/** Chunks overlap, because each one waits for its CRDT batch to be committed. */
+const concurrentChunks = 4
+
+/** Rejects if this peer cannot write. Otherwise waits until the pinset has every acknowledged change. */
+export async function catchUp (
+  { options, consensus: { log } }: PinEditorComponents,
+  abort: AbortOptions
+): Promise<void> {
+  if (options.followerMode) throw new FollowerModeError()
+  await log.confirm?.(abort)
+  await log.settled()
+}
+
+async function* chunksOf<T> (items: Iterable<T> | AsyncIterable<T>, { signal }: AbortOptions): AsyncGenerator<T[]> {
+  let chunk: T[] = []
+  for await (const item of items) {
+    signal?.throwIfAborted()
+    if (chunk.push(item) < chunkSize) continue
+    yield chunk
+    chunk = []
+  }
+  if (chunk.length > 0) yield chunk
+}
+
+/** Runs `work` on chunks of the items, and yields the results in order. */
+export async function* inChunks<I, O> (
+  items: Iterable<I> | AsyncIterable<I>,
+  work: (chunk: readonly I[]) => Promise<readonly O[]>,
+  abort: AbortOptions
+): AsyncGenerator<O> {
+  for await (const outcome of mapConcurrently(chunksOf(items, abort), concurrentChunks, work)) {
+    abort.signal?.throwIfAborted()
+    if ('error' in outcome) throw outcome.error
+    yield* outcome.value
+  }
+}
+
+export const distinct = (cids: readonly CID[]): readonly CID[] => [
+  ...new Map(cids.map((cid) => [cid.toString(), cid])).values()
+]
+
+export const failure = (cid: CID, error: unknown): { cid: CID, outcome: 'failed', error: string } => ({
+  cid,
+  outcome: 'failed',
+  error: errorText(error)
+})
+
+/** Returns the CIDs of the shards and the cluster DAG of a meta pin, and none for an ordinary pin. */
+export async function partsOf (
+  { connector, clock }: PinEditorComponents,
+  { type, reference }: Pin,
+  abort: AbortOptions
+): Promise<readonly CID[]> {
+  if (type === 'pin') return []
+  if (type !== 'meta-pin' || reference === undefined) {
+    throw new PinRefusedError(`this is a ${type}, a part of sharded content. Use the CID of the content instead`)
+  }
+  try {
+    const read = async (limited: AbortOptions): Promise<readonly CID[]> => await shardsOf(connector, reference, limited)
+    return [...await within(clock, responseTimeout, abort, read), reference]
+  } catch (cause) {
+    throw new PinRefusedError(
+      `cannot read ${reference.toString()}, the block that lists the shards: ${errorText(cause)}`,
+      { cause }
+    )
+  }
+}
+
+export interface Write {
+  /** The pin that must still be in the pinset, or undefined if the CID must not be in it. */
+  readonly before: Pin | undefined
+  readonly after: Pin
+}
+
+/**
+ * Writes the parts of sharded content, and then its root. A write whose condition fails is skipped without an error, so
+ * callers must read the pins afterwards.
+ */
+export async function writeAll (
+  { consensus: { log } }: PinEditorComponents,
+  writes: readonly Write[],
+  { signal }: AbortOptions
+): Promise<void> {
+  const put = async ({ before, after }: Write): Promise<void> =>
+    await log.put(after, { signal, unlessChanged: before, unlessExists: before === undefined })
+  const parts = writes.filter(({ after }) => after.type !== 'meta-pin')
+  await forEachConcurrently(parts, Math.min(parts.length, 64), put)
+  for (const write of writes) if (write.after.type === 'meta-pin') await put(write)
+}

@@ -1,0 +1,92 @@
+/** Chooses the holders of a pin whose replication factors change. */
+import type { PeerId } from '@libp2p/interface'
+import { Mutex } from '../../async/mutex.ts'
+import { shuffled } from '../../collections/shuffle.ts'
+import type { AbortOptions } from '../../component.ts'
+import { PinRefusedError } from '../../errors.ts'
+import type { Pin } from '../../pin/pin.ts'
+import { isEverywhere } from '../../pin/pin.ts'
+import type { PinEditorComponents } from '../components.ts'
+import { MemberVersions } from '../members/versions.ts'
+import { type LostPeers, StatusQueries } from '../status/status-queries.ts'
+
+const queryBatchSize = 100
+
+const hasSameFactors = (before: Pin, after: Pin): boolean =>
+  before.replicationFactorMin === after.replicationFactorMin
+  && before.replicationFactorMax === after.replicationFactorMax
+
+/** Returns true if the new factors take the pin away from some of its holders. */
+export const losesHolders = (before: Pin, after: Pin): boolean =>
+  before.type !== 'meta-pin' && !hasSameFactors(before, after) && !isEverywhere(after)
+  && (isEverywhere(before) || before.allocations.length > after.replicationFactorMax)
+
+/** Serves one request. A peer that fails to respond is not queried again during that request. */
+export class HolderChoice {
+  readonly #components: PinEditorComponents
+  readonly #queries: StatusQueries
+  readonly #lost: LostPeers = new Map()
+  readonly #mutex = new Mutex()
+
+  constructor (components: PinEditorComponents) {
+    this.#components = components
+    this.#queries = new StatusQueries(components, new MemberVersions(components))
+  }
+
+  /** Returns the servers that report `pinned` for each of the pins, and that may hold allocations. */
+  async confirmed (pins: readonly Pin[], options: AbortOptions): Promise<ReadonlyMap<Pin, readonly PeerId[]>> {
+    const { monitor, isEligible } = this.#components
+    const confirmed = new Map<Pin, readonly PeerId[]>()
+    for (let at = 0; at < pins.length; at += queryBatchSize) {
+      const batch = pins.slice(at, at + queryBatchSize)
+      const cids = batch.map(({ cid }) => cid)
+      const infos = await this.#mutex.run(async () => await this.#queries.many(cids, options, this.#lost))
+      const servers = (await this.#queries.members()).filter((peer) =>
+        isEligible(peer) && monitor.latestPing(peer)?.light !== true
+      )
+      for (const [index, pin] of batch.entries()) {
+        confirmed.set(pin, servers.filter((peer) => infos[index]?.peerMap.get(peer.toString())?.status === 'pinned'))
+      }
+    }
+    return confirmed
+  }
+
+  /** Returns the allocations for `after`. Throws if too few peers qualify, or if the content could be lost. */
+  allocations (before: Pin, after: Pin, confirmed: readonly PeerId[] = []): readonly PeerId[] {
+    if (before.type === 'meta-pin' || hasSameFactors(before, after)) return before.allocations
+    if (isEverywhere(after)) return []
+    const kept = losesHolders(before, after) ? this.#keep(before, after, confirmed) : before.allocations
+    if (kept.length >= after.replicationFactorMin) return kept
+    // Keep every holder, even one that is offline, full or excluded, so that raising a factor only adds holders.
+    const placed = this.#components.place(after, kept, kept)
+    return [...kept, ...placed.filter((peer) => !kept.some((each) => each.equals(peer)))]
+  }
+
+  #keep (before: Pin, { replicationFactorMax: max }: Pin, confirmed: readonly PeerId[]): readonly PeerId[] {
+    const { monitor, random } = this.#components
+    if (confirmed.length === 0) {
+      const subject = before.type === 'pin' ? 'the content' : `the shard ${before.cid.toString()}`
+      throw new PinRefusedError(
+        `no holder confirms that it has ${subject}, so all holders are kept. Try again when a holder reports pinned`
+      )
+    }
+    const groups = new Map(monitor.latestValid('tag:group').map(({ peer, value }) => [peer.toString(), value]))
+    const online = new Set(monitor.latestValid('ping').map(({ peer }) => peer.toString()))
+    const others = before.allocations.filter((peer) => !confirmed.some((each) => each.equals(peer)))
+    const isOnline = (peer: PeerId): boolean => online.has(peer.toString())
+    const used = new Map<string | undefined, number>()
+    const load = (peer: PeerId): number => used.get(groups.get(peer.toString())) ?? 0
+    const kept: PeerId[] = []
+    for (const peers of [confirmed, others.filter(isOnline), others.filter((peer) => !isOnline(peer))]) {
+      // Break ties at random, so that a bulk edit spreads the pins over the peers.
+      const left = [...shuffled(peers, random)]
+      while (kept.length < max && left.length > 0) {
+        const best = left.reduce((one, other) => load(other) < load(one) ? other : one)
+        left.splice(left.indexOf(best), 1)
+        used.set(groups.get(best.toString()), load(best) + 1)
+        kept.push(best)
+      }
+    }
+    return kept
+  }
+}

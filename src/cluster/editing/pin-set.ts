@@ -1,0 +1,164 @@
+/** Changes some options of existing pins, and keeps the others. */
+import { equals } from 'multiformats/bytes'
+import type { CID } from 'multiformats/cid'
+import { PinNotFoundError, PinRefusedError } from '../../errors.ts'
+import { asStored } from '../../pin/pin-json.ts'
+import { encodePin } from '../../pin/pin-proto.ts'
+import type { Pin } from '../../pin/pin.ts'
+import { pinTypeFlag } from '../../pin/pin.ts'
+import type { PinSelection } from '../../pin/selection.ts'
+import type { PinEditorComponents } from '../components.ts'
+import { preparePin } from '../pins/pin-rules.ts'
+import { catchUp, distinct, failure, inChunks, partsOf, writeAll } from './bulk.ts'
+import { HolderChoice, losesHolders } from './holders.ts'
+import type { EditOptions, EditResult, PinEdit } from './types.ts'
+
+interface Change {
+  readonly before: Pin
+  readonly after: Pin
+}
+
+/** The changes to one pin. For sharded content, they include the changes to its parts. */
+interface Plan {
+  readonly root: Pin
+  readonly changes: readonly Change[]
+}
+
+const partSuffix = /-(?:shard-\d+|clusterDAG)$/
+
+export async function* setPins (
+  components: PinEditorComponents,
+  pins: readonly CID[] | PinSelection,
+  edit: PinEdit,
+  options: EditOptions = {}
+): AsyncGenerator<EditResult> {
+  const { signal } = options
+  if (typeof edit.expireAt === 'number' && edit.expireAt <= components.clock.now()) {
+    throw new PinRefusedError('the expiry is in the past')
+  }
+  await catchUp(components, { signal })
+  const request = new EditRequest(components, edit, options)
+  const types = pinTypeFlag('pin') | pinTypeFlag('meta-pin')
+  const targets = Symbol.iterator in pins
+    ? distinct(pins)
+    : components.consensus.log.pinset.pins({ ...pins, types, signal })
+  yield* inChunks<CID | Pin, EditResult>(targets, async (chunk) => await request.run(chunk), options)
+}
+
+class EditRequest {
+  readonly #components: PinEditorComponents
+  readonly #edit: PinEdit
+  readonly #options: EditOptions
+  readonly #holders: HolderChoice
+
+  constructor (components: PinEditorComponents, edit: PinEdit, options: EditOptions) {
+    this.#components = components
+    this.#edit = edit
+    this.#options = options
+    this.#holders = new HolderChoice(components)
+  }
+
+  async run (targets: ReadonlyArray<CID | Pin>): Promise<readonly EditResult[]> {
+    const { dryRun = false, signal } = this.#options
+    const plans = await Promise.all(
+      targets.map(async (target) =>
+        await this.#plan(target).catch((error: unknown) => failure('cid' in target ? target.cid : target, error))
+      )
+    )
+    const shrinking = plans.flatMap((plan) => 'changes' in plan ? plan.changes : [])
+      .flatMap(({ before, after }) => losesHolders(before, after) ? before : [])
+    const confirmed = await this.#holders.confirmed(shrinking, { signal })
+    const written = await Promise.all(plans.map(async (plan): Promise<Plan | EditResult> => {
+      if (!('changes' in plan)) return plan
+      const { root } = plan
+      if (plan.changes.length === 0) return { cid: root.cid, outcome: 'unchanged', pin: root }
+      try {
+        const changes = plan.changes.map(({ before, after }) => ({
+          before,
+          after: { ...after, allocations: this.#holders.allocations(before, after, confirmed.get(before)) }
+        }))
+        if (!dryRun) await writeAll(this.#components, changes, { signal })
+        return { root: changes.find(({ before }) => before === root)?.after ?? root, changes }
+      } catch (error) {
+        return failure(root.cid, error)
+      }
+    }))
+    if (!dryRun) await this.#components.consensus.log.settled()
+    return await Promise.all(written.map(async (plan) => {
+      if (!('changes' in plan)) return plan
+      const { cid } = plan.root
+      try {
+        if (!dryRun) await this.#verify(plan)
+        return { cid, outcome: 'changed', pin: asStored(plan.root) }
+      } catch (error) {
+        return failure(cid, error)
+      }
+    }))
+  }
+
+  async #plan (target: CID | Pin): Promise<Plan> {
+    const { check, signal } = this.#options
+    const { pinset } = this.#components.consensus.log
+    const root = 'cid' in target ? target : await pinset.get(target, { signal })
+    if (root === undefined) throw new PinNotFoundError()
+    check?.(root)
+    const parts = await Promise.all((await partsOf(this.#components, root, { signal })).map(async (cid) => {
+      const part = await pinset.get(cid, { signal })
+      if (part === undefined) throw new PinRefusedError(`its part ${cid.toString()} is not in the pinset`)
+      return part
+    }))
+    // An ordinary pin can have the CID of a part. It belongs to whoever pinned it.
+    const own = [...parts.filter(({ type }) => type !== 'pin'), root]
+    return { root, changes: own.flatMap((pin) => this.#changeOf(pin) ?? []) }
+  }
+
+  /** Throws if a conditional write was skipped. */
+  async #verify ({ changes }: Plan): Promise<void> {
+    for (const { before } of changes) {
+      const now = await this.#components.consensus.log.pinset.get(before.cid)
+      if (now === undefined) throw new PinRefusedError('the pin was removed in the meantime')
+      if (this.#changeOf(now) !== undefined) {
+        throw new PinRefusedError('the pin was changed in the meantime, and that change was kept. Try again')
+      }
+    }
+  }
+
+  /** Applies the edit to a pin, except for its allocations. Returns undefined if the pin already has the values. */
+  #changeOf (before: Pin): Change | undefined {
+    const { name, expireAt = before.expireAt, metadata } = this.#edit
+    const isPart = before.type === 'shard-pin' || before.type === 'clusterdag-pin'
+    const entries = Object.entries({ ...before.metadata, ...metadata })
+    const after: Pin = {
+      ...before,
+      ...this.#factorsOf(before),
+      name: name === undefined ? before.name : name + (isPart ? partSuffix.exec(before.name)?.[0] ?? '' : ''),
+      expireAt: expireAt ?? undefined,
+      metadata: Object.fromEntries(entries.filter((entry): entry is [string, string] => entry[1] !== null))
+    }
+    return equals(encodePin(before), encodePin(after)) ? undefined : { before, after }
+  }
+
+  #factorsOf (pin: Pin): Pick<Pin, 'replicationFactorMin' | 'replicationFactorMax'> | undefined {
+    const { replicationFactorMin: min, replicationFactorMax: max } = this.#edit
+    // The block that lists the shards stays on every peer.
+    if (pin.type === 'clusterdag-pin' || (min === undefined && max === undefined)) return undefined
+    const wanted = {
+      replicationFactorMin: min ?? pin.replicationFactorMin,
+      replicationFactorMax: max ?? pin.replicationFactorMax
+    }
+    try {
+      const { replicationFactorMin, replicationFactorMax } = preparePin(
+        { ...pin, ...wanted },
+        undefined,
+        this.#components.options,
+        -Infinity
+      )
+      return { replicationFactorMin, replicationFactorMax }
+    } catch (cause) {
+      throw new PinRefusedError(
+        `a minimum of ${wanted.replicationFactorMin} and a maximum of ${wanted.replicationFactorMax} replicas are invalid. The minimum must not exceed the maximum, and -1 must be given for both`,
+        { cause }
+      )
+    }
+  }
+}

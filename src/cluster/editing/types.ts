@@ -1,0 +1,89 @@
+/** The requests and results of editing pins and of restoring removed pins. Times are in Unix ms. */
+import type { CID } from 'multiformats/cid'
+import type { AbortOptions } from '../../component.ts'
+import type { Pin } from '../../pin/pin.ts'
+import type { PinConditions, PinSelection } from '../../pin/selection.ts'
+
+/** The options to change. Omitted options keep their values. */
+export interface PinEdit {
+  /** An empty string removes the name. */
+  readonly name?: string | undefined
+  /** 0 = the cluster's default, -1 = everywhere. */
+  readonly replicationFactorMin?: number | undefined
+  /** 0 = the cluster's default, -1 = everywhere. */
+  readonly replicationFactorMax?: number | undefined
+  /** `null` removes the expiry. */
+  readonly expireAt?: number | null | undefined
+  /** The entries to set. `null` removes an entry, and other entries are kept. */
+  readonly metadata?: Readonly<Record<string, string | null>> | undefined
+}
+
+export interface EditOptions extends AbortOptions {
+  /** Reports the results without changing the pinset. @default false */
+  readonly dryRun?: boolean | undefined
+  /** Called with each pin before it is changed or restored. If it throws, that pin fails. */
+  readonly check?: ((pin: Pin) => void) | undefined
+}
+
+export interface RestoreOptions extends EditOptions {
+  /** Restores selected pins whose expiry has passed. Pins that are given by CID are always restored. @default false */
+  readonly includeExpired?: boolean | undefined
+}
+
+export const editOutcomes = ['changed', 'unchanged', 'failed'] as const
+
+export interface EditResult {
+  readonly cid: CID
+  /** `unchanged` means that the pin already had the values. */
+  readonly outcome: typeof editOutcomes[number]
+  /** The resulting pin. Undefined after a failure. */
+  readonly pin?: Pin | undefined
+  readonly error?: string | undefined
+}
+
+export interface RemovedPin {
+  readonly pin: Pin
+  /** The time at which this peer applied the removal. */
+  readonly removedAt: number
+}
+
+export interface RemovedSelection extends PinConditions {
+  /** Match the pins that were removed at or after this time. */
+  readonly since?: number | undefined
+  /** Maximum number of pins. @default unlimited */
+  readonly limit?: number | undefined
+}
+
+export const contentStates = ['present', 'missing', 'unknown'] as const
+/** Whether all blocks of a pin are stored. `unknown` if a peer is offline, cannot check, or takes too long. */
+export type ContentState = typeof contentStates[number]
+
+export const restoreOutcomes = ['restored', 'exists', 'expired', 'failed'] as const
+
+export interface RestoreResult {
+  readonly cid: CID
+  /** `exists` and `expired` mean that the pin was skipped. */
+  readonly outcome: typeof restoreOutcomes[number]
+  /** The restored pin. Undefined for other outcomes. */
+  readonly pin?: Pin | undefined
+  /** Whether a former holder still stores the content of a restored pin. */
+  readonly content?: ContentState | undefined
+  /** True if the pin was restored without its expiry, which had passed. */
+  readonly expiryCleared?: boolean | undefined
+  readonly error?: string | undefined
+}
+
+export interface PinEditing {
+  /**
+   * Changes the given options of the pins with these CIDs, or of all selected pins, and yields one result per pin. A
+   * pin that is changed or removed concurrently is left alone, and fails. The work advances as results are consumed.
+   */
+  pinSet: (pins: readonly CID[] | PinSelection, edit: PinEdit, options?: EditOptions) => AsyncIterable<EditResult>
+  /** Lists the pins that were removed in the last 30 days and are not pinned again, latest first. */
+  removedPins: (selection?: RemovedSelection & AbortOptions) => AsyncIterable<RemovedPin>
+  /**
+   * Adds removed pins again with their options, and yields one result per pin. Never replaces an existing pin. The work
+   * advances as results are consumed.
+   */
+  pinRestore: (pins: readonly CID[] | RemovedSelection, options?: RestoreOptions) => AsyncIterable<RestoreResult>
+}
