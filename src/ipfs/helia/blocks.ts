@@ -67,7 +67,8 @@ export function storeBlocks (backend: HeliaBackend, networked: Blocks, closed?: 
       }
       yield bytes
     },
-    async *getMany (cids, { onProgress: _, ...options } = {}) {
+    async *getMany (cids, { onProgress, ...options } = {}) {
+      onProgress?.(progressEvent('blocks:get-many:blockstore:get-many', undefined))
       for await (const cid of cids) yield { cid, bytes: blocks.get(cid, options) }
     },
     put: async (cid, bytes, options = {}) => {
