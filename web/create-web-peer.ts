@@ -312,8 +312,16 @@ class TabPeer implements WebPeer {
   }
 
   async #end (session: Session): Promise<void> {
-    // Stopping the node also stops the block brokers and routers that the application has added to it.
-    session.ending ??= session.tab.stop().finally(async () => await this.#helia.node.stop())
+    session.ending ??= this.#stopSession(session)
     await session.ending
+  }
+
+  async #stopSession ({ tab }: Session): Promise<void> {
+    try {
+      await tab.stop()
+    } finally {
+      // This stops the block brokers and routers that the application has added to the node.
+      await this.#helia.node.stop()
+    }
   }
 }
