@@ -6,15 +6,21 @@
  * - An application gets one copy of each class, can tree-shake, and has source maps and a valid SBOM.
  * - All programs start and all entry points can be imported.
  * - A consumer project type-checks for Node and for bundlers.
+ * - The Helia example of the library guide works as a Vite app, in two browser profiles.
  * - The smoke test passes for this clone, the README's global installation and an installation from git.
  */
+import { multiaddr } from '@multiformats/multiaddr'
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { isBuiltin } from 'node:module'
 import { tmpdir } from 'node:os'
 import { delimiter, dirname, join, normalize } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { chromium } from 'playwright'
 import { publint } from 'publint'
 import { formatMessage } from 'publint/utils'
+import { encodeJoinFragment } from '../src/join/join-link.ts'
+import { needBrowser } from './browser.ts'
+import { buildHeliaApp, runHeliaApp } from './examples/helia-app.ts'
 import { checkContents } from './package-contents.ts'
 import {
   checkInstallation,
@@ -25,6 +31,7 @@ import {
   programs,
   refuseGlobalFromGit
 } from './packed.ts'
+import { createPeerProcess } from './processes.ts'
 import { smokeTest } from './smoke.ts'
 
 const root = join(import.meta.dirname, '..')
@@ -126,6 +133,32 @@ async function typeCheck (consumer: string, module: 'nodenext' | 'preserve'): Pr
   command(process.execPath, [join(root, 'node_modules/typescript/bin/tsc'), '-p', 'tsconfig.json'], consumer)
 }
 
+/** Runs the Helia example against a daemon from the same installation. */
+async function checkHeliaApp (consumer: string): Promise<void> {
+  const app = await buildHeliaApp(consumer)
+  const program = join(consumer, 'node_modules/pinswarm/dist/bin/ipfs-cluster-service.js')
+  const secret = 'ab'.repeat(32)
+  const peer = await createPeerProcess({ name: 'server', secret, ipfs: 'helia', program })
+  const browser = await chromium.launch({ executablePath: needBrowser({ prefersShell: true }), args: ['--no-sandbox'] })
+  try {
+    await peer.start()
+    const { addresses } = await (await fetch(`${peer.base}/id`)).json() as { readonly addresses: readonly string[] }
+    const link = encodeJoinFragment({
+      clusterName: 'ipfs-cluster',
+      secret,
+      addresses: addresses.filter((address) => address.includes('/ws/')).map((address) => multiaddr(address)),
+      role: 'member',
+      trustedPeers: '*',
+      allowLightPeers: false
+    })
+    await runHeliaApp(browser, app, link)
+  } finally {
+    await browser.close()
+    await peer.stop()
+    await peer.remove()
+  }
+}
+
 // Start the installation from git first, and run the other checks while it runs. It is the slowest step, because npm
 // clones the repository, installs all dev dependencies and builds there.
 const fromGit = install(folder, `git+${pathToFileURL(root).href}`, { name: 'from-git', flags: ['--prefer-offline'] })
@@ -173,6 +206,7 @@ try {
   checkInstallation(consumer)
   await checkContents(consumer)
   for (const module of ['nodenext', 'preserve'] as const) await typeCheck(consumer, module)
+  await checkHeliaApp(consumer)
   await smokeTest('npm start --', root)
   const prefix = join(folder, 'global')
   refuseGlobalFromGit(prefix)
@@ -180,7 +214,7 @@ try {
   await smokeTest('pinswarm', folder, { PATH: `${join(prefix, 'bin')}${delimiter}${process.env['PATH']}` })
   await smokeTest('npx --no -- pinswarm', await fromGit)
   process.stdout.write(
-    `${files.length} files; publint, arethetypeswrong, programs, entry points and types passed; the smoke test passed for this clone, the README's installation and an installation from git\n`
+    `${files.length} files; publint, arethetypeswrong, programs, entry points, types and the Helia app passed; the smoke test passed for this clone, the README's installation and an installation from git\n`
   )
 } finally {
   await fromGit.catch(() => {})

@@ -1,0 +1,100 @@
+/** Builds the Helia example of the library guide as a Vite app outside the repository, and runs it in browsers. */
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { Browser } from 'playwright'
+import { build } from 'vite'
+import { serveFolder } from '../e2e/support/static-site.ts'
+import { command } from '../packed.ts'
+
+const root = join(import.meta.dirname, '../..')
+
+/** The file that the example writes into its directory. */
+export const exampleFile = { path: 'hello.txt', text: 'Hello from Helia' } as const
+
+/** A second page, which prints the file of the directory whose CID is in the query. */
+const reader = `
+import { car } from '@helia/car'
+import { dagCbor } from '@helia/dag-cbor'
+import type { Helia } from '@helia/interface'
+import { json } from '@helia/json'
+import { unixfs } from '@helia/unixfs'
+import { CID } from 'multiformats/cid'
+import { createWebPeer } from 'pinswarm/web'
+
+const peer = await createWebPeer({ join: location.hash, keepEverywhere: false })
+await peer.start()
+const helia: Helia = await peer.helia()
+let text = ''
+for await (const bytes of unixfs(helia).cat(CID.parse(location.search.slice(1)), { path: '${exampleFile.path}' })) {
+  text += new TextDecoder().decode(bytes)
+}
+const note = await json(helia).add(text)
+for await (const _ of car(helia).export(await dagCbor(helia).add({ note })));
+console.log('read', await json(helia).get(note))
+`
+
+/** Installs the Helia modules into a project that has pinswarm, type-checks the app and builds it. Returns its folder. */
+export async function buildHeliaApp (project: string): Promise<string> {
+  const guide = await readFile(join(root, 'docs/library.md'), 'utf8')
+  const [, example] = /```ts\n(import \{ unixfs \}[^]*?)```/.exec(guide) ?? []
+  if (example === undefined) throw new Error('the library guide has no Helia example')
+  const modules = ['unixfs', 'json', 'dag-cbor', 'car', 'interface'].map((name) => `@helia/${name}`)
+  command('npm', ['install', '--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error', ...modules], project)
+
+  const app = join(project, 'helia-app')
+  await mkdir(app)
+  const pages = { write: example, read: reader }
+  for (const [name, code] of Object.entries(pages)) {
+    await writeFile(join(app, `${name}.ts`), code)
+    await writeFile(
+      join(app, `${name}.html`),
+      `<!doctype html><title>${name}</title><link rel="icon" href="data:,"><script type="module" src="./${name}.ts"></script>`
+    )
+  }
+  const compilerOptions = { module: 'preserve', target: 'es2024', strict: true, noEmit: true, skipLibCheck: true }
+  await writeFile(join(app, 'tsconfig.json'), JSON.stringify({ compilerOptions }))
+  command(process.execPath, [join(root, 'node_modules/typescript/bin/tsc'), '-p', app], project)
+  await build({
+    root: app,
+    configFile: false,
+    logLevel: 'error',
+    build: { rolldownOptions: { input: Object.keys(pages).map((name) => join(app, `${name}.html`)) } }
+  })
+  return join(app, 'dist')
+}
+
+/**
+ * Runs the example in one browser profile and closes it. Then reads the file in a second profile, and returns the CID
+ * of the directory. Throws if the bytes differ, or if a page requests anything outside this machine.
+ */
+export async function runHeliaApp (browser: Browser, folder: string, link: string): Promise<string> {
+  const site = await serveFolder(folder)
+  /** Opens a page, and returns the rest of the first console message that starts with `prefix`. */
+  const printed = async (path: string, prefix: string): Promise<string> => {
+    const context = await browser.newContext()
+    try {
+      const { promise: failed, reject } = Promise.withResolvers<never>()
+      const isOutside = ({ hostname }: URL): boolean => hostname !== '127.0.0.1'
+      await context.route(isOutside, (route) => reject(new Error(`${path} requested ${route.request().url()}`)))
+      await context.routeWebSocket(isOutside, (socket) => reject(new Error(`${path} connected to ${socket.url()}`)))
+      const page = await context.newPage()
+      page.on('pageerror', reject)
+      const message = page.waitForEvent('console', {
+        predicate: (each) => each.text().startsWith(prefix),
+        timeout: 120_000
+      })
+      const [found] = await Promise.race([Promise.all([message, page.goto(`${site.url}${path}#${link}`)]), failed])
+      return found.text().slice(prefix.length)
+    } finally {
+      await context.close()
+    }
+  }
+  try {
+    const cid = await printed('write.html', 'pinned ')
+    const text = await printed(`read.html?${cid}`, 'read ')
+    if (text !== exampleFile.text) throw new Error(`the second browser read ${JSON.stringify(text)}`)
+    return cid
+  } finally {
+    await site.close()
+  }
+}
