@@ -1,9 +1,14 @@
 /** Tests a tab in an unmodified cluster of two Go peers backed by kubo. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { createHash, randomBytes } from 'node:crypto'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { encodeJoinFragment } from '../../src/join/join-link.ts'
+import { buildHeliaApp, exampleFile, runHeliaApp } from '../examples/helia-app.ts'
 import type { GoPeer, Kubo } from '../interop/programs.ts'
 import { createGoPeer, createKubo, newSecret } from '../interop/programs.ts'
+import { install, pack } from '../packed.ts'
 import { needs } from '../prerequisites.ts'
 import { freePort } from '../processes.ts'
 import { expect, joinTab, test } from './support/fixtures.ts'
@@ -124,6 +129,23 @@ test.describe(`a tab among two Go peers${missing}`, () => {
     await expect.poll(() => go(0).ctl('pin', 'ls'), { timeout: 90_000 }).toContain(alone)
     // Only the tab has the content, so the Go peers' kubo nodes fetch it from the tab.
     await expect.poll(() => statusAtGo(alone), { timeout: 60_000 }).toEqual(['go1 pinned', 'go2 pinned', 'tab pinned'])
+  })
+
+  test("replicates a directory that an installed app writes through Helia to the Go peers' kubo", async ({ browser }) => {
+    test.setTimeout(600_000)
+    const folder = await mkdtemp(join(tmpdir(), 'pinswarm-helia-app-'))
+    try {
+      const app = await buildHeliaApp(await install(folder, pack(folder).tarball))
+      // The writing browser is closed before the second one reads, so the bytes come from a kubo.
+      const cid = await runHeliaApp(browser, app, link)
+      const read = async ({ apiPort }: Kubo): Promise<string> => {
+        const url = `http://127.0.0.1:${apiPort}/api/v0/cat?arg=${cid}/${exampleFile.path}&offline=true`
+        return await (await fetch(url, { method: 'POST' })).text()
+      }
+      expect(await Promise.all(kubos.map(read))).toContain(exampleFile.text)
+    } finally {
+      await rm(folder, { recursive: true, force: true })
+    }
   })
 
   test("receives the pinset on joining, without waiting for the Go peer's rebroadcast", async ({ browser, tabs }) => {
