@@ -43,12 +43,14 @@ let holds = 0
 
 /** Interval between checks for resources that keep the process alive, in ms. */
 const pollInterval = 50
+/** Consecutive checks that must find no resource, so that short work in the thread pool is not taken for the end. */
+const quietPolls = 5
 /** Resource types that Node reports as active while open, although they do not keep the process alive. */
 const standardStreams = new Set(['PipeWrap', 'TTYWrap'])
 
 /**
- * Keeps idle sockets open while `work` runs. Node does not report work in its thread pool, such as opening a database,
- * so a process that is starting a peer can look finished.
+ * Keeps idle sockets open while `work` runs. Node does not report work in its thread pool, such as closing a database,
+ * so a process that is creating, starting or stopping a peer can look finished.
  */
 export async function keepingSockets<T> (work: () => Promise<T>): Promise<T> {
   holds++
@@ -121,8 +123,11 @@ function takeOver (listener: DirectListener, host: string, port: number): Socket
 function release (socket: Socket, server: StunServer): void {
   const { address: host, port } = server.address()
   if (idle.has(port)) return
+  let quiet = 0
   const timer = setInterval(() => {
-    if (holds > 0 || process.getActiveResourcesInfo().some((kind) => !standardStreams.has(kind))) return
+    const isBusy = holds > 0 || process.getActiveResourcesInfo().some((kind) => !standardStreams.has(kind))
+    quiet = isBusy ? 0 : quiet + 1
+    if (quiet < quietPolls) return
     clearInterval(timer)
     idle.delete(port)
     void server.close()
