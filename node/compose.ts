@@ -1,6 +1,7 @@
 /** Assembles a Node.js peer: creates its components and starts them in order. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { createAdder } from '../src/adder/unixfs.ts'
+import type { Allocator } from '../src/allocator/allocator.ts'
 import { balancedAllocator } from '../src/allocator/balanced.ts'
 import { drainRoutes } from '../src/api/routes/drain.ts'
 import { editingRoutes } from '../src/api/routes/editing.ts'
@@ -22,6 +23,7 @@ import { RaftConsensus } from '../src/consensus/raft/raft-consensus.ts'
 import { bitswapExchange } from '../src/exchange/bitswap.ts'
 import { ContentExchange } from '../src/exchange/content.ts'
 import { ServedBlocks } from '../src/exchange/served-blocks.ts'
+import type { InformerFactory } from '../src/informer/index.ts'
 import type { HeliaBackend } from '../src/ipfs/embedded/backend.ts'
 import { HeliaConnector } from '../src/ipfs/embedded/helia.ts'
 import type { IpfsConnector } from '../src/ipfs/ipfs.ts'
@@ -73,6 +75,10 @@ export interface RunOptions {
   readonly joinThrough: readonly Multiaddr[]
   /** Start with an empty pinset if the folder contains a Go peer's state. */
   readonly resync: boolean
+  /** Replaces the configured allocator. */
+  readonly allocator?: Allocator | undefined
+  /** Informers to run in addition to the configured ones. */
+  readonly informers?: readonly InformerFactory[] | undefined
 }
 
 export interface RunningPeer {
@@ -147,8 +153,8 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
               { ...shared, hooks, storage: raft.storage, addressBook: transport, clock: systemClock },
               raft.options
             ),
-        informers: configuredInformers(config),
-        allocator: balancedAllocator({ allocateBy: config.allocator.balanced.allocateBy }),
+        informers: [...configuredInformers(config), ...options.informers ?? []],
+        allocator: options.allocator ?? balancedAllocator({ allocateBy: config.allocator.balanced.allocateBy }),
         adder: createAdder,
         pinEditor: pinEditor(),
         bootstrap: new Bootstrap({ transport, logger }, { ...bootstrapOptions(config), knownAddresses }),

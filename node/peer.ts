@@ -4,6 +4,7 @@ import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
 import type { Added, AddEntry, AddOptions } from '../src/adder/adder.ts'
+import type { Allocator } from '../src/allocator/allocator.ts'
 import { raceSignal } from '../src/async/signals.ts'
 import type { Cluster, ClusterEvents } from '../src/cluster/cluster.ts'
 import type { Peer } from '../src/cluster/peer.ts'
@@ -13,6 +14,7 @@ import { silentLogger } from '../src/component.ts'
 import type { Config, Environment } from '../src/config/config.ts'
 import type { TakenOver } from '../src/config/take-over.ts'
 import { reloadConfig } from '../src/config/take-over.ts'
+import type { InformerFactory } from '../src/informer/index.ts'
 import type { ContentNode } from '../src/ipfs/dag/content-reader.ts'
 import type { GlobalPinInfo } from '../src/pin/pin-info.ts'
 import type { Pin, PinOptions } from '../src/pin/pin.ts'
@@ -53,6 +55,13 @@ export interface NodePeerOptions {
    * @default false
    */
   readonly resync?: boolean | undefined
+  /**
+   * Selects the peers that hold a pin. Give every peer that pins the same allocator.
+   * @default the balanced allocator, as configured in `allocator.balanced`
+   */
+  readonly allocator?: Allocator | undefined
+  /** Informers to run in addition to the configured ones. Their metrics are available to allocators. @default [] */
+  readonly informers?: readonly InformerFactory[] | undefined
   /** @default silent */
   readonly logger?: ComponentLogger | undefined
 }
@@ -120,16 +129,43 @@ export interface NodePeer extends Startable {
 /**
  * Creates a peer from a configuration folder. `start` locks the folder and runs the peer.
  *
- * @example
+ * @example Add a file
+ * ```ts
+ * import { createNodePeer } from 'pinswarm/node'
+ *
  * const peer = await createNodePeer({ folder: './peer' })
  * await peer.start()
  * await peer.ready()
- * for await (const { name, cid } of peer.add([{ kind: 'file', path: 'hello.txt', content: blob.stream() }])) {
- *   console.log(name, cid)
+ * const content = new Blob(['hello']).stream()
+ * for await (const { name, cid } of peer.add([{ kind: 'file', path: 'hello.txt', content }])) {
+ *   console.log(name, String(cid))
  * }
  * await peer.stop()
+ * ```
+ *
+ * @example Allocate pins by a custom metric
+ * ```ts
+ * import { balancedAllocator, type InformerFactory } from 'pinswarm'
+ * import { createNodePeer } from 'pinswarm/node'
+ *
+ * const speed: InformerFactory = () => ({
+ *   name: 'speed',
+ *   metricTtl: 30_000,
+ *   metrics: async () => [{ name: 'speed', value: '100', weight: 100n, partitionable: false, valid: true }]
+ * })
+ * const allocator = balancedAllocator({ allocateBy: ['speed'] })
+ * const peer = await createNodePeer({ folder: './peer', informers: [speed], allocator })
+ * await peer.start()
+ * await peer.ready()
+ * for (const { name, value } of await peer.cluster.metrics('speed')) console.log(name, value)
+ * await peer.stop()
+ * ```
  */
 export async function createNodePeer (options: NodePeerOptions = {}): Promise<NodePeer> {
+  return await keepingSockets(async () => await loadPeer(options))
+}
+
+async function loadPeer (options: NodePeerOptions): Promise<NodePeer> {
   const { logger = silentLogger, environment = {} } = options
   const folder = folderAt(options.folder ?? defaultFolder(process.env))
   const log = logger.forComponent('config')
@@ -221,7 +257,8 @@ class FullPeer implements NodePeer {
 
   async #start (abort?: AbortOptions): Promise<void> {
     if (this.#running !== undefined) return
-    const { folder, identity, logger, options: { bootstrap = [], resync = false, restApi = true } } = this.#components
+    const { folder, identity, logger, options } = this.#components
+    const { allocator, informers, bootstrap = [], resync = false, restApi = true } = options
     this.#running = await runPeer({
       folder,
       identity,
@@ -229,7 +266,9 @@ class FullPeer implements NodePeer {
       config: () => this.#config,
       hasApis: restApi,
       joinThrough: bootstrap,
-      resync
+      resync,
+      allocator,
+      informers
     }, abort)
     const { consensus } = this.#peer
     // Join the bootstrap peers here only if the consensus is CRDT. The Raft component joins them itself, because it
@@ -257,7 +296,7 @@ class FullPeer implements NodePeer {
   }
 
   async stop (): Promise<void> {
-    await (this.#stopping ??= this.#stop())
+    await (this.#stopping ??= keepingSockets(async () => await this.#stop()))
   }
 
   async #stop (): Promise<void> {

@@ -10,7 +10,9 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import type { NodePeer, NodePeerOptions } from '../../node/peer.ts'
 import { createNodePeer } from '../../node/peer.ts'
 import type { AddEntry } from '../../src/adder/adder.ts'
+import type { Allocator } from '../../src/allocator/allocator.ts'
 import type { Config } from '../../src/config/config.ts'
+import type { InformerFactory } from '../../src/informer/index.ts'
 import { freePort } from '../processes.ts'
 import { temporaryFolder } from './temporary-folder.ts'
 import { freeUdpPort, newMember } from './transport/network.ts'
@@ -197,6 +199,37 @@ test('serves the REST API and the Pinning Service API when they are enabled', as
   expect(held.closed).toBe(false)
   await stopping
   for (const each of [port, pinsvc]) await expect(fetch(`http://127.0.0.1:${each}/version`)).rejects.toThrow()
+})
+
+test('a custom allocator selects peers by the metric of a custom informer', async () => {
+  const price = (weight: bigint): InformerFactory => () => ({
+    name: 'price',
+    metricTtl: 4000,
+    metrics: async () => [{ name: 'price', value: String(weight), weight, partitionable: false, valid: true }]
+  })
+  // The ranking is the reverse of the balanced allocator's.
+  const cheapest: Allocator = {
+    metricNames: ['price'],
+    allocate: ({ metrics }) =>
+      (metrics.get('price') ?? []).toSorted((a, b) => Number(a.weight - b.weight)).slice(0, 1).map(({ peer }) => peer)
+  }
+  const configure = (config: Config): Config => ({
+    ...loopback(config, 0),
+    allocator: { balanced: { allocateBy: ['price'] } }
+  })
+  const cheap = await start('cheap', { informers: [price(1n)] })
+  const costly = await start('costly', {
+    informers: [price(9n)],
+    allocator: cheapest,
+    configure,
+    bootstrap: cheap.addresses()
+  })
+  await vi.waitFor(async () => {
+    expect(await costly.cluster.metrics('price')).toHaveLength(2)
+    expect(await costly.cluster.metrics('freespace')).not.toEqual([])
+  }, waitOptions)
+  const pin = await costly.pin(CID.parse('bafkqaaa'), { replicationFactorMin: 1, replicationFactorMax: 1 })
+  expect(pin.allocations.map(String)).toEqual([cheap.peerId.toString()])
 })
 
 const listeningOn = (address: string): NodePeerOptions => ({
