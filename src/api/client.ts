@@ -1,9 +1,7 @@
 /**
  * The typed client of the REST API, for Node and browsers: the entry point `pinswarm/client`.
  *
- * @example
- * const client = new ClusterClient({ url: 'http://127.0.0.1:9094' })
- * for await (const added of client.add([{ kind: 'file', path: 'hello.txt', content: new Blob(['hello']) }])) console.log(added.cid)
+ * @module pinswarm/client
  */
 import type { Added } from '../adder/adder.ts'
 import type { RemoveOptions } from '../cluster/cluster.ts'
@@ -65,6 +63,7 @@ export type { EditCallOptions, RemovedRequest, RestoreCallOptions } from './clie
 export type { ContentState, EditResult, PinEdit, RemovedPin, RestoreResult } from '../cluster/editing/types.ts'
 export type { Invite } from './json/invite.ts'
 export type { ClientRequest, ClientResponse, Transport } from './client/transport.ts'
+export type * from './client/public-types.ts'
 export type { WaitOptions } from './client/wait.ts'
 export type { Content, UploadEntry } from './multipart/writer.ts'
 
@@ -86,6 +85,16 @@ async function tabsOf (client: Pick<ClusterClient, 'members'>, options: AbortOpt
 /**
  * Client for the REST API of a peer. Failures throw `ApiError`, a truncated stream throws when it ends, and an aborted
  * call rejects with the signal's reason.
+ *
+ * @example
+ * ```ts
+ * import { ClusterClient } from 'pinswarm/client'
+ *
+ * const client = new ClusterClient({ url: 'http://127.0.0.1:9094' })
+ * for await (const { name, cid } of client.add([{ kind: 'file', path: 'hello.txt', content: new Blob(['hello']) }])) {
+ *   console.log(name, String(cid))
+ * }
+ * ```
  */
 export class ClusterClient {
   static {

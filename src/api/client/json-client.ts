@@ -60,7 +60,7 @@ export interface AddCallOptions extends AddRequest, AbortOptions {
   readonly onUpload?: ((bytes: number) => void) | undefined
 }
 
-type Method = ClientRequest['method']
+export type Method = ClientRequest['method']
 interface Call extends AbortOptions {
   readonly query?: URLSearchParams | undefined
   readonly headers?: Readonly<Record<string, string>> | undefined
