@@ -147,6 +147,11 @@ export interface Consensus extends Startable {
    * `start`, but not in follower mode.
    */
   attach?: (peer: ConsensusPeer) => void
+  /**
+   * Sets the function that runs `leave` if this peer is configured to leave the cluster at shutdown. If it rejects
+   * instead, the peer stays a member. Raft only.
+   */
+  guardLeave?: (guard: (leave: () => Promise<void>) => Promise<void>) => void
   /** Resolves once reads and writes are possible. */
   ready: (options?: AbortOptions) => Promise<void>
   progress: () => LogProgress

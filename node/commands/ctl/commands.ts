@@ -27,9 +27,13 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
   commands: {
     id: lazy('Show information about the contacted peer', async () => (await import('./commands/id.ts')).id),
     peers: {
-      summary: 'List and remove cluster peers',
+      summary: 'List, drain and remove cluster peers',
       commands: {
         ls: lazy('List the cluster peers', async () => (await import('./commands/peers-ls.ts')).peersLs),
+        drain: lazy(
+          'Move all pins of a peer to other peers',
+          async () => (await import('./commands/peers-drain.ts')).peersDrain
+        ),
         rm: lazy('Remove a peer from the cluster', async () => (await import('./commands/peers-rm.ts')).peersRm)
       }
     },

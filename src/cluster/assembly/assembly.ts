@@ -143,6 +143,7 @@ export function assemblePeer (
     }
   })
   const drains = replication?.drains
+  if (drains !== undefined) consensus.guardLeave?.(async (leave) => await drains.leave(context.self, leave))
   Object.assign(handlers, rpcHandlers({ context, background, drains, members, peers, status }), replication?.handlers)
 
   return {

@@ -73,6 +73,7 @@ export class RaftConsensus implements Consensus {
   #isRemoved = false
   #heardAt = -Infinity
   #stopping: Promise<void> | undefined
+  #leaveGuard = async (leave: () => Promise<void>): Promise<void> => await leave()
 
   constructor ({ logger, tracer, random = Math.random, ...components }: RaftConsensusComponents, options: RaftOptions) {
     const { transport, storage, clock } = components
@@ -138,6 +139,10 @@ export class RaftConsensus implements Consensus {
         await requireMajorityWithout(this.#components, peer.toString(), abort)
       }
     }
+  }
+
+  guardLeave (guard: (leave: () => Promise<void>) => Promise<void>): void {
+    this.#leaveGuard = guard
   }
 
   async start (): Promise<void> {
@@ -339,8 +344,10 @@ export class RaftConsensus implements Consensus {
       }).catch((error: unknown) => log.debug('failed to transfer the leadership:', errorText(error)))
     }
     if (!options.leaveOnShutdown) return
-    await requireMajorityWithout(this.#components, self, {})
-    await this.peerset.remove(transport.peerId)
+    await this.#leaveGuard(async () => {
+      await requireMajorityWithout(this.#components, self, {})
+      await this.peerset.remove(transport.peerId)
+    })
     this.#isRemoved = true
     log.info('this peer has left the cluster')
   }

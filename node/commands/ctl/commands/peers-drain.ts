@@ -1,0 +1,91 @@
+/** `ipfs-cluster-ctl peers drain`. */
+import { ApiError } from '../../../../src/api/errors.ts'
+import { drainFromJson } from '../../../../src/api/json/drain.ts'
+import { backoffTime } from '../../../../src/async/backoff.ts'
+import { systemClock } from '../../../../src/component.ts'
+import type { JsonObject } from '../../../../src/encoding/go/json.ts'
+import { command, type CtlContext, toggle, UsageError } from '../command.ts'
+import { drainProgress, formatBlocked, formatDrain, unprotectedWarning } from '../format/drain.ts'
+import { parsePeer } from '../ids.ts'
+import { printableJson } from '../output.ts'
+import { duration } from '../pin-options.ts'
+import { isInteractive, statusLine } from '../progress.ts'
+import { WaitTimeoutError } from '../wait.ts'
+
+/** The pause after a status request is at least this many times its duration, because it scans the pinset. */
+const restFactor = 4
+
+/** Polls until the drain is complete or cancelled, or `timeout` ms have passed. Returns the last status. */
+async function waitForDrain (
+  { client, signal, err }: CtlContext,
+  first: JsonObject,
+  timeout: number
+): Promise<JsonObject> {
+  const line = isInteractive() ? statusLine(err) : undefined
+  const deadline = timeout === 0 ? Infinity : performance.now() + timeout
+  let [json, took, shown, listed] = [first, 0, '', '']
+  try {
+    for (let polls = 1;; polls++) {
+      const status = drainFromJson(printableJson(json))
+      if (status.complete || !status.draining || performance.now() >= deadline) return json
+      const progress = drainProgress(status)
+      // List the blocked pins when their reasons change, and not each time that one of them moves on.
+      const reasons = [...new Set(status.blockedPins.map(({ reason }) => reason))].sort().join()
+      if (line === undefined && progress !== shown) err(`${progress}\n`)
+      if (reasons !== listed) {
+        line?.clear()
+        err(formatBlocked(status))
+      }
+      line?.update(progress)
+      shown = progress
+      listed = reasons
+      const pause = Math.max(backoffTime(polls, 250, 2000), restFactor * took)
+      await systemClock.sleep(Math.max(0, Math.min(pause, deadline - performance.now())), { signal })
+      const started = performance.now()
+      json = await client.peerDrainStatus(status.peer, { signal })
+      took = performance.now() - started
+    }
+  } finally {
+    line?.clear()
+  }
+}
+
+function explainMissingRoute (error: unknown): never {
+  if (!(error instanceof ApiError) || error.code !== 404) throw error
+  throw new ApiError(404, 'the contacted peer cannot drain peers. Contact a server that runs a current pinswarm')
+}
+
+export const peersDrain = command({
+  usage: '<peer ID>',
+  description:
+    `Moves all pins of a peer to other peers, and allocates no new pins to it. A pin leaves the peer only after enough other holders have confirmed their replicas. Draining requires repair: see "ipfs-cluster-service replication enable". The drain continues without this command, and lasts until it is cancelled or the peer is removed.
+
+A drain is complete when no pin is allocated to the peer, and another server confirms each of its pins with factor -1 and each of its retained copies. With --wait, the exit code is 0 only if the drain is complete.`,
+  examples: [
+    ['peers drain --wait 12D3KooW…', 'drain a peer, and wait until it can be removed'],
+    ['peers drain --status 12D3KooW…', 'show the progress and the blocked pins'],
+    ['peers drain --cancel 12D3KooW…', 'allocate pins to the peer again']
+  ],
+  flags: {
+    wait: toggle('show the progress until the drain is complete', 'w'),
+    waitTimeout: duration('timeout for --wait, such as 30m or 12h (default: none)', 'wt'),
+    status: toggle('show the state of the drain without starting it'),
+    cancel: toggle('cancel the drain; pins that have moved do not move back')
+  },
+  run: async (context) => {
+    const { client, args, flags, out, err, signal, program } = context
+    if (flags.cancel && (flags.wait || flags.status)) throw new UsageError('--cancel excludes --wait and --status')
+    const peer = parsePeer(args[0] ?? '', 'parsing peer ID')
+    if (flags.cancel) return await client.peerDrainCancel(peer, { signal }).catch(explainMissingRoute)
+    if (!flags.status) await client.peerDrain(peer, { signal }).catch(explainMissingRoute)
+    const first = await client.peerDrainStatus(peer, { signal }).catch(explainMissingRoute)
+    const before = drainFromJson(first)
+    if (before.draining && before.unprotected > 0) err(unprotectedWarning(before))
+    const last = flags.wait ? await waitForDrain(context, first, flags.waitTimeout) : first
+    await out.value(last, (value) => formatDrain(drainFromJson(value), program))
+    const { complete, draining } = drainFromJson(last)
+    if (!flags.wait || complete) return
+    if (!draining) throw new Error('the drain was cancelled, or has not been started')
+    throw new WaitTimeoutError(`the drain is not complete after ${flags.waitTimeout / 1000} seconds, and continues`)
+  }
+})

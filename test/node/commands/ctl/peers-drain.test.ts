@@ -1,0 +1,85 @@
+import { expect, it } from 'vitest'
+import { drainRoutes } from '../../../../src/api/routes/drain.ts'
+import type { DrainStatus } from '../../../../src/cluster/replication/drain-status.ts'
+import { MemoryCluster } from '../../../api/memory-cluster.ts'
+import { drainsOf, heldBy, repairing } from '../../../cluster/replication/drain-helpers.ts'
+import { runningCluster } from '../../../cluster/test-cluster.ts'
+import { testCid, testPeer } from '../../../contract/values.ts'
+import { ctlFor } from './peer.ts'
+
+it('starts, shows and cancels a drain, and exits with 0 after --wait only if it is complete', async () => {
+  const cluster = await runningCluster(2, repairing)
+  const [a, b] = [cluster.at(0), cluster.at(1)]
+  const id = b.id.toString()
+  const { ctl } = await ctlFor(a.peer, { routes: drainRoutes(drainsOf(a)) })
+  await a.peer.pin(testCid(1), heldBy(a.id, b.id))
+  await cluster.clock.advance(30_000)
+  expect((await ctl('peers', 'ls')).out).not.toContain('Draining')
+  expect(await ctl('peers', 'drain', '--status', '--wait', id)).toMatchObject({
+    code: 1,
+    out: `${id} is not draining.\n`
+  })
+  expect(await ctl('peers', 'drain', id)).toMatchObject({ code: 0, error: '' })
+  expect((await ctl('peers', 'ls')).out.match(/^\S+(?=.*\n {2}> Draining\n)/gm)).toEqual([id])
+
+  await cluster.until(async () => expect(await drainsOf(a).status(b.id)).toMatchObject({ blocked: 1 }))
+  const { code, out } = await ctl('peers', 'drain', '--wait', '--wait-timeout', '1ms', id)
+  expect(code).toBe(62)
+  expect(out.replace(id, 'ID').replace(testCid(1).toString(), 'CID')).toBe([
+    'ID is draining: 1 pin left to move, 1 blocked.',
+    'Blocked pins:',
+    '  CID | no eligible peer',
+    'Add a peer, free up space on another one, or lower the replication factor of these pins.\n'
+  ].join('\n'))
+
+  await a.peer.unpin(testCid(1))
+  expect(await ctl('peers', 'drain', '--wait', id)).toMatchObject({
+    code: 0,
+    out: expect.stringContaining('is drained') as string
+  })
+  expect(await ctl('peers', 'rm', id)).toMatchObject({
+    code: 0,
+    error: expect.stringContaining('still running') as string
+  })
+  expect(await ctl('peers', 'drain', '--cancel', id)).toEqual({ code: 0, out: '', error: '' })
+  expect(JSON.parse((await ctl('--enc', 'json', 'peers', 'drain', '--status', id)).out)).toMatchObject({
+    draining: false,
+    complete: false
+  })
+})
+
+it('warns about content that only Go peers hold, shows the progress, and fails if the drain is cancelled', async () => {
+  const peer = testPeer(1).toString()
+  const first: DrainStatus = {
+    peer,
+    draining: true,
+    complete: false,
+    online: true,
+    reconciler: undefined,
+    allocated: 2,
+    unprotected: 2,
+    unconfirmed: undefined,
+    blocked: 0,
+    blockedPins: []
+  }
+  const statuses = [first, { ...first, reconciler: peer, allocated: 1 }]
+  const routes = drainRoutes({
+    drain: async () => {},
+    cancel: async () => {},
+    status: async () => statuses.shift() ?? { ...first, draining: false }
+  })
+  const { code, error } = await (await ctlFor(new MemoryCluster(), { routes })).ctl('peers', 'drain', '--wait', peer)
+  expect(code).toBe(1)
+  expect(error.split('\n')).toEqual([
+    expect.stringContaining('warning: only Go or pinswarm 0.2.0 peers hold 2 pins'),
+    '2 pins left to move, waiting for an active reconciler',
+    '1 pin left to move',
+    expect.stringContaining('the drain was cancelled'),
+    ''
+  ])
+})
+
+it('explains that a peer without the routes cannot drain', async () => {
+  const { code, error, out } = await (await ctlFor(new MemoryCluster())).ctl('peers', 'drain', testPeer(1).toString())
+  expect([code, error + out]).toEqual([2, expect.stringContaining('cannot drain peers')])
+})
