@@ -304,7 +304,11 @@ class FullPeer implements NodePeer {
     // Ignore a startup error, because the caller of `start` has already received it.
     await this.#starting?.catch(() => {})
     await this.#joining
-    await this.#helia.stop().finally(async () => await this.#running?.stop())
+    try {
+      await this.#helia.stop()
+    } finally {
+      await this.#running?.stop()
+    }
   }
 
   async [Symbol.asyncDispose] (): Promise<void> {
