@@ -39,7 +39,9 @@ export async function createServers<const Name extends string> (
     Object.entries<NodeJS.ProcessEnv>(own).map(async ([name, variables]) => {
       const env = { ...patient, ...shared, ...variables }
       const peer = await createPeerProcess({ name, secret, ipfs: 'helia', env })
-      onTestFailed(() => console.error(`--- ${name}\n${peer.log().replaceAll(/^.*restapilog.*\n/gm, '').slice(-4000)}`))
+      onTestFailed(() =>
+        void process.stderr.write(`--- ${name}\n${peer.log().replaceAll(/^.*restapilog.*\n/gm, '').slice(-4000)}`)
+      )
       onTestFinished(async () => {
         await peer.stop('SIGKILL')
         await peer.remove()
