@@ -4,21 +4,26 @@ import { replicationStates } from '../../../../src/replication/report.ts'
 import { command, DamageError, optional, UsageError } from '../command.ts'
 import { formatPinReplication, formatReplication, pinCount } from '../format/replication.ts'
 
-const states = replicationStates.join(' or ')
+const states = replicationStates.join(', ')
 
 export const healthReplication = command({
   description:
-    `Counts the pins that have fewer online holders than their minimum replication factor, and names the offline holders. A pin with factor -1 needs two online servers, unless the cluster has only one. The report uses only pings: it does not check that an online holder has the content.
+    `Counts the pins that have fewer healthy replicas than their minimum replication factor, names the offline holders, and shows what is being repaired. A pin with factor -1 needs two servers, unless the cluster has only one.
+
+The report comes from the active reconciler, the peer that repairs pins. Without one, it uses only pings: it does not check that an online holder has the content.
+
+A pin is unavailable if it has no healthy replica, blocked if it needs a replica that cannot be added, unverified if a holder refuses status requests, and reappeared if it was probably removed during a repair.
 
 The exit code is 4 if any pin is under-replicated, or 1 if the peer has just started and cannot tell yet. With --list, the exit code does not depend on the pins.`,
   examples: [
     ['health replication', 'print the report'],
-    ['health replication --list unavailable', 'list the pins that have no online holder']
+    ['health replication --list unavailable', 'list the pins that have no healthy replica'],
+    ['health replication --list blocked', 'list the pins that cannot be repaired, with the reason']
   ],
   flags: { list: optional('state', `list the pins in this state: ${states}`) },
   run: async ({ client, flags: { list }, out, signal, program }) => {
     if (list !== undefined) {
-      if (!replicationStates.some((state) => state === list)) throw new UsageError(`--list must be ${states}`)
+      if (!replicationStates.some((state) => state === list)) throw new UsageError(`--list must be one of ${states}`)
       return await out.values(client.replicationPins(list, { signal }), formatPinReplication)
     }
     const json = await client.replication({ signal })

@@ -1,6 +1,8 @@
 /** `ipfs-cluster-ctl pin rm`. */
 import { absent } from '../../../../src/api/client/many.ts'
-import { command, toggle, UsageError } from '../command.ts'
+import { pinReplicationFromJson } from '../../../../src/api/json/replication.ts'
+import type { PinReplication } from '../../../../src/replication/report.ts'
+import { command, type CtlContext, toggle, UsageError } from '../command.ts'
 import { parseTargets } from '../ids.ts'
 import {
   askToConfirm,
@@ -14,22 +16,55 @@ import {
 } from '../lists/lists.ts'
 import { printChanges, waitFlags } from '../wait.ts'
 
+async function removeReappeared (context: CtlContext, isConfirmed: boolean): Promise<void> {
+  const { client, err, signal } = context
+  const pins: PinReplication[] = []
+  for await (const pin of client.replicationPins('reappeared', { signal })) pins.push(pinReplicationFromJson(pin))
+  if (pins.length === 0) return err('No pins have reappeared.\n')
+  if (!isConfirmed) {
+    for (const { cid, name } of pins) err(name === '' ? `${cid}\n` : `${cid} | ${JSON.stringify(name)}\n`)
+    if (!await askToConfirm(`Unpin ${plural(pins.length, 'reappeared pin')}?`, context)) return
+  }
+  await processItems({
+    items: pins,
+    problems: [],
+    titleOf: ({ cid }) => cid,
+    words: ['unpinned', 'no longer reappeared'],
+    change: async ({ cid }) => await client.removeReappeared(cid, { signal }).catch(absent)
+  }, context)
+}
+
 export const pinRm = command({
   usage: '<CID|path>…',
   description:
     `Removes CIDs from the pinset. Every peer unpins them, and its IPFS node frees the space at the next garbage collection.
 
 --from reads a list as \`pin add\` does, but takes the CIDs of one field only. If the list has other CIDs that are not
-recognized, nothing is unpinned: choose the field with --field.`,
+recognized, nothing is unpinned: choose the field with --field.
+
+--reappeared removes the pins that \`health replication\` reports as reappeared, including shards. They were probably
+removed while a reconciler was changing their allocations. To keep one of them, add it again first.`,
   examples: [
     ['pin rm QmT78z…', 'unpin a CID'],
     ['pin rm --wait QmT78z…', 'wait until every peer has unpinned it'],
-    ['pin rm --from old.txt', 'unpin all CIDs in a list, after one confirmation']
+    ['pin rm --from old.txt', 'unpin all CIDs in a list, after one confirmation'],
+    ['pin rm --reappeared', 'list the reappeared pins, and remove them after a confirmation']
   ],
-  flags: { ...listFlags, yes: toggle('with --from: do not ask for confirmation', 'y'), ...waitFlags },
+  flags: {
+    ...listFlags,
+    reappeared: toggle('unpin all reappeared pins'),
+    yes: toggle('with --from or --reappeared: do not ask for confirmation', 'y'),
+    ...waitFlags
+  },
   run: async (context) => {
     const { client, args, flags, signal } = context
     checkListFlags(context)
+    if (flags.reappeared) {
+      if (args.length > 0 || flags.from !== '' || flags.wait) {
+        throw new UsageError('error : --reappeared cannot be used with CID arguments, --from or --wait')
+      }
+      return await removeReappeared(context, flags.yes)
+    }
     if (flags.from === '') {
       await printChanges(
         parseTargets(args),

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest'
 import { replicationRoutes } from '../../../../src/api/routes/replication.ts'
 import { watched } from '../../../cluster/replication/watched.ts'
-import { runningCluster } from '../../../cluster/test-cluster.ts'
+import { repinning, runningCluster, TestCluster } from '../../../cluster/test-cluster.ts'
 import { testCid } from '../../../contract/values.ts'
 import { createPeerProcess, freePort } from '../../../processes.ts'
 import { startReady } from '../../../raft/processes.ts'
@@ -45,6 +45,82 @@ it('exits with 0 if all is well, with 1 if it cannot tell yet, and with 4 and th
     code: 0,
     out: `${testCid(1).toString()} | a\\nb | 1 of 2 replicas healthy | offline: ${c.id.toString()}\n`
   })
+})
+
+it("shows the reconciler's report on another peer, and falls back to pings if it is refused", async () => {
+  const cluster = new TestCluster()
+  const [a, b, c] = [cluster.create(repinning(2)), cluster.create(), cluster.create()]
+  await cluster.start()
+  const { ctl } = await ctlFor(b.peer, { routes: replicationRoutes(await watched(b)) })
+  const report = async (...flags: string[]): Promise<string> =>
+    cluster.members.reduce(
+      (text, { id }, index) => text.replaceAll(id.toString(), 'ABC'.charAt(index)),
+      (await ctl('health', 'replication', ...flags)).out.replace(/last seen [^|]+/, 'last seen … ')
+    )
+  await a.peer.pin(testCid(1), { userAllocations: [a.id, c.id] })
+  await a.peer.pin(testCid(2), { replicationFactorMin: 1, replicationFactorMax: 1, userAllocations: [c.id] })
+  vi.spyOn(b.connector, 'pin').mockImplementation(async (_, options) => await cluster.clock.sleep(3_600_000, options))
+  await c.peer.stop()
+  await cluster.clock.advance(90_000)
+  expect(await report()).toMatchInlineSnapshot(`
+    "Pins:             2
+    Under-replicated: 2 (0 for longer than the grace period of 2m0s)
+    Unavailable:      1
+    Blocked:          1 (no source: 1)
+    Unverified:       0
+    Reappeared:       0
+
+    Offline peers:
+      C | peer-3 | last seen … | 2 pins allocated
+
+    Fetching new replicas:
+      B | peer-2 | 1 pin
+
+    Repair is on. Active reconciler: A | peer-1
+
+    What to do:
+      - Bring the offline peers back online.
+      - Wait for running transfers. Offline and failed holders are replaced within the grace period.
+      - A pin without a source needs one of its holders back, or its content added again.
+      - List the affected pins with "ipfs-cluster-ctl health replication --list under_replicated".
+    "
+  `)
+  expect(await report('--list', 'blocked')).toBe(
+    `${testCid(2).toString()} | 0 of 1 replicas healthy | offline: C | blocked: no source\n`
+  )
+  a.peer.consensus.trust.configure([a.id])
+  a.peer.consensus.trust.distrust(b.id)
+  expect(await report()).toMatch(/Active reconciler: A \| peer-1\nIt did not provide its report.*\n.*uses only pings/)
+})
+
+it('reports a shard that reappeared, and removes it only after a confirmation', async () => {
+  const cluster = new TestCluster()
+  const [a, b, c] = [cluster.create(repinning(2)), cluster.create(), cluster.create()]
+  await cluster.start()
+  const { ctl } = await ctlFor(a.peer, { routes: replicationRoutes(await watched(a)) })
+  const shard = {
+    ...await a.peer.pin(testCid(2)),
+    cid: testCid(1),
+    type: 'shard-pin' as const,
+    allocations: [a.id, c.id]
+  }
+  await a.peer.consensus.log.put(shard)
+  await cluster.until(() => expect(c.peer.pinCount()).toBe(2))
+  cluster.network.partition([c.id])
+  await c.peer.consensus.log.delete(shard.cid)
+  await cluster.until(async () => expect((await a.peer.pinGet(shard.cid)).allocations).toContainEqual(b.id))
+  cluster.network.heal()
+  await cluster.until(() => {
+    expect(a.peer.alerts().map(({ value }) => value)).toContainEqual(expect.stringContaining('1 pin has reappeared'))
+  }, 300_000)
+  expect((await ctl('health', 'replication')).out).toMatch(/Reappeared: +1\n[^]*pin rm --reappeared/)
+  expect(await (await watched(a)).removeReappeared(testCid(2))).toBeUndefined()
+  expect((await ctl('pin', 'rm', '--reappeared')).error).toMatch(
+    `${shard.cid.toString()}\nerror : confirmation required`
+  )
+  expect(a.peer.pinCount()).toBe(2)
+  expect(await ctl('pin', 'rm', '--reappeared', '--yes')).toMatchObject({ code: 0, out: '1 unpinned\n' })
+  expect([a.peer.pinCount(), (await ctl('pin', 'rm', '--reappeared')).error]).toEqual([1, 'No pins have reappeared.\n'])
 })
 
 it('a Raft daemon reports a killed holder', { timeout: 120_000 }, async ({ onTestFinished }) => {
