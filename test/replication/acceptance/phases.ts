@@ -116,8 +116,9 @@ async function join ({ cluster, observer, contents }: Run): Promise<string> {
   const peers = await cluster.join(cluster.options.consensus === 'crdt' ? ['embedded', 'follower'] : ['embedded'])
   // The stores have the same size. Rebalancing stops at 90% of the share, and does not move the last replica or two.
   const target = Math.floor(0.85 * contents.length * factor / cluster.running.length) - 2
+  // Rebalancing does not move replicas to an untrusted peer, so the follower only receives them in later phases.
   await observer.until(async () =>
-    peers.flatMap(({ name, blocks }) => {
+    peers.filter(isServer).flatMap(({ name, blocks }) => {
       const held = contents.filter((content) => blocks.holds(content)).length
       return Array.from({ length: Math.max(0, target - held) }, () => `${name} has ${held} of ${target} replicas`)
     })
@@ -131,7 +132,7 @@ async function drain ({ cluster }: Run): Promise<string> {
     ? [...pick(cluster, 'go'), ...cluster.servers.slice(0, 1)]
     : cluster.servers.slice(0, 1)
   await all([...new Set(peers)].map(async (peer) => {
-    await cluster.ctl('peers', 'drain', '--wait', peer.id)
+    await cluster.ctl('peers', 'drain', '--wait', '--wait-timeout', `${60 * cluster.options.grace}s`, peer.id)
     // With Raft, the peer exits when it is removed.
     peer.state = 'down'
     await cluster.ctl('peers', 'rm', peer.id)
