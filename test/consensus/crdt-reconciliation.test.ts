@@ -203,9 +203,9 @@ describe('a cluster with reconciler writes', () => {
   })
 
   it('does not expire a pin whose extension was overwritten', async () => {
-    const cluster = await runningCluster(2, { stateSyncInterval: 60_000 })
+    const cluster = await runningCluster(2, { stateSyncInterval: 2000, crdt: { rebroadcastInterval: 2000 } })
     const [reconciler, user] = [cluster.at(0).peer.consensus.log, cluster.at(1).peer.consensus.log]
-    const expireAt = cluster.clock.now() + 600_000
+    const expireAt = cluster.clock.now() + 20_000
     for (const number of [1, 2]) await user.put(testPin(number, { ...factors, expireAt }))
     await cluster.until(() => expect(reconciler.pinset.count()).toBe(2))
     cluster.network.partition([testPeer(1)])
@@ -213,10 +213,10 @@ describe('a cluster with reconciler writes', () => {
     for (const number of [2, 1]) await reallocate(reconciler, number, 1)
     cluster.network.heal()
     for (const log of [reconciler, user]) {
-      await cluster.until(async () => expect(await reconciliationOf(log).elements(text(1))).toHaveLength(3), 300_000)
+      await cluster.until(async () => expect(await reconciliationOf(log).elements(text(1))).toHaveLength(3))
     }
-    await cluster.until(async () => expect(await user.pinset.has(testCid(2))).toBe(false), 900_000)
-    await cluster.clock.advance(180_000)
+    await cluster.until(async () => expect(await user.pinset.has(testCid(2))).toBe(false))
+    await cluster.clock.advance(6000)
     expect([await reconciler.pinset.has(testCid(1)), await user.pinset.has(testCid(1))]).toEqual([true, true])
   })
 })
