@@ -37,7 +37,7 @@ export type {
   RestoreOptions,
   restoreOutcomes,
   RestoreResult
-} from './cluster/editing/types.ts'
+} from './pin/editing.ts'
 export type { PinEditor, PinEditorComponents, PinEditorFactory } from './cluster/components.ts'
 export type { DagRoot } from './rpc/methods.ts'
 export { balancedAllocator } from './allocator/balanced.ts'

@@ -1,8 +1,8 @@
 /** Builds the requests that edit and restore pins. */
-import type { PinEdit } from '../../cluster/editing/types.ts'
 import type { AbortOptions } from '../../component.ts'
 import type { JsonObject } from '../../encoding/go/json.ts'
 import { formatGoTime } from '../../encoding/go/time.ts'
+import type { PinEdit } from '../../pin/editing.ts'
 import type { Identifier } from '../../pin/pin.ts'
 import type { SelectionRequest } from './query.ts'
 import { selectionQuery } from './query.ts'

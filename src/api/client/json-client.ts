@@ -3,7 +3,6 @@
  * that print JSON use this client directly.
  */
 import type { RemoveOptions } from '../../cluster/cluster.ts'
-import type { PinEdit } from '../../cluster/editing/types.ts'
 import type { VerifyOptions } from '../../cluster/ipfs/verify.ts'
 import type { RepoGcOptions } from '../../cluster/types.ts'
 import type { AbortOptions } from '../../component.ts'
@@ -12,6 +11,7 @@ import { basicAuthHeader } from '../../encoding/basic-auth.ts'
 import { percentEncode } from '../../encoding/file-names.ts'
 import type { Json, JsonObject } from '../../encoding/go/json.ts'
 import { asList, asObject, asText } from '../../encoding/go/json.ts'
+import type { PinEdit } from '../../pin/editing.ts'
 import type { Identifier, PinRequest } from '../../pin/pin.ts'
 import { ApiError } from '../errors.ts'
 import type { SentEvent } from '../http/sse.ts'

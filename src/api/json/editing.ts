@@ -1,11 +1,11 @@
 /** JSON codecs for editing and restoring pins. */
-import type { EditResult, PinEdit, RemovedPin, RestoreResult } from '../../cluster/editing/types.ts'
+import { formatTime, timeOf } from '../../encoding/go/json-time.ts'
 import type { Json, JsonObject } from '../../encoding/go/json.ts'
 import { asBoolean, asInteger, asObject, asText } from '../../encoding/go/json.ts'
 import { InvalidValueError } from '../../errors.ts'
+import type { EditResult, PinEdit, RemovedPin, RestoreResult } from '../../pin/editing.ts'
 import { pinFromJson, pinToJson } from '../../pin/pin-json.ts'
 import { cidOf, entriesOf } from './ids.ts'
-import { formatTime, timeOf } from './time.ts'
 
 /** Throws InvalidValueError for a field that is not in `known`. A misspelled field must not be ignored in a write. */
 export function rejectUnknown (object: JsonObject, known: readonly string[]): void {

@@ -1,4 +1,5 @@
 /** JSON codec for GlobalPinInfo, the response of all status and recover calls. */
+import { formatTime, timeOf } from '../../encoding/go/json-time.ts'
 import type { Json, JsonObject } from '../../encoding/go/json.ts'
 import { asBoolean, asInteger, asObject, asText } from '../../encoding/go/json.ts'
 import type { GlobalPinInfo, PinInfoShort, PinSummary } from '../../pin/pin-info.ts'
@@ -15,7 +16,6 @@ import {
   optionalPeerIdOf,
   peerIdsOf
 } from './ids.ts'
-import { formatTime, timeOf } from './time.ts'
 
 /** Encodes pin metadata. Empty metadata becomes null, as in the Go implementation. */
 export const metadataToJson = (metadata: Readonly<Record<string, string>>): Json =>

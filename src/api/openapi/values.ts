@@ -1,5 +1,5 @@
 /** JSON Schemas of the API's response bodies. */
-import { contentStates, editOutcomes, restoreOutcomes } from '../../cluster/editing/types.ts'
+import { contentStates, editOutcomes, restoreOutcomes } from '../../pin/editing.ts'
 import { pinTypes } from '../../pin/pin.ts'
 import { trackerStatusBits } from '../../pin/status.ts'
 import { blockedReasons, replicationCaveats } from '../../replication/report.ts'

@@ -1,10 +1,10 @@
 /** Routes that edit pins, and that list and restore removed pins. They are not bundled for browser tabs. */
 import type { CID } from 'multiformats/cid'
-import type { RemovedSelection } from '../../cluster/editing/types.ts'
 import { parseDuration } from '../../encoding/go/duration.ts'
 import type { JsonObject } from '../../encoding/go/json.ts'
 import { asList, asObject, parseJson } from '../../encoding/go/json.ts'
 import { parseGoTime } from '../../encoding/go/time.ts'
+import type { RemovedSelection } from '../../pin/editing.ts'
 import { ApiError, badRequest, orBadRequest } from '../errors.ts'
 import { bodyText } from '../http/body.ts'
 import { linesOf, listing } from '../http/stream.ts'

@@ -1,11 +1,11 @@
 /** Routes for the replication report. They are not bundled for browser tabs. */
 import type { Replication } from '../../cluster/replication/replication.ts'
 import { pinToJson } from '../../pin/pin-json.ts'
+import { pinReplicationToJson, replicationToJson } from '../../replication/report-json.ts'
 import { replicationStates } from '../../replication/report.ts'
 import { ApiError } from '../errors.ts'
 import { json } from '../http/response.ts'
 import { linesOf, listing } from '../http/stream.ts'
-import { pinReplicationToJson, replicationToJson } from '../json/replication.ts'
 import { cidParameter } from '../query.ts'
 import type { RestRoute } from './route.ts'
 

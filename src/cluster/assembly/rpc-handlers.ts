@@ -7,7 +7,7 @@ import type { RpcHandlers } from '../../rpc/rpc.ts'
 import { version } from '../../version.ts'
 import { repoGcHere } from '../ipfs/repo-gc.ts'
 import type { PeersService } from '../members/peers.ts'
-import { type RemovalComponents, removePeer } from '../pins/remove-peer.ts'
+import { type RemovalComponents, removePeer } from '../replication/remove-peer.ts'
 import type { StatusService } from '../status/status.ts'
 import type { Background } from '../tasks/background.ts'
 

@@ -2,6 +2,7 @@
 import { equals } from 'multiformats/bytes'
 import type { CID } from 'multiformats/cid'
 import { PinNotFoundError, PinRefusedError } from '../../errors.ts'
+import type { EditOptions, EditResult, PinEdit } from '../../pin/editing.ts'
 import { asStored } from '../../pin/pin-json.ts'
 import { encodePin } from '../../pin/pin-proto.ts'
 import type { Pin } from '../../pin/pin.ts'
@@ -11,7 +12,6 @@ import type { PinEditorComponents } from '../components.ts'
 import { preparePin } from '../pins/pin-rules.ts'
 import { catchUp, distinct, failure, inChunks, partsOf, writeAll } from './bulk.ts'
 import { HolderChoice, losesHolders } from './holders.ts'
-import type { EditOptions, EditResult, PinEdit } from './types.ts'
 
 interface Change {
   readonly before: Pin

@@ -13,13 +13,13 @@ import { Mutex } from '../../async/mutex.ts'
 import type { AbortOptions, Clock, Logger } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import { decode, encode, struct, uint } from '../../encoding/msgpack/msgpack.ts'
+import type { RemovedPin } from '../../pin/editing.ts'
 import { cidKey } from '../../pin/keys.ts'
 import { encodePin } from '../../pin/pin-proto.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { keyOfEntry, pinOf } from '../../pinset/pin-view.ts'
 import type { Store, StoreOperation } from '../../store/store.ts'
 import { prefixRange } from '../../store/store.ts'
-import type { RemovedPin } from './types.ts'
 
 export interface RemovalLogOptions {
   /** How long a record is kept, in ms. @default 30 days */

@@ -3,6 +3,7 @@ import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../component.ts'
 import { PinRefusedError } from '../../errors.ts'
+import type { ContentState, RemovedPin, RemovedSelection, RestoreOptions, RestoreResult } from '../../pin/editing.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { isEverywhere } from '../../pin/pin.ts'
 import { meets } from '../../pin/selection.ts'
@@ -10,7 +11,6 @@ import type { PinEditorComponents } from '../components.ts'
 import { catchUp, distinct, failure, inChunks, partsOf, writeAll } from './bulk.ts'
 import type { RemovalLog } from './removal-log.ts'
 import { ContentQueries, type Copy } from './stored-content.ts'
-import type { ContentState, RemovedPin, RemovedSelection, RestoreOptions, RestoreResult } from './types.ts'
 
 type Components = PinEditorComponents & { readonly removals: RemovalLog }
 

@@ -8,14 +8,14 @@ import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import { walkDag } from '../../ipfs/dag/dag-walk.ts'
 import type { IpfsConnector } from '../../ipfs/ipfs.ts'
+import type { ContentState } from '../../pin/editing.ts'
+import { contentStates } from '../../pin/editing.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { isEverywhere, pinWith } from '../../pin/pin.ts'
 import type { DagRoot } from '../../rpc/methods.ts'
 import { responseTimeout } from '../../rpc/rpc.ts'
 import { timedCall } from '../../rpc/timed-call.ts'
 import type { PeerContext } from '../components.ts'
-import type { ContentState } from './types.ts'
-import { contentStates } from './types.ts'
 
 const rootsPerRequest = 100
 const concurrency = 8

@@ -1,6 +1,5 @@
 /** The replication service of a server: runs the reconciler, provides the report and its gauge, and raises the alert. */
 import type { CID } from 'multiformats/cid'
-import { pinReplicationFromJson, replicationFromJson, replicationToJson } from '../../api/json/replication.ts'
 import type { AbortOptions, Startable } from '../../component.ts'
 import { errorText, every } from '../../component.ts'
 import { asObject, parseJson } from '../../encoding/go/json.ts'
@@ -10,6 +9,7 @@ import type { Pin } from '../../pin/pin.ts'
 import { conflictOf } from '../../replication/conflicts.ts'
 import type { Findings } from '../../replication/health.ts'
 import type { Reconciler } from '../../replication/reconciler.ts'
+import { pinReplicationFromJson, replicationFromJson, replicationToJson } from '../../replication/report-json.ts'
 import type {
   NamedPeer,
   PeerPins,

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest'
-import type { PinEdit } from '../../../src/cluster/editing/types.ts'
 import type { ClusterPeer } from '../../../src/cluster/peer.ts'
+import type { PinEdit } from '../../../src/pin/editing.ts'
 import { collect, testCid } from '../../contract/values.ts'
 import { EditingCluster, editorOf, factors, holdersOf, ids } from './editing-cluster.ts'
 

@@ -1,6 +1,6 @@
 /** `ipfs-cluster-ctl pin rm`. */
 import { absent } from '../../../../src/api/client/many.ts'
-import { pinReplicationFromJson } from '../../../../src/api/json/replication.ts'
+import { pinReplicationFromJson } from '../../../../src/replication/report-json.ts'
 import type { PinReplication } from '../../../../src/replication/report.ts'
 import { command, type CtlContext, toggle, UsageError } from '../command.ts'
 import { parseTargets } from '../ids.ts'

@@ -1,8 +1,8 @@
 /** `ipfs-cluster-ctl pin set`. */
 import type { SelectionRequest } from '../../../../src/api/client/query.ts'
-import type { PinEdit } from '../../../../src/cluster/editing/types.ts'
 import type { JsonObject } from '../../../../src/encoding/go/json.ts'
 import { asObject, asText } from '../../../../src/encoding/go/json.ts'
+import type { PinEdit } from '../../../../src/pin/editing.ts'
 import type { Flag, Values } from '../command.ts'
 import { command, integer, optional, repeated, toggle, UsageError } from '../command.ts'
 import { printResults, withProgress } from '../editing.ts'

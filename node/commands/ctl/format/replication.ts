@@ -1,7 +1,7 @@
 /** Formats the replication report as text, with the steps that restore missing replicas. */
-import { pinReplicationFromJson } from '../../../../src/api/json/replication.ts'
 import { formatDuration } from '../../../../src/encoding/go/duration.ts'
 import type { JsonObject } from '../../../../src/encoding/go/json.ts'
+import { pinReplicationFromJson } from '../../../../src/replication/report-json.ts'
 import type {
   BlockedReason,
   NamedPeer,

@@ -1,6 +1,7 @@
 /** JSON codecs for the replication report. */
-import type { Json, JsonObject } from '../../encoding/go/json.ts'
-import { asInteger, asList, asNumber, asObject, asText } from '../../encoding/go/json.ts'
+import { formatTime, timeOf } from '../encoding/go/json-time.ts'
+import type { Json, JsonObject } from '../encoding/go/json.ts'
+import { asInteger, asList, asNumber, asObject, asText } from '../encoding/go/json.ts'
 import type {
   BlockedReason,
   NamedPeer,
@@ -8,9 +9,8 @@ import type {
   PinReplication,
   ReplicationCaveat,
   ReplicationReport
-} from '../../replication/report.ts'
-import { blockedReasons, replicationStates } from '../../replication/report.ts'
-import { formatTime, timeOf } from './time.ts'
+} from './report.ts'
+import { blockedReasons, replicationStates } from './report.ts'
 
 const peerToJson = ({ id, name }: NamedPeer): JsonObject => ({ id, peername: name })
 const peerPinsToJson = (peer: PeerPins): JsonObject => ({ ...peerToJson(peer), pins: peer.pins })

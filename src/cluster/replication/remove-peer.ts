@@ -3,7 +3,7 @@ import type { PeerId } from '@libp2p/interface'
 import type { RemoveOptions } from '../cluster.ts'
 import type { PeerContext } from '../components.ts'
 import type { Members } from '../members/members.ts'
-import type { Drains } from '../replication/drains.ts'
+import type { Drains } from './drains.ts'
 
 export interface RemovalComponents {
   readonly context: PeerContext

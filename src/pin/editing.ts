@@ -1,8 +1,8 @@
 /** The requests and results of editing pins and of restoring removed pins. Times are in Unix ms. */
 import type { CID } from 'multiformats/cid'
-import type { AbortOptions } from '../../component.ts'
-import type { Pin } from '../../pin/pin.ts'
-import type { PinConditions, PinSelection } from '../../pin/selection.ts'
+import type { AbortOptions } from '../component.ts'
+import type { Pin } from './pin.ts'
+import type { PinConditions, PinSelection } from './selection.ts'
 
 /** The options to change. Omitted options keep their values. */
 export interface PinEdit {

@@ -2,9 +2,9 @@
  * Encodes and decodes JSON timestamps in RFC 3339 format. Both null and Go's zero time mean that the timestamp is not
  * set.
  */
-import type { Json } from '../../encoding/go/json.ts'
-import { asText } from '../../encoding/go/json.ts'
-import { formatGoTime, isZeroTime, parseGoTime } from '../../encoding/go/time.ts'
+import type { Json } from './json.ts'
+import { asText } from './json.ts'
+import { formatGoTime, isZeroTime, parseGoTime } from './time.ts'
 
 export { formatGoTime as formatTime }
 
