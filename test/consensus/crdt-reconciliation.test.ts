@@ -44,7 +44,7 @@ describe('the reconciled mark', () => {
 
   it('is not confused with metadata that ends in the same bytes', () => {
     const value = encodePin({ ...testPin(1, { metadata: { key: 'à\u0006\u0001' } }), timestamp: undefined })
-    expect([...value.slice(-3)]).toEqual([...withMark(new Uint8Array(0))])
+    expect(Array.from(value.subarray(-3))).toEqual([...withMark(new Uint8Array(0))])
     expect(isMarked(value)).toBe(false)
   })
 

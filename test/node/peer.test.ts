@@ -224,9 +224,9 @@ test('a custom allocator selects peers by the metric of a custom informer', asyn
     configure,
     bootstrap: cheap.addresses()
   })
-  await vi.waitFor(async () => {
-    expect(await costly.cluster.metrics('price')).toHaveLength(2)
-    expect(await costly.cluster.metrics('freespace')).not.toEqual([])
+  await vi.waitFor(() => {
+    expect(costly.cluster.metrics('price')).toHaveLength(2)
+    expect(costly.cluster.metrics('freespace')).not.toEqual([])
   }, waitOptions)
   const pin = await costly.pin(CID.parse('bafkqaaa'), { replicationFactorMin: 1, replicationFactorMax: 1 })
   expect(pin.allocations.map(String)).toEqual([cheap.peerId.toString()])

@@ -1,4 +1,4 @@
-import { describe, expect, it, vi } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { Maintenance } from '../../../src/cluster/tasks/maintenance.ts'
 import { silentLogger } from '../../../src/component.ts'
 import { closestAmong } from '../../../src/pin/distance.ts'
@@ -6,7 +6,7 @@ import { pinWith } from '../../../src/pin/pin.ts'
 import { collect, settle, testCid } from '../../contract/values.ts'
 import { testTracker } from '../../tracker/test-tracker.ts'
 import type { Member } from '../test-cluster.ts'
-import { repinning, runningCluster, TestCluster } from '../test-cluster.ts'
+import { runningCluster, TestCluster } from '../test-cluster.ts'
 
 const texts = (items: ReadonlyArray<{ toString: () => string }>): readonly string[] => items.map(String).toSorted()
 
