@@ -6,7 +6,7 @@
  * - An application gets one copy of each class, can tree-shake, and has source maps and a valid SBOM.
  * - All programs start and all entry points can be imported.
  * - A consumer project type-checks for Node and for bundlers.
- * - The Helia example of the library guide works as a Vite app, in two browser profiles.
+ * - The Helia example of the README works as a Vite app, in two browser profiles.
  * - The smoke test passes for this clone, the README's global installation and an installation from git.
  */
 import { multiaddr } from '@multiformats/multiaddr'

@@ -1,4 +1,4 @@
-/** Builds the Helia example of the library guide as a Vite app outside the repository, and runs it in browsers. */
+/** Builds the Helia example of the README as a Vite app outside the repository, and runs it in browsers. */
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Browser } from 'playwright'
@@ -35,9 +35,9 @@ console.log('read', await json(helia).get(note))
 
 /** Installs the Helia modules into a project that has pinswarm, type-checks the app and builds it. Returns its folder. */
 export async function buildHeliaApp (project: string): Promise<string> {
-  const guide = await readFile(join(root, 'docs/library.md'), 'utf8')
-  const [, example] = /```ts\n(import \{ unixfs \}[^]*?)```/.exec(guide) ?? []
-  if (example === undefined) throw new Error('the library guide has no Helia example')
+  const readme = await readFile(join(root, 'README.md'), 'utf8')
+  const [, example] = /```ts\n(import \{ unixfs \}[^]*?)```/.exec(readme) ?? []
+  if (example === undefined) throw new Error('the README has no Helia example')
   const modules = ['unixfs', 'json', 'dag-cbor', 'car', 'interface'].map((name) => `@helia/${name}`)
   command('npm', ['install', '--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error', ...modules], project)
 

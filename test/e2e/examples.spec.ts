@@ -1,4 +1,4 @@
-/** Tests the examples of the README and the API reference that run a peer in a web app. */
+/** Tests the examples of the library guide and the API reference that run a peer in a web app. */
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -7,9 +7,9 @@ import { examplesIn } from '../public-api/examples.ts'
 import { ctl, expect, root, test } from './support/fixtures.ts'
 import { serveFolder } from './support/static-site.ts'
 
-const readme = await readFile(join(root, 'README.md'), 'utf8')
+const guide = await readFile(join(root, 'docs/library.md'), 'utf8')
 const examples = {
-  'the ten-line README example': /```ts\n(import \{ createWebPeer \}[\s\S]*?)```/.exec(readme)?.[1],
+  'the example of the library guide': /```ts\n(import \{ createWebPeer \}[\s\S]*?)```/.exec(guide)?.[1],
   'the example of createWebPeer': (await examplesIn('web/create-web-peer.ts'))[0]
 }
 
