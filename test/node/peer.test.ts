@@ -4,13 +4,15 @@ import { CID } from 'multiformats/cid'
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { readdir } from 'node:fs/promises'
-import { connect } from 'node:net'
+import { connect, createServer } from 'node:net'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { pipeline } from 'node:stream'
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import type { NodePeer, NodePeerOptions } from '../../node/peer.ts'
 import { createNodePeer } from '../../node/peer.ts'
 import type { AddEntry } from '../../src/adder/adder.ts'
 import type { Allocator } from '../../src/allocator/allocator.ts'
+import { silentLogger } from '../../src/component.ts'
 import type { Config } from '../../src/config/config.ts'
 import type { InformerFactory } from '../../src/informer/index.ts'
 import { freePort } from '../processes.ts'
@@ -230,6 +232,54 @@ test('a custom allocator selects peers by the metric of a custom informer', asyn
   }, waitOptions)
   const pin = await costly.pin(CID.parse('bafkqaaa'), { replicationFactorMin: 1, replicationFactorMax: 1 })
   expect(pin.allocations.map(String)).toEqual([cheap.peerId.toString()])
+})
+
+const addressOf = ({ peerId }: NodePeer, port: number) =>
+  multiaddr(`/ip4/127.0.0.1/tcp/${port}/p2p/${peerId.toString()}`)
+
+/** Waits until both peers list each other, and `joiner` has the pin that `member` adds. */
+async function expectJoined (member: NodePeer, joiner: NodePeer): Promise<void> {
+  await addText(member, 'hello')
+  await vi.waitFor(async () => {
+    for (const peer of [member, joiner]) expect((await peer.cluster.id()).clusterPeers).toHaveLength(2)
+    expect(await names(joiner)).toEqual(['greeting'])
+  }, waitOptions)
+}
+
+test('joins and trusts a bootstrap peer that starts later, while another one stays down', async () => {
+  const port = await freePort()
+  const [down, alpha] = [await open('down'), await open('alpha', { port })]
+  const error = vi.fn()
+  const beta = await start('beta', {
+    bootstrap: [addressOf(down, await freePort()), addressOf(alpha, port)],
+    configure: (config) => ({
+      ...loopback(config, 0),
+      consensus: { ...config.consensus, crdt: { ...config.consensus.crdt, trustedPeers: [] } }
+    }),
+    logger: { forComponent: (name) => ({ ...silentLogger.forComponent(name), error }) }
+  })
+  await vi.waitFor(() => {
+    expect(error.mock.calls.join()).toContain(`bootstrap to ${addressOf(alpha, port).toString()} failed`)
+  }, waitOptions)
+  await alpha.start()
+  await alpha.ready()
+  await expectJoined(alpha, beta)
+})
+
+test('joins a bootstrap peer whose every handshake takes longer than dial_peer_timeout', async () => {
+  const [port, proxyPort] = [await freePort(), await freePort()]
+  const alpha = await start('alpha', { port })
+  const proxy = createServer((near) => {
+    near.on('error', () => {})
+    setTimeout(() => pipeline(near, connect(port, '127.0.0.1'), near, () => {}), 400)
+  }).listen(proxyPort, '127.0.0.1')
+  onTestFinished(() => void proxy.close())
+  await once(proxy, 'listening')
+  const beta = await start('beta', {
+    bootstrap: [addressOf(alpha, proxyPort)],
+    configure: (config) => ({ ...config, cluster: { ...loopback(config, 0).cluster, dialPeerTimeout: 200 } })
+  })
+  await expectJoined(alpha, beta)
 })
 
 const listeningOn = (address: string): NodePeerOptions => ({
