@@ -8,6 +8,7 @@ import type { Findings } from './health.ts'
 import type { PeerFacts, ReconcilerHost } from './host.ts'
 import type { Layout } from './placement.ts'
 import { type Change, type Decision, plan, type Replica } from './plan.ts'
+import { RecentRemovals } from './recent-removals.ts'
 import type { PinReplication, ReplicationState } from './report.ts'
 import { needsReplicas, Scanner } from './scanner.ts'
 import { confirmationLifetime, restAfter, type Timing, timingFor } from './timing.ts'
@@ -42,8 +43,7 @@ export class Reconciler {
   readonly #view: ClusterView<PeerFacts>
   readonly #scanner: Scanner
   readonly #writes: TokenBucket
-  /** When holders were removed during the last day, oldest first. The key is the CID followed by the peer ID. */
-  readonly #removedAt = new Map<string, number>()
+  readonly #removals: RecentRemovals
   #transfers: Transfer[] = []
   /** The CIDs that probably need a write, most urgent first. */
   #backlog: string[] = []
@@ -67,6 +67,7 @@ export class Reconciler {
     this.#onWrite = onWrite
     this.#view = new ClusterView(host, this.timing)
     this.#scanner = new Scanner(host, this.#view, this.timing)
+    this.#removals = new RecentRemovals(host, this.timing)
     this.#writes = new TokenBucket({ perSecond: writesPerSecond, burst: 1 }, () => host.monotonic())
     this.#currentAt = host.monotonic()
   }
@@ -117,10 +118,7 @@ export class Reconciler {
   async tick (options: AbortOptions = {}): Promise<void> {
     this.#refresh()
     const now = this.#host.monotonic()
-    for (const [key, at] of this.#removedAt) {
-      if (now - at < this.timing.day) break
-      this.#removedAt.delete(key)
-    }
+    this.#removals.expire()
     if (now - this.#scannedAt >= this.timing.scan || this.#isScanWanted()) await this.#scan(options)
     await this.#pollTransfers(options)
     const nextScan = this.#host.monotonic() + this.timing.scan
@@ -172,6 +170,10 @@ export class Reconciler {
     this.#isRefused = view.isMostlyRefused()
     this.#refresh()
     if (this.#active !== this.#host.self) return
+    // In a small cluster, a former holder may be the only peer that a repair can use.
+    if ((this.#findings?.blocked['no eligible peer'] ?? 0) > 0) {
+      await this.#removals.forgetApplied((peer) => view.isOnline(peer), options)
+    }
     await this.#scanPinset(options)
     this.#restsUntil = this.#host.monotonic() + restAfter(this.#host.monotonic() - started)
   }
@@ -270,7 +272,7 @@ export class Reconciler {
     return plan({ min: pin.replication_factor_min, max: pin.replication_factor_max }, replicas, layout, {
       mayRemove: this.#mayRemove(),
       rebalance: this.#rebalance,
-      wasRemoved: (peer) => this.#removedAt.size > 0 && this.#removedAt.has(pin.cid + peer),
+      wasRemoved: (peer) => this.#removals.has(pin.cid, peer),
       random: this.#host.random
     })
   }
@@ -295,8 +297,7 @@ export class Reconciler {
       if (allocations.includes(peer)) continue
       count(peer, 'load', -1)
       statuses.forget(pin.cid, peer)
-      this.#removedAt.delete(pin.cid + peer)
-      this.#removedAt.set(pin.cid + peer, this.#host.monotonic())
+      this.#removals.add(pin.cid, peer, state === 'failed')
       // A failure counts against a peer only now that others have the content. It could have been unobtainable.
       if (state === 'failed') downtime.failed(peer)
     }

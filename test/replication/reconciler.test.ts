@@ -135,14 +135,32 @@ it('pins with the fewest healthy replicas are repaired first', async () => {
   expect(cluster.writes.map(({ cid }) => cid)).toEqual(['c1', 'c0'])
 })
 
-it('a removed holder is not added again for a day', async () => {
-  const cluster = await start('abcd')
+/** Moves the pin from d to e, and then drains e, so that only d can take the pin. */
+async function drainTwice (cluster: Cluster): Promise<void> {
   cluster.peer('a').draining = new Set('d')
   await cluster.run(10 * minute)
+  expect(holdersOf(cluster).join('')).toBe('abce')
   cluster.peer('a').draining = new Set('e')
+}
+
+it('a removed holder is not added again for a day if it has not applied its removal', async () => {
+  const cluster = await start('abcd')
+  const [gossip, late] = [cluster.gossip.bind(cluster), cluster.peer('d')]
+  cluster.gossip = (peer) => {
+    if (peer !== late) gossip(peer)
+  }
+  await drainTwice(cluster)
   await cluster.run(23 * hour, hour)
   expect(await listed(cluster, 'blocked')).toMatchObject([{ cid: 'c0', reason: 'no eligible peer' }])
+  cluster.gossip = gossip
   await cluster.run(3 * hour, hour)
+  expect(holdersOf(cluster).join('')).toBe('abcd')
+})
+
+it('a holder that has applied its removal is added again if a repair needs it', async () => {
+  const cluster = await start('abcd')
+  await drainTwice(cluster)
+  await cluster.run(30 * minute)
   expect(holdersOf(cluster).join('')).toBe('abcd')
 })
 
