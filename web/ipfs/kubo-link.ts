@@ -1,4 +1,4 @@
-/** Configures the browser transports of the libp2p node that connects to cluster peers' kubo nodes. Loaded lazily. */
+/** Configures the browser transports of the libp2p node that connects to cluster peers' kubo nodes. */
 import { webRTCDirect } from '@libp2p/webrtc'
 import { webSockets } from '@libp2p/websockets'
 import type { BitswapLinkComponents } from '../../src/exchange/bitswap-link.ts'

@@ -10,6 +10,7 @@ import type { LocalBlocks } from '../../src/ipfs/block-exchange.ts'
 import type { ContentNetwork } from '../../src/ipfs/embedded/remote-blocks.ts'
 import { SourceNetwork } from '../../src/ipfs/embedded/source-network.ts'
 import { isLoopback } from '../../src/transport/addresses.ts'
+import { openKuboLink } from './kubo-link.ts'
 
 export interface KuboNetworkOptions {
   /** Returns the IPFS addresses that cluster peers announce. Each ends in /p2p/<id>. */
@@ -57,8 +58,7 @@ export async function kuboNetwork (
       id: peerIdFromPrivateKey(key),
       logger,
       isDialable: (address) => isBrowserDialable(address, { secure, webRtc }),
-      open: async (serves) =>
-        await (await import('./kubo-link.ts')).openKuboLink({ key, logger, webRtc, blocks, serves })
+      open: async (serves) => await openKuboLink({ key, logger, webRtc, blocks, serves })
     },
     { sources }
   )

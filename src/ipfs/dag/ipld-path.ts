@@ -1,7 +1,4 @@
-/**
- * Resolves paths through blocks other than DAG-PB, such as dag-cbor and dag-json. Such paths are rare, so this module
- * is loaded on first use.
- */
+/** Resolves paths through blocks other than DAG-PB, such as dag-cbor and dag-json. */
 import { walkPath } from 'ipfs-unixfs-exporter'
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../component.ts'

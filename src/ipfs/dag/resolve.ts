@@ -6,6 +6,7 @@ import type { AbortOptions } from '../../component.ts'
 import { plainCid } from '../../encoding/content-name.ts'
 import { bytesOfName } from '../../encoding/file-names.ts'
 import { InvalidValueError } from '../../errors.ts'
+import { followIpldLink } from './ipld-path.ts'
 import type { UnixFsNode } from './unixfs-node.ts'
 import { unixFsNode } from './unixfs-node.ts'
 
@@ -73,7 +74,6 @@ async function followLink (
     const found = await findEntry(unixFsNode(cid, await blockGet(cid, options)), name, blockGet, options)
     return found === undefined ? undefined : { cid: found, remainder }
   }
-  const { followIpldLink } = await import('./ipld-path.ts')
   return await followIpldLink(cid, segments, blockGet, options)
 }
 
