@@ -43,7 +43,8 @@ it.for(['0.1.0', '0.2.0'])('keeps the pins and content of version %s through gc 
   await promisify(execFile)('tar', ['-xzf', join(import.meta.dirname, `${version}.tar.gz`), '-C', folder])
   // Read the pin records first, because a running peer would write lost ones again.
   const store = await openLevelStore(join(folder, 'helia/pins'))
-  const records = await collect(new PinRecords(store).all()).finally(() => store.close())
+  const records = await collect(new PinRecords(store).all())
+  await store.close()
   expect(records).toMatchObject([{ maxDepth: -1, isIncomplete: false }, { maxDepth: -1, isIncomplete: false }])
 
   const peer = await start(folder)
