@@ -107,6 +107,19 @@ it.each(shapes)('reads each block once per interval, spread over time: %s', asyn
   expect([reads().length, passes().length]).toEqual([400, 2])
 })
 
+it.each(shapes)('finds damage within the interval, even right after a check: %s', async (_, count, width) => {
+  const { clock, start, connector, dags, reads, marked } = await open(count, width)
+  await start()
+  await clock.advance(interval / 4)
+  const leaves = dags.flatMap(({ leaves }) => leaves)
+  const checked = reads().flatMap((call) => leaves.find(({ cid }) => call.includes(cid.toString())) ?? [])
+  connector.loseBlock(checked.at(-1)?.cid ?? expect.unreachable())
+  await clock.advance(interval * 0.9)
+  expect(marked).toEqual([])
+  await clock.advance(interval * 0.1)
+  expect(marked).toHaveLength(1)
+})
+
 const clocks: Readonly<Record<string, (now: number, uptime: number) => number>> = {
   correct: (now) => now,
   stopped: () => 5000,
