@@ -10,14 +10,14 @@ import type { OpenOptions, Server, ServerKind } from './server.ts'
 import { fillStore } from './sync.ts'
 
 /** Uses the default ping interval and minimal logging, so that the peers do no more work than in production. */
-const peerEnv = { CLUSTER_MONITORPINGINTERVAL: '15s', IPFS_CLUSTER_LOG_LEVEL: 'error' }
+export const peerEnv = { CLUSTER_MONITORPINGINTERVAL: '15s', IPFS_CLUSTER_LOG_LEVEL: 'error' }
 
 const labelOf = (kind: string, { role }: OpenOptions): string => role === undefined ? kind : `${kind}, ${role}`
 const joining = ({ join: address }: OpenOptions): NodeJS.ProcessEnv =>
   address === undefined ? {} : { CLUSTER_PEERADDRESSES: address }
 
 /** Returns a peer's first TCP multiaddr, including its peer ID. */
-async function addressOf (base: string): Promise<string> {
+export async function addressOf (base: string): Promise<string> {
   const { addresses } = JSON.parse((await call(base, 'GET', '/id')).body) as { addresses: readonly string[] }
   const address = addresses.find((each) => /^\/ip4\/127\.0\.0\.1\/tcp\/\d+\/p2p\//.test(each))
   if (address === undefined) throw new Error(`${base} has no TCP address`)

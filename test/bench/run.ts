@@ -7,6 +7,7 @@
  * npm run bench -- --sync [--rounds 3] [--pins 20000,100000] [--batch 1]   syncs a pinset into a fresh Node peer (sync.ts)
  * npm run bench -- --raft [--pins 20000]   three peers with Raft, pinswarm and Go (raft.ts)
  * npm run bench -- --rewards               audits and settlement; it writes 10 GiB (rewards.ts)
+ * npm run bench -- --idle PROGRAM [--pins 2000]   idle peers of this build and of another release (idle.ts)
  * npm run bench -- --costs   baseline costs on this machine: signature, hash, fsync, round trip (costs.ts)
  */
 import { mkdir, writeFile } from 'node:fs/promises'
@@ -14,6 +15,7 @@ import { availableParallelism, cpus, loadavg, totalmem } from 'node:os'
 import { parseArgs } from 'node:util'
 import { benchBrowser } from './browser.ts'
 import { costLines } from './costs.ts'
+import { idleLines } from './idle.ts'
 import { closeAll } from './kinds.ts'
 import type { RawOptions } from './options.ts'
 import { serverBenchOptions } from './options.ts'
@@ -47,6 +49,7 @@ const { values } = parseArgs({
     sync: { type: 'boolean', default: false },
     rewards: { type: 'boolean', default: false },
     raft: { type: 'boolean', default: false },
+    idle: { type: 'string' },
     costs: { type: 'boolean', default: false },
     batch: { type: 'string', default: '1' }
   }
@@ -100,5 +103,7 @@ if (values.browser) {
   for await (const line of rewardsLines()) console.log(line)
 } else if (values.raft) {
   console.log([machine, ...await raftLines(Number(values.pins ?? 20_000), Number(values.clients))].join('\n'))
+} else if (values.idle !== undefined) {
+  console.log([machine, ...await idleLines(values.idle, Number(values.pins ?? 2000))].join('\n'))
 } else if (values.costs) console.log([machine, ...await costLines()].join('\n'))
 else await servers(values)

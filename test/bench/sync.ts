@@ -18,7 +18,7 @@ import { createCrdtConsensus } from '../../src/consensus/crdt/crdt-consensus.ts'
 import { bitswapExchange } from '../../src/exchange/bitswap.ts'
 import { cidKey } from '../../src/pin/keys.ts'
 import { encodePin } from '../../src/pin/pin-proto.ts'
-import { pinWith } from '../../src/pin/pin.ts'
+import { type Pin, pinWith } from '../../src/pin/pin.ts'
 import type { Store } from '../../src/store/store.ts'
 import type { Libp2pTransport } from '../../src/transport/libp2p/libp2p.ts'
 import { createLibp2pTransport } from '../../src/transport/libp2p/libp2p.ts'
@@ -70,12 +70,27 @@ export async function fillStore (folder: string, pins: number, batch: number, ho
   const where = holder === undefined
     ? { replicationFactorMin: -1, replicationFactorMax: -1 }
     : { replicationFactorMin: 1, replicationFactorMax: 1, allocations: [holder] }
+  await fillStoreWith(
+    folder,
+    pins,
+    batch,
+    (index) => pinWith(CID.parse(freshCid()), { name: `pin ${index}`, ...where })
+  )
+}
+
+/** Like `fillStore`, with the pins that `create` returns. */
+export async function fillStoreWith (
+  folder: string,
+  pins: number,
+  batch: number,
+  create: (index: number) => Pin
+): Promise<void> {
   const store = await openLevelStore(folder)
   const replica = new PinReplica({ store, logger: silentLogger.forComponent('bench') })
   await replica.open()
   for (let done = 0; done < pins; done += batch) {
     const operations = Array.from({ length: Math.min(batch, pins - done) }, (_, index) => {
-      const pin = pinWith(CID.parse(freshCid()), { name: `pin ${done + index}`, ...where })
+      const pin = create(done + index)
       return { key: cidKey(pin.cid), value: encodePin(pin), pin } as const
     })
     await replica.commit(() => operations)
