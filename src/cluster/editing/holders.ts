@@ -3,7 +3,7 @@ import type { PeerId } from '@libp2p/interface'
 import { Mutex } from '../../async/mutex.ts'
 import { shuffled } from '../../collections/shuffle.ts'
 import type { AbortOptions } from '../../component.ts'
-import { PinRefusedError } from '../../errors.ts'
+import { candidatesIn, candidatesText, PinRefusedError } from '../../errors.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { isEverywhere } from '../../pin/pin.ts'
 import type { PinEditorComponents } from '../components.ts'
@@ -58,8 +58,24 @@ export class HolderChoice {
     const kept = losesHolders(before, after) ? this.#keep(before, after, confirmed) : before.allocations
     if (kept.length >= after.replicationFactorMin) return kept
     // Keep every holder, even one that is offline, full or excluded, so that raising a factor only adds holders.
-    const placed = this.#components.place(after, kept, kept)
+    const placed = this.#place(after, kept)
     return [...kept, ...placed.filter((peer) => !kept.some((each) => each.equals(peer)))]
+  }
+
+  /** Reports a shortage in terms of the pin's minimum. The allocator's error counts only the missing holders. */
+  #place (pin: Pin, kept: readonly PeerId[]): readonly PeerId[] {
+    try {
+      return this.#components.place(pin, kept, kept)
+    } catch (cause) {
+      const candidates = candidatesIn(cause)
+      if (candidates === undefined) throw cause
+      throw new PinRefusedError(
+        `not enough peers for ${pin.replicationFactorMin} replicas (${
+          candidatesText(candidates)
+        }). Add servers, or choose a lower minimum`,
+        { cause }
+      )
+    }
   }
 
   #keep (before: Pin, { replicationFactorMax: max }: Pin, confirmed: readonly PeerId[]): readonly PeerId[] {

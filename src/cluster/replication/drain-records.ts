@@ -103,7 +103,7 @@ export class DrainRecords {
     })
   }
 
-  /** Deletes old `ended` records. Each is kept for a day, because a clock that is behind makes a new one look old. */
+  /** Deletes old `ended` records. Keeps each for a day after learning of it, as its author's clock may be behind. */
   async prune (): Promise<void> {
     const isKept = (record: KnownRecord): boolean =>
       !this.#isExpired(record) || timeSince(this.#components.clock, record.learnedAt) < day

@@ -145,7 +145,10 @@ export class DrainSurvey {
     return isRetained || await this.#mayHold(cid)
   }
 
-  /** Returns false only if the peer reports that it lacks the content. With `cluster_error`, its IPFS is down. */
+  /**
+   * Returns false only if the peer reports that it lacks the content. `cluster_error` means that its IPFS is down, so
+   * it may still have the content.
+   */
   async #mayHold (cid: CID): Promise<boolean> {
     if (!this.#reportsStatus || !await this.isRunning()) return true
     try {

@@ -7,7 +7,7 @@ import { Reconciler, type WriteRule } from '../../replication/reconciler.ts'
 import type { HostComponents, PeerHost } from './host.ts'
 
 export interface RepairComponents extends HostComponents {
-  /** Publishes a ping. It and all later pings say whether this peer is a reconciler candidate. */
+  /** Sets the flag that marks this peer as a reconciler candidate in its pings, and publishes a ping. */
   readonly announce: (isCandidate: boolean, options: AbortOptions) => Promise<void>
 }
 
