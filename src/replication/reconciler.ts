@@ -32,7 +32,7 @@ export const activeAmong = (
     .map(({ id }) => id).sort()[0]
 
 const writesPerSecond = 100
-/** The number of pins that are confirmed in one round of requests. */
+/** The number of pins that are confirmed in one round of requests, and then written together. */
 const batchSize = 100
 
 export class Reconciler {
@@ -234,7 +234,7 @@ export class Reconciler {
       if (pin === undefined) continue
       const conflict = conflictOf(elements)
       if (conflict?.kind === 'overwritten') {
-        await this.#pace(options)
+        await this.#pace(1, options)
         if (this.#mayWrite() && await this.#host.write(conflict.restored, pin, options)) this.#onWrite?.('restore', cid)
       } else if (needsReplicas(pin, this.#host.clock.now())) {
         const rule = this.#decide(pin, view.replicasOf(pin), layout)?.rule
@@ -250,22 +250,20 @@ export class Reconciler {
       options
     )
     this.#refresh()
+    if (this.#host.monotonic() - askedAt > confirmationLifetime) return
+    if (!this.#mayWrite()) return void this.#backlog.unshift(...pins.map(({ cid }) => cid))
     layout = view.layout(this.#transfers)
-    for (const pin of pins) {
-      await this.#pace(options)
-      if (this.#host.monotonic() - askedAt > confirmationLifetime) return
-      if (!this.#mayWrite()) {
-        this.#backlog.unshift(pin.cid)
-        continue
-      }
+    // The writes run concurrently, so that the consensus can commit them together.
+    const writes = await Promise.allSettled(pins.flatMap((pin) => {
       const replicas = view.replicasOf(pin, responders.get(pin.cid) ?? new Set())
       const decision = this.#decide(pin, replicas, layout)
       if (decision?.rule === 'wait') this.#waiting.push(pin.cid)
-      else if (decision !== undefined && decision.rule !== 'blocked') {
-        const changed = { ...pin, allocations: decision.allocations }
-        if (await this.#host.write(changed, pin, options)) this.#record(changed, replicas, decision, layout)
-      }
-    }
+      if (decision === undefined || !('allocations' in decision)) return []
+      reserve(layout, replicas, decision)
+      return this.#write(pin, replicas, decision, options)
+    }))
+    await this.#pace(writes.length, options)
+    for (const write of writes) if (write.status === 'rejected') throw write.reason
   }
 
   #decide (pin: PinJson, replicas: readonly Replica[], layout: Layout): Decision | undefined {
@@ -277,37 +275,51 @@ export class Reconciler {
     })
   }
 
-  async #pace (options: AbortOptions): Promise<void> {
-    const delay = this.#writes.spend(1)
+  async #pace (writes: number, options: AbortOptions): Promise<void> {
+    const delay = this.#writes.spend(writes)
     if (delay > 0) await this.#host.clock.sleep(delay, options)
   }
 
-  /** Accounts for a write, so that the following decisions see its effect before the next scan. */
-  #record (pin: PinJson, before: readonly Replica[], { rule, allocations, replaces }: Change, { sites }: Layout): void {
+  /** Writes a change and accounts for it, so that later decisions see its effect before the next scan. */
+  async #write (old: PinJson, before: readonly Replica[], change: Change, options: AbortOptions): Promise<void> {
+    const { rule, allocations, replaces } = change
+    const pin = { ...old, allocations }
+    if (!await this.#host.write(pin, old, options)) return
     const { loads, statuses, downtime } = this.#view
     const max = pin.replication_factor_max
     this.#onWrite?.(rule, pin.cid)
     this.#view.total += Math.min(allocations.length, max) - Math.min(before.length, max)
-    const count = (peer: string | undefined, field: 'load' | 'incoming' | 'outgoing', by: number): void => {
-      const site = sites.get(peer ?? '')
-      if (site !== undefined) site[field] += by
-      if (peer !== undefined && field === 'load') loads.set(peer, (loads.get(peer) ?? 0) + by)
-    }
-    for (const { peer, state } of before) {
-      if (allocations.includes(peer)) continue
-      count(peer, 'load', -1)
+    for (const { peer, state } of removedBy(change, before)) {
+      loads.set(peer, (loads.get(peer) ?? 0) - 1)
       statuses.forget(pin.cid, peer)
       this.#removals.add(pin.cid, peer, state === 'failed')
       // A failure counts against a peer only now that others have the content. It could have been unobtainable.
       if (state === 'failed') downtime.failed(peer)
     }
-    for (const peer of allocations) {
-      if (before.some((replica) => replica.peer === peer)) continue
-      count(peer, 'load', 1)
-      count(peer, 'incoming', 1)
-      count(replaces, 'outgoing', 1)
+    for (const peer of addedBy(change, before)) {
+      loads.set(peer, (loads.get(peer) ?? 0) + 1)
       statuses.note(pin.cid, peer, 'fetching')
       this.#transfers.push({ pin, peer, replaces })
     }
+  }
+}
+
+const removedBy = ({ allocations }: Change, before: readonly Replica[]): readonly Replica[] =>
+  before.filter(({ peer }) => !allocations.includes(peer))
+
+const addedBy = ({ allocations }: Change, before: readonly Replica[]): readonly string[] =>
+  allocations.filter((peer) => !before.some((replica) => replica.peer === peer))
+
+/** Applies a change to the layout before it is written, so that the other decisions of its batch see it. */
+function reserve ({ sites }: Layout, before: readonly Replica[], change: Change): void {
+  const count = (peer: string | undefined, field: 'load' | 'incoming' | 'outgoing', by: number): void => {
+    const site = sites.get(peer ?? '')
+    if (site !== undefined) site[field] += by
+  }
+  for (const { peer } of removedBy(change, before)) count(peer, 'load', -1)
+  for (const peer of addedBy(change, before)) {
+    count(peer, 'load', 1)
+    count(peer, 'incoming', 1)
+    count(change.replaces, 'outgoing', 1)
   }
 }

@@ -113,13 +113,20 @@ it('time without a connection is not downtime', async () => {
   expect(cluster.writes).toEqual([])
 })
 
-it('a drain respects the transfer and write limits, and ends with no pin on the peer', async () => {
+it('writes 100 pins together, and then waits for a second', async () => {
+  const cluster = await start('cde', { pins: 150 })
+  for (let index = 0; index < 150; index++) cluster.pin(cluster.peer('a'), `c${index}`, 2, 2, ['c', 'd', 'e'])
+  await cluster.run(10 * minute)
+  const delays = cluster.writes.map(({ at }) => at - (cluster.writes[0]?.at ?? 0))
+  expect(delays).toEqual([...Array<number>(100).fill(0), ...Array<number>(50).fill(990)])
+})
+
+it('a drain respects the transfer limit, and ends with no pin on the peer', async () => {
   const cluster = await start('abcd', { pins: 150 })
   cluster.peer('e').stallsUntil = Infinity
   cluster.peer('a').draining = new Set('d')
   await cluster.run(20 * minute)
   expect(cluster.writes).toHaveLength(100)
-  expect((cluster.writes[99]?.at ?? 0) - (cluster.writes[0]?.at ?? 0)).toBeGreaterThanOrEqual(990)
   cluster.peer('e').stallsUntil = 0
   await cluster.run(20_000, 5000)
   expect(cluster.peer('e').copies.size).toBe(150)
