@@ -98,7 +98,8 @@ async function missingTypes (consumer: string): Promise<readonly string[]> {
   const reached = Object.values(exports).flatMap(({ types }) => types ?? [])
   const missing = new Set<string>()
   for (const file of reached) {
-    const text = await readFile(join(installed, file), 'utf8')
+    // The examples in comments have imports too.
+    const text = (await readFile(join(installed, file), 'utf8')).replaceAll(/\/\*\*[^]*?\*\//g, '')
     for (const [, from = ''] of text.matchAll(/(?:from |import\()['"]([^'"]+)/g)) {
       const own = from.startsWith('.') ? normalize(join(dirname(file), from.replace(/\.js$/, '.d.ts'))) : undefined
       const name = packageOf(from)

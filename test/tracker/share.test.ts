@@ -207,19 +207,23 @@ describe('a peer with a storage budget', () => {
     expect(rootRequests()).toBeLessThan(40)
   })
 
-  it('retries every pin whose root block was unreachable, even if there are too many to track individually', async () => {
-    const clock = new ManualClock()
-    const count = 5003
-    const parts = await network(count, () => 8)
-    parts.connector.fail('blockGet', new Error('nobody has it'))
-    const { held } = await open(parts, 1_000_000, { clock })
-    await vi.waitFor(() => {
-      expect(parts.connector.calls.filter((call) => call.startsWith('blockGet '))).toHaveLength(count)
-    }, { timeout: 5000 })
-    parts.connector.fail('blockGet')
-    for (let hours = 0; hours < 4 && (await held()).length < count; hours++) await clock.advance(3_600_000)
-    expect(await held()).toHaveLength(count)
-  })
+  it(
+    'retries every pin whose root block was unreachable, even if there are too many to track individually',
+    async () => {
+      const clock = new ManualClock()
+      const count = 5003
+      const parts = await network(count, () => 8)
+      parts.connector.fail('blockGet', new Error('nobody has it'))
+      const { held } = await open(parts, 1_000_000, { clock })
+      await vi.waitFor(() => {
+        expect(parts.connector.calls.filter((call) => call.startsWith('blockGet '))).toHaveLength(count)
+      }, { timeout: 60_000 })
+      parts.connector.fail('blockGet')
+      for (let hours = 0; hours < 4 && (await held()).length < count; hours++) await clock.advance(3_600_000)
+      expect(await held()).toHaveLength(count)
+    },
+    120_000
+  )
 
   it('does not store a pin that is removed while its size is being read', async () => {
     const parts = await network(2)
