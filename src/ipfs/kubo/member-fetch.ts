@@ -4,6 +4,7 @@
  */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
+import { backoffTime } from '../../async/backoff.ts'
 import { abortWith } from '../../async/signals.ts'
 import { replacing } from '../../collections/override-methods.ts'
 import type { AbortOptions, Clock, ComponentLogger, Logger } from '../../component.ts'
@@ -36,6 +37,9 @@ export interface WithMembersOptions {
   /** Delay before cluster peers are queried again, in ms. @default 2_000 */
   readonly retryInterval?: number | undefined
 }
+
+/** The longest delay in ms before a DAG whose blocks were all present is walked again. */
+const longestWalkDelay = 30_000
 
 /** Wraps a connector so that pins and reads also fetch blocks from cluster peers. */
 export function withMembers (components: WithMembersComponents, options: WithMembersOptions = {}): IpfsConnector {
@@ -85,9 +89,13 @@ class Feeder {
     }
   }
 
-  /** Copies missing blocks from cluster peers into IPFS until the pin ends. Never rejects. */
+  /**
+   * Copies missing blocks from cluster peers into IPFS until the pin ends. Never rejects. A complete walk is repeated if
+   * the pin stalls again, because a garbage collection that runs before kubo starts the pin deletes the copied blocks.
+   */
   async #feed (pin: Pin, progressAt: () => number, signal: AbortSignal): Promise<void> {
-    for (let delay = this.#options.patience ?? 200; !signal.aborted; delay = this.#options.retryInterval ?? 2000) {
+    const { patience = 200, retryInterval = 2000 } = this.#options
+    for (let [delay, walks] = [patience, 0]; !signal.aborted;) {
       try {
         await this.#clock.sleep(delay, { signal })
         await this.#waitForStall(pin, progressAt, signal)
@@ -98,8 +106,9 @@ class Feeder {
           signal,
           concurrency: this.#options.concurrency ?? 16
         })
-        return
+        delay = backoffTime(++walks, retryInterval, longestWalkDelay)
       } catch (error) {
+        delay = retryInterval
         if (!signal.aborted) {
           this.#log.debug('failed to fetch blocks of %s from cluster peers, will retry: %s', pin.cid, errorText(error))
         }

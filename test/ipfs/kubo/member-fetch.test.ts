@@ -83,6 +83,20 @@ it('delegates `pinLocal` to the connector if it is supported', async () => {
   expect(withPeers(new MemoryConnector({ id }), members([])).pinLocal).toBeUndefined()
 })
 
+it('copies the blocks again if a garbage collection deletes them before kubo starts the pin', async () => {
+  const { root, blocks } = await sampleDag('collected')
+  const ipfs = waiting()
+  const kubo = replacing<IpfsConnector>(ipfs, {
+    pin: async (pin, options) => {
+      await expect.poll(() => ipfs.blockCount, { timeout: 20_000 }).toBe(8)
+      for (const { cid } of blocks) ipfs.loseBlock(cid)
+      await ipfs.pin(pin, options)
+    }
+  })
+  await withPeers(kubo, members(blocks), 200).pin(pinWith(root.cid), { signal: AbortSignal.timeout(20_000) })
+  expect(ipfs.blockCount).toBe(8)
+})
+
 it('fetches only the missing blocks', async () => {
   const { root, blocks } = await sampleDag('some missing')
   const ipfs = waiting()
