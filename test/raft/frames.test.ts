@@ -75,13 +75,27 @@ it("decodes and encodes the Go implementation's configuration, commands and snap
 it.each([[{}, 'm'], [{ a: '1' }, 'm m']])(
   'encodes every field of a pin with the metadata %o',
   (metadata, keysOfMetadata) => {
-    const { data } = makeCommand(testPin(1, { metadata }), 'pin')
+    const { data } = makeCommand({ ...testPin(1, { metadata }), allocations: [] }, 'pin')
     const reader = new Reader(data.subarray(3))
     const keys = Array.from({ length: reader.mapHeader() }, () => [reader.str(), reader.skip()][0])
     expect(keys.join(' ')).toBe(`rn rx n o s ua e ${keysOfMetadata} pu g c t a d r i`)
     expect(readCommand(data.slice()).pin.metadata).toEqual(metadata)
   }
 )
+
+it('writes nil before the allocations, so that Go does not overwrite those of the previous entry', () => {
+  const allocations = testPeers(3)
+  const { data } = makeCommand({ ...testPin(1), allocations }, 'pin')
+  const reader = new Reader(data.subarray(3))
+  const isNil: boolean[] = []
+  for (let left = reader.mapHeader(); left > 0; left--) {
+    const [key, nil] = [reader.str(), reader.nil()]
+    if (!nil) reader.skip()
+    if (key === 'a') isNil.push(nil)
+  }
+  expect(isNil).toEqual([true, false])
+  expect(readCommand(data.slice()).pin.allocations.map(String)).toEqual(allocations.map(String))
+})
 
 it('round-trips arbitrary append requests', () => {
   const number = fc.nat({ max: 2 ** 48 })

@@ -1,6 +1,7 @@
 /** Raft consensus: the pinset is stored in one log, written by a leader and replicated to a majority of the voters. */
 import { equals } from 'multiformats/bytes'
 import { CID } from 'multiformats/cid'
+import { Mutex } from '../../async/mutex.ts'
 import { raceSignal, within } from '../../async/signals.ts'
 import type { AbortOptions, Clock, ComponentLogger, Startable } from '../../component.ts'
 import { errorText } from '../../component.ts'
@@ -70,6 +71,7 @@ export class RaftConsensus implements Consensus {
   readonly ended = this.#end.promise
   readonly #listeners = new Set<() => void>()
   readonly #tasks: Array<Promise<void>> = []
+  readonly #writesToGo = new Mutex()
   #isRemoved = false
   #heardAt = -Infinity
   #stopping: Promise<void> | undefined
@@ -120,7 +122,11 @@ export class RaftConsensus implements Consensus {
           return pin === undefined ? [] : [{ pin: pinToJson(asStored(pin)), marked: false }]
         },
         async *contested () {},
-        write: async (pin, expected, abort) => await this.#replace(pin, expected, abort),
+        write: async (pin, expected, abort) => {
+          const replace = async (): Promise<boolean> => await this.#replace(pin, expected, abort)
+          // Go peers can confuse the allocations of entries that a Go leader commits together (see `wholePin`).
+          return this.isInCharge() === undefined ? await this.#writesToGo.run(replace) : await replace()
+        },
         onForeignWrite: () => () => {}
       }
     }

@@ -22,21 +22,28 @@ export interface Command {
 const [pinning, unpinning] = [1, 2]
 const fields = Object.entries(pinFields) as unknown as ReadonlyArray<readonly [keyof Pin, Field<unknown>]>
 
+/** The fields that Go stores in a map or a slice. */
+const collections: ReadonlySet<keyof Pin> = new Set(['metadata', 'allocations', 'userAllocations', 'origins'])
+
 /**
  * Encodes a pin without omitting empty fields. Go reuses one struct to decode all log entries, so an omitted field
- * would keep the value from the previous entry. For the same reason, the metadata is written twice: first as nil, to
- * clear Go's map, and then in full.
+ * would keep the value from the previous entry.
+ *
+ * A map or a list is written twice: first as nil, and then in full. Go would otherwise decode it into the memory of the
+ * previous entry, which its tracker may not have read yet. The tracker would see the allocations of another pin, and
+ * unpin a replica.
  */
 const wholePin: Schema<Pin> = {
   ...pinSchema,
   write: (to, pin) => {
-    const hasMetadata = Object.keys(pin.metadata).length > 0
-    to.mapHeader(fields.length + (hasMetadata ? 1 : 0))
-    for (const [name, [key, schema]] of fields) {
-      if (name === 'metadata') {
+    const filled = fields.filter(([name, [, schema]]) => collections.has(name) && !schema.isZero(pin[name]))
+    to.mapHeader(fields.length + filled.length)
+    for (const field of fields) {
+      const [name, [key, schema]] = field
+      if (collections.has(name)) {
         to.str(key)
         to.nil()
-        if (!hasMetadata) continue
+        if (!filled.includes(field)) continue
       }
       to.str(key)
       schema.write(to, pin[name])
