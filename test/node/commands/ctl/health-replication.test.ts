@@ -127,6 +127,8 @@ it('a Raft daemon reports a killed holder', { timeout: 120_000 }, async ({ onTes
   const waitOptions = { timeout: 60_000, interval: 100 }
   const port = await freePort()
   const env = {
+    // With repair, the report would count the pin from the start, because no peer has its content.
+    CLUSTER_REPLICATION_REPAIR: 'false',
     CLUSTER_REPLICATION_GRACEPERIOD: '1s',
     CLUSTER_METRICS_PROMETHEUSENDPOINT: `/ip4/127.0.0.1/tcp/${port}`
   }
