@@ -75,7 +75,7 @@ it("decodes and encodes the Go implementation's configuration, commands and snap
 it.each([[{}, 'm'], [{ a: '1' }, 'm m']])(
   'encodes every field of a pin with the metadata %o',
   (metadata, keysOfMetadata) => {
-    const { data } = makeCommand({ ...testPin(1, { metadata }), allocations: [] }, 'pin')
+    const { data } = makeCommand(testPin(1, { metadata }), 'pin')
     const reader = new Reader(data.subarray(3))
     const keys = Array.from({ length: reader.mapHeader() }, () => [reader.str(), reader.skip()][0])
     expect(keys.join(' ')).toBe(`rn rx n o s ua e ${keysOfMetadata} pu g c t a d r i`)

@@ -36,7 +36,7 @@ const collections: ReadonlySet<keyof Pin> = new Set(['metadata', 'allocations', 
 const wholePin: Schema<Pin> = {
   ...pinSchema,
   write: (to, pin) => {
-    const filled = fields.filter(([name, [, schema]]) => collections.has(name) && !schema.isZero(pin[name]))
+    const filled = fields.filter(([name]) => collections.has(name) && Object.keys(pin[name] ?? {}).length > 0)
     to.mapHeader(fields.length + filled.length)
     for (const field of fields) {
       const [name, [key, schema]] = field
