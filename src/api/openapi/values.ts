@@ -53,32 +53,34 @@ const plain = {
   TrackerStatus: choice(Object.keys(trackerStatusBits), 'the status of a pin on one peer')
 } satisfies Record<string, Schema>
 
+const pinProperties = {
+  replication_factor_min: integer('-1 = everywhere'),
+  replication_factor_max: integer('-1 = everywhere'),
+  name: text(),
+  mode: choice(['recursive', 'direct']),
+  shard_size: int64(),
+  user_allocations: orNull(listOf(peerId)),
+  expire_at: time,
+  metadata: orNull(mapOf(text())),
+  pin_update: orNull(cid),
+  origins: orNull(listOf(address)),
+  cid,
+  type: choice(pinTypes),
+  allocations: orNull(listOf(peerId)),
+  max_depth: integer('-1 recursive, 0 direct, 1 or 2 for shards'),
+  reference: orNull(cid),
+  timestamp: time
+}
+
 const pins = {
-  Pin: object({
-    replication_factor_min: integer('-1 = everywhere'),
-    replication_factor_max: integer('-1 = everywhere'),
-    name: text(),
-    mode: choice(['recursive', 'direct']),
-    shard_size: int64(),
-    user_allocations: orNull(listOf(peerId)),
-    expire_at: time,
-    metadata: orNull(mapOf(text())),
-    pin_update: orNull(cid),
-    origins: orNull(listOf(address)),
-    cid,
-    type: choice(pinTypes),
-    allocations: orNull(listOf(peerId)),
-    max_depth: integer('-1 recursive, 0 direct, 1 or 2 for shards'),
-    reference: orNull(cid),
-    timestamp: time
-  }),
+  Pin: object(pinProperties),
   EditResult: object({
     cid,
     outcome: choice(editOutcomes, '`unchanged`: the pin already had the values'),
     pin: to('Pin'),
     error: text()
   }, ['pin', 'error']),
-  RemovedPin: { allOf: [to('Pin'), object({ removed_at: time })] },
+  RemovedPin: object({ ...pinProperties, removed_at: time }),
   RestoreResult: object({
     cid,
     outcome: choice(restoreOutcomes, '`exists` and `expired`: the pin was skipped'),

@@ -21,9 +21,7 @@ export function createMetricPeerset (
     // A peer is in the peerset as long as it sends metrics, so it cannot be added or removed explicitly.
     add: async () => {},
     remove: async () => {
-      throw new PeersetError(
-        'crdt consensus component cannot remove peers that are running or unknown. Stop the peer, and try again'
-      )
+      throw new PeersetError('crdt consensus component cannot remove peers')
     }
   }
 }

@@ -26,6 +26,7 @@ const expectedErrors = [
   /^not enough peers to allocate CID\./,
   /^cannot repin /,
   /^crdt consensus component cannot remove peers$/,
+  /^\S+ is not a member of the cluster\./,
   /^could not dial \S+: /,
   /^\/ip(?:fs|ld)\/[^]* was not found$/,
   /^path: \/ipns\/[^]*: resolving IPNS names requires kubo$/

@@ -26,7 +26,11 @@ describe('a daemon with --stats', () => {
       name: 'measured',
       secret: '5e'.repeat(32),
       ipfs: 'helia',
-      env: { CLUSTER_METRICS_PROMETHEUSENDPOINT: `/ip4/127.0.0.1/tcp/${port}`, CLUSTER_HELIA_PINTIMEOUT: '1s' }
+      env: {
+        CLUSTER_METRICS_PROMETHEUSENDPOINT: `/ip4/127.0.0.1/tcp/${port}`,
+        CLUSTER_HELIA_PINTIMEOUT: '1s',
+        CLUSTER_REPLICATION_SCRUBINTERVAL: '0s'
+      }
     })
     await peer.start(['--stats'])
   })
