@@ -126,7 +126,11 @@ test("repins a killed peer's content, and that peer still has all acknowledged p
   // Do not check the `late` pin yet. The peer was killed right after accepting it, so the other peers may not receive
   // it until that peer restarts.
   await vi.waitFor(async () => {
-    for (const cid of [treeCid, bigCid]) expect(await holders(peer(0), cid)).toEqual(left)
+    for (const cid of [treeCid, bigCid]) {
+      expect(await holders(peer(0), cid)).toEqual(left)
+      // Wait until the killed peer is removed. If it returned earlier, any of the three replicas could be trimmed.
+      expect(await (await fetch(`${peer(0).base}/allocations/${cid}`)).json()).toHaveProperty('allocations.length', 2)
+    }
   }, settings)
   await peer(lost).start()
   await vi.waitFor(async () => {
