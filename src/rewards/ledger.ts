@@ -16,7 +16,8 @@ import { prefixRange } from '../store/store.ts'
 import type { Body, Community, LedgerRecord, RecordType } from './ledger/records.ts'
 import { keyOf, readRecord, signRecord, verifyRecord } from './ledger/records.ts'
 import { Roster } from './ledger/roster.ts'
-import { epochAt, type Policy } from './policy.ts'
+import { checkSuccessor, epochAt, type Policy } from './policy.ts'
+import { checkRules, latestRules } from './rules.ts'
 import { judgeEpoch, type Outcome } from './settle/outcome.ts'
 
 /** The ledger's view derives no data and builds no index, because ledger records are only read by key. */
@@ -68,6 +69,8 @@ export class Ledger implements Startable {
         sync: true,
         view,
         rules: {
+          // After an upgrade, this recovers the records that the earlier release stored but rejected.
+          version: latestRules,
           refusal: async (key, value) => {
             const refusal = await refusalOf(community, key, value)
             if (refusal !== undefined) {
@@ -115,7 +118,12 @@ export class Ledger implements Startable {
     await this.#replica.stop()
   }
 
+  /** Signs a record. Throws RewardsError if it needs a rules version that the payer has not opted in to. */
   async sign<T extends RecordType> (type: T, body: Body<T>): Promise<LedgerRecord<T>> {
+    const newest = (await this.roster()).policies[0]?.body
+    const next = type === 'policy' ? body as Policy : undefined
+    if (next !== undefined) checkSuccessor(newest, next)
+    checkRules(next ?? newest, type, body)
     return await signRecord(this.#components.key, this.#components.community.clusterName, type, body)
   }
 

@@ -5,6 +5,8 @@ import * as v from 'valibot'
 import { decodeCid } from '../encoding/content-name.ts'
 import { isObject } from '../encoding/object-fields.ts'
 import { DecodeError } from '../errors.ts'
+import { RewardsError } from './errors.ts'
+import { checkRules, hasLatestRules, latestRules } from './rules.ts'
 import { cidText, listOf, peerText, validated, whole } from './schemas.ts'
 import { adapterNames } from './views.ts'
 
@@ -31,7 +33,9 @@ const termsSchema = v.strictObject({
   closeAfterMs: whole(1, 7 * day),
   start: whole(0, 2 ** 42),
   slots: whole(1, 1440),
-  slotSeconds: whole(1, 86_400)
+  slotSeconds: whole(1, 86_400),
+  // Keys added after version 1 must be optional and have no default, so that existing reports keep their hashes.
+  rules: v.exactOptional(v.literal(latestRules, `must be ${latestRules}, or be left out`))
 })
 export type Terms = v.InferOutput<typeof termsSchema>
 
@@ -54,7 +58,7 @@ export const defaultTerms = {
   slotSeconds: 2700
 } satisfies Partial<Terms>
 
-/** Parses the payer's terms file and fills in defaults for missing fields. Throws DecodeError. */
+/** Parses the payer's terms file and fills in defaults for missing fields. Throws DecodeError or RewardsError. */
 export function readTerms (file: unknown, payer: string): Terms {
   if (!isObject(file)) throw new DecodeError('expected an object')
   const given = validated(termsSchema, { ...defaultTerms, auditors: [payer], closes: 1, ...file })
@@ -71,7 +75,15 @@ export function readTerms (file: unknown, payer: string): Terms {
   }
   const unread = terms.unpaid.find((text) => !v.is(peerText, text) && contentOf(text) === undefined)
   if (unread !== undefined) throw new DecodeError(`unpaid: ${unread} is neither a CID nor a peer ID`)
+  checkRules(terms, 'policy', terms)
   return terms
+}
+
+/** Throws RewardsError if `next` takes back a decision of the `previous` policy that is final. */
+export function checkSuccessor (previous: Terms | undefined, next: Terms): void {
+  if (hasLatestRules(previous) && !hasLatestRules(next)) {
+    throw new RewardsError(`the ledger cannot return to an earlier rules version. Set "rules" back to ${latestRules}`)
+  }
 }
 
 /** Returns a key for a CID's content that is independent of the CID version. */

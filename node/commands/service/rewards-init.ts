@@ -9,6 +9,7 @@ import { withRepair } from '../../../src/config/replication.ts'
 import { sourceOf } from '../../../src/config/source.ts'
 import { readAmount } from '../../../src/rewards/amounts.ts'
 import { readTerms } from '../../../src/rewards/policy.ts'
+import { latestRules } from '../../../src/rewards/rules.ts'
 import { readDocument } from '../../folder/folder.ts'
 import { exists } from '../../folder/setup.ts'
 import { termsName } from '../../rewards/payer-files.ts'
@@ -50,6 +51,7 @@ export async function rewardsInit (context: ServiceContext, flags: RewardsInitFl
       )
     }
     const given = {
+      rules: latestRules,
       unit: flags.unit,
       rateMicroPerTiB: readAmount(flags.rate),
       poolMicro: readAmount(flags.pool),

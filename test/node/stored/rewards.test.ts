@@ -1,0 +1,42 @@
+/** Opens the ledger and the payout files of a payer that a released version has run (`make-rewards.ts`). */
+import { execFile } from 'node:child_process'
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { expect, it, onTestFinished } from 'vitest'
+import { createNodePeer } from '../../../node/peer.ts'
+import { readTerms } from '../../../src/rewards/policy.ts'
+import { verifyPayout } from '../../../src/rewards/settle/verify-payout.ts'
+import { fileFormats } from '../../../src/rewards/views.ts'
+import { rewardsAt } from '../../rewards/processes.ts'
+import { temporaryFolder } from '../temporary-folder.ts'
+import { optionsFor } from './content.ts'
+
+it('reproduces the report and the payout files of version 0.2.0 byte for byte, and keeps its rules', async () => {
+  const folder = await temporaryFolder()
+  await promisify(execFile)('tar', ['-xzf', join(import.meta.dirname, 'rewards-0.2.0.tar.gz'), '-C', folder])
+  const read = async (...path: string[]): Promise<string> => await readFile(join(folder, ...path), 'utf8')
+  const anyPort = '/ip4/127.0.0.1/tcp/0'
+  const peer = await createNodePeer({
+    ...optionsFor(folder),
+    restApi: true,
+    environment: {
+      CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: anyPort,
+      CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS: anyPort,
+      CLUSTER_IPFSPROXY_LISTENMULTIADDRESS: anyPort
+    }
+  })
+  onTestFinished(() => peer.stop())
+  await peer.start()
+  const rewards = rewardsAt({ base: `http://127.0.0.1:${peer.restAddresses()[0]?.split('/')[4]}` })
+
+  const { epoch } = JSON.parse(await read('served', 'report')) as { epoch: number }
+  for (const format of fileFormats) expect((await rewards.file(epoch, format)).text).toBe(await read('served', format))
+  expect(await verifyPayout(JSON.parse(await read('served', 'json-signed')))).toContain('match the signed records')
+  expect(await verifyPayout(JSON.parse(await read('served', 'merkle')))).toContain('All 2 proofs')
+
+  // The unchanged terms file must not lead to a new policy, which the members might be unable to read.
+  const { now, payer } = await rewards.overview()
+  expect(now?.terms).toMatchObject(readTerms(JSON.parse(await read('rewards.json')), payer))
+  expect(now?.terms).not.toHaveProperty('rules')
+})
