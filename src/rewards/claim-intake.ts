@@ -10,6 +10,7 @@ import type { AbortOptions } from '../component.ts'
 import { errorText, timeSince } from '../component.ts'
 import { decodeCid } from '../encoding/content-name.ts'
 import { peerIdOfText } from '../encoding/parse-address.ts'
+import { checkNewAddress } from './address-check.ts'
 import { callTimeout, type RewardsContext } from './context.ts'
 import { RewardsError } from './errors.ts'
 import { type LedgerRecord, maxAdmitted, subjectOf, verifyRecord } from './ledger/records.ts'
@@ -83,6 +84,7 @@ export class ClaimIntake {
   async #checkClaim ({ body: { peer, operator, seq } }: LedgerRecord<'claim'>, policy: Policy): Promise<void> {
     const { ledger, clock } = this.#context
     adapters[policy.adapter].validateAddress(operator)
+    checkNewAddress(operator)
     const newest = newestByPeer(await ledger.list('claim', peer)).get(peer)
     if (seq <= (newest?.body.seq ?? -1)) throw new RewardsError('the ledger already has a newer claim from this peer')
     if (timeSince(clock, this.#claimedAt.get(peer) ?? -Infinity) < policy.slots * policy.slotSeconds * 1000) {

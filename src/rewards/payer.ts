@@ -2,6 +2,7 @@
  * Operations of the payer, the peer that manages rewards: setting the terms, admitting peers and closing epochs (reward
  * periods).
  */
+import { checkNewAddress } from './address-check.ts'
 import { readAddress } from './address.ts'
 import type { RewardsContext } from './context.ts'
 import { RewardsError } from './errors.ts'
@@ -70,6 +71,7 @@ export async function admit (
   const before = admitted.get(peer)?.body
   const fromEpoch = nextEpoch(policy, clock.now())
   if (before?.operator === operator && before.fromEpoch <= fromEpoch) return before
+  checkNewAddress(operator)
   if (before === undefined && admitted.size >= maxAdmitted) {
     throw new RewardsError(`the ledger has reached the limit of ${maxAdmitted} peers`)
   }

@@ -6,6 +6,7 @@ import { splitCredentials } from '../../../src/encoding/basic-auth.ts'
 import { printable } from '../../../src/encoding/printable.ts'
 import { inspectFolder } from '../../folder/folder.ts'
 import { inspectStart } from '../../preflight.ts'
+import { inspectRewards } from '../../rewards/inspect-rewards.ts'
 import type { ServiceContext } from './context.ts'
 import { CommandError } from './context.ts'
 
@@ -15,7 +16,8 @@ export interface ConfigCheckFlags {
 
 /** Formats a finding: the key, the problem, and the origin of the value (an environment variable or `file`). */
 export function findingLine ({ level, key, text, value, variable }: Finding, file: string): string {
-  const from = variable ?? (/^(?:service|identity)\.json/.test(key) || !/^[a-z_]+(?:\.|$)/.test(key) ? undefined : file)
+  const from = variable
+    ?? (/^(?:service|identity|rewards)\.json/.test(key) || !/^[a-z_]+(?:\.|$)/.test(key) ? undefined : file)
   const details = [
     ...value === undefined ? [] : [`value ${value}`],
     ...from === undefined || from === key ? [] : [`from ${from}`]
@@ -40,6 +42,7 @@ export async function configCheck (
       findings.warn('cluster.private_key', ` will be moved to ${folder.identity} at the next start`)
     }
     const isRunning = await inspectStart({ folder, config: inspected.config, findings }, { resync })
+    await inspectRewards(folder, inspected.identity?.peerId.toString(), inspected.config.rewards, findings)
     if (isRunning) {
       err('Skipped the check for ports in use, because a peer is running in this folder.\n')
     }

@@ -1,6 +1,7 @@
 /** Parses a node owner's reward options for `join`: the storage offered and the payout address. */
 import type { Offer } from '../../../../src/config/joined.ts'
 import { readSize } from '../../../../src/input/size.ts'
+import { checkNewAddress } from '../../../../src/rewards/address-check.ts'
 import { readAddress } from '../../../../src/rewards/address.ts'
 
 export interface OfferFlags {
@@ -22,5 +23,7 @@ export function readOffer ({ payTo, maxStorage }: OfferFlags, payer: string | un
   if (bytes !== undefined && bytes < minStorage) {
     throw new Error(`invalid --max-storage ${JSON.stringify(maxStorage)}: expected at least 1MB, such as 500GB`)
   }
-  return { payTo: payTo === undefined ? undefined : readAddress(payTo), maxStorage: bytes }
+  const address = payTo === undefined ? undefined : readAddress(payTo)
+  if (address !== undefined) checkNewAddress(address)
+  return { payTo: address, maxStorage: bytes }
 }

@@ -227,3 +227,18 @@ test('warns about each API that listens on a non-loopback address without creden
     })
   ).toEqual(['api.restapi.libp2p_listen_multiaddress'])
 })
+
+test('warns about the terms of a payer, and about a payout address that cannot be paid', async () => {
+  await service('rewards init --rate 0.08 --pool 10 --unit EUR --only-this-peer-pins'.split(' '))
+  expect(linesOf(await check())).toEqual([])
+  const terms = JSON.parse(await readFile(join(folder, 'rewards.json'), 'utf8')) as object
+  await writeFile(join(folder, 'rewards.json'), JSON.stringify({ ...terms, pool: 1 }))
+  const result = await check({ CLUSTER_REWARDS_PAYTO: 'ethereum:0x1' })
+  expect(result.code).toBe(0)
+  expect(linesOf(result)).toEqual([
+    'warning: rewards.pay_to is not a valid payout address: use the scheme eth: instead of ethereum: [from CLUSTER_REWARDS_PAYTO]',
+    'warning: rewards.json cannot be used, so the payer signs no new terms: pool: is not a known key'
+  ])
+  expect(linesOf(await check({ CLUSTER_REWARDS_PAYER: '12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA' })))
+    .toEqual(['warning: rewards.json has no effect, because rewards.payer is not the ID of this peer'])
+})
