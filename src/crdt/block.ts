@@ -2,7 +2,6 @@
  * Encodes and decodes Merkle-CRDT blocks. Each block holds one delta, and links to the DAG heads at the time it was
  * written.
  */
-import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
 import * as dagPb from '@ipld/dag-pb'
 import { sha256 } from '@noble/hashes/sha2.js'
 import { equals } from 'multiformats/bytes'
@@ -11,9 +10,8 @@ import { create as createDigest } from 'multiformats/hashes/digest'
 import { errorText } from '../component.ts'
 import { compareBytes } from '../encoding/bytes.ts'
 import { decoding } from '../encoding/decoding.ts'
-import { countFields } from '../encoding/protobuf-fields.ts'
+import { MessageWriter, noBytes, readCheckedMessage, readEmbedded, readString } from '../encoding/protobuf.ts'
 import { DecodeError } from '../errors.ts'
-import { type Delta as DeltaMessage, DeltaSchema, ElementSchema } from './crdt_pb.ts'
 import { maxBlockBytes, maxDeltaEntries, maxLinks, maxPriority } from './limits.ts'
 import { cleanId, cleanKey, multihashKey } from './names.ts'
 
@@ -51,16 +49,15 @@ export interface DeltaBlock {
 
 const sha256Code = 0x12
 
-/** Encodes a delta as protobuf. */
-export const encodeDelta = ({ elements, tombstones, priority }: Delta): Uint8Array =>
-  toBinary(
-    DeltaSchema,
-    create(DeltaSchema, {
-      elements: elements.map(({ key, value }) => create(ElementSchema, { key, value })),
-      tombstones: tombstones.map(({ key, id }) => create(ElementSchema, { key, id })),
-      priority: BigInt(priority)
-    })
-  )
+/** Encodes a delta as protobuf (`Delta` in crdt.proto). */
+export function encodeDelta ({ elements, tombstones, priority }: Delta): Uint8Array {
+  const writer = new MessageWriter()
+  return writer
+    .messages(1, elements, ({ key, value }) => writer.string(1, key).bytes(3, value))
+    .messages(2, tombstones, ({ key, id }) => writer.string(1, key).string(2, id))
+    .uint64(3, priority)
+    .finish()
+}
 
 /** Builds a block with this delta on top of these heads. */
 export function encodeBlock (delta: Delta, heads: readonly CID[]): DeltaBlock {
@@ -95,7 +92,7 @@ function readVerified (cid: CID, bytes: Uint8Array): DeltaBlock {
     if (node.Links.length > maxLinks) throw new DecodeError(`too many links: ${node.Links.length}`)
     // Copy each link's bytes, so that a retained CID does not keep the whole block in memory.
     const links = node.Links.map((link) => CID.decode(link.Hash.bytes.slice()))
-    return { cid, id: multihashKey(cid), links, delta: decodeDelta(node.Data ?? new Uint8Array(0)), bytes }
+    return { cid, id: multihashKey(cid), links, delta: decodeDelta(node.Data ?? noBytes), bytes }
   } catch (error) {
     throw new DecodeError(`block ${cid}: ${errorText(error)}`, { cause: error })
   }
@@ -104,7 +101,7 @@ function readVerified (cid: CID, bytes: Uint8Array): DeltaBlock {
 /** Returns the priority of an encoded block, or undefined if the bytes are not a valid block. */
 export function blockPriority (bytes: Uint8Array): number | undefined {
   try {
-    return Number(parse(dagPb.decode(bytes).Data ?? new Uint8Array(0)).priority)
+    return Number(parse(dagPb.decode(bytes).Data ?? noBytes).priority)
   } catch {
     return undefined
   }
@@ -112,7 +109,6 @@ export function blockPriority (bytes: Uint8Array): number | undefined {
 
 /** Decodes a delta. Drops entries with an empty key or an invalid block ID, because they could never affect the set. */
 export function decodeDelta (bytes: Uint8Array): Delta {
-  if (countFields(bytes, [1, 2], maxDeltaEntries) > maxDeltaEntries) throw new DecodeError('delta has too many entries')
   const message = parse(bytes)
   if (message.priority > BigInt(maxPriority)) throw new DecodeError('delta priority is out of range')
   const elements: Element[] = []
@@ -128,6 +124,24 @@ export function decodeDelta (bytes: Uint8Array): Delta {
   return { elements, tombstones, priority: Number(message.priority) }
 }
 
-function parse (bytes: Uint8Array): DeltaMessage {
-  return decoding('invalid delta', () => fromBinary(DeltaSchema, bytes, { readUnknownFields: false }))
+type Entry = Element & Tombstone
+
+function parse (bytes: Uint8Array): { elements: Entry[], tombstones: Entry[], priority: bigint } {
+  const [elements, tombstones]: [Entry[], Entry[]] = [[], []]
+  let priority = 0n
+  decoding('invalid delta', () =>
+    readCheckedMessage(bytes, (field, reader) => {
+      if (field === 3) priority = BigInt(reader.uint64())
+      if (field > 2) return
+      if (elements.length + tombstones.length === maxDeltaEntries) throw new DecodeError('delta has too many entries')
+      const entry = { key: '', id: '', value: noBytes }
+      readEmbedded(reader, (inner) => {
+        if (inner === 1) entry.key = readString(reader)
+        else if (inner === 2) entry.id = readString(reader)
+        else if (inner === 3) entry.value = reader.bytes()
+      })
+      const entries = field === 1 ? elements : tombstones
+      entries.push(entry)
+    }))
+  return { elements, tombstones, priority }
 }

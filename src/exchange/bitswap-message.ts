@@ -1,23 +1,12 @@
-/** Bitswap message types and their wire encoding. */
-import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
-import { BinaryReader, WireType } from '@bufbuild/protobuf/wire'
+/** Bitswap message types and their wire encoding (bitswap.proto). */
+import type { BinaryReader } from '@bufbuild/protobuf/wire'
 import type { CID } from 'multiformats/cid'
 import { create as createDigest } from 'multiformats/hashes/digest'
 import { cidOfBytes } from '../encoding/cid-bytes.ts'
 import { decoding } from '../encoding/decoding.ts'
-import { countFields } from '../encoding/protobuf-fields.ts'
+import { MessageWriter, noBytes, readCheckedMessage, readEmbedded } from '../encoding/protobuf.ts'
 import { DecodeError } from '../errors.ts'
 import { digestOf, hashOf } from '../ipfs/hashes.ts'
-import type { Message } from './bitswap_pb.ts'
-import {
-  Message_BlockPresenceSchema,
-  Message_BlockPresenceType,
-  Message_BlockSchema,
-  Message_Wantlist_EntrySchema,
-  Message_Wantlist_WantType,
-  Message_WantlistSchema,
-  MessageSchema
-} from './bitswap_pb.ts'
 
 /** Protocol versions in order of preference. */
 export const bitswapProtocols = [
@@ -32,7 +21,7 @@ export type BitswapProtocol = typeof bitswapProtocols[number]
 export const maxMessageSize = 4_194_304
 /** Maximum number of wants that are sent in, or accepted from, one message. */
 export const maxWants = 1024
-const maxPresences = 16_384
+/** Maximum number of blocks and block presences in a received message. */
 const maxBlocks = 16_384
 /** Maximum number of entries in a received wantlist. Entries beyond `maxWants` are ignored and must be resent. */
 const maxEntries = 16_384
@@ -67,11 +56,8 @@ export const emptyMessage: BitswapMessage = { wants: [], full: false, blocks: []
 /** The highest priority, which the Go implementation uses for its wants. */
 const defaultPriority = 0x7fffffff
 
-const wantType = {
-  block: Message_Wantlist_WantType.BLOCK,
-  have: Message_Wantlist_WantType.HAVE,
-  cancel: Message_Wantlist_WantType.BLOCK
-} as const
+const wantType = { block: 0, have: 1, cancel: 0 } as const
+const presenceType = { have: 0, dontHave: 1 } as const
 
 /** Encodes a message for a protocol version. Presences and `HAVE` wants need 1.2.0, and block prefixes need 1.1.0. */
 export function encodeMessage (
@@ -80,89 +66,86 @@ export function encodeMessage (
 ): Uint8Array<ArrayBuffer> {
   const current = protocol === '/ipfs/bitswap/1.2.0'
   const prefixed = current || protocol === '/ipfs/bitswap/1.1.0'
-  const presence = (type: Message_BlockPresenceType) => (cid: CID) =>
-    create(Message_BlockPresenceSchema, { cid: cid.bytes, type })
-  return toBinary(
-    MessageSchema,
-    create(MessageSchema, {
-      wantlist: create(Message_WantlistSchema, {
-        full: message.full,
-        entries: message.wants.map(({ cid, want, sendDontHave = false, priority = defaultPriority }) =>
-          create(Message_Wantlist_EntrySchema, {
-            block: cid.bytes,
-            cancel: want === 'cancel',
-            priority: want === 'cancel' ? 0 : priority,
-            ...current ? { wantType: wantType[want], sendDontHave } : {}
-          })
-        )
-      }),
-      ...prefixed
-        ? { payload: message.blocks.map(({ prefix, data }) => create(Message_BlockSchema, { prefix, data })) }
-        : { blocks: message.blocks.map(({ data }) => data) },
-      ...current
-        ? {
-          blockPresences: [
-            ...message.haves.map(presence(Message_BlockPresenceType.HAVE)),
-            ...message.dontHaves.map(presence(Message_BlockPresenceType.DONT_HAVE))
-          ]
-        }
-        : {}
-    })
-  ) as Uint8Array<ArrayBuffer>
+  const writer = new MessageWriter()
+  const writeWant = ({ cid, want, sendDontHave = false, priority = defaultPriority }: WantEntry): void => {
+    writer.bytes(1, cid.bytes).int32(2, want === 'cancel' ? 0 : priority).bool(3, want === 'cancel')
+    if (current) writer.int32(4, wantType[want]).bool(5, sendDontHave)
+  }
+  writer.messages(1, [message], ({ wants, full }) => writer.messages(1, wants, writeWant).bool(2, full))
+  if (prefixed) writer.messages(3, message.blocks, ({ prefix, data }) => writer.bytes(1, prefix).bytes(2, data))
+  else writer.repeatedBytes(2, message.blocks.map(({ data }) => data))
+  if (current) {
+    writer.messages(4, message.haves, (cid) => writer.bytes(1, cid.bytes).int32(2, presenceType.have))
+    writer.messages(4, message.dontHaves, (cid) => writer.bytes(1, cid.bytes).int32(2, presenceType.dontHave))
+  }
+  return writer.finish()
 }
 
 /** Decodes a message. Throws DecodeError if it is malformed or exceeds a limit. */
 export function decodeMessage (bytes: Uint8Array): BitswapMessage {
-  checkCounts(bytes)
-  const { wantlist, blocks, payload, blockPresences } = parse(bytes)
-  if (blockPresences.length > maxPresences || payload.length + blocks.length > maxBlocks) {
-    throw new DecodeError('bitswap message: too many entries')
-  }
-  return {
-    full: wantlist?.full ?? false,
-    wants: (wantlist?.entries ?? []).slice(0, maxWants).map(({ block, cancel, wantType, sendDontHave, priority }) => ({
-      cid: decodeCid(block),
-      want: cancel ? 'cancel' : wantType === Message_Wantlist_WantType.HAVE ? 'have' : 'block',
-      sendDontHave,
-      priority
-    })),
-    blocks: [
-      ...blocks.map((data) => ({ prefix: prefixV0, data })),
-      ...payload.map(({ prefix, data }) => ({ prefix, data }))
-    ],
-    haves: blockPresences.filter(({ type }) => type === Message_BlockPresenceType.HAVE).map(({ cid }) =>
-      decodeCid(cid)
-    ),
-    dontHaves: blockPresences.filter(({ type }) => type === Message_BlockPresenceType.DONT_HAVE).map(({ cid }) =>
-      decodeCid(cid)
-    )
-  }
+  const [bare, prefixed, haves, dontHaves]: [BlockEntry[], BlockEntry[], CID[], CID[]] = [[], [], [], []]
+  let wantlist = { wants: emptyMessage.wants, full: false }
+  let [wantlists, entries] = [0, 0]
+  decoding('bitswap message: invalid protobuf', () =>
+    readCheckedMessage(bytes, (field, reader) => {
+      if (field > 4) return
+      if (field === 1 ? ++wantlists > 1 : ++entries > maxBlocks) throw tooManyEntries()
+      if (field === 1) wantlist = readWantlist(reader)
+      else if (field === 2) bare.push({ prefix: prefixV0, data: reader.bytes() })
+      else if (field === 3) prefixed.push(readBlock(reader))
+      else {
+        const { cid, type } = readPresence(reader)
+        if (type === presenceType.have) haves.push(decodeCid(cid))
+        else if (type === presenceType.dontHave) dontHaves.push(decodeCid(cid))
+      }
+    }))
+  return { ...wantlist, blocks: [...bare, ...prefixed], haves, dontHaves }
 }
 
-/**
- * Enforces the limits on the number of entries in a message. This must happen before decoding, because the decoder
- * allocates an object for every entry, even one of only two bytes.
- */
-function checkCounts (bytes: Uint8Array): void {
-  const few = countFields(bytes, [1], 1) <= 1 && countFields(bytes, [2, 3, 4], maxBlocks) <= maxBlocks
-  if (!few || countWants(bytes) > maxEntries) throw new DecodeError('bitswap message: too many entries')
+const tooManyEntries = (): DecodeError => new DecodeError('bitswap message: too many entries')
+
+function readWantlist (reader: BinaryReader): Pick<BitswapMessage, 'wants' | 'full'> {
+  const wantlist = { wants: [] as WantEntry[], full: false }
+  let entries = 0
+  readEmbedded(reader, (field) => {
+    if (field === 2) wantlist.full = reader.bool()
+    if (field !== 1) return
+    if (++entries > maxEntries) throw tooManyEntries()
+    if (entries <= maxWants) wantlist.wants.push(readWant(reader))
+  })
+  return wantlist
 }
 
-function countWants (bytes: Uint8Array): number {
-  const reader = new BinaryReader(bytes)
-  while (reader.pos < reader.len) {
-    const [field, wireType] = reader.tag()
-    if (field === 1 && wireType === WireType.LengthDelimited) return countFields(reader.bytes(), [1], maxEntries)
-    reader.skip(wireType, field)
-  }
-  return 0
+function readWant (reader: BinaryReader): WantEntry {
+  const entry = { cid: noBytes, priority: 0, cancel: false, type: 0, sendDontHave: false }
+  readEmbedded(reader, (field) => {
+    if (field === 1) entry.cid = reader.bytes()
+    else if (field === 2) entry.priority = reader.int32()
+    else if (field === 3) entry.cancel = reader.bool()
+    else if (field === 4) entry.type = reader.int32()
+    else if (field === 5) entry.sendDontHave = reader.bool()
+  })
+  const { cid, priority, cancel, type, sendDontHave } = entry
+  const want = cancel ? 'cancel' : type === wantType.have ? 'have' : 'block'
+  return { cid: decodeCid(cid), want, sendDontHave, priority }
 }
 
-function parse (bytes: Uint8Array): Message {
-  return decoding(
-    'bitswap message: invalid protobuf',
-    () => fromBinary(MessageSchema, bytes, { readUnknownFields: false })
-  )
+function readBlock (reader: BinaryReader): BlockEntry {
+  const block = { prefix: noBytes, data: noBytes }
+  readEmbedded(reader, (field) => {
+    if (field === 1) block.prefix = reader.bytes()
+    else if (field === 2) block.data = reader.bytes()
+  })
+  return block
+}
+
+function readPresence (reader: BinaryReader): { readonly cid: Uint8Array, readonly type: number } {
+  const presence = { cid: noBytes, type: 0 }
+  readEmbedded(reader, (field) => {
+    if (field === 1) presence.cid = reader.bytes()
+    else if (field === 2) presence.type = reader.int32()
+  })
+  return presence
 }
 
 function decodeCid (bytes: Uint8Array): CID {

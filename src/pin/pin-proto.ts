@@ -1,29 +1,22 @@
-/** The protobuf encoding of a pin in the pinset, byte-for-byte identical to the Go implementation's. */
-import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
+/** The protobuf encoding of a pin in the pinset (pin.proto), byte-for-byte identical to the Go implementation's. */
+import type { BinaryReader } from '@bufbuild/protobuf/wire'
 import type { CID } from 'multiformats/cid'
 import { cidOfBytes } from '../encoding/cid-bytes.ts'
 import { decoding } from '../encoding/decoding.ts'
 import { nilList, nilMap } from '../encoding/go/nil.ts'
 import { maxTime } from '../encoding/go/time.ts'
 import { allocationsFromBytes, multiaddrFromBytes, peerIdToBytes } from '../encoding/peer-ids.ts'
+import { MessageWriter, noBytes, readEmbedded, readMessage, readString } from '../encoding/protobuf.ts'
 import { DecodeError } from '../errors.ts'
 import { modeOf, type Pin, pinTypes } from './pin.ts'
-import {
-  MetadataSchema,
-  type Pin_PinType,
-  type PinOptions as PinOptionsMessage,
-  PinOptionsSchema,
-  PinSchema
-} from './pin_pb.ts'
 
 const maxPinBytes = 2 * 1024 * 1024
 const maxEntries = 65_536
 /** The last second of the year 9999, in Unix seconds. Later times cannot be written in RFC 3339. */
 const maxSeconds = Math.floor(maxTime / 1000)
 
-const noBytes = new Uint8Array(0)
 const textEncoder = new TextEncoder()
-const seconds = (ms: number | undefined): bigint => ms === undefined || ms < 0 ? 0n : BigInt(Math.floor(ms / 1000))
+const seconds = (ms: number | undefined): number => ms === undefined || ms < 0 ? 0 : Math.floor(ms / 1000)
 
 /** Compares strings by their UTF-8 bytes, as Go does. */
 export function compareText (a: string, b: string): number {
@@ -39,27 +32,78 @@ export function compareText (a: string, b: string): number {
 export function encodePin (pin: Pin): Uint8Array {
   const metadata = Object.entries(pin.metadata)
   if (metadata.length > 1) metadata.sort(([a], [b]) => compareText(a, b))
-  return toBinary(
-    PinSchema,
-    create(PinSchema, {
-      Cid: pin.cid.bytes,
-      Type: pinTypes.indexOf(pin.type) as Pin_PinType,
-      Allocations: pin.allocations.map(peerIdToBytes),
-      MaxDepth: pin.maxDepth,
-      Reference: pin.reference?.bytes ?? noBytes,
-      Options: {
-        ReplicationFactorMin: pin.replicationFactorMin,
-        ReplicationFactorMax: pin.replicationFactorMax,
-        Name: pin.name,
-        ShardSize: BigInt(pin.shardSize),
-        PinUpdate: pin.pinUpdate?.bytes ?? noBytes,
-        ExpireAt: seconds(pin.expireAt),
-        Origins: pin.origins.map((origin) => origin.bytes),
-        SortedMetadata: metadata.map(([Key, Value]) => create(MetadataSchema, { Key, Value }))
-      },
-      Timestamp: seconds(pin.timestamp)
-    })
-  )
+  const writer = new MessageWriter()
+  return writer
+    .bytes(1, pin.cid.bytes)
+    .int32(2, pinTypes.indexOf(pin.type))
+    .repeatedBytes(3, pin.allocations.map(peerIdToBytes))
+    .sint32(4, pin.maxDepth)
+    .bytes(5, pin.reference?.bytes)
+    .messages(6, [pin], (options) =>
+      writer
+        .sint32(1, options.replicationFactorMin)
+        .sint32(2, options.replicationFactorMax)
+        .string(3, options.name)
+        .uint64(4, options.shardSize)
+        .bytes(7, options.pinUpdate?.bytes)
+        .uint64(8, seconds(options.expireAt))
+        .repeatedBytes(9, options.origins.map((origin) => origin.bytes))
+        .messages(10, metadata, ([key, value]) => writer.string(1, key).string(2, value)))
+    .uint64(7, seconds(pin.timestamp))
+    .finish()
+}
+
+/** The fields of `Pin` and `PinOptions`, with their default values. */
+class PinMessage {
+  cid = noBytes
+  type = 0
+  allocations: Uint8Array[] = []
+  maxDepth = 0
+  reference = noBytes
+  timestamp = 0n
+  min = 0
+  max = 0
+  name = ''
+  shardSize = 0n
+  deprecatedMetadata: Array<[string, string]> = []
+  pinUpdate = noBytes
+  expireAt = 0n
+  origins: Uint8Array[] = []
+  metadata: Array<[string, string]> = []
+
+  read (field: number, reader: BinaryReader): void {
+    if (field === 1) this.cid = reader.bytes()
+    else if (field === 2) this.type = reader.int32()
+    else if (field === 3) append(this.allocations, reader.bytes())
+    else if (field === 4) this.maxDepth = reader.sint32()
+    else if (field === 5) this.reference = reader.bytes()
+    else if (field === 6) readEmbedded(reader, (option) => this.#readOption(option, reader))
+    else if (field === 7) this.timestamp = BigInt(reader.uint64())
+  }
+
+  #readOption (field: number, reader: BinaryReader): void {
+    if (field === 1) this.min = reader.sint32()
+    else if (field === 2) this.max = reader.sint32()
+    else if (field === 3) this.name = readString(reader)
+    else if (field === 4) this.shardSize = BigInt(reader.uint64())
+    else if (field === 6) this.deprecatedMetadata.push(readEntry(reader))
+    else if (field === 7) this.pinUpdate = reader.bytes()
+    else if (field === 8) this.expireAt = BigInt(reader.uint64())
+    else if (field === 9) append(this.origins, reader.bytes())
+    else if (field === 10) append(this.metadata, readEntry(reader))
+  }
+}
+
+function append<T> (list: T[], entry: T): void {
+  if (list.push(entry) > maxEntries) throw new DecodeError(`pin has a list with too many entries (over ${maxEntries})`)
+}
+
+function readEntry (reader: BinaryReader): [key: string, value: string] {
+  const entry: [string, string] = ['', '']
+  readEmbedded(reader, (field) => {
+    if (field <= 2) entry[field - 1] = readString(reader)
+  })
+  return entry
 }
 
 export interface DecodePinOptions {
@@ -73,28 +117,27 @@ export interface DecodePinOptions {
 /** Decodes a pin. Throws DecodeError. */
 export function decodePin (bytes: Uint8Array, options: DecodePinOptions = {}): Pin {
   if (bytes.length > maxPinBytes) throw new DecodeError(`pin is too large (${bytes.length} bytes)`)
-  const message = decoding('failed to decode pin', () => fromBinary(PinSchema, bytes, { readUnknownFields: false }))
-  const pinOptions = message.Options ?? create(PinOptionsSchema)
-  for (const list of [message.Allocations, pinOptions.Origins, pinOptions.SortedMetadata]) {
-    if (list.length > maxEntries) throw new DecodeError(`pin has a list with too many entries (${list.length})`)
-  }
+  const message = new PinMessage()
+  decoding('failed to decode pin', () => readMessage(bytes, (field, reader) => message.read(field, reader)))
+  // Entries in `SortedMetadata` override entries in the deprecated `Metadata` map.
+  const metadata = [...message.deprecatedMetadata, ...message.metadata]
   return {
-    replicationFactorMin: pinOptions.ReplicationFactorMin,
-    replicationFactorMax: pinOptions.ReplicationFactorMax,
-    name: pinOptions.Name,
-    mode: modeOf(message.MaxDepth),
-    shardSize: safeNumber(pinOptions.ShardSize, Number.MAX_SAFE_INTEGER, 'shard size'),
+    replicationFactorMin: message.min,
+    replicationFactorMax: message.max,
+    name: message.name,
+    mode: modeOf(message.maxDepth),
+    shardSize: safeNumber(message.shardSize, Number.MAX_SAFE_INTEGER, 'shard size'),
     userAllocations: nilList,
-    expireAt: milliseconds(pinOptions.ExpireAt, 'expiry'),
-    metadata: metadataOf(pinOptions),
-    pinUpdate: cidOrUnset(pinOptions.PinUpdate),
-    origins: pinOptions.Origins.map(multiaddrFromBytes),
-    cid: options.cid ?? cidOf(message.Cid),
-    type: pinTypes[message.Type] ?? 'bad-type',
-    allocations: allocationsFromBytes(message.Allocations),
-    maxDepth: message.MaxDepth,
-    reference: cidOrUnset(message.Reference),
-    timestamp: milliseconds(message.Timestamp, 'timestamp')
+    expireAt: milliseconds(message.expireAt, 'expiry'),
+    metadata: metadata.length === 0 ? nilMap : Object.fromEntries(metadata),
+    pinUpdate: cidOrUnset(message.pinUpdate),
+    origins: message.origins.map(multiaddrFromBytes),
+    cid: options.cid ?? cidOf(message.cid),
+    type: pinTypes[message.type] ?? 'bad-type',
+    allocations: allocationsFromBytes(message.allocations),
+    maxDepth: message.maxDepth,
+    reference: cidOrUnset(message.reference),
+    timestamp: milliseconds(message.timestamp, 'timestamp')
   }
 }
 
@@ -119,13 +162,3 @@ function safeNumber (value: bigint, max: number, what: string): number {
 
 const milliseconds = (value: bigint, what: string): number | undefined =>
   value === 0n ? undefined : safeNumber(value, maxSeconds, what) * 1000
-
-/**
- * Merges the two metadata fields of a protobuf pin. Entries in `SortedMetadata` override entries in the deprecated
- * `Metadata` map.
- */
-function metadataOf (options: PinOptionsMessage): Readonly<Record<string, string>> {
-  const entries: Array<[string, string]> = Object.entries(options.Metadata)
-  for (const { Key, Value } of options.SortedMetadata) entries.push([Key, Value])
-  return entries.length === 0 ? nilMap : Object.fromEntries(entries)
-}

@@ -1,4 +1,3 @@
-import { create, toBinary } from '@bufbuild/protobuf'
 import * as dagPb from '@ipld/dag-pb'
 import { sha256 } from '@noble/hashes/sha2.js'
 import fc from 'fast-check'
@@ -7,7 +6,6 @@ import { create as createDigest } from 'multiformats/hashes/digest'
 import { describe, expect, it } from 'vitest'
 import { decodeBlock, decodeDelta, encodeBlock, encodeDelta } from '../../src/crdt/block.ts'
 import { decodeBroadcast, encodeBroadcast } from '../../src/crdt/broadcast.ts'
-import { DeltaSchema, ElementSchema } from '../../src/crdt/crdt_pb.ts'
 import { maxBlockBytes, maxBroadcastBytes, maxDeltaEntries, maxLinks } from '../../src/crdt/limits.ts'
 import { testCid } from '../contract/values.ts'
 import { unhex } from './model.ts'
@@ -70,34 +68,31 @@ describe('delta decoding', () => {
   })
 
   it('rejects a delta whose priority is not a safe integer', () => {
-    const bytes = toBinary(DeltaSchema, create(DeltaSchema, { priority: 2n ** 63n }))
+    const bytes = encodeDelta({ elements: [], tombstones: [], priority: 2 ** 63 })
     expect(() => decodeDelta(bytes)).toThrow('priority')
   })
 
   it('normalizes keys as Go peers do, and drops invalid keys and IDs', () => {
-    const element = (key: string) => create(ElementSchema, { key, id: '/IGNORED', value: Uint8Array.of(1) })
-    const tombstone = (key: string, id: string) => create(ElementSchema, { key, id })
-    const bytes = toBinary(
-      DeltaSchema,
-      create(DeltaSchema, {
-        elements: [
-          '/ABC',
-          'ABC',
-          '//ABC/',
-          '/./ABC',
-          '/A/../ABC',
-          '/abc',
-          'A//B/',
-          '/ÄÖ',
-          '',
-          '/',
-          '../ABC',
-          `/${'A'.repeat(2000)}`
-        ].map(element),
-        tombstones: [tombstone('ABC', 'DEF'), tombstone('/ABC', '/d'), tombstone('', '/DEF')],
-        priority: 3n
-      })
-    )
+    const element = (key: string) => ({ key, value: Uint8Array.of(1) })
+    const tombstone = (key: string, id: string) => ({ key, id })
+    const bytes = encodeDelta({
+      elements: [
+        '/ABC',
+        'ABC',
+        '//ABC/',
+        '/./ABC',
+        '/A/../ABC',
+        '/abc',
+        'A//B/',
+        '/ÄÖ',
+        '',
+        '/',
+        '../ABC',
+        `/${'A'.repeat(2000)}`
+      ].map(element),
+      tombstones: [tombstone('ABC', 'DEF'), tombstone('/ABC', '/d'), tombstone('', '/DEF')],
+      priority: 3
+    })
     const { elements, tombstones, priority } = decodeDelta(bytes)
     expect(elements.map(({ key }) => key)).toEqual([
       ...Array.from({ length: 5 }, () => '/ABC'),

@@ -1,9 +1,10 @@
 /** Decodes a block as a UnixFS node. A block that is not UnixFS is treated as a file containing the block's bytes. */
-import { BinaryReader } from '@bufbuild/protobuf/wire'
+import type { BinaryReader } from '@bufbuild/protobuf/wire'
 import * as dagPb from '@ipld/dag-pb'
 import { UnixFS } from 'ipfs-unixfs'
 import type { CID } from 'multiformats/cid'
 import { nameOfBytes } from '../../encoding/file-names.ts'
+import { readMessage } from '../../encoding/protobuf.ts'
 import { DecodeError } from '../../errors.ts'
 
 /** A part of a file: the DAG at `cid` holds `size` bytes of the content. */
@@ -48,12 +49,9 @@ export type UnixFsNode =
 /** Reads every occurrence of a protobuf field. The message must already have been validated by its decoder. */
 function fieldValues<T> (message: Uint8Array, field: number, read: (reader: BinaryReader) => T): T[] {
   const values: T[] = []
-  const reader = new BinaryReader(message)
-  while (reader.pos < reader.len) {
-    const [number, wireType] = reader.tag()
+  readMessage(message, (number, reader) => {
     if (number === field) values.push(read(reader))
-    else reader.skip(wireType, number)
-  }
+  })
   return values
 }
 
