@@ -2,7 +2,8 @@
  * Imports files, directories and symbolic links as UnixFS, with the same CIDs and output order as the Go
  * implementation.
  */
-import { importer, type ImporterOptions, type ImportResult } from 'ipfs-unixfs-importer'
+import { unixfs } from '@helia/unixfs'
+import type { ImporterOptions, ImportResult } from 'ipfs-unixfs-importer'
 import type { CID } from 'multiformats/cid'
 import { DecodeError } from '../errors.ts'
 import type { AddEntry, AddOptions } from './adder.ts'
@@ -175,10 +176,13 @@ export class UnixFsImport {
       await this.#put({ cid, bytes })
       return cid
     }
-    // `addAll` of @helia/unixfs calls this importer, but would add all other UnixFS commands to the browser bundle.
-    for await (const { cid, size } of importer([{ content }], { put }, importerOptions(this.#options, this.#layout))) {
-      return { cid, size: Number(size) }
-    }
+    // The cast is safe, because Helia's UnixFS uses only the `put` method of the blockstore.
+    for await (
+      const { cid, size } of unixfs({ blockstore: { put } as never }).addAll(
+        [{ content }],
+        importerOptions(this.#options, this.#layout)
+      )
+    ) return { cid, size: Number(size) }
     throw new Error('the UnixFS importer returned no result for a file')
   }
 

@@ -1,6 +1,6 @@
 /**
  * Reads a UnixFS file in order, prefetching a limited number of blocks. ipfs-unixfs-exporter is not used, because it
- * prefetches the whole file.
+ * prefetches the whole file, and miscalculates ranges behind a node that has both data and links.
  */
 import { abortWith } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'

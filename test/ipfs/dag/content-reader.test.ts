@@ -175,3 +175,15 @@ it('throws no error other than DecodeError when decoding arbitrary bytes as a bl
 it.each(['/ipns/example.org', 'not a path', '/ipfs/', '/ipfs/nothing'])('rejects the path %j', async (path) => {
   await expect(resolvePath(path, async () => new Uint8Array())).rejects.toMatchObject({ name: 'InvalidValueError' })
 })
+
+it('reads a range behind a node that has both data and links', async () => {
+  const encode = (content: string): Uint8Array => new TextEncoder().encode(content)
+  const leaf = await block({ Data: new UnixFS({ type: 'file', data: encode('defghi') }).marshal(), Links: [] })
+  const root = await block({
+    Data: new UnixFS({ type: 'file', data: encode('abc'), blockSizes: [6n] }).marshal(),
+    Links: [{ Hash: leaf.cid }]
+  })
+  const node = await readContent(`/ipfs/${root.cid}`, async (cid) => (cid.equals(root.cid) ? root : leaf).bytes)
+  const range = node.kind === 'file' ? await collect(node.content({ offset: 3n, length: 2n })) : []
+  expect(concat(range)).toEqual(encode('de'))
+})
