@@ -31,6 +31,8 @@ import { KuboConnector } from '../src/ipfs/kubo/kubo.ts'
 import { withMembers } from '../src/ipfs/kubo/member-fetch.ts'
 import { pubsubMonitor } from '../src/monitor/pubsub-monitor.ts'
 import { type Measures, newMeasures } from '../src/observations/measures.ts'
+import { HeadRelay } from '../src/replica/relay/head-relay.ts'
+import type { RelayHost } from '../src/replica/relay/relay.ts'
 import type { Rewards } from '../src/rewards/rewards.ts'
 import type { Store } from '../src/store/store.ts'
 import { isWebRtcDirect } from '../src/transport/addresses.ts'
@@ -53,6 +55,7 @@ import type { Folder } from './folder/folder.ts'
 import { isGoLevel, refuseForeign, setGoLevelAside } from './folder/foreign-store.ts'
 import type { Identity } from './folder/identity.ts'
 import { lockFolder } from './folder/lock.ts'
+import { readStateReset } from './folder/state-reset.ts'
 import type { HttpServer } from './http/server.ts'
 import { openHelia } from './ipfs/helia-node.ts'
 import { nodeKuboPost } from './ipfs/kubo-post.ts'
@@ -138,7 +141,13 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     // 5. Create the peer, with CRDT or Raft consensus. The peer starts and stops the network, the connector and the
     // consensus.
     const shared = { transport, logger, tracer }
-    const peer = new ClusterPeer(
+    const resetAt = await readStateReset(folder)
+    const relay = (host: RelayHost): HeadRelay =>
+      new HeadRelay(host, transport, {
+        resetAt,
+        isWriter: (): boolean => peer.consensus.trust.includesSelf?.() !== false
+      })
+    const peer: ClusterPeer = new ClusterPeer(
       {
         transport,
         monitor,
@@ -148,7 +157,10 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
         contentStore: { kind: config.ipfsConnector.kind === 'helia' ? 'helia' : 'kubo' },
         consensus: ({ hooks }) =>
           raft === undefined
-            ? libp2pCrdt({ ...shared, hooks, monitor, store, exchange, stateBlocks, measures }, crdtOptions(config))
+            ? libp2pCrdt(
+              { ...shared, hooks, monitor, store, exchange, stateBlocks, measures, relay },
+              crdtOptions(config)
+            )
             : new RaftConsensus(
               { ...shared, hooks, storage: raft.storage, addressBook: transport, clock: systemClock },
               raft.options

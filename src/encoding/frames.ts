@@ -12,7 +12,10 @@ export function frame (parts: readonly Uint8Array[]): Uint8Array {
 }
 
 /** Yields the frame bodies in a stream. Throws DecodeError if a frame is truncated or longer than `limit` bytes. */
-export async function* framesOf (source: AsyncIterable<Uint8Array>, limit: number): AsyncGenerator<Uint8Array> {
+export async function* framesOf (
+  source: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  limit: number
+): AsyncGenerator<Uint8Array> {
   const header = new Uint8Array(headerLength)
   let headerFilled = 0
   let body: Uint8Array | undefined

@@ -20,6 +20,7 @@ import type { Records } from '../records/records.ts'
 import type { Store } from '../store/store.ts'
 import type { PubSub, PubSubMessage } from '../transport/transport.ts'
 import { BulkSync, type BulkSyncOptions, type SyncStreams } from './bulk/bulk-sync.ts'
+import type { AnnouncementRelay, RelayHost } from './relay/relay.ts'
 import { layoutOf } from './store/layout.ts'
 import { scanLiveValues, type ScanOptions } from './store/live-values.ts'
 import type { Change } from './store/operations.ts'
@@ -53,6 +54,8 @@ export interface ReplicaComponents {
    * by one.
    */
   readonly streams?: SyncStreams | undefined
+  /** Creates the relay for signed announcements. Without it, heads are accepted only while their author is online. */
+  readonly relay?: ((host: RelayHost) => AnnouncementRelay) | undefined
   /** Returns a random number in [0, 1). @default Math.random */
   readonly random?: (() => number) | undefined
 }
@@ -111,6 +114,7 @@ export class Replica<T extends object> implements Startable {
   readonly #stored: StoredReplica<T>
   readonly #sync: DagSync
   readonly #broadcaster: HeadBroadcaster
+  readonly #relay: AnnouncementRelay | undefined
   readonly #ignored = new IgnoredHeads()
   readonly #listeners = new Set<() => void>()
   #running: Running<T> | undefined
@@ -140,6 +144,14 @@ export class Replica<T extends object> implements Startable {
         options.bulk
       )
     this.#sync = new DagSync({ replica: stored, exchange, bulk, clock, logger }, options.fetching)
+    this.#relay = components.relay?.({
+      ...components,
+      topic: this.topic,
+      key: layoutOf(options.namespace).announcements,
+      dag: stored,
+      fetch: (heads, from) => this.#sync.announce(heads, from),
+      onProgress: (listener) => this.onProgress(listener)
+    })
   }
 
   async start (): Promise<void> {
@@ -162,9 +174,11 @@ export class Replica<T extends object> implements Startable {
       }
     }, this.#options.batching)
     await this.#sync.start()
+    await this.#relay?.start()
     const stopGreeting = onConnect?.((peer) => {
       greeting = this.#broadcaster.greet(abort.signal)
       this.#sync.onPeerReady(peer)
+      this.#relay?.onPeerReady(peer)
     }, this.topic)
     this.#running = {
       abort,
@@ -194,6 +208,7 @@ export class Replica<T extends object> implements Startable {
     await running.stopGreeting()
     await running.writer.stop()
     await this.#broadcaster.settled()
+    await this.#relay?.stop()
     await this.#sync.stop()
     await running.loops
     await this.#stored.settled()
@@ -345,7 +360,9 @@ export class Replica<T extends object> implements Startable {
     }
   }
 
-  #receive ({ from, data }: PubSubMessage): void {
+  #receive (message: PubSubMessage): void {
+    if (this.#relay?.receive(message) === false) return
+    const { from, data } = message
     const heads = decodeBroadcast(data)
     this.#lastContact = this.#components.clock.now()
     for (const cid of heads) this.#broadcaster.saw(cid)

@@ -1,5 +1,5 @@
 /** The core's interface to the private network: streams between authenticated peers, and pubsub. */
-import type { PeerId } from '@libp2p/interface'
+import type { PeerId, PublicKey } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Uint8ArrayList } from 'uint8arraylist'
 import type { AbortOptions, Startable } from '../component.ts'
@@ -30,6 +30,10 @@ export interface PubSubMessage {
   readonly from: PeerId
   readonly topic: string
   readonly data: Uint8Array
+  /** The author's verified signature, with which the message can be passed on later. Optional. */
+  readonly signed?:
+    | { readonly sequenceNumber: bigint, readonly signature: Uint8Array, readonly key: PublicKey }
+    | undefined
 }
 
 export interface PubSub {

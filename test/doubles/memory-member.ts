@@ -1,9 +1,10 @@
 /** The transport of one peer on an in-memory network. */
-import type { PeerId } from '@libp2p/interface'
+import type { PeerId, PrivateKey } from '@libp2p/interface'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { onAbort } from '../../src/async/signals.ts'
 import { LruMap } from '../../src/collections/bounded-map.ts'
 import { type AbortOptions, type Clock, type ComponentLogger, errorText, type Logger } from '../../src/component.ts'
+import { signedBytes } from '../../src/replica/relay/announcement.ts'
 import { BandwidthCounter } from '../../src/transport/bandwidth.ts'
 import {
   DialError,
@@ -64,7 +65,7 @@ export class Member implements Transport {
   #sequence = 0
   started = false
 
-  constructor (network: NetworkBackend, peerId: PeerId) {
+  constructor (network: NetworkBackend, peerId: PeerId, key?: PrivateKey) {
     this.#network = network
     this.peerId = peerId
     this.name = peerId.toString()
@@ -77,7 +78,8 @@ export class Member implements Transport {
     })
     this.pubsub = {
       publish: async (topic, data) => {
-        this.#publish(topic, data)
+        const message = { from: peerId, topic, data: data.slice() }
+        this.#publish(key === undefined ? message : await this.#sign(message, key))
       },
       subscribe: (topic, handler, validate) => this.#subscribe(topic, { handler, validate })
     }
@@ -186,11 +188,17 @@ export class Member implements Transport {
     this.#forward(id, message, from)
   }
 
-  #publish (topic: string, data: Uint8Array): void {
+  async #sign (message: PubSubMessage, key: PrivateKey): Promise<PubSubMessage> {
+    const sequenceNumber = BigInt(Math.floor(this.#network.clock.now())) * 1_000_000n + BigInt(this.#sequence)
+    const signature = await key.sign(signedBytes(message, sequenceNumber))
+    return { ...message, signed: { sequenceNumber, signature, key: key.publicKey } }
+  }
+
+  #publish (message: PubSubMessage): void {
     if (!this.started) throw new NotStartedError()
     const id = `${this.name} ${this.#sequence++}`
     this.#seen.set(id, true)
-    this.#forward(id, { from: this.peerId, topic, data: data.slice() }, undefined)
+    this.#forward(id, message, undefined)
   }
 
   #forward (id: string, message: PubSubMessage, from: Member | undefined): void {

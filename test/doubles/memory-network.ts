@@ -1,5 +1,5 @@
 /** An in-memory private network for tests, simulations and running several peers in one process. */
-import type { PeerId } from '@libp2p/interface'
+import type { PeerId, PrivateKey } from '@libp2p/interface'
 import { type Clock, type ComponentLogger, silentLogger, systemClock } from '../../src/component.ts'
 import { DialError, StreamResetError } from '../../src/transport/errors.ts'
 import type { ByteStream, PubSubMessage, Transport } from '../../src/transport/transport.ts'
@@ -33,8 +33,8 @@ export interface MemoryNetworkOptions {
 
 /** Adds peers to the network and controls their connections. */
 export interface MemoryNetwork {
-  /** Adds a peer and returns its transport, which must be started before use. */
-  join: (peerId: PeerId) => Transport
+  /** Adds a peer and returns its transport, which must be started before use. With `key`, its messages are signed. */
+  join: (peerId: PeerId, key?: PrivateKey) => Transport
   /** Connects every started peer to every other reachable one. */
   connectAll: () => Promise<void>
   disconnect: (one: PeerId, other: PeerId) => void
@@ -71,8 +71,8 @@ class Network implements MemoryNetwork, NetworkBackend {
     this.logger = options.logger ?? silentLogger
   }
 
-  join (peerId: PeerId): Transport {
-    const member = new Member(this, peerId)
+  join (peerId: PeerId, key?: PrivateKey): Transport {
+    const member = new Member(this, peerId, key)
     if (this.#members.has(member.name)) throw new Error(`${member.name} has already joined`)
     this.#members.set(member.name, member)
     return member

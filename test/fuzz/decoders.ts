@@ -79,6 +79,7 @@ import type { Decoder } from './decoder.ts'
 import { pieces, readAll } from './decoder.ts'
 import { levelFiles, tableAround } from './level-files.ts'
 import { raftDecoders } from './raft.ts'
+import { relayDecoders } from './relay.ts'
 import { rewardsDecoders } from './rewards.ts'
 
 const encoder = new TextEncoder()
@@ -667,4 +668,11 @@ const texts: readonly Decoder[] = [
   }
 ]
 
-export const decoders: readonly Decoder[] = [...wire, ...raftDecoders, ...rewardsDecoders, ...files, ...texts]
+export const decoders: readonly Decoder[] = [
+  ...wire,
+  ...raftDecoders,
+  ...relayDecoders,
+  ...rewardsDecoders,
+  ...files,
+  ...texts
+]

@@ -5,8 +5,11 @@ import { createCrdtConsensus } from '../../consensus/crdt/crdt-consensus.ts'
 import type { ServedBlocks } from '../../exchange/served-blocks.ts'
 import type { Libp2pTransport } from '../../transport/libp2p/libp2p.ts'
 
-export interface Libp2pCrdtComponents
-  extends Pick<CrdtConsensusComponents, 'store' | 'exchange' | 'monitor' | 'hooks' | 'logger' | 'measures' | 'tracer'>
+export interface Libp2pCrdtComponents extends
+  Pick<
+    CrdtConsensusComponents,
+    'store' | 'exchange' | 'monitor' | 'hooks' | 'logger' | 'measures' | 'tracer' | 'relay'
+  >
 {
   readonly transport: Libp2pTransport
   /** The blocks that `exchange` serves to other peers. The CRDT consensus adds its own blocks to them. */

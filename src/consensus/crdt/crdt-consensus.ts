@@ -18,6 +18,7 @@ import { pinView } from '../../pinset/pin-view.ts'
 import { StoredPinset } from '../../pinset/stored-pinset.ts'
 import type { LogProgress } from '../../records/progress.ts'
 import type { BulkSyncOptions, SyncStreams } from '../../replica/bulk/bulk-sync.ts'
+import type { AnnouncementRelay, RelayHost } from '../../replica/relay/relay.ts'
 import { maxValueBytes, Replica, type ReplicaStats } from '../../replica/replica.ts'
 import type { DagSyncOptions } from '../../replica/sync/dag-sync.ts'
 import type { BatchingOptions } from '../../replica/writer.ts'
@@ -65,6 +66,8 @@ export interface CrdtConsensusComponents {
    * are fetched one by one.
    */
   readonly streams?: SyncStreams | undefined
+  /** Creates the relay for signed announcements. Without it, heads are accepted only while their author is online. */
+  readonly relay?: ((host: RelayHost) => AnnouncementRelay) | undefined
   /** Returns a random number in [0, 1). @default Math.random */
   readonly random?: (() => number) | undefined
 }

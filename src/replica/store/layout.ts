@@ -3,6 +3,7 @@
  *
  * <ns>/format              versions of the store, the view and the rules, JSON
  * <ns>/state               heads and counters, JSON
+ * <ns>/announcements       signed announcements of trusted peers (../relay/kept-announcements.ts)
  * <ns>/b<block id>         block bytes; present once the block is merged
  * <ns>/v<key>, <ns>/x/…    record of a key, and its index entries (records/layout.ts)
  * <ns>/e<key><block id>    live element of a key that did not win: priority, value
@@ -19,6 +20,7 @@ import { type RecordLayout, recordLayout, storedKey } from '../../records/layout
 export interface Layout extends RecordLayout {
   readonly format: string
   readonly state: string
+  readonly announcements: string
   readonly dirty: string
   /** The common prefix of all keys of the replica. */
   readonly all: string
@@ -40,6 +42,7 @@ export const layoutOf = (namespace: string): Layout => ({
   ...recordLayout(namespace),
   format: `${namespace}/format`,
   state: `${namespace}/state`,
+  announcements: `${namespace}/announcements`,
   dirty: `${namespace}/d`,
   all: `${namespace}/`,
   blocks: `${namespace}/b/`,

@@ -108,7 +108,12 @@ interface Internals {
 /** Private gossipsub properties that are used to reopen an outbound stream. */
 export const outboundMembers = ['streamsOutbound', 'createOutboundStream'] as const
 
-const plain = ({ from, topic, data }: SignedMessage): PubSubMessage => ({ from, topic, data })
+const plain = ({ from, topic, data, sequenceNumber, signature, key }: SignedMessage): PubSubMessage => ({
+  from,
+  topic,
+  data,
+  signed: { sequenceNumber, signature, key }
+})
 
 /**
  * PubSub that supports several subscribers per topic. A message is accepted only if every subscriber's validator

@@ -6,6 +6,7 @@ import { openOfflineCrdtState } from '../../../../src/consensus/crdt/offline.ts'
 import type { Store } from '../../../../src/store/store.ts'
 import { prefixRange } from '../../../../src/store/store.ts'
 import { isGoLevel, refuseForeign, setGoLevelAside } from '../../../folder/foreign-store.ts'
+import { recordStateReset } from '../../../folder/state-reset.ts'
 import { checkFolder, namesIn } from '../../../store/level-folder.ts'
 import { openLevelStore } from '../../../store/level-store.ts'
 import { hasStore, replaceStore } from '../../../store/replace-store.ts'
@@ -15,7 +16,12 @@ import type { Fill, FolderState } from './folder-state.ts'
 
 export const crdtState = (context: ServiceContext, config: Config): FolderState => ({
   read: async (use) => await useCrdtState(context, config, async ({ pinset }) => await use(pinset)),
-  clear: async () => await useCrdtState(context, config, async ({ clear }) => await doing('cleaning the state', clear)),
+  clear: async () =>
+    await useCrdtState(context, config, async ({ clear }) =>
+      await doing('cleaning the state', async () => {
+        await recordStateReset(context.folder)
+        await clear()
+      })),
   replace: async (fill) => await replaceFolder(context, config, fill)
 })
 
@@ -97,6 +103,7 @@ async function replaceState (
         if (old !== undefined) await copyOthers(old, store, namespace)
         await old?.close()
         await fill((await readCrdtState(context, store, namespace)).importPins, former)
+        await recordStateReset(context.folder)
       } finally {
         await store.close()
       }

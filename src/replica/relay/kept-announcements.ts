@@ -1,0 +1,137 @@
+/**
+ * Selects and stores the announcements that a peer passes on. For each author, these are the announcements that name a
+ * current head, and the one that names the highest block.
+ *
+ * The latest announcement would not be enough, because an author that was restored from a backup announces its old
+ * heads again. The highest one is needed by a receiver that does not trust the authors of the current heads. For
+ * example, a peer without a ledger trusts only the payer until it has read who the auditors are.
+ */
+import { equals } from 'multiformats/bytes'
+import type { CID } from 'multiformats/cid'
+import type { Logger } from '../../component.ts'
+import { errorText } from '../../component.ts'
+import { blockPriority } from '../../crdt/block.ts'
+import { multihashKey } from '../../crdt/names.ts'
+import { concat } from '../../encoding/bytes.ts'
+import { frame, framesOf } from '../../encoding/frames.ts'
+import { type Announcement, decodeAnnouncement, maxAnnouncementBytes, verifyAnnouncement } from './announcement.ts'
+import type { RelayHost } from './relay.ts'
+
+export const maxKept = 256
+/** Maximum number of authors whose highest announcement is kept although it names no current head. */
+const maxAuthors = 96
+/** Maximum number of announcements whose blocks have not been merged yet. */
+const maxPending = 1024
+
+interface Kept extends Announcement {
+  /** The priority of the highest merged block that the announcement names. */
+  readonly height: number
+}
+
+const byHeightThenAge = (one: Kept, other: Kept): number =>
+  other.height - one.height || Number(other.sequenceNumber - one.sequenceNumber)
+
+export class KeptAnnouncements {
+  readonly #host: RelayHost
+  readonly #log: Logger
+  #kept: readonly Kept[] = []
+  #saved: readonly Kept[] = []
+  /** Maps each announcement to its source, oldest first. */
+  readonly #pending = new Map<Announcement, string>()
+
+  constructor (host: RelayHost) {
+    this.#host = host
+    this.#log = host.logger
+  }
+
+  get all (): readonly Announcement[] {
+    return this.#kept
+  }
+
+  /** Reads the stored announcements. Damaged ones are dropped, because other peers send them again. */
+  async load (): Promise<void> {
+    const { store, key, topic } = this.#host
+    const stored = await store.get(key)
+    const kept: Kept[] = []
+    try {
+      for await (const bytes of framesOf(stored === undefined ? [] : [stored], maxAnnouncementBytes)) {
+        const announcement = decodeAnnouncement(bytes)
+        await verifyAnnouncement(announcement, topic)
+        const height = await this.#heightOf(announcement.heads)
+        if (height !== undefined) kept.push({ ...announcement, height })
+      }
+    } catch (error) {
+      this.#log.warn('dropped stored head announcements:', errorText(error))
+    }
+    this.#kept = this.#saved = kept
+    this.#pending.clear()
+  }
+
+  /** Returns true if exactly this announcement is kept, and therefore verified. */
+  has ({ bytes }: Announcement): boolean {
+    return this.#kept.some((kept) => equals(kept.bytes, bytes))
+  }
+
+  /** Adds a verified announcement. If `source` has `limit` pending announcements, its oldest one is dropped. */
+  add (announcement: Announcement, source: string, limit: number): void {
+    const all = [...this.#pending.keys()]
+    const same = all.filter((each) => this.#pending.get(each) === source)
+    const [oldest] = same.length >= limit ? same : all.length >= maxPending ? all : []
+    if (oldest !== undefined) this.#pending.delete(oldest)
+    this.#pending.set(announcement, source)
+  }
+
+  /** Repeats the selection for the current heads, and stores it if it has changed. Calls must not overlap. */
+  async update (): Promise<void> {
+    const { store, key } = this.#host
+    const candidates = [...this.#kept]
+    for (const announcement of [...this.#pending.keys()]) {
+      const height = await this.#heightOf(announcement.heads)
+      if (height === undefined) continue
+      candidates.push({ ...announcement, height })
+      // Some of its heads may still be on their way. The announcement is then a candidate again in the next update.
+      if (await this.#areMerged(announcement.heads)) this.#pending.delete(announcement)
+    }
+    const kept = this.#kept = this.#select(candidates)
+    if (kept.length === this.#saved.length && kept.every((each, at) => each === this.#saved[at])) return
+    await store.batch([{ type: 'put', key, value: concat(kept.map(({ bytes }) => frame([bytes]))) }])
+    this.#saved = kept
+  }
+
+  #select (candidates: readonly Kept[]): readonly Kept[] {
+    const current = this.#host.dag.heads
+    const authors = new Set<string>()
+    const covered = new Set<string>()
+    const highest: Kept[] = []
+    const others: Kept[] = []
+    for (const each of candidates.toSorted(byHeightThenAge)) {
+      const author = each.author.toString()
+      const before = covered.size
+      for (const id of each.heads.map(multihashKey)) if (current.has(id)) covered.add(author + id)
+      if (!authors.has(author) && authors.size < maxAuthors) highest.push(each)
+      else if (covered.size > before) others.push(each)
+      authors.add(author)
+    }
+    return [...highest, ...others].slice(0, maxKept)
+  }
+
+  async #areMerged (heads: readonly CID[]): Promise<boolean> {
+    for (const cid of heads) if (!await this.#host.dag.isMerged(cid)) return false
+    return true
+  }
+
+  /** Returns the priority of the highest of these blocks, or undefined if none is merged. */
+  async #heightOf (heads: readonly CID[]): Promise<number | undefined> {
+    const { dag } = this.#host
+    let highest: number | undefined
+    for (const cid of heads) {
+      let height = dag.heads.get(multihashKey(cid))?.height
+      if (height === undefined) {
+        const bytes = await dag.block(cid)
+        height = bytes && blockPriority(bytes)
+      }
+      if (height !== undefined) highest = Math.max(highest ?? 0, height)
+    }
+    return highest
+  }
+}
