@@ -16,6 +16,7 @@ import { RewardsError } from './errors.ts'
 import { type LedgerRecord, maxAdmitted, subjectOf, verifyRecord } from './ledger/records.ts'
 import { newestByPeer } from './ledger/roster.ts'
 import type { Policy } from './policy.ts'
+import { requireLatestRules } from './rules.ts'
 import { adapters } from './settle/payout.ts'
 
 /**
@@ -75,6 +76,7 @@ export class ClaimIntake {
       }
       if (record.type === 'claim') await this.#checkClaim(record, policy)
       else if (record.type === 'vouch') await this.#checkVouch(record)
+      else if (record.type === 'leave') await this.#checkLeave(record, policy)
       else if (record.type === 'slice') await this.#checkSlice(record)
       else throw new RewardsError(`records of type ${record.type} cannot be submitted by other peers`)
       await ledger.put(record)
@@ -102,6 +104,13 @@ export class ClaimIntake {
       )
     }
     this.#spend()
+  }
+
+  async #checkLeave ({ body: { peer, seq } }: LedgerRecord<'leave'>, policy: Policy): Promise<void> {
+    requireLatestRules(policy, 'leaving')
+    if ((await this.#context.ledger.roster()).admitted.get(peer)?.body.seq !== seq) {
+      throw new RewardsError("the request to leave does not match the peer's current admission")
+    }
   }
 
   async #checkSlice ({ signer, body }: LedgerRecord<'slice'>): Promise<void> {

@@ -82,7 +82,7 @@ export class Ledger implements Startable {
         onChange: (key) => {
           const [, type, subject = ''] = key.split('/')
           this.#outcomes.delete(subject)
-          if (type !== 'policy' && type !== 'admission') return
+          if (type !== 'policy' && type !== 'admission' && type !== 'removal') return
           this.#reading = undefined
           this.#outcomes.clear()
         }
@@ -152,9 +152,8 @@ export class Ledger implements Startable {
   }
 
   async roster (): Promise<Roster> {
-    const reading = this.#reading ??= Promise.all([this.list('policy'), this.list('admission')]).then((lists) =>
-      new Roster(...lists)
-    )
+    const reading = this.#reading ??= Promise.all([this.list('policy'), this.list('admission'), this.list('removal')])
+      .then((lists) => new Roster(...lists))
     try {
       const roster = await reading
       if (roster !== this.#roster) {

@@ -5,7 +5,7 @@ import { sum } from './amounts.ts'
 import type { Journal } from './audit/journal.ts'
 import type { RewardsContext } from './context.ts'
 import { RewardsError } from './errors.ts'
-import { newestByPeer } from './ledger/roster.ts'
+import { ownersJson, ownersOf } from './owners/owner.ts'
 import { beginOf, epochAt, type Policy, recentEpochs } from './policy.ts'
 import { linesOf, outvotedMisses, peersCsv } from './settle/lines.ts'
 import { bundleOf, type Outcome } from './settle/outcome.ts'
@@ -19,7 +19,6 @@ import type {
   FileJson,
   LineJson,
   OverviewJson,
-  OwnerJson,
   PeerRewardsJson,
   RecordsJson
 } from './views.ts'
@@ -73,19 +72,9 @@ export class RewardsReader {
     if (newest === undefined) return { now: null, owners: [], epochs: [] }
     const epoch = epochAt(newest, clock.now())
     const terms = roster.policyOf(epoch)?.body ?? newest
-    const claims = newestByPeer(await ledger.list('claim'))
-    const unpaid = new Set(terms.unpaid)
-    const ownerOf = (peer: string): OwnerJson => {
-      const { operator = '', fromEpoch = 0 } = roster.admitted.get(peer)?.body ?? {}
-      const { operator: wanted = operator } = claims.get(peer)?.body ?? {}
-      const paid = fromEpoch > epoch ? `admitted from epoch ${fromEpoch}` : 'admitted'
-      const waits = operator === '' ? 'waits to be admitted' : `${paid}; its new address waits`
-      const standing = unpaid.has(peer) ? 'unpaid by the policy' : wanted === operator ? paid : waits
-      return { peer, name: names.get(peer) ?? '', operator, claimed: wanted === operator ? '' : wanted, standing }
-    }
     return {
       now: { epoch, ends: beginOf(newest, epoch + 1), terms, next: terms === newest ? null : newest },
-      owners: [...new Set([...claims.keys(), ...roster.admitted.keys()])].map(ownerOf),
+      owners: ownersJson(await ownersOf(ledger), roster, epoch, names),
       epochs: (await this.#recent()).map(({ lines, ...head }) => ({
         ...head,
         bytes: lines.reduce((total, { bytes }) => total + bytes, 0),

@@ -53,6 +53,22 @@ export type TermsJson = {
   readonly auditors: readonly string[]
 }
 
+/**
+ * The states of an owner's peer. `leaving` is still admitted. `left` means that the peer asked to leave, and that the
+ * payer has confirmed that other peers hold its pins.
+ */
+export const ownerStates = ['applicant', 'rejected', 'admitted', 'leaving', 'left', 'removed'] as const
+export type OwnerState = typeof ownerStates[number]
+
+export type RemovedJson = {
+  readonly peer: string,
+  /** The first epoch in which the peer earns nothing. */
+  readonly fromEpoch: number,
+  readonly draining: boolean,
+  /** The reason why the drain could not start, or an empty string. */
+  readonly drainError: string
+}
+
 export type OwnerJson = {
   readonly peer: string,
   readonly name: string,
@@ -62,6 +78,7 @@ export type OwnerJson = {
    */
   readonly operator: string,
   readonly claimed: string,
+  readonly state: OwnerState,
   readonly standing: string
 }
 

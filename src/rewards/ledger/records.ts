@@ -53,6 +53,12 @@ const bodies = {
   /** An admitted peer confirms that another peer belongs to the same operator. */
   vouch: v.strictObject({ peer: peerText, operator }),
   admission: v.strictObject({ peer: peerText, operator, seq: whole(), fromEpoch: whole() }),
+  /** The payer declines a peer's claims up to `seq`. */
+  rejection: v.strictObject({ peer: peerText, seq: whole(), reason: sentence }),
+  /** An owner asks the payer to drain its peer, and then to end the admission with this `seq`. */
+  leave: v.strictObject({ peer: peerText, seq: whole() }),
+  /** Ends a peer's admissions with a lower `seq`. `drained` confirms that other peers hold its pins. */
+  removal: v.strictObject({ peer: peerText, seq: whole(), fromEpoch: whole(), reason: sentence, drained: v.boolean() }),
   day: v.strictObject({
     epoch: whole(),
     slots: count,
@@ -146,11 +152,11 @@ export async function verifyRecord (bytes: Uint8Array, { clusterName, payer }: C
   if (!equals(dagCbor.encode({ type, body, signer, sig }), bytes)) {
     throw new DecodeError('the record is not in canonical DAG-CBOR encoding')
   }
-  if (['policy', 'admission', 'close'].includes(type) && signer !== payer) {
+  if (['policy', 'admission', 'rejection', 'removal', 'close'].includes(type) && signer !== payer) {
     throw new DecodeError(`only the payer may sign a record of type ${type}`)
   }
-  if (record.type === 'claim' && record.body.peer !== signer) {
-    throw new DecodeError('a claim must be signed by the peer that it names')
+  if ((record.type === 'claim' || record.type === 'leave') && record.body.peer !== signer) {
+    throw new DecodeError(`a ${type === 'claim' ? type : 'request to leave'} must be signed by the peer that it names`)
   }
   if (!await isSigned(signer, signedBytes(clusterName, type, body), sig)) {
     throw new DecodeError('invalid signature')
@@ -174,7 +180,9 @@ async function isSigned (signer: string, bytes: Uint8Array, sig: Uint8Array): Pr
  */
 export function subjectOf ({ type, body }: LedgerRecord): string {
   if (type === 'policy') return String(body.version)
-  if (type === 'claim' || type === 'admission') return `${body.peer}/${body.seq}`
+  if (type === 'claim' || type === 'admission' || type === 'rejection' || type === 'leave' || type === 'removal') {
+    return `${body.peer}/${body.seq}`
+  }
   if (type === 'vouch') return body.peer
   return type === 'slice' ? body.cid : String(body.epoch)
 }

@@ -32,13 +32,13 @@ export async function signedTree (
   pin: string,
   size: number
 ): Promise<SignedTree | undefined> {
-  const { admitted } = await ledger.roster()
+  const { everAdmitted } = await ledger.roster()
   const records = (await ledger.list('slice', pin)).filter(({ signer, body }) =>
     trust.isTrusted(peerIdOfText(signer)) && isPlausible(body, size)
   )
   for (const same of Map.groupBy(records, ({ body }) => `${body.root} ${body.pieces} ${body.bytes}`).values()) {
     const signers = same.map(({ signer }) => signer)
-    const operators = new Set(signers.map((signer) => admitted.get(signer)?.body.operator ?? signer))
+    const operators = new Set(signers.map((signer) => everAdmitted.get(signer)?.body.operator ?? signer))
     if (operators.size > 1 && same[0] !== undefined) return { ...same[0].body, signers }
   }
   return undefined

@@ -48,7 +48,9 @@ export function peerStatusText ({ self, payer, now, owners, offered, problems }:
   return [
     own === undefined
       ? `${who} ${unpaid}.\n`
-      : `${who}: ${own.standing}. Payout address: ${own.operator || own.claimed}\n`,
+      : `${who}: ${own.standing}. Payout address: ${
+        own.state === 'applicant' ? own.claimed : own.operator || 'none'
+      }\n`,
     own === undefined || own.claimed === ''
       ? ''
       : `To admit it, run on the payer: ipfs-cluster-ctl rewards admit ${peer}\n`,

@@ -1,5 +1,5 @@
 /** OpenAPI operations for rewards. */
-import { fileFormats, verdicts } from '../../../rewards/views.ts'
+import { fileFormats, ownerStates, verdicts } from '../../../rewards/views.ts'
 import { inQuery, jsonResponse, type Operation } from '../operation.ts'
 import { choice, integer, listOf, object, orNull, type Schema, text } from '../schema.ts'
 import { ref } from '../values.ts'
@@ -38,7 +38,9 @@ const overview = object({
   offered: integer('storage that this peer offers, in bytes'),
   problems: listOf(text()),
   now: orNull(object({ epoch: integer(), ends: time, terms, next: orNull(terms) })),
-  owners: listOf(object({ peer, name: text(), operator, claimed: operator, standing: text() })),
+  owners: listOf(
+    object({ peer, name: text(), operator, claimed: operator, state: choice(ownerStates), standing: text() })
+  ),
   epochs: listOf(object({ ...head, bytes: integer(), amountMicro }))
 })
 
