@@ -1,8 +1,11 @@
 import { describe, expect, it } from 'vitest'
+import { replacing } from '../../src/collections/override-methods.ts'
 import { silentLogger } from '../../src/component.ts'
 import { foundingState } from '../../src/consensus/raft/core/messages.ts'
 import { LogStore } from '../../src/consensus/raft/log-store.ts'
 import { withRaftPinset } from '../../src/consensus/raft/offline.ts'
+import { forwardProtocol } from '../../src/consensus/raft/wire/forward-frames.ts'
+import { pinToJson } from '../../src/pin/pin-json.ts'
 import { MemoryStore } from '../../src/store/memory.ts'
 import { consensusContract, testPin } from '../contract/consensus.ts'
 import { collect, testCid, testPeer, testPeers } from '../contract/values.ts'
@@ -98,6 +101,31 @@ describe('Raft changes', () => {
       return pins.length === 8 && pins.every(({ allocations }) => allocations.join() === survivors)
     })
     expect(follower.lines.filter((line) => line.includes('unpinned expired pin'))).toEqual([])
+  })
+
+  it("sends the reconciler's writes to a newly elected Go leader one at a time", async () => {
+    const cluster = new MemoryCluster()
+    // Like a Go peer, these members accept changes only by RPC.
+    cluster.wrap = (transport) => ({
+      transport: replacing(transport, {
+        handle: async (protocol, ...rest) => {
+          if (protocol !== forwardProtocol) await transport.handle(protocol, ...rest)
+        }
+      })
+    })
+    const [first, ...others] = await cluster.found(3)
+    await put(first, ...range(10))
+    await first.stop()
+    await cluster.until(() => others.every(({ peer }) => peer.pinCount() === 10))
+    const [leader, follower] = others[0].consensus.isInCharge() === true ? others : [others[1], others[0]]
+    const pins = (await collect(follower.peer.pins())).map(pinToJson)
+    leader.storage.syncs = 0
+    const allocations = [leader.peerId.toString()]
+    const written = await Promise.all(
+      pins.map(async (pin) => await follower.consensus.log.reconciliation?.write({ ...pin, allocations }, pin, {}))
+    )
+    expect(written).toEqual(pins.map(() => true))
+    expect(leader.storage.syncs).toBeGreaterThanOrEqual(10)
   })
 })
 

@@ -189,7 +189,7 @@ export class MemoryCluster {
     const initPeerset = testPeers(this.members.length + count).slice(-count)
     const members = await Promise.all(initPeerset.map(async () => await this.add({ initPeerset })))
     for (const { peer } of members) await peer.ready()
-    const leads = ({ consensus }: MemoryMember): number => Number(consensus.isInCharge())
+    const leads = ({ consensus }: MemoryMember): number => Number(consensus.isInCharge() === true)
     return members.sort((one, other) => leads(other) - leads(one)) as never
   }
 
