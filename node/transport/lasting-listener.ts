@@ -99,7 +99,10 @@ function reuseSockets (listener: DirectListener): void {
   }
 }
 
-/** Opens a socket. The library binds it to its `this` for good, so `this` forwards to the current listener. */
+/**
+ * Opens a socket. The library passes the socket's connections to the object that opened it, so that object is a proxy
+ * for whichever listener currently uses the socket.
+ */
 function open (listener: DirectListener, start: (self: DirectListener) => MuxServer): Socket {
   const current = { listener }
   const self = new Proxy({} as DirectListener, { get: (_, name): unknown => Reflect.get(current.listener, name) })

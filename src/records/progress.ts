@@ -14,3 +14,6 @@ export interface LogProgress {
   /** True if blocks or log entries are missing, or if the store has been marked for a full scan for missing blocks. */
   readonly dirty: boolean
 }
+
+/** Returns true if every known block or entry has been applied. */
+export const isSynchronized = ({ dirty, synced, known }: LogProgress): boolean => !dirty && synced >= known

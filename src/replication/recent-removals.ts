@@ -5,6 +5,7 @@
 import { forEachConcurrently } from '../async/concurrently.ts'
 import type { AbortOptions } from '../component.ts'
 import type { ReconcilerHost } from './host.ts'
+import { concurrentRequests } from './status-log.ts'
 import type { Timing } from './timing.ts'
 
 interface Removal {
@@ -16,8 +17,6 @@ interface Removal {
 }
 
 type Host = Pick<ReconcilerHost, 'monotonic' | 'statuses'>
-
-const concurrentRequests = 128
 
 export class RecentRemovals {
   readonly #host: Host

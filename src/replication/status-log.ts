@@ -18,7 +18,8 @@ export interface Problem {
 /** The peers that responded to one round of requests, by CID. */
 export type Responders = ReadonlyMap<string, ReadonlySet<string>>
 
-const concurrentRequests = 128
+/** The number of peers that are asked for statuses concurrently. */
+export const concurrentRequests = 128
 
 const kindOf = ({ status, outOfSpace }: HolderStatus): Problem['kind'] =>
   status === 'pinning' || status === 'pin_queued' ? 'fetching' : outOfSpace ? 'full' : 'error'

@@ -1,6 +1,7 @@
 /** Ends the drains of peers that have left the cluster for good, or that were removed and have joined again. */
 import { CID } from 'multiformats/cid'
 import { type AbortOptions, timeSince } from '../../component.ts'
+import { isSynchronized } from '../../records/progress.ts'
 import { timingFor } from '../../replication/timing.ts'
 import type { PeerContext } from '../components.ts'
 import type { Members } from '../members/members.ts'
@@ -28,8 +29,7 @@ export class DrainCleanup {
   }
 
   async run (options: AbortOptions): Promise<void> {
-    const { dirty, synced, known } = this.#components.consensus.progress()
-    if (dirty || synced < known) return
+    if (!isSynchronized(this.#components.consensus.progress())) return
     for (const record of this.#records.all()) {
       if (record.state !== 'ended') await this.#check(record, options)
     }

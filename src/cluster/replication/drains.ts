@@ -5,6 +5,7 @@ import { Mutex } from '../../async/mutex.ts'
 import { within } from '../../async/signals.ts'
 import { type AbortOptions, errorText, every, type Startable } from '../../component.ts'
 import { FollowerModeError } from '../../errors.ts'
+import { isSynchronized } from '../../records/progress.ts'
 import type { DrainRecord } from '../../rpc/methods.ts'
 import { responseTimeout } from '../../rpc/rpc.ts'
 import type { Store } from '../../store/store.ts'
@@ -126,12 +127,11 @@ export class Drains implements Startable {
     const blockedPins: BlockedPin[] = []
     const pins = allocated === 0 ? survey.lastReplicas(this.draining()) : this.#blocked(peer, options)
     for await (const pin of pins) if (blocked++ < maxListed) blockedPins.push(pin)
-    const { dirty, synced, known } = consensus.progress()
     return {
       peer: peer.toString(),
       draining,
       // Missing parts of the pinset may name the peer.
-      complete: draining && allocated + blocked === 0 && !dirty && synced >= known,
+      complete: draining && allocated + blocked === 0 && isSynchronized(consensus.progress()),
       online: await survey.isRunning(),
       reconciler: reconciler.active(),
       allocated,

@@ -25,13 +25,13 @@ export interface WithMembersComponents {
 
 export interface WithMembersOptions {
   /** How long to let IPFS fetch a pin on its own before cluster peers are asked for the blocks, in ms. @default 200 */
-  readonly patience?: number | undefined
+  readonly initialDelay?: number | undefined
   /**
    * How long a pin whose root block is stored locally may make no progress before cluster peers are asked for its
    * blocks, in ms.
    * @default 1_500
    */
-  readonly quiet?: number | undefined
+  readonly stallTimeout?: number | undefined
   /** Number of blocks of one pin fetched concurrently. @default 16 */
   readonly concurrency?: number | undefined
   /** Delay before cluster peers are queried again, in ms. @default 2_000 */
@@ -94,8 +94,8 @@ class Feeder {
    * the pin stalls again, because a garbage collection that runs before kubo starts the pin deletes the copied blocks.
    */
   async #feed (pin: Pin, progressAt: () => number, signal: AbortSignal): Promise<void> {
-    const { patience = 200, retryInterval = 2000 } = this.#options
-    for (let [delay, walks] = [patience, 0]; !signal.aborted;) {
+    const { initialDelay = 200, retryInterval = 2000 } = this.#options
+    for (let [delay, walks] = [initialDelay, 0]; !signal.aborted;) {
       try {
         await this.#clock.sleep(delay, { signal })
         await this.#waitForStall(pin, progressAt, signal)
@@ -122,9 +122,9 @@ class Feeder {
    */
   async #waitForStall (pin: Pin, progressAt: () => number, signal: AbortSignal): Promise<void> {
     if (await this.#read(pin.cid, { signal }) === undefined) return
-    const quiet = this.#options.quiet ?? 1500
-    for (let left = quiet; left > 0; left = quiet - timeSince(this.#clock, progressAt())) {
-      await this.#clock.sleep(Math.min(left, quiet), { signal })
+    const stallTimeout = this.#options.stallTimeout ?? 1500
+    for (let left = stallTimeout; left > 0; left = stallTimeout - timeSince(this.#clock, progressAt())) {
+      await this.#clock.sleep(Math.min(left, stallTimeout), { signal })
     }
   }
 

@@ -46,8 +46,8 @@ const waiting = (): MemoryConnector => {
   return ipfs
 }
 
-const withPeers = (connector: IpfsConnector, from: MemberBlocks, quiet = 20, patience = 20): IpfsConnector =>
-  withMembers({ connector, members: from, logger: silentLogger }, { patience, retryInterval: 10, quiet })
+const withPeers = (connector: IpfsConnector, from: MemberBlocks, stallTimeout = 20, initialDelay = 20): IpfsConnector =>
+  withMembers({ connector, members: from, logger: silentLogger }, { initialDelay, retryInterval: 10, stallTimeout })
 
 ipfsConnectorContract('memory with members', async () => ({
   connector: withPeers(new MemoryConnector({ id, needsBlocks: true }), members([])),
@@ -167,7 +167,7 @@ it('does not delay copying blocks into IPFS when the clock is set back', async (
   }
   await withMembers(
     { connector: ipfs, members: members(blocks), logger: silentLogger, clock },
-    { patience: 20, quiet: 20 }
+    { initialDelay: 20, stallTimeout: 20 }
   ).pin(pinWith(root.cid), { signal: AbortSignal.timeout(5000) })
   expect(ipfs.blockCount).toBe(8)
 })
