@@ -1,6 +1,6 @@
 /** Bundles each package version once, even if npm installed several copies. The code of a package is never changed. */
-import { readFile } from 'node:fs/promises'
 import type { Plugin } from 'vite'
+import { readPackage } from './packages.ts'
 
 /** Splits a path at the innermost `node_modules` into package folder, package name and remainder. */
 const located = /^(.*\/node_modules\/((?:@[^/]+\/)?[^/]+))(\/.*)$/
@@ -13,10 +13,7 @@ export function dedupe (): Plugin {
   /** Maps `name@version` to the folder of the one copy that is bundled. */
   const chosen = new Map<string, string>()
   const versionOf = async (folder: string): Promise<string> => {
-    const known = versions.get(folder)
-      ?? readFile(`${folder}/package.json`, 'utf8').then((text) =>
-        (JSON.parse(text) as { readonly version: string }).version
-      )
+    const known = versions.get(folder) ?? readPackage(folder).then(({ version }) => version)
     versions.set(folder, known)
     return await known
   }

@@ -42,7 +42,7 @@ export interface DiallerComponents {
 }
 
 const reasons = (error: unknown): string =>
-  error instanceof AggregateError ? error.errors.map(errorText).join('; ') : errorText(error)
+  error instanceof AggregateError ? [...new Set(error.errors.map(errorText))].join('; ') : errorText(error)
 
 export class Dialler {
   readonly #components: DiallerComponents

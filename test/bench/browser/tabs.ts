@@ -12,6 +12,7 @@ import { encodeJoinFragment } from '../../../src/join/join-link.ts'
 import { needBrowser } from '../../browser.ts'
 import { buildInto } from '../../e2e/support/build-pages.ts'
 import { serveFolder } from '../../e2e/support/static-site.ts'
+import { chromiumOptions } from '../../launch-options.ts'
 import type { PeerProcess, PeerSettings } from '../../processes.ts'
 import { createPeerProcess } from '../../processes.ts'
 import type {} from '../../e2e/page/main.ts'
@@ -33,16 +34,6 @@ export interface BrowserHarness {
   readonly link: (peer: PeerProcess) => Promise<string>
 }
 
-const args = [
-  '--no-sandbox',
-  '--disable-gpu',
-  '--disable-quic',
-  '--no-first-run',
-  '--disable-background-networking',
-  '--disable-component-update',
-  '--disable-sync'
-]
-
 /** Builds and serves the pages, runs the benchmark, and then closes everything that it opened. */
 export async function withHarness (minify: boolean, bench: (stage: BrowserHarness) => Promise<void>): Promise<void> {
   const executablePath = needBrowser()
@@ -60,7 +51,7 @@ export async function withHarness (minify: boolean, bench: (stage: BrowserHarnes
       pages,
       secret,
       browser: async () => {
-        const browser = await chromium.launch({ executablePath, args })
+        const browser = await chromium.launch({ ...chromiumOptions, executablePath })
         cleanups.push(async () => {
           await browser.close()
         })
