@@ -14,7 +14,7 @@ after '#', which browsers do not send to servers. With --no-secret, the new memb
 The role \`member\` may change the pinset, if the other peers trust it. The role \`reader\` only follows the pinset. The
 role is not enforced: only \`consensus.crdt.trusted_peers\` of the other peers decides whose changes are accepted.`,
   flags: {
-    role: withDefault('member', text('member|reader', 'role of the invited browsers and peers')),
+    role: optional('member|reader', 'role of the invited browsers and peers (default: member; with rewards, reader)'),
     noSecret: toggle('omit the cluster secret; the new member is asked for it'),
     url: optional('url', "address of a dashboard that is deployed elsewhere (default: this peer's dashboard)")
   },

@@ -18,7 +18,7 @@ import type { Interfaces, JoinLinks, LinkOptions } from './join-links.ts'
 import { configuredAddresses, expand, joinLinks, runningAddresses } from './join-links.ts'
 
 export interface InviteFlags {
-  readonly role: string
+  readonly role?: string | undefined
   readonly noSecret: boolean
   readonly url?: string | undefined
 }
@@ -50,6 +50,8 @@ const maxCopied = 16_384
 const file = 'invitation.txt'
 const inviteError = (reason: string): CommandError => new CommandError('creating the invitation', reason)
 const rewardsHint = 'To be paid for storage, add: --max-storage 500GB --pay-to <scheme:address>'
+const followerHint =
+  'The new peer will be a follower, which stores content but cannot pin. For a peer that\npins or audits, use --role member, and add its ID to consensus.crdt.trusted_peers.'
 
 /** Capacity of the largest QR code, in bytes. */
 const maxCode = 2953
@@ -150,7 +152,9 @@ function forPeers (
       ? []
       : [
         '',
-        'The new peer can only read and replicate the pinset. To let it pin, add its ID to consensus.crdt.trusted_peers.'
+        role === 'reader'
+          ? followerHint
+          : 'The new peer can only read and replicate the pinset. To let it pin, add its ID to consensus.crdt.trusted_peers.'
       ],
     ...isLong ? ['', 'The invitation:', `  join=${whole}`] : []
   ]
@@ -203,7 +207,7 @@ function forBrowsers (
 function commandSummary (
   config: Config,
   { addresses, whole }: PeerInvitation,
-  { withSecret }: LinkOptions
+  { role, withSecret }: LinkOptions
 ): readonly string[] {
   if (whole.length > maxCopied) {
     return [
@@ -227,6 +231,8 @@ function commandSummary (
       && 'This peer has only private addresses. For machines outside its network, set\ncluster.announce_multiaddress to its public address, and invite again.',
       config.consensus.raft !== undefined
         ? 'The new peer will be a Raft voter. The cluster works only while more than half of its members are running.'
+        : role === 'reader'
+        ? followerHint
         : config.consensus.crdt.trustedPeers !== '*'
           && 'To let the new peer pin, add its ID to consensus.crdt.trusted_peers.'
     ].flatMap((note) => note === false ? [] : ['', note])
@@ -258,9 +264,8 @@ function linkSummary (
 }
 
 export async function invite (context: ServiceContext, flags: InviteFlags): Promise<void> {
-  const { role } = flags
-  if (role !== 'member' && role !== 'reader') {
-    throw inviteError(`invalid --role ${JSON.stringify(role)}: expected member or reader`)
+  if (flags.role !== undefined && flags.role !== 'member' && flags.role !== 'reader') {
+    throw inviteError(`invalid --role ${JSON.stringify(flags.role)}: expected member or reader`)
   }
   if (flags.url !== undefined && !/^https?:\/\/[^\s]+$/.test(flags.url)) {
     throw inviteError(`--url ${JSON.stringify(flags.url)} is not an HTTP(S) URL`)
@@ -269,6 +274,8 @@ export async function invite (context: ServiceContext, flags: InviteFlags): Prom
   if (config.cluster.secret === '') {
     throw inviteError('cluster.secret is empty, so anyone can join this peer. Set a secret first')
   }
+  // Owners are not trusted, so the cluster ignores their pins. A follower refuses them instead of reporting success.
+  const role = flags.role ?? (config.rewards === undefined ? 'member' : 'reader')
   const isRaft = config.consensus.raft !== undefined
   if (isRaft && role === 'reader') throw inviteError(noRaftFollowers)
   const options: LinkOptions = { role, withSecret: !flags.noSecret, url: flags.url }

@@ -72,6 +72,7 @@ export function changesText (
     ...change('consensus.crdt.cluster_name', crdt.clusterName, next.clusterName),
     ...change('consensus.crdt.trusted_peers', String(crdt.trustedPeers), String(next.trustedPeers)),
     ...change('cluster.peer_addresses', cluster.peerAddresses.join(' '), next.addresses.join(' ')),
+    ...change('cluster.follower_mode', String(cluster.followerMode), String(next.isReader ?? cluster.followerMode)),
     ...replicationChanges,
     ...change('rewards.payer', rewards?.payer ?? '(none)', next.payer ?? '(none)'),
     ...next.payTo === undefined ? [] : change('rewards.pay_to', rewards?.payTo ?? '', next.payTo),

@@ -216,3 +216,15 @@ describe('two previously separate peers', () => {
     }
   })
 })
+
+test("a payer's invitation makes a follower, unless another role is given", async () => {
+  await service('a', ['init', '--ipfs', 'helia'])
+  await service('a', 'rewards init --rate 0.08 --pool 10 --unit EUR --only-this-peer-pins'.split(' '))
+  const refused = await service('b', ['join', await invitation('a'), '--pay-to', `ethereum:0x${'1'.repeat(40)}`])
+  expect([refused.code, refused.stderr]).toEqual([1, expect.stringContaining('use the scheme eth:')])
+  await service('b', ['join', await invitation('a'), '--pay-to', 'mailto:ann@example.org'])
+  expect((await configOf('b')).cluster.follower_mode).toBe(true)
+  const { stderr } = await service('b', ['join', await invitation('a', '--role', 'member'), '--yes'])
+  expect(stderr).toContain('cluster.follower_mode: true -> false')
+  expect((await configOf('b')).cluster.follower_mode).toBeUndefined()
+})
