@@ -6,9 +6,9 @@ import { RewardsError } from './errors.ts'
 
 export const micro = 1_000_000n
 
-/** Formats an amount with six decimals, such as `0.080000`. */
-export const amountText = (amount: bigint | string | number): string =>
-  `${BigInt(amount) / micro}.${String(BigInt(amount) % micro).padStart(6, '0')}`
+/** Formats an amount, such as `0.080000`. Further decimals are cut off. */
+export const amountText = (amount: bigint | string | number, decimals = 6): string =>
+  `${BigInt(amount) / micro}.${String(BigInt(amount) % micro).padStart(6, '0').slice(0, decimals)}`.replace(/\.$/, '')
 
 /** Parses a decimal amount. Commas are rejected, because `1,000` means a thousand in some locales and one in others. */
 export function readAmount (text: string): number {

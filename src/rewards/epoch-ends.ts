@@ -72,10 +72,12 @@ export class EpochEnds {
     else {
       await files.save(
         epoch,
-        async () =>
-          await Promise.all(
-            (['report', 'peers', 'payout'] as const).map(async (format) => await reader.file(epoch, format))
+        async () => {
+          const payout = (await reader.epoch(epoch)).paidBy === 'file' ? ['payout'] as const : []
+          return await Promise.all(
+            (['report', 'peers', ...payout] as const).map(async (format) => await reader.file(epoch, format))
           )
+        }
       )
     }
     return isAgreed

@@ -151,6 +151,16 @@ export class Ledger implements Startable {
     return records as unknown as ReadonlyArray<LedgerRecord<T>>
   }
 
+  /** Returns the subjects for which there is a record of this type, without reading the records. */
+  async subjects (type: 'day' | 'close' | 'grant'): Promise<ReadonlySet<string>> {
+    const { store, layout } = this.#replica.records
+    const subjects = new Set<string>()
+    for await (const names of store.keys(prefixRange(layout.record(`/${type}/`)))) {
+      for (const name of names) subjects.add(layout.keyOf(name).split('/')[2] ?? '')
+    }
+    return subjects
+  }
+
   async roster (): Promise<Roster> {
     const reading = this.#reading ??= Promise.all([this.list('policy'), this.list('admission'), this.list('removal')])
       .then((lists) => new Roster(...lists))

@@ -35,7 +35,9 @@ const termsSchema = v.strictObject({
   slots: whole(1, 1440),
   slotSeconds: whole(1, 86_400),
   // Keys added after version 1 must be optional and have no default, so that existing reports keep their hashes.
-  rules: v.exactOptional(v.literal(latestRules, `must be ${latestRules}, or be left out`))
+  rules: v.exactOptional(v.literal(latestRules, `must be ${latestRules}, or be left out`)),
+  /** If present, the epochs of this policy are paid by statements, and have no payout files. */
+  statements: v.exactOptional(v.strictObject({ minimumMicro: whole(), decimals: whole(0, 6) }))
 })
 export type Terms = v.InferOutput<typeof termsSchema>
 
@@ -58,10 +60,22 @@ export const defaultTerms = {
   slotSeconds: 2700
 } satisfies Partial<Terms>
 
+/** Returns the number of decimals of a currency's minor unit. Other units, such as tokens, are not rounded. */
+function decimalsOf (unit: string): number {
+  const currency = unit.toUpperCase()
+  return Intl.supportedValuesOf('currency').includes(currency)
+    ? new Intl.NumberFormat('en', { style: 'currency', currency }).resolvedOptions().maximumFractionDigits ?? 2
+    : 6
+}
+
 /** Parses the payer's terms file and fills in defaults for missing fields. Throws DecodeError or RewardsError. */
 export function readTerms (file: unknown, payer: string): Terms {
   if (!isObject(file)) throw new DecodeError('expected an object')
-  const given = validated(termsSchema, { ...defaultTerms, auditors: [payer], closes: 1, ...file })
+  const { unit, statements } = file
+  const filled = typeof unit === 'string' && isObject(statements)
+    ? { statements: { minimumMicro: 0, decimals: decimalsOf(unit), ...statements } }
+    : {}
+  const given = validated(termsSchema, { ...defaultTerms, auditors: [payer], closes: 1, ...file, ...filled })
   const auditors = [...new Set(given.auditors)]
   const terms = { ...given, auditors, closes: 'closes' in file ? given.closes : Math.min(2, auditors.length) }
   const signers = new Set([payer, ...auditors]).size
@@ -83,6 +97,15 @@ export function readTerms (file: unknown, payer: string): Terms {
 export function checkSuccessor (previous: Terms | undefined, next: Terms): void {
   if (hasLatestRules(previous) && !hasLatestRules(next)) {
     throw new RewardsError(`the ledger cannot return to an earlier rules version. Set "rules" back to ${latestRules}`)
+  }
+  if (previous?.statements === undefined) return
+  if (next.statements === undefined) {
+    throw new RewardsError('a ledger cannot return from statements to daily payout files. Add "statements" again')
+  }
+  if (next.unit !== previous.unit) {
+    throw new RewardsError(
+      `balances are carried forward in ${previous.unit}, so the unit cannot be changed. Set it back`
+    )
   }
 }
 

@@ -9,7 +9,7 @@ import { ownersJson, ownersOf } from './owners/owner.ts'
 import { beginOf, epochAt, type Policy, recentEpochs } from './policy.ts'
 import { linesOf, outvotedMisses, peersCsv } from './settle/lines.ts'
 import { bundleOf, type Outcome } from './settle/outcome.ts'
-import { adapters } from './settle/payout.ts'
+import { adapters, checkPaidByFile } from './settle/payout.ts'
 import { type Report, reportText } from './settle/report.ts'
 import type {
   AuditJson,
@@ -112,6 +112,7 @@ export class RewardsReader {
     const { close, signers, remarks, report } = outcome
     return {
       ...closedOf(await this.policy(), outcome),
+      paidBy: report?.policy.statements === undefined ? 'file' : 'statement',
       reportSha256: close.body.reportSha256,
       signers,
       remarks: [...remarks, ...report === undefined ? [] : [...outvotedMisses(report), ...findingsOf(report)]]
@@ -132,6 +133,7 @@ export class RewardsReader {
     if (report === undefined) throw new RewardsError([`epoch ${epoch} is ${state}.`, ...remarks].join(' '))
     if (format === 'report') return { name: 'report.json', text: reportText(report) }
     if (format === 'peers') return { name: 'peers.csv', text: peersCsv(report) }
+    checkPaidByFile(report)
     if (state !== 'agreed') {
       throw new RewardsError(
         [

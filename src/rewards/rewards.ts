@@ -25,6 +25,9 @@ import { RewardsClient, rewardsServer } from './protocol.ts'
 import { RewardsReader } from './reader.ts'
 import { Slicer } from './slices/slicer.ts'
 import { TreeStore } from './slices/tree-store.ts'
+import { Book } from './statements/book.ts'
+import { Issuer } from './statements/issuer.ts'
+import { StatementReader } from './statements/reader.ts'
 import type { AuditJson, OverviewJson } from './views.ts'
 
 export interface RewardsComponents {
@@ -54,6 +57,8 @@ export interface RewardsOptions extends Community {
 
 export class Rewards implements Startable {
   readonly reader: RewardsReader
+  readonly statements: StatementReader
+  readonly issuer: Issuer
   readonly context: RewardsContext
   readonly #components: RewardsComponents
   readonly #options: RewardsOptions
@@ -103,6 +108,9 @@ export class Rewards implements Startable {
     this.#components = components
     this.#options = options
     this.reader = new RewardsReader(context, auditor.journal)
+    const book = new Book(context)
+    this.statements = new StatementReader(context, book)
+    this.issuer = new Issuer(context, book)
     this.#slicer = new Slicer({ ...context, trees, intake, isSigner })
     this.#ends = new EpochEnds({ ...context, auditor, reader: this.reader, files: components.files })
     this.#services = [

@@ -113,6 +113,8 @@ export type PeerRewardsJson = {
 }
 
 export type EpochJson = EpochHeadJson & {
+  /** An epoch that is paid by a statement has no payout file. */
+  readonly paidBy: 'file' | 'statement',
   readonly reportSha256: string,
   readonly signers: readonly string[],
   readonly remarks: readonly string[],

@@ -129,8 +129,36 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
           'Show the earnings of each peer in an epoch',
           async () => (await import('./rewards/epochs.ts')).report
         ),
-        payout: lazy('Print the payout file of an epoch', async () => (await import('./rewards/epochs.ts')).payout),
-        verify: lazy('Verify an epoch or a payout file', async () => (await import('./rewards/epochs.ts')).verify)
+        balance: lazy(
+          'Show the balance and the payments of a peer',
+          async () => (await import('./rewards/statements.ts')).balance
+        ),
+        statement: lazy(
+          'Issue or show a monthly statement',
+          async () => (await import('./rewards/statements.ts')).statement
+        ),
+        statements: lazy('List the statements', async () => (await import('./rewards/statements.ts')).statements),
+        paid: lazy('Mark a statement as paid', async () => (await import('./rewards/statements.ts')).paid),
+        withhold: lazy(
+          'Withhold the payments to an address',
+          async () => (await import('./rewards/statements.ts')).withhold
+        ),
+        release: lazy(
+          'Stop withholding the payments to an address',
+          async () => (await import('./rewards/statements.ts')).release
+        ),
+        grant: lazy(
+          'Pay epochs in which no auditor was running',
+          async () => (await import('./rewards/statements.ts')).grant
+        ),
+        payout: lazy(
+          'Print the payout file of a statement or an epoch',
+          async () => (await import('./rewards/epochs.ts')).payout
+        ),
+        verify: lazy(
+          'Verify an epoch, a statement or a payout file',
+          async () => (await import('./rewards/epochs.ts')).verify
+        )
       }
     },
     completion: lazy(

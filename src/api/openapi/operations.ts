@@ -10,6 +10,7 @@ import { peerOperations } from './operations/peers.ts'
 import { pinOperations } from './operations/pins.ts'
 import { raftOperations } from './operations/raft.ts'
 import { rewardsOperations } from './operations/rewards.ts'
+import { statementOperations } from './operations/statements.ts'
 
 export const all = {
   ...peerOperations,
@@ -18,7 +19,8 @@ export const all = {
   ...healthOperations,
   ...contentOperations,
   ...raftOperations,
-  ...rewardsOperations
+  ...rewardsOperations,
+  ...statementOperations
 }
 export type OperationName = keyof typeof all
 export const operations: Readonly<Record<OperationName, Operation>> = all

@@ -7,6 +7,7 @@ import { fileFormats } from '../../rewards/views.ts'
 import { ApiError, badRequest, orBadRequest } from '../errors.ts'
 import { json } from '../http/response.ts'
 import type { Handler, RestRoute, RouteContext } from './route.ts'
+import { statementRoutes } from './statements.ts'
 
 const notEnabled =
   'rewards are not enabled on this peer. Set them up for the cluster with `ipfs-cluster-service rewards init`, or enroll a peer with `join --pay-to`'
@@ -62,6 +63,7 @@ export function rewardsRoutes (running: Rewards | undefined): readonly RestRoute
     ['POST', '/rewards/peers/:peer/audit', audit, 'rewardsAudit'],
     ['GET', '/rewards/epochs/:epoch', epoch, 'rewardsEpoch'],
     ['GET', '/rewards/epochs/:epoch/records', records, 'rewardsRecords'],
-    ['GET', '/rewards/epochs/:epoch/file', file, 'rewardsFile']
+    ['GET', '/rewards/epochs/:epoch/file', file, 'rewardsFile'],
+    ...statementRoutes(route, peerOf)
   ]
 }

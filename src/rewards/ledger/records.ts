@@ -23,6 +23,7 @@ import {
   validated,
   whole
 } from '../schemas.ts'
+import { statementBodies } from '../statements/records.ts'
 
 export const maxRecordBytes = 1 << 20
 /**
@@ -90,7 +91,8 @@ const bodies = {
    * is empty if the auditor agrees.
    */
   check: v.strictObject({ epoch: whole(), close: link, differs: sentence }),
-  slice: v.strictObject({ cid: cidText, root: hashText, pieces: whole(1), bytes: whole() })
+  slice: v.strictObject({ cid: cidText, root: hashText, pieces: whole(1), bytes: whole() }),
+  ...statementBodies
 }
 
 export type RecordType = keyof typeof bodies
@@ -152,7 +154,10 @@ export async function verifyRecord (bytes: Uint8Array, { clusterName, payer }: C
   if (!equals(dagCbor.encode({ type, body, signer, sig }), bytes)) {
     throw new DecodeError('the record is not in canonical DAG-CBOR encoding')
   }
-  if (['policy', 'admission', 'rejection', 'removal', 'close'].includes(type) && signer !== payer) {
+  if (
+    ['policy', 'admission', 'rejection', 'removal', 'close', ...Object.keys(statementBodies)].includes(type)
+    && signer !== payer
+  ) {
     throw new DecodeError(`only the payer may sign a record of type ${type}`)
   }
   if ((record.type === 'claim' || record.type === 'leave') && record.body.peer !== signer) {
@@ -184,6 +189,8 @@ export function subjectOf ({ type, body }: LedgerRecord): string {
     return `${body.peer}/${body.seq}`
   }
   if (type === 'vouch') return body.peer
+  if (type === 'statement' || type === 'payment') return String(body.number)
+  if (type === 'withholding') return String(body.seq)
   return type === 'slice' ? body.cid : String(body.epoch)
 }
 

@@ -17,13 +17,24 @@ export interface PayoutAdapter {
   readonly plan: (report: Report, signed: RecordsJson) => FileJson
 }
 
-export const paymentsOf = (
-  { operators }: Report
-): ReadonlyArray<{ readonly operator: string, readonly amountMicro: string }> =>
+export interface Payment {
+  readonly operator: string
+  readonly amountMicro: string
+}
+
+export const paymentsOf = ({ operators }: Report): readonly Payment[] =>
   Object.entries(operators).flatMap(([operator, { amountMicro }]) =>
     amountMicro === '0' ? [] : { operator, amountMicro }
   )
     .sort((one, other) => ascending(one.operator, other.operator))
+
+/** Throws RewardsError if an epoch is paid by a statement. It has no payout file, so that it is not paid twice. */
+export function checkPaidByFile ({ epoch, policy }: Report): void {
+  if (policy.statements === undefined) return
+  throw new RewardsError(
+    `epoch ${epoch} is paid by a statement, so it has no payout file. Use \`rewards statement\` and \`rewards payout --statement\``
+  )
+}
 
 function anyAddress (address: string): void {
   if (readAddress(address) !== address) throw new RewardsError(`${address} must be written as ${readAddress(address)}`)
@@ -37,7 +48,7 @@ function accountOf (address: string): string {
   return address.slice(4)
 }
 
-const jsonText = (value: object): string => `${JSON.stringify(value, null, 2)}\n`
+export const jsonText = (value: object): string => `${JSON.stringify(value, null, 2)}\n`
 
 /**
  * Solidity types of a Merkle leaf: epoch, account and amount. The epoch is included so that a proof is valid for only
@@ -51,24 +62,25 @@ export interface MerkleClaim {
   readonly proof: readonly string[]
 }
 
-export const verifyProof = (root: string, epoch: number, { account, amountMicro, proof }: MerkleClaim): boolean =>
-  StandardMerkleTree.verify(root, leafEncoding, [epoch, account, amountMicro], [...proof])
-
-function merklePlan (report: Report): FileJson {
-  const { epoch, policy: { unit } } = report
-  const leaves = paymentsOf(report).map((
+/** Builds the Merkle tree of a list of payments. The root is null if the list is empty. */
+export function merkleTreeOf (epoch: number, payments: readonly Payment[]) {
+  const leaves = payments.map((
     { operator, amountMicro }
   ): [number, string, string] => [epoch, accountOf(operator), amountMicro])
   const tree = leaves.length === 0 ? undefined : StandardMerkleTree.of(leaves, leafEncoding)
-  const claims = leaves.map(([, account, amountMicro], index) => ({
+  const claims = leaves.map(([, account, amountMicro], index): MerkleClaim => ({
     account,
     amountMicro,
-    proof: tree?.getProof(index)
+    proof: tree?.getProof(index) ?? []
   }))
-  const root = tree?.root ?? null
+  return { leafEncoding, root: tree?.root ?? null, claims }
+}
+
+function merklePlan (report: Report): FileJson {
+  const { epoch, policy: { unit } } = report
   return {
     name: 'payout.merkle.json',
-    text: jsonText({ epoch, unit, reportSha256: reportHash(report), leafEncoding, root, claims })
+    text: jsonText({ epoch, unit, reportSha256: reportHash(report), ...merkleTreeOf(epoch, paymentsOf(report)) })
   }
 }
 

@@ -1,10 +1,18 @@
 /** `ipfs-cluster-ctl rewards report | payout | verify`. */
 import { readFile } from 'node:fs/promises'
 import { rewardsCalls } from '../../../../src/api/client/rewards-calls.ts'
+import { statementCalls } from '../../../../src/api/client/statement-calls.ts'
 import { errorText } from '../../../../src/component.ts'
 import { decodeText, parseJsonText } from '../../../../src/input/text.ts'
+import { paymentText } from '../../../../src/rewards/statements/views.ts'
 import { command, text, UsageError } from '../command.ts'
 import { epochText } from './format.ts'
+
+const statementFlag = text('number|month|last', 'use this statement instead of an epoch')
+
+function checkOneSubject (args: readonly string[], statement: string): void {
+  if (statement !== '' && args.length > 0) throw new UsageError(`give either --statement or ${args[0]}, not both`)
+}
 
 export const report = command({
   usage: '[epoch]',
@@ -18,8 +26,9 @@ export const report = command({
 export const payout = command({
   usage: '[epoch]',
   description:
-    'Prints the payout file of an epoch, once the epoch has enough signatures. The command makes no payments.',
+    'Prints the payout file of a statement, or of an epoch once it has enough signatures. The command makes no payments.',
   examples: [
+    ['rewards payout --statement 2027-01', 'print the payments of a monthly statement'],
     ['rewards payout 12', 'use the format set in the policy'],
     ['rewards payout --format merkle 12', 'print the payout file for an on-chain distributor']
   ],
@@ -27,31 +36,56 @@ export const payout = command({
     format: text(
       'name',
       'output format: csv, json-signed or merkle for the payouts; peers for details as CSV; report for details as JSON'
-    )
+    ),
+    statement: statementFlag
   },
-  run: async ({ client, args: [epoch = 'last'], flags, out, signal }) => {
-    await out.bytes(Buffer.from((await rewardsCalls(client, { signal }).file(epoch, flags.format)).text))
+  run: async ({ client, args, flags: { format, statement }, out, err, signal }) => {
+    checkOneSubject(args, statement)
+    if (statement === '') {
+      return await out.bytes(Buffer.from((await rewardsCalls(client, { signal }).file(args[0] ?? 'last', format)).text))
+    }
+    const calls = statementCalls(client, { signal })
+    const shown = await calls.statement(statement)
+    await out.bytes(Buffer.from((await calls.file(shown.number, format)).text))
+    if (shown.payment !== null) err(`warning: statement ${shown.number} was already ${paymentText(shown)}\n`)
+    for (const remark of shown.remarks) err(`warning: ${remark}\n`)
   }
 })
 
 export const verify = command({
   usage: '[epoch|file]',
   description:
-    'Verifies every signature of an epoch, and recomputes the epoch locally. Verifying a file does not require a peer.',
+    'Verifies every signature of an epoch or a statement, and recomputes it locally. Verifying a file does not require a peer.',
   examples: [
     ['rewards verify', 'verify the last epoch'],
-    ['rewards verify payout.merkle.json', 'verify every proof in the file']
+    ['rewards verify --statement last', 'verify the last statement, with all its epochs'],
+    ['rewards verify payout.merkle.json', 'rebuild the Merkle root from the payments in the file']
   ],
-  run: async ({ client, args: [what = 'last'], out, signal }) => {
-    const { verifyPayout } = await import('../../../../src/rewards/settle/verify-payout.ts')
-    const given = /^(?:\d+|last)$/.test(what)
-      ? await rewardsCalls(client, { signal }).file(what, 'json-signed')
-      : undefined
-    try {
-      const shown = await verifyPayout(parseJsonText(given?.text ?? decodeText(await readFile(what), what), what))
+  flags: { statement: statementFlag },
+  run: async ({ client, args, flags: { statement }, out, signal }) => {
+    checkOneSubject(args, statement)
+    const { verifyEpoch, verifyPayout } = await import('../../../../src/rewards/settle/verify-payout.ts')
+    const what = statement === '' ? args[0] ?? 'last' : `statement ${statement}`
+    const check = async (verify: () => Promise<string>): Promise<void> => {
+      const shown = await verify().catch((cause: unknown) => {
+        throw new UsageError(`error verifying ${what}: ${errorText(cause)}`, { cause })
+      })
       await out.value({ shown }, () => `${shown}\n`)
-    } catch (cause) {
-      throw new UsageError(`error verifying ${what}: ${errorText(cause)}`, { cause })
     }
+    const checkFile = async (read: () => string | Promise<string>): Promise<void> =>
+      await check(async () => await verifyPayout(parseJsonText(await read(), what)))
+    if (statement !== '') {
+      const file = await statementCalls(client, { signal }).file(statement, 'json-signed')
+      return await checkFile(() => file.text)
+    }
+    if (!/^(?:\d+|last)$/.test(what)) return await checkFile(async () => decodeText(await readFile(what), what))
+    const calls = rewardsCalls(client, { signal })
+    const { epoch, paidBy } = await calls.epoch(what)
+    if (paidBy === 'statement') {
+      const records = await calls.records(epoch)
+      return await check(async () => await verifyEpoch(records))
+    }
+    const file = await calls.file(epoch, 'json-signed')
+    await checkFile(() => file.text)
   }
 })

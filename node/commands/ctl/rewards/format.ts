@@ -9,14 +9,14 @@ const shownAudits = 10
 const timeText = (time: number): string => `${new Date(time).toISOString().slice(0, 19).replace('T', ' ')} UTC`
 
 /** Formats a table with a title. Returns an empty string if there are no rows. */
-function table (title: string, rows: ReadonlyArray<readonly string[]>): string {
+export function table (title: string, rows: ReadonlyArray<readonly string[]>): string {
   const widths = rows[0]?.map((_, column) => rows.reduce((most, row) => Math.max(most, row[column]?.length ?? 0), 0))
   const lines = rows.map((row) =>
     `  ${row.map((cell, column) => cell.padEnd(widths?.[column] ?? 0)).join(' | ').trimEnd()}\n`
   )
   return rows.length === 0 ? '' : `\n${title}:\n${lines.join('')}`
 }
-const list = (title: string, lines: readonly string[]): string => table(title, lines.map((line) => [line]))
+export const list = (title: string, lines: readonly string[]): string => table(title, lines.map((line) => [line]))
 
 const cellsOf = ({ amountMicro, bytes, passed, why }: LineJson, unit: string): readonly string[] => [
   money(amountMicro, unit),

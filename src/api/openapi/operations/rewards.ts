@@ -105,6 +105,7 @@ export const rewardsOperations = {
         'the report, with one line per peer',
         object({
           ...head,
+          paidBy: choice(['file', 'statement'], 'an epoch that is paid by a statement has no payout file'),
           reportSha256: text(),
           signers: listOf(peer),
           remarks: listOf(text()),

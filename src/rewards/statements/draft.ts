@@ -1,0 +1,63 @@
+/** Builds the body of the next statement. */
+import { RewardsError } from '../errors.ts'
+import type { Body } from '../ledger/records.ts'
+import { beginOf } from '../policy.ts'
+import { lastEpochOf } from './arithmetic.ts'
+import { type Chain, nextEpochOf, type Unstated } from './book.ts'
+import { resultOf } from './judge.ts'
+import { dateText, type OpenEpochsJson, type Period, type WithholdingJson } from './views.ts'
+
+export const throughOf = ({ policy }: Chain, period: Period): number =>
+  'month' in period ? lastEpochOf(policy.body, period.month) : period.through
+
+/**
+ * Returns the statement for a period, without its Merkle root unless `hasRoot` is set. It includes earlier epochs that
+ * became payable only after their own period. Throws RewardsError.
+ */
+export function draftOf (
+  chain: Chain,
+  { payable }: Unstated,
+  withheld: WithholdingJson[],
+  period: Period,
+  { now, hasRoot }: { readonly now: number, readonly hasRoot: boolean }
+): Body<'statement'> {
+  const { policy, statements, fromEpoch } = chain
+  const through = throughOf(chain, period)
+  const previous = statements.at(-1)
+  if (through < fromEpoch) {
+    throw new RewardsError(
+      `statements start with epoch ${fromEpoch} on ${
+        dateText(beginOf(policy.body, fromEpoch))
+      }. Earlier epochs have their own payout files`
+    )
+  }
+  if (through < nextEpochOf(chain)) {
+    throw new RewardsError(
+      `this period is already covered by statement ${
+        statements.find(({ body }) => body.through >= through)?.body.number
+      }`
+    )
+  }
+  const epochs = payable.filter(({ epoch }) => epoch <= through)
+  return {
+    number: (previous?.body.number ?? 0) + 1,
+    previous: previous?.cid ?? null,
+    month: 'month' in period ? period.month : '',
+    through,
+    issuedAt: Math.floor(now),
+    policy: policy.cid,
+    epochs: epochs.map(({ epoch, source }) => [epoch, source]),
+    withheld,
+    ...resultOf(hasRoot ? policy.body : { ...policy.body, adapter: 'csv' }, { through, withheld }, previous, epochs)
+  }
+}
+
+/** Returns the part of the open epochs that lies between `from` and `through`. */
+export function openWithin ({ policy }: Chain, { open }: Unstated, from: number, through: number): OpenEpochsJson[] {
+  return open.flatMap(({ state, ...range }) => {
+    const [first, last] = [Math.max(range.first, from), Math.min(range.last, through)]
+    return first > last
+      ? []
+      : { first, last, begin: beginOf(policy.body, first), end: beginOf(policy.body, last + 1), state }
+  })
+}
