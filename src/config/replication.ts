@@ -36,6 +36,12 @@ export const withRepair = (document: JsonObject, mode: ReplicationMode): JsonObj
     scrub_interval: valueAt(document, 'cluster.replication.scrub_interval') ?? '720h0m0s'
   })
 
+/** Replaces default replication factors of -1, with which more peers would add no capacity, with 2 and 3. */
+export const withFactors = (document: JsonObject): JsonObject =>
+  Number(valueAt(document, 'cluster.replication_factor_min')) > 0
+    ? document
+    : withSection(document, ['cluster'], { replication_factor_min: 2, replication_factor_max: 3 })
+
 /** Removes the keys that enable repair and rebalancing. Scrubbing affects only this peer, and is kept. */
 export const withoutRepair = (document: JsonObject): JsonObject =>
   replaced(

@@ -5,7 +5,8 @@
 import { configText } from '../../../src/config/encode.ts'
 import { applyEnvironment } from '../../../src/config/environment.ts'
 import { withPayer, withTrusted } from '../../../src/config/joined.ts'
-import { withRepair } from '../../../src/config/replication.ts'
+import { withFactors, withRepair } from '../../../src/config/replication.ts'
+import type { ClusterConfig } from '../../../src/config/sections/cluster.ts'
 import { sourceOf } from '../../../src/config/source.ts'
 import { readAmount } from '../../../src/rewards/amounts.ts'
 import { readTerms } from '../../../src/rewards/policy.ts'
@@ -27,11 +28,26 @@ export interface RewardsInitFlags {
 
 const day = 86_400_000
 
+/** Describes the default replication factors that are now in effect. */
+function factorsText (
+  before: ClusterConfig,
+  { replicationFactorMin: min, replicationFactorMax: max }: ClusterConfig
+): string {
+  if (min < 0) {
+    return 'The environment sets the replication factors to -1, so every peer stores every pin, and each is paid for only a part of it. Unset CLUSTER_REPLICATIONFACTORMIN and CLUSTER_REPLICATIONFACTORMAX.'
+  }
+  return `The default replication factors ${
+    before.replicationFactorMin < 0 ? 'were -1 (all peers), and are now' : 'remain'
+  } ${min} to ${max}.
+Existing pins keep their factors. To change them, run this on the running peer:
+  ipfs-cluster-ctl pin set --all --replication-min ${min} --replication-max ${max}`
+}
+
 export async function rewardsInit (context: ServiceContext, flags: RewardsInitFlags): Promise<void> {
   const { folder, environment, err } = context
   const { config, identity } = await loadConfig(context)
   const [payer, path] = [identity.peerId.toString(), folder.at(termsName)]
-  await doing('setting up rewards', async () => {
+  const factors = await doing('setting up rewards', async () => {
     const document = await readDocument(folder)
     const { crdt, raft } = config.consensus
     if (sourceOf(document) !== undefined) {
@@ -61,13 +77,15 @@ export async function rewardsInit (context: ServiceContext, flags: RewardsInitFl
     // auditors.
     const terms = { ...readTerms(given, payer), closes: undefined }
     const trusting = flags.onlyThisPeerPins === true ? withTrusted(document, [payer]) : document
-    const changed = withRepair(withPayer(trusting, payer), 'rebalance')
-    decoded(applyEnvironment(changed, environment))
+    const changed = withFactors(withRepair(withPayer(trusting, payer), 'rebalance'))
+    const { cluster } = decoded(applyEnvironment(changed, environment))
     await writeAtomic(folder.config, configText(changed), 0o600)
     await writeAtomic(path, `${JSON.stringify(terms, null, 2)}\n`, 0o644)
+    return factorsText(config.cluster, cluster)
   })
   err(`This peer is the payer and the auditor. The terms are in ${path}.
 Repair, rebalancing and scrubbing are enabled in cluster.replication.
+${factors}
 Start or restart the peer. Rewards accrue from the next midnight (UTC).
 Then send peer owners the output of \`ipfs-cluster-service invite\`.
 `)

@@ -93,6 +93,23 @@ test.each<[string, Variables, unknown[], RegExp]>([
   expect((await peer.warnings()).join()).toMatch(warning)
 })
 
+test.each([
+  [
+    {},
+    {},
+    [2, 3],
+    /were -1 \(all peers\), and are now 2 to 3[^]*pin set --all --replication-min 2 --replication-max 3/
+  ],
+  [{ CLUSTER_REPLICATIONFACTORMIN: '1', CLUSTER_REPLICATIONFACTORMAX: '4' }, {}, [1, 4], /remain 1 to 4/],
+  [{}, { CLUSTER_REPLICATIONFACTORMIN: '-1', CLUSTER_REPLICATIONFACTORMAX: '-1' }, [2, 3], /The environment sets/]
+])('rewards init sets real replication factors in a file from %j, with %j', async (initial, env, factors, message) => {
+  const peer = await peerFrom('init', initial)
+  const { stderr } = await peer.run('rewards init --rate 1 --pool 1 --unit EUR --only-this-peer-pins', env)
+  const { cluster } = (await inspectFolder(folderAt(peer.folder), {})).config
+  expect([cluster.replicationFactorMin, cluster.replicationFactorMax]).toEqual(factors)
+  expect(stderr).toMatch(message)
+})
+
 test('a peer that joins repairs and rebalances only if its cluster does', async () => {
   const [plain, repairing, paying] = [
     await peerFrom('init'),
