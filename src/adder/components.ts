@@ -15,6 +15,8 @@ export interface AdderComponents {
    * is pinned everywhere.
    */
   readonly allocate: (options: PinOptions) => readonly PeerId[] | Promise<readonly PeerId[]>
+  /** The minimum replication factor of pins that set none. @default -1 */
+  readonly replicationFactorMin?: number | undefined
   /**
    * Commits a pin whose allocations are already set. If too few of the allocated peers have the blocks, commits the pin
    * anyway and rejects with FewerCopiesError.

@@ -1,6 +1,6 @@
 /**
- * Streams blocks to all destinations concurrently, at the pace of the slowest. A destination that fails or stalls is
- * dropped.
+ * Streams blocks to all destinations concurrently. A destination that fails or stalls is dropped. So is one that keeps
+ * enough faster ones waiting: it fetches the rest once the content is pinned.
  */
 import type { PeerId } from '@libp2p/interface'
 import { Channel } from '../../async/bounded-queue.ts'
@@ -23,6 +23,8 @@ export class AllDestinationsFailedError extends Error {
 }
 
 export interface StreamerComponents {
+  /** The local peer, which is never dropped for being slow, because it is the best source for the others. */
+  readonly self?: PeerId | undefined
   readonly rpc: Pick<RpcClient, 'stream'>
   readonly logger: Logger
   readonly clock?: Clock | undefined
@@ -32,6 +34,14 @@ export interface StreamerComponents {
 const channelLimit = 4 * 1024 * 1024
 /** A destination that accepts no block for this many milliseconds is dropped. */
 const stallTimeout = 120_000
+/**
+ * How long a destination may keep the others waiting, in ms. The allowance grows by a quarter of the time in which it
+ * does not, so that a long upload tolerates short delays. Its maximum is well below the time for which the other
+ * destinations protect unpinned blocks from garbage collection.
+ */
+const initialAllowance = 2000
+const maxAllowance = 10_000
+const sampleInterval = 250
 
 interface Destination {
   readonly peer: PeerId
@@ -39,21 +49,32 @@ interface Destination {
   readonly abort: AbortController
   readonly sent: Promise<void>
   failure: unknown
+  isDone: boolean
+  allowance: number
 }
 
 export class BlockStreamer {
   readonly #destinations: readonly Destination[]
   readonly #logger: Logger
   readonly #clock: Clock
+  /** Resolves when all streams have ended. */
+  readonly #ended: Promise<unknown>
 
+  /** @param needed the number of destinations that must receive all blocks before the content is pinned */
   constructor (
     peers: readonly PeerId[],
-    { rpc, logger, clock = systemClock }: StreamerComponents,
-    signal: AbortSignal
+    { self, rpc, logger, clock = systemClock }: StreamerComponents,
+    signal: AbortSignal,
+    needed = Infinity
   ) {
     this.#logger = logger
     this.#clock = clock
     this.#destinations = peers.map((peer) => this.#open(rpc, peer, signal))
+    const ended = new AbortController()
+    this.#ended = Promise.all([
+      Promise.all(this.#destinations.map(({ sent }) => sent)).then(() => ended.abort(null)),
+      peers.length > needed && this.#dropSlow(needed, self, ended.signal)
+    ])
   }
 
   #open (rpc: Pick<RpcClient, 'stream'>, peer: PeerId, outer: AbortSignal): Destination {
@@ -65,14 +86,24 @@ export class BlockStreamer {
         const replies = rpc.stream(peer, 'IPFSConnector.BlockStream', channel, { signal })[Symbol.asyncIterator]()
         while ((await replies.next()).done !== true) { /* Wait for the stream to end. The peer sends no replies. */ }
       } catch (error) {
+        if (destination.failure !== undefined) return
         destination.failure = error ?? new Error('block stream failed')
         this.#logger.error('sending blocks to %s failed: %s', peer, error)
       } finally {
+        destination.isDone = true
         signal.clear()
         channel.end()
       }
     }
-    const destination: Destination = { peer, channel, abort, failure: undefined, sent: Promise.resolve().then(send) }
+    const destination: Destination = {
+      peer,
+      channel,
+      abort,
+      failure: undefined,
+      isDone: false,
+      allowance: initialAllowance,
+      sent: Promise.resolve().then(send)
+    }
     return destination
   }
 
@@ -121,10 +152,29 @@ export class BlockStreamer {
     }
   }
 
-  /** Resolves when the destinations have stored all blocks. Rejects if every destination failed. */
+  /** Drops destinations that keep at least `needed` others waiting for too long. Runs until the signal aborts. */
+  async #dropSlow (needed: number, self: PeerId | undefined, signal: AbortSignal): Promise<void> {
+    const isBehind = ({ channel, isDone }: Destination): boolean => !isDone && (channel.full || channel.ended)
+    for (;;) {
+      await pauseFor(this.#clock, sampleInterval, signal)
+      if (signal.aborted) return
+      const working = this.#destinations.filter(({ failure }) => failure === undefined)
+      const areOthersWaiting = working.filter((each) => !isBehind(each)).length >= needed
+      for (const each of working) {
+        const change = areOthersWaiting && isBehind(each) ? -sampleInterval : sampleInterval / 4
+        each.allowance = Math.min(maxAllowance, each.allowance + change)
+        if (each.allowance > 0 || each.peer.equals(self)) continue
+        this.#logger.info('%s is slow, and will fetch the remaining blocks itself', each.peer)
+        each.abort.abort(each.failure = new Error('slower than the other peers'))
+        each.channel.end()
+      }
+    }
+  }
+
+  /** Resolves when the remaining destinations have stored all blocks. Rejects if every destination failed. */
   async finish (): Promise<void> {
     for (const { channel } of this.#destinations) channel.end()
-    await Promise.all(this.#destinations.map(({ sent }) => sent))
+    await this.#ended
     if (this.#destinations.every(({ failure }) => failure !== undefined)) throw this.#allFailed()
   }
 
@@ -150,7 +200,7 @@ export class BlockStreamer {
       abort.abort(reason)
       channel.end()
     }
-    await Promise.all(this.#destinations.map(({ sent }) => sent))
+    await this.#ended
   }
 
   #allFailed (): AllDestinationsFailedError {

@@ -37,10 +37,11 @@ export interface OpenStream {
 
 export function streamTo (
   peers: readonly PeerId[],
-  { rpc, logger, clock }: AdderComponents,
-  signal: AbortSignal
+  { self, rpc, logger, clock }: AdderComponents,
+  signal: AbortSignal,
+  needed?: number
 ): BlockStreamer {
-  return new BlockStreamer(peers, { rpc, logger: logger.forComponent('adder'), clock }, signal)
+  return new BlockStreamer(peers, { self, rpc, logger: logger.forComponent('adder'), clock }, signal, needed)
 }
 
 /**
@@ -50,12 +51,15 @@ export function streamTo (
  */
 export async function openStream (
   components: AdderComponents,
-  { pin, local }: AddOptions,
+  { pin, local, noPin }: AddOptions,
   signal: AbortSignal
 ): Promise<OpenStream> {
-  const { self } = components
+  const { self, replicationFactorMin = -1 } = components
   let allocations = await components.allocate({ ...pin, mode: 'recursive' })
   const toSelf = local === true && pin.userAllocations.length === 0 && !allocations.some((peer) => peer.equals(self))
   if (toSelf) allocations = [...allocations.slice(0, -1), self]
-  return { allocations, streamer: streamTo(local === true ? [self] : allocations, components, signal) }
+  const min = pin.replicationFactorMin || replicationFactorMin
+  // Without a pin, a peer that was left behind would never fetch the rest.
+  const needed = noPin === true ? undefined : min < 0 ? 2 : min
+  return { allocations, streamer: streamTo(local === true ? [self] : allocations, components, signal, needed) }
 }

@@ -5,13 +5,13 @@ import type { AbortOptions } from '../../../src/component.ts'
 import { silentLogger } from '../../../src/component.ts'
 import type { NodeWithMeta } from '../../../src/rpc/methods.ts'
 import { ManualClock, testCid } from '../../contract/values.ts'
-import { alpha, beta } from '../fake-cluster.ts'
+import { alpha, beta, gamma } from '../fake-cluster.ts'
 
 /**
- * Writes ten 2 MiB blocks concurrently, as the importer does. `delays` gives the time in ms that each destination peer
+ * Writes 2 MiB blocks concurrently, as the importer does. `delays` gives the time in ms that each destination peer
  * takes to accept one block.
  */
-function stream (delays: ReadonlyMap<PeerId, number>) {
+function stream (delays: ReadonlyMap<PeerId, number>, needed?: number, self?: PeerId, count = 10) {
   const clock = new ManualClock()
   const received: PeerId[] = []
   const receive = async function* (
@@ -31,16 +31,17 @@ function stream (delays: ReadonlyMap<PeerId, number>) {
   }
   const streamer = new BlockStreamer(
     [...delays.keys()],
-    { rpc, logger: silentLogger.forComponent('adder'), clock },
-    new AbortController().signal
+    { self, rpc, logger: silentLogger.forComponent('adder'), clock },
+    new AbortController().signal,
+    needed
   )
-  const putting = Promise.all(Array.from({ length: 10 }, async (_, number) => {
+  const putting = Promise.all(Array.from({ length: count }, async (_, number) => {
     await streamer.put({ cid: testCid(number + 1), bytes: new Uint8Array(2 * 1024 * 1024) })
   }))
   const done = putting.then(async () => {
     await streamer.finish()
   })
-  return { clock, takenBy: (peer: PeerId) => received.filter((other) => other === peer).length, done }
+  return { clock, streamer, takenBy: (peer: PeerId) => received.filter((other) => other === peer).length, done }
 }
 
 it('delivers all blocks to a slow destination', async () => {
@@ -56,4 +57,20 @@ it('drops a destination that stops accepting blocks', async () => {
   await clock.advance(240_000)
   await done
   expect([takenBy(alpha), takenBy(beta)]).toEqual([10, 1])
+})
+
+it.each([
+  { name: 'leaves a slow destination behind', delays: [0, 10, 16_000], needed: 2, delivered: [alpha, beta] },
+  { name: 'does so after the last block too', delays: [0, 10, 16_000], needed: 2, count: 1, delivered: [alpha, beta] },
+  { name: 'keeps the faster of two slow ones', delays: [0, 30_000, 8000], needed: 2, delivered: [alpha, gamma] },
+  { name: 'keeps one that is needed', delays: [0, 10, 16_000], needed: 3, delivered: [alpha, beta, gamma] },
+  { name: 'keeps the local peer', delays: [0, 10, 16_000], needed: 2, self: gamma, delivered: [alpha, beta, gamma] },
+  { name: 'keeps one that is nearly as fast', delays: [5000, 5000, 5500], needed: 2, delivered: [alpha, beta, gamma] }
+])('$name', async ({ delays, needed, self, count = 10, delivered }) => {
+  const peers = new Map([alpha, beta, gamma].map((peer, index) => [peer, delays[index] ?? 0]))
+  const { clock, streamer, takenBy, done } = stream(peers, needed, self, count)
+  await clock.advance(3000 + count * Math.max(...delivered.map((peer) => peers.get(peer) ?? 0)))
+  await done
+  expect(streamer.delivery.delivered).toEqual(delivered)
+  expect(delivered.map(takenBy)).toEqual(delivered.map(() => count))
 })
