@@ -147,6 +147,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
         resetAt,
         isWriter: (): boolean => peer.consensus.trust.includesSelf?.() !== false
       })
+    let rewards: Rewards | undefined
     const peer: ClusterPeer = new ClusterPeer(
       {
         transport,
@@ -169,6 +170,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
         allocator: options.allocator ?? balancedAllocator({ allocateBy: config.allocator.balanced.allocateBy }),
         adder: createAdder,
         pinEditor: pinEditor(),
+        admission: () => rewards?.standings,
         bootstrap: new Bootstrap({ transport, logger }, { ...bootstrapOptions(config), knownAddresses }),
         addressBook: transport,
         measures,
@@ -195,7 +197,6 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     }
     if (former !== undefined) await stack.start(former.settling(peer), abort)
     const { replication } = peer
-    let rewards: Rewards | undefined
     if (config.rewards !== undefined) {
       const { openRewards } = await import('./rewards/open-rewards.ts')
       rewards = openRewards({ ...options, peer, transport, store, exchange, served: stateBlocks }, config.rewards)
@@ -217,7 +218,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     }
     if (config.observations.metrics.enableStats) {
       const { openMetricsEndpoint } = await import('./observations/metrics-endpoint.ts')
-      const sources = { cluster: peer, measures, replication, logger }
+      const sources = { cluster: peer, measures, replication, rewards, logger }
       await stack.start(openMetricsEndpoint(sources, config.observations.metrics), abort)
     }
 

@@ -9,12 +9,15 @@ import { clusterMetrics } from '../../src/cluster/status/cluster-metrics.ts'
 import type { ComponentLogger, Startable } from '../../src/component.ts'
 import type { MetricsConfig } from '../../src/config/sections/observations.ts'
 import type { Measures } from '../../src/observations/measures.ts'
+import { rewardsMetrics, rewardsReadings } from '../../src/rewards/metrics.ts'
+import type { Rewards } from '../../src/rewards/rewards.ts'
 import { createHttpServer } from '../http/server.ts'
 
 export interface MetricsComponents {
   readonly cluster: Pick<Cluster, 'sync' | 'bandwidth'>
   readonly measures: Measures
   readonly replication: Pick<Replication, 'counts'> | undefined
+  readonly rewards?: Rewards | undefined
   readonly logger: ComponentLogger
 }
 
@@ -32,10 +35,10 @@ function ofProcess (): Registry {
 }
 
 /** Registers a metric and returns a function that updates it. */
-function register (
-  { name, help, type, label, read }: ClusterMetric,
+function register<From> (
+  { name, help, type, label, read }: ClusterMetric<From>,
   registry: Registry
-): (from: Readings) => void {
+): (from: From) => void {
   const labelNames = label === undefined ? [] : [label]
   const metric = type === 'counter'
     ? new Counter({ name, help, labelNames, registers: [registry] })
@@ -48,8 +51,25 @@ function register (
   }
 }
 
+/** Returns a function that renders the metrics of rewards. If the ledger is unreadable, it omits them. */
+function rewardsText (rewards: Rewards): () => Promise<string> {
+  const registry = new Registry()
+  const readings = rewardsReadings(rewards)
+  const updates = rewardsMetrics.map((metric) => register(metric, registry))
+  return async () => {
+    const now = await readings().catch((error: unknown) =>
+      rewards.context.log.debug('failed to read the ledger:', error)
+    )
+    if (now === undefined) return ''
+    for (const update of updates) update(now)
+    return await registry.metrics()
+  }
+}
+
 /** Returns a function that renders the metrics as text, computed per request from existing counters. */
-function metricsText ({ cluster, measures, replication }: Omit<MetricsComponents, 'logger'>): () => Promise<string> {
+function metricsText (
+  { cluster, measures, replication, rewards }: Omit<MetricsComponents, 'logger'>
+): () => Promise<string> {
   const readings = (): Readings => ({
     measures,
     sync: cluster.sync(),
@@ -59,11 +79,12 @@ function metricsText ({ cluster, measures, replication }: Omit<MetricsComponents
   })
   const registry = new Registry()
   const processRegistry = ofProcess()
+  const ofRewards = rewards && rewardsText(rewards)
   const updates = clusterMetrics.map((metric) => register(metric, registry))
   return async () => {
     const now = readings()
     for (const update of updates) update(now)
-    return `${await registry.metrics()}${await processRegistry.metrics()}`
+    return `${await registry.metrics()}${await ofRewards?.() ?? ''}${await processRegistry.metrics()}`
   }
 }
 

@@ -17,13 +17,15 @@ export interface AllocationRequest {
   readonly blacklist: readonly PeerId[]
   /** Latest valid metrics by name, for every name in `metricNames`. */
   readonly metrics: ReadonlyMap<string, readonly Metric[]>
-  /** Returns false for a peer that is draining, or that the trust settings exclude. */
+  /** Returns false for a peer that is draining, or that the trust settings or the rewards ledger exclude. */
   readonly eligible: (peer: PeerId) => boolean
   /**
    * Returns the relative chance of a peer with `free` bytes. If given, peers are drawn at random instead of ranked by
    * free space, so that pins do not all go to the same peers between two metrics. It is given if repair is enabled.
    */
   readonly chance?: ((peer: PeerId, free: number) => number) | undefined
+  /** With rewards, returns the payout address of an admitted peer, which is its outermost failure domain. */
+  readonly operatorOf?: ((peer: PeerId) => string | undefined) | undefined
 }
 
 export interface Allocator {

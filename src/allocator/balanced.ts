@@ -34,7 +34,7 @@ function allocate (
   metricNames: readonly string[],
   random: () => number
 ): readonly PeerId[] {
-  const { replicationFactorMin, replicationFactorMax, current } = request
+  const { replicationFactorMin, replicationFactorMax, current, operatorOf } = request
   if (replicationFactorMin < 0 && replicationFactorMax < 0) return []
 
   const { holding, priority, candidates } = classify(request, metricNames)
@@ -51,7 +51,9 @@ function allocate (
     const ordered = chance === undefined ? sortByPartitions(shuffled(peers, random)) : drawn(peers, chance, random)
     const count = replicationFactorMax - chosen.length
     chosen.push(
-      ...holding.length === 0 && chance === undefined ? ordered.slice(0, count) : spread(chosen, ordered, count)
+      ...holding.length === 0 && (chance ?? operatorOf) === undefined
+        ? ordered.slice(0, count)
+        : spread(chosen, ordered, count, operatorOf)
     )
   }
   return chosen.map(({ peer }) => peer)
@@ -83,14 +85,15 @@ function drawn (
 function spread (
   holders: readonly RankedPeer[],
   candidates: readonly RankedPeer[],
-  count: number
+  count: number,
+  operatorOf: AllocationRequest['operatorOf']
 ): readonly RankedPeer[] {
   const used = new Map<string, number>()
   const use = (peer: RankedPeer): void => {
-    for (const domain of domainsOf(peer)) used.set(domain, (used.get(domain) ?? 0) + 1)
+    for (const domain of domainsOf(peer, operatorOf)) used.set(domain, (used.get(domain) ?? 0) + 1)
   }
   holders.forEach(use)
-  const left = candidates.map((peer) => ({ peer, domains: domainsOf(peer) }))
+  const left = candidates.map((peer) => ({ peer, domains: domainsOf(peer, operatorOf) }))
   const load = (domain = ''): number => used.get(domain) ?? 0
   const chosen: RankedPeer[] = []
   while (chosen.length < count && left.length > 0) {
@@ -106,9 +109,10 @@ function spread (
 }
 
 /** Returns a key for each of the peer's nested failure domains, outermost first. */
-function domainsOf ({ metrics }: RankedPeer): readonly string[] {
+function domainsOf ({ peer, metrics }: RankedPeer, operatorOf: AllocationRequest['operatorOf']): readonly string[] {
+  const values = metrics.flatMap(({ partitionable, value }) => partitionable ? value : [])
   let path = ''
-  return metrics.flatMap(({ partitionable, value }) => partitionable ? path += JSON.stringify(value) : [])
+  return [operatorOf?.(peer) ?? values[0] ?? '', ...values].map((value) => path += JSON.stringify(value))
 }
 
 interface Classified {

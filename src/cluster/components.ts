@@ -21,6 +21,7 @@ import type { LightOptions } from '../tracker/light/light-keeper.ts'
 import type { StatelessTrackerOptions } from '../tracker/stateless.ts'
 import type { PinTracker } from '../tracker/tracker.ts'
 import type { AddressBook, Transport } from '../transport/transport.ts'
+import type { Admission } from './pins/admission.ts'
 import type { PeerTracing } from './traced-components.ts'
 import type { StorageState } from './types.ts'
 
@@ -40,6 +41,8 @@ export interface PeerAdderComponents {
    * everywhere.
    */
   readonly allocate: (options: PinOptions) => readonly PeerId[]
+  /** The minimum replication factor of pins that set none. @default -1 */
+  readonly replicationFactorMin?: number | undefined
   /**
    * Commits a pin whose allocations are already set. If too few of the allocated peers have the blocks, the pin is
    * still committed, and the call then rejects with FewerCopiesError.
@@ -128,6 +131,8 @@ export interface PeerComponents {
    * peer does not share it with them. If omitted, no counters are exposed.
    */
   readonly measures?: Measures | undefined
+  /** With rewards, returns which peers may receive allocations. If omitted, admission is not required. */
+  readonly admission?: (() => Admission | undefined) | undefined
   /** Traces this peer's operations and those of its consensus. If omitted, tracing is disabled. */
   readonly tracing?: PeerTracing | undefined
   readonly clock?: Clock | undefined
@@ -240,4 +245,5 @@ export interface PeerContext {
   readonly log: Logger
   /** Returns the identity that this peer announces in its pings. */
   readonly identity: () => PingValue
+  readonly admission?: PeerComponents['admission']
 }

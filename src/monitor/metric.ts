@@ -21,9 +21,9 @@ export interface Metric {
  * Names of the alerts that are not caused by an expired metric. The `value` of such an alert describes the peer's
  * problem.
  */
-export const problemAlertNames: ReadonlySet<string> = new Set(['clock', 'identity', 'replication'])
+export const problemAlertNames: ReadonlySet<string> = new Set(['clock', 'identity', 'replication', 'audit'])
 
-/** An alert for a metric that expired without a new value, or for a clock, identity or replication problem. */
+/** An alert for a metric that expired without a new value, or for a problem in `problemAlertNames`. */
 export interface Alert extends Metric {
   /** Unix time in ms. */
   readonly triggeredAt: number

@@ -15,7 +15,9 @@ export interface Transfer {
 }
 
 /** Without a reconciler, no peer is draining and no replica is audited. */
-type Host<Peer extends PeerPresence> = ReportHost<Peer> & Partial<Pick<ReconcilerHost, 'draining' | 'audit'>>
+type Host<Peer extends PeerPresence> =
+  & ReportHost<Peer>
+  & Partial<Pick<ReconcilerHost, 'draining' | 'audit' | 'isAccepted'>>
 
 export class ClusterView<Peer extends PeerPresence = PeerPresence> {
   readonly #host: Host<Peer>
@@ -30,6 +32,8 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
   total = 0
   /** The servers, which all hold the pins with factor -1. */
   #servers: readonly string[] = []
+  /** With rewards, the known peers and holders that are neither admitted nor trusted. They are treated as draining. */
+  #strangers: ReadonlySet<string> = new Set()
   #refreshedAt = 0
   /** How long the local peer has been connected to another server, or undefined if it is not. */
   connectedFor: number | undefined
@@ -50,7 +54,11 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
     const isConnected = servers.some(({ id, online }) => online && id !== this.#host.self)
     this.peers = new Map(peers.map((peer) => [peer.id, peer]))
     this.draining = this.#host.draining?.() ?? new Set()
-    this.#servers = servers.map(({ id }) => id)
+    const { isAccepted } = this.#host
+    this.#strangers = new Set(
+      isAccepted && [...this.peers.keys(), ...this.loads.keys()].filter((id) => !isAccepted(id))
+    )
+    this.#servers = servers.map(({ id }) => id).filter((id) => !this.#strangers.has(id))
     this.#refreshedAt = now
     this.connectedFor = isConnected ? (this.connectedFor ?? 0) + elapsed : undefined
     if (!isConnected) return
@@ -63,7 +71,8 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
     const problems = this.statuses.problemsOf(cid)
     const holders: string[] = []
     for (const peer of this.#servers) {
-      if (this.#isResponsive(peer) && problems?.has(peer) !== true && holders.push(peer) === 2) break
+      const isSound = this.#isResponsive(peer) && problems?.has(peer) !== true
+      if (isSound && this.#host.audit?.(peer, cid) !== 'failed' && holders.push(peer) === 2) break
     }
     return holders
   }
@@ -96,7 +105,7 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
       confirmed: responded && state === 'healthy' && problem === undefined && this.peers.get(peer)?.light === false,
       unproven: audit === 'unproven',
       outOfSpace: problem?.kind === 'full',
-      draining: this.draining.has(peer),
+      draining: this.#isLeaving(peer),
       abandoned: state === 'unreachable' && this.downtime.of(peer) >= this.#timing.week
     }
   }
@@ -116,15 +125,17 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
     return layoutOf(peers, this.total)
   }
 
-  /** Returns the peers that receive a status request in each scan: the online servers, and tabs that hold pins. */
+  /** Returns the peers that receive a status request in each scan: the online servers, and other peers with pins. */
   polled (): readonly string[] {
-    return [...this.peers.values()].filter(({ id, online, light }) => online && (!light || this.loads.has(id)))
+    return [...this.peers.values()].filter(({ id, online, light }) =>
+      online && (!(light || this.#strangers.has(id)) || this.loads.has(id))
+    )
       .map(({ id }) => id)
   }
 
   /** Returns the peers whose replicas are in order, unless a problem is recorded for the pin. */
   sound (): ReadonlySet<string> {
-    return new Set([...this.peers.keys()].filter((peer) => this.#isResponsive(peer) && !this.draining.has(peer)))
+    return new Set([...this.peers.keys()].filter((peer) => this.#isResponsive(peer) && !this.#isLeaving(peer)))
   }
 
   /** Returns the peers that pins depend on and that are down. Pins with factor -1 need any two servers. */
@@ -146,6 +157,10 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
   /** Returns true if the peer is online, and its last status request did not go unanswered. */
   isUp (peer: string): boolean {
     return this.isOnline(peer) && this.statuses.failures.get(peer) !== 'silent'
+  }
+
+  #isLeaving (peer: string): boolean {
+    return this.draining.has(peer) || this.#strangers.has(peer)
   }
 
   #isResponsive (peer: string): boolean {

@@ -87,6 +87,8 @@ export interface ReconcilerHost extends ReportHost<PeerFacts>, StatusRequests {
    * its latest audit, can be a source but justifies no removal.
    */
   audit?: ((peer: string, cid: string) => 'failed' | 'unproven' | undefined) | undefined
+  /** With rewards, returns true if the peer is admitted or trusted. The replicas of other holders are moved. */
+  isAccepted?: ((peer: string) => boolean) | undefined
   /** Returns a number in [0, 1). */
   random: () => number
 }

@@ -126,9 +126,13 @@ function replacedBy ({ holders, layout }: Situation, target: Site): string | und
 }
 
 function balance (situation: Situation): Decision | undefined {
-  const { max, rebalance, holders, safe, layout, random } = situation
-  if (!rebalance || max < 2 || safe.length < holders.length) return undefined
+  const { max, rebalance, replicas, holders, safe, layout, random } = situation
+  if (!rebalance || max < 2) return undefined
   const isMove = holders.length >= max
+  // A move ends with a removal, so it also waits until the holders have passed their audits.
+  if (isMove ? safe.length < holders.length : replicas.some(({ confirmed, draining }) => !confirmed || draining)) {
+    return undefined
+  }
   const candidates = isMove
     ? newcomers(situation, layout.underused).filter((site) => replacedBy(situation, site) !== undefined)
     : newcomers(situation, layout.targets)

@@ -3,6 +3,7 @@ import { Backoff } from '../async/backoff.ts'
 import { trackerStatusBits } from '../pin/status.ts'
 import type { Auditor } from './audit/auditor.ts'
 import { troubledBits } from './audit/provers.ts'
+import type { SelfRepair } from './audit/self-repair.ts'
 import type { ClaimIntake } from './claim-intake.ts'
 import type { RewardsContext } from './context.ts'
 import { RewardsError } from './errors.ts'
@@ -15,12 +16,13 @@ const auditPause = 10_000
 export interface HandlerComponents extends RewardsContext {
   readonly auditor: Auditor
   readonly intake: ClaimIntake
+  readonly selfRepair: SelfRepair
   readonly trees: TreeStore
   readonly isReady: () => boolean
 }
 
 export function rewardsHandlers (
-  { self, ledger, tracker, clock, auditor, intake, trees, isReady }: HandlerComponents
+  { self, ledger, tracker, clock, auditor, intake, selfRepair, trees, isReady }: HandlerComponents
 ): Handlers {
   const cooldown = new Backoff(clock, auditPause, auditPause)
   /**
@@ -60,6 +62,11 @@ export function rewardsHandlers (
       if (cooldown.isWaiting(caller)) throw new RewardsError(`wait ${auditPause / 1000} s between audits`)
       cooldown.failed(caller)
       return await auditor.auditNow(caller, ledger.policy, options)
+    },
+    Failed: async (audit, caller) => {
+      await requireAuditor(caller)
+      selfRepair.notice(caller, audit)
+      return null
     },
     TreeRoot: async (cid) => (await trees.get(cid))?.root ?? null,
     Locate: async ({ cid, block }) => await trees.locate(cid, block) ?? null,

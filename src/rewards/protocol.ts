@@ -47,6 +47,8 @@ const methods = {
   PutClaim: [bytesOf(2048), v.null()],
   Audits: [v.object({ peer: peerText, epoch: whole() }), listOf(auditSchema, 1440)],
   AuditMe: [v.null(), auditSchema],
+  /** Tells a peer that it has failed a challenge, so that it can repair the pin. */
+  Failed: [auditSchema, v.null()],
   TreeRoot: [cidText, v.nullable(hashText)],
   Piece: [
     v.object({ cid: cidText, index: whole() }),

@@ -11,6 +11,7 @@ import type { BlockExchange } from '../ipfs/block-exchange.ts'
 import type { Store } from '../store/store.ts'
 import { Auditor } from './audit/auditor.ts'
 import { type OpenLink, Provers } from './audit/provers.ts'
+import { SelfRepair } from './audit/self-repair.ts'
 import { ClaimIntake } from './claim-intake.ts'
 import { callTimeout, type RewardsContext, secureRandom } from './context.ts'
 import { EpochEnds, type PayerFiles } from './epoch-ends.ts'
@@ -25,6 +26,7 @@ import { RewardsClient, rewardsServer } from './protocol.ts'
 import { RewardsReader } from './reader.ts'
 import { Slicer } from './slices/slicer.ts'
 import { TreeStore } from './slices/tree-store.ts'
+import { Standings } from './standings.ts'
 import { Book } from './statements/book.ts'
 import { Issuer } from './statements/issuer.ts'
 import { StatementReader } from './statements/reader.ts'
@@ -60,6 +62,8 @@ export class Rewards implements Startable {
   readonly statements: StatementReader
   readonly issuer: Issuer
   readonly context: RewardsContext
+  readonly standings: Standings
+  readonly selfRepair: SelfRepair
   readonly #components: RewardsComponents
   readonly #options: RewardsOptions
   readonly #auditor: Auditor
@@ -102,7 +106,13 @@ export class Rewards implements Startable {
       client: new RewardsClient(transport)
     }
     const trees = new TreeStore(store, { get: async (cid, abort) => await connector.blockGetLocal(cid, abort) })
-    const auditor = this.#auditor = new Auditor(context, new Provers(context, components.openLink))
+    const standings = this.standings = new Standings(context, peer.options.replicationGracePeriod)
+    const selfRepair = this.selfRepair = new SelfRepair(peer, log, this.#stopped.signal)
+    const auditor = this.#auditor = new Auditor(
+      context,
+      new Provers(context, components.openLink),
+      standings.record.bind(standings)
+    )
     const intake = this.#intake = new ClaimIntake(context)
     const isSigner = (): boolean => ledger.writers.includes(self) || options.trustedPeers().includes(self)
     this.#components = components
@@ -115,14 +125,20 @@ export class Rewards implements Startable {
     this.#ends = new EpochEnds({ ...context, auditor, reader: this.reader, files: components.files })
     this.#services = [
       ledger,
-      rewardsServer(transport, clock, rewardsHandlers({ ...context, auditor, intake, trees, isReady }))
+      rewardsServer(transport, clock, rewardsHandlers({ ...context, auditor, intake, selfRepair, trees, isReady }))
     ]
+  }
+
+  /** The number of audits that this peer has made since its start, by verdict. */
+  get auditCounts (): Auditor['counts'] {
+    return this.#auditor.counts
   }
 
   async start (): Promise<void> {
     const { self, community, ledger } = this.context
     const { files } = this.#components
     await startAll(this.#services)
+    await this.standings.refresh()
     const slot = (): number => (ledger.policy?.slotSeconds ?? 4) * 1000
     const interval = (): number => Math.min(slot() / 4, 10_000)
     const withPolicy = (work: (policy: Policy) => void | Promise<void>) => async () => {
@@ -134,6 +150,12 @@ export class Rewards implements Startable {
     }
     this.#repeat('connecting to the payer', () => Math.min(slot(), 60_000), async () => await this.#reachWriters())
     this.#repeat('submitting the claim', interval, withPolicy(async () => await this.#sendClaim()))
+    this.#repeat('reading the admissions', interval, async () => await this.standings.refresh())
+    this.#repeat(
+      'collecting audits',
+      slot,
+      async () => await this.standings.collect(this.#auditor.journal, this.#stopped)
+    )
     this.#repeat('auditing', interval, withPolicy((policy) => this.#auditor.tick(policy, this.#stopped)))
     this.#repeat('closing epochs', interval, withPolicy(async (policy) => await this.#ends.tick(policy)))
     this.#repeat(
@@ -148,6 +170,7 @@ export class Rewards implements Startable {
     await Promise.all(this.#loops)
     await this.#auditor.idle()
     await stopAll(this.#services)
+    await this.selfRepair.idle()
   }
 
   async overview (names: ReadonlyMap<string, string>, options: AbortOptions): Promise<OverviewJson> {
@@ -168,7 +191,11 @@ export class Rewards implements Startable {
   }
 
   async admit (peer: string, payTo: string | undefined): Promise<Body<'admission'>> {
-    return await this.#admissions.run(async () => await admit(this.context, await this.reader.policy(), peer, payTo))
+    const admission = await this.#admissions.run(async () =>
+      await admit(this.context, await this.reader.policy(), peer, payTo)
+    )
+    await this.standings.refresh()
+    return admission
   }
 
   /** Confirms that another peer has the same owner as this peer. */

@@ -145,6 +145,11 @@ describe('rebalance', () => {
     expect(decide([2, 2], { a: ok, b: ok }, empty, on)).toBe('rebalance abz')
   })
 
+  it('adds a replica before the holders have passed an audit, but moves none', () => {
+    expect(decide([1, 2], { a: { unproven: true } }, { z: {} }, on)).toBe('rebalance az')
+    expect(decide([2, 2], { a: { unproven: true }, b: ok }, empty, on)).toBeUndefined()
+  })
+
   it('needs the option, a maximum of two, and confirmed replicas', () => {
     expect(decide([2, 2], { a: ok, b: ok }, empty)).toBeUndefined()
     expect(decide([1, 1], { a: ok }, empty, on)).toBeUndefined()

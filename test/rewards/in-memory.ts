@@ -6,7 +6,10 @@ import type { PrivateKey } from '@libp2p/interface'
 import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr } from '@multiformats/multiaddr'
 import { createAdder } from '../../src/adder/unixfs.ts'
+import type { PeerOptions } from '../../src/cluster/components.ts'
+import { pinEditor } from '../../src/cluster/editing/pin-editor.ts'
 import { ClusterPeer } from '../../src/cluster/peer.ts'
+import { Replication } from '../../src/cluster/replication/replication.ts'
 import { type Startable, startAll, stopAll } from '../../src/component.ts'
 import { createCrdtConsensus } from '../../src/consensus/crdt/crdt-consensus.ts'
 import { ContentExchange } from '../../src/exchange/content.ts'
@@ -41,6 +44,7 @@ export interface Member {
   readonly key: PrivateKey
   readonly connector: MemoryConnector
   readonly store: MemoryStore
+  readonly peer: ClusterPeer
   readonly rewards: Rewards
   readonly stop: () => Promise<void>
 }
@@ -57,6 +61,8 @@ export class MemoryCommunity {
    * epoch.
    */
   terms!: Terms
+  /** If set, the peers that start afterwards have these options, publish their free space and run the reconciler. */
+  replication: Partial<PeerOptions> | undefined
   readonly #members = new Map<string, Member>()
   readonly #transports = new Map<string, Transport>()
   readonly #kubos = new Map<string, MemoryConnector>()
@@ -118,12 +124,15 @@ export class MemoryCommunity {
     const shared = { transport, store, clock, random: this.#random, logger: { forComponent: () => log } }
     const exchange = new ContentExchange({ ...shared, blocks: served })
     const { auditors } = this.terms
-    const peer = new ClusterPeer(
+    const { replication } = this
+    const peer: ClusterPeer = new ClusterPeer(
       {
         ...shared,
         connector,
         adder: createAdder,
-        informers: [informers.tags({ metricTtl: rarely })],
+        admission: () => kubo === undefined ? rewards.standings : undefined,
+        pinEditor: replication && pinEditor(),
+        informers: replication ? [informers.tags(), informers.disk()] : [informers.tags({ metricTtl: rarely })],
         services: [exchange],
         consensus: ({ hooks, monitor }) => {
           const parts = {
@@ -140,7 +149,8 @@ export class MemoryCommunity {
           return consensus
         }
       },
-      { peername: name, monitorPingInterval: rarely }
+      { peername: name, monitorPingInterval: rarely, ...replication },
+      replication && ((components) => new Replication(components))
     )
     const files = { termsName: 'rewards.json', readTerms: async () => this.terms, save: async () => {} }
     const rewards = new Rewards(
@@ -166,6 +176,7 @@ export class MemoryCommunity {
       key,
       connector,
       store,
+      peer,
       rewards,
       stop: async () => await stopAll(parts.splice(0))
     })

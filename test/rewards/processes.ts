@@ -99,12 +99,13 @@ export const auditors = ['payer', 'second', 'third']
 
 /**
  * Starts three auditors and the given storage peers (`owners`). The storage peers are admitted for rewards and hold one
- * pin.
+ * pin. Unless `isShared`, each has its own pin, which it cannot repair from another peer.
  */
 export async function startCommunity (
   owners: readonly MemberSettings[],
   terms: Partial<Terms>,
-  chunk?: number
+  chunk?: number,
+  isShared = true
 ): Promise<MixedCluster & { readonly size: number }> {
   const all = [...auditors.map((name): MemberSettings => ({ name, side: 'ours', ipfs: 'helia' })), ...owners]
   const cluster = await startMixed(
@@ -120,9 +121,6 @@ export async function startCommunity (
   )
   try {
     const payer = cluster.member('payer')
-    const size = await eventually(async () =>
-      await addFor(payer, owners.map(({ name }) => cluster.member(name).id), chunk)
-    )
     const file = {
       ...shortTerms,
       closeAfterMs: 12_000,
@@ -134,6 +132,16 @@ export async function startCommunity (
     for (const [index, { name }] of owners.entries()) {
       await eventually(async () => await rewardsAt(payer).admit(cluster.member(name).id, `test:${index}`))
     }
+    const ids = owners.map(({ name }) => cluster.member(name).id)
+    // A peer without metrics would be replaced by another one.
+    await eventually(async () => {
+      const metrics = await Promise.all(
+        ['freespace', 'tag:group'].map(async (name) => await payer.ctl('health', 'metrics', name))
+      )
+      return metrics.every((text) => ids.every((id) => text.includes(id)))
+    })
+    let size = 0
+    for (const holders of isShared ? [ids] : ids.map((id) => [id])) size = await addFor(payer, holders, chunk)
     return { ...cluster, size }
   } catch (error) {
     await cluster.close()

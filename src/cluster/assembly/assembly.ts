@@ -234,13 +234,14 @@ function createContext (
       clock,
       random,
       log,
-      identity
+      identity,
+      admission: components.admission
     }
   }
 }
 
 const adderComponents = (
-  { self, rpc, connector, clock, consensus: { log } }: PeerContext,
+  { self, rpc, connector, clock, options: { replicationFactorMin }, consensus: { log } }: PeerContext,
   pipeline: PinPipeline,
   logger: ComponentLogger
 ): PeerAdderComponents => ({
@@ -249,6 +250,7 @@ const adderComponents = (
   connector,
   logger,
   clock,
+  replicationFactorMin,
   allocate: (options) => pipeline.allocateNew(options),
   pin: async (pin, options) => await pipeline.submit(pin, options),
   isPinned: async (cid, options) => await log.pinset.has(cid, options),

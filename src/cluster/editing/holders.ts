@@ -79,7 +79,7 @@ export class HolderChoice {
   }
 
   #keep (before: Pin, { replicationFactorMax: max }: Pin, confirmed: readonly PeerId[]): readonly PeerId[] {
-    const { monitor, random } = this.#components
+    const { monitor, random, admission } = this.#components
     if (confirmed.length === 0) {
       const subject = before.type === 'pin' ? 'the content' : `the shard ${before.cid.toString()}`
       throw new PinRefusedError(
@@ -91,7 +91,9 @@ export class HolderChoice {
     const others = before.allocations.filter((peer) => !confirmed.some((each) => each.equals(peer)))
     const isOnline = (peer: PeerId): boolean => online.has(peer.toString())
     const used = new Map<string | undefined, number>()
-    const load = (peer: PeerId): number => used.get(groups.get(peer.toString())) ?? 0
+    const domainOf = (peer: PeerId): string | undefined =>
+      admission?.()?.operatorOf(peer.toString()) ?? groups.get(peer.toString())
+    const load = (peer: PeerId): number => used.get(domainOf(peer)) ?? 0
     const kept: PeerId[] = []
     for (const peers of [confirmed, others.filter(isOnline), others.filter((peer) => !isOnline(peer))]) {
       // Break ties at random, so that a bulk edit spreads the pins over the peers.
@@ -99,7 +101,7 @@ export class HolderChoice {
       while (kept.length < max && left.length > 0) {
         const best = left.reduce((one, other) => load(other) < load(one) ? other : one)
         left.splice(left.indexOf(best), 1)
-        used.set(groups.get(best.toString()), load(best) + 1)
+        used.set(domainOf(best), load(best) + 1)
         kept.push(best)
       }
     }

@@ -94,14 +94,19 @@ const settled: ReadonlySet<TrackerStatus> = new Set([
   'undefined'
 ])
 
+/**
+ * Checks all pins, or `only` one. The latter runs unattended, so it never has kubo replace corrupt blocks: that deletes
+ * every block that kubo fails to read.
+ */
 export async function* verifyPins (
   components: Components,
-  { signal, ...wanted }: VerifyOptions = {}
+  { signal, ...wanted }: VerifyOptions = {},
+  only?: CID
 ): AsyncGenerator<VerifyStep, void> {
   const closed = new AbortController()
   signal?.throwIfAborted()
   const unlink = abortWith(closed, signal)
-  const verification = new Verification(components, wanted, closed.signal)
+  const verification = new Verification(components, wanted, closed.signal, only)
   const running = verification.run()
   try {
     yield* verification.steps
@@ -118,6 +123,7 @@ class Verification {
   readonly #components: Components
   readonly #wanted: VerifyOptions
   readonly #signal: AbortSignal
+  readonly #only: CID | undefined
   readonly #repairs: Repair[] = []
   readonly #blocks: BlockRepair
   #checked = 0
@@ -125,11 +131,12 @@ class Verification {
   #repaired = 0
   #bytes = 0
 
-  constructor (components: Components, wanted: VerifyOptions, signal: AbortSignal) {
+  constructor (components: Components, wanted: VerifyOptions, signal: AbortSignal, only: CID | undefined) {
     this.#components = components
     this.#wanted = wanted
     this.#signal = signal
-    this.#blocks = new BlockRepair(components.connector, signal)
+    this.#only = only
+    this.#blocks = new BlockRepair(only === undefined ? components.connector : {}, signal)
   }
 
   /** Runs the verification. Never rejects: errors are delivered through `steps`. */
@@ -143,7 +150,10 @@ class Verification {
     try {
       // Fail early if IPFS is unreachable, instead of reporting the same error for every pin.
       await connector.id({ signal: this.#signal })
-      await forEachConcurrently(pinset.pins({ signal: this.#signal }), pinConcurrency, async (pin) => {
+      const pins = this.#only === undefined
+        ? pinset.pins({ signal: this.#signal })
+        : [await pinset.get(this.#only) ?? []].flat()
+      await forEachConcurrently(pins, pinConcurrency, async (pin) => {
         this.#signal.throwIfAborted()
         await this.#check(pin)
         this.#checked++

@@ -9,7 +9,9 @@ import type { PeerContext } from '../components.ts'
 import { candidatesFor, exclusionOf } from './candidates.ts'
 import type { ReplicaCheck } from './replica-check.ts'
 
-export interface AllocationComponents extends Pick<PeerContext, 'options' | 'consensus' | 'monitor' | 'allocator'> {
+export interface AllocationComponents
+  extends Pick<PeerContext, 'options' | 'consensus' | 'monitor' | 'allocator' | 'admission'>
+{
   readonly replicas: Pick<ReplicaCheck, 'mayHold'>
   /** Returns the IDs of the peers that are being drained. */
   readonly draining?: (() => ReadonlySet<string>) | undefined
@@ -65,8 +67,15 @@ export class PinAllocation {
   }
 
   /** Runs the allocator. Draining holders do not count, but stay listed until the reconciler has replaced them. */
-  allocate (pin: Pin, holders: Holders, blacklist: readonly PeerId[] = []): readonly PeerId[] {
-    const { allocator, monitor, options: { allowLightPeers, replicationRepair } } = this.#components
+  allocate (
+    pin: Pin,
+    holders: Holders,
+    blacklist: readonly PeerId[] = [],
+    min = pin.replicationFactorMin
+  ): readonly PeerId[] {
+    const { allocator, monitor, options: { allowLightPeers, replicationRepair, replicationFactorMin } } =
+      this.#components
+    const admission = this.#components.admission?.()
     const unwanted = isEverywhere(pin) || allowLightPeers
       ? undefined
       : pin.userAllocations.find((peer) => monitor.latestPing(peer)?.light === true)
@@ -81,14 +90,15 @@ export class PinAllocation {
       isDraining(peer) ? 'draining' : exclusionOf(this.#components, peer)
     const metrics = new Map(allocator.metricNames.map((name) => [name, monitor.latestValid(name)]))
     const request: AllocationRequest = {
-      replicationFactorMin: pin.replicationFactorMin,
+      replicationFactorMin: min,
       replicationFactorMax: pin.replicationFactorMax,
       ...holders,
       priority: pin.userAllocations,
       blacklist,
       metrics,
       eligible: (peer) => unfit(peer) === undefined,
-      chance: replicationRepair ? this.#chances(metrics) : undefined
+      chance: replicationRepair ? this.#chances(metrics) : undefined,
+      operatorOf: admission && ((peer) => admission.operatorOf(peer.toString()))
     }
     try {
       const chosen = allocator.allocate(request)
@@ -98,19 +108,27 @@ export class PinAllocation {
     } catch (error) {
       if (!(error instanceof Error) || error.name !== 'InsufficientAllocationsError') throw error
       const { needed, wanted, available } = error as InsufficientAllocationsError
+      const possible = min - needed + available
+      // A community may have fewer peers than its default factors need. The reconciler adds the other replicas later.
+      if (
+        admission !== undefined && replicationRepair && min <= replicationFactorMin && possible > 0 && possible < min
+      ) {
+        return this.allocate(pin, holders, blacklist, possible)
+      }
       throw new InsufficientAllocationsError(needed, wanted, available, candidatesFor(this.#components, request, unfit))
     }
   }
 
   /**
    * Weights peers by free space. An untrusted peer could attract every pin by overstating its space, so its weight is
-   * at most four times the median.
+   * at most four times the median of the eligible peers.
    */
   #chances (metrics: AllocationRequest['metrics']): AllocationRequest['chance'] {
     const { trust } = this.#components.consensus
     let limit: number | undefined
     const median = (): number => {
-      const all = Float64Array.from(metrics.get('freespace') ?? [], ({ weight }) => Number(weight)).sort()
+      const eligible = metrics.get('freespace')?.filter(({ peer }) => this.isEligible(peer)) ?? []
+      const all = Float64Array.from(eligible, ({ weight }) => Number(weight)).sort()
       return all[(all.length - 1) >> 1] ?? 0
     }
     return (peer, free) => trust.isTrusted(peer) ? free : Math.min(free, limit ??= 4 * median())

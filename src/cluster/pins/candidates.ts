@@ -13,14 +13,19 @@ interface Components {
 /** Maximum number of peers listed by name for each reason. Further peers appear only in `count`. */
 const maxNamed = 20
 
-/** Returns the reason why the local settings exclude a peer from allocations, if any. */
+/** Returns the reason why the local settings or the rewards ledger exclude a peer from allocations, if any. */
 export function exclusionOf (
-  { consensus: { trust }, monitor, options }: Pick<PeerContext, 'consensus' | 'monitor' | 'options'>,
+  { consensus: { trust }, monitor, options, admission }: Pick<
+    PeerContext,
+    'consensus' | 'monitor' | 'options' | 'admission'
+  >,
   peer: PeerId
 ): string | undefined {
   if (!options.allowLightPeers && monitor.latestPing(peer)?.light === true) return 'light peer (a browser tab)'
   if (options.pinOnlyOnTrustedPeers && !trust.isTrusted(peer)) return 'not trusted'
-  return options.pinOnlyOnUntrustedPeers && trust.isTrusted(peer) ? 'trusted' : undefined
+  return options.pinOnlyOnUntrustedPeers && trust.isTrusted(peer)
+    ? 'trusted'
+    : admission?.()?.exclusionOf(peer.toString())
 }
 
 /**

@@ -165,10 +165,10 @@ export class PinPipeline {
   /** Returns the peers that receive the blocks of a pin with replication factor -1. */
   #livePeers (): readonly PeerId[] {
     // Do not send the blocks to other browser tabs, which fetch content themselves. A tab that adds content does store
-    // the blocks itself.
-    const { monitor, options, self } = this.#components
+    // the blocks itself. With rewards, a copy on a peer that is not admitted does not count.
+    const { monitor, options, self, admission } = this.#components
     const alive = monitor.latestValid('ping').map(({ peer }) => peer).filter((peer) =>
-      peer.equals(self) || !this.#isLight(peer)
+      peer.equals(self) || (!this.#isLight(peer) && admission?.()?.exclusionOf(peer.toString()) === undefined)
     )
     if (alive.length === 0) {
       // If this peer is a browser tab, let it store the blocks itself. It may not have published its first ping yet,

@@ -97,6 +97,7 @@ export class PeerHost implements ReconcilerHost {
     const disk = metricNames.includes('reposize') ? 'reposize' : 'freespace'
     const hasRoom = new Set(monitor.latestValid(disk).map(({ peer }) => peer.toString()))
     const domain = metricNames.find((name) => name.startsWith('tag:')) ?? 'tag:group'
+    const admission = this.#components.admission?.()
     return members().map((member) => {
       const presence = presenceOf(member)
       const metric = (name: string): Metric | undefined => metrics.get(presence.id)?.find((each) => each.name === name)
@@ -107,17 +108,29 @@ export class PeerHost implements ReconcilerHost {
         : Math.max(1, capacity - bytesOf(metric('reposize')))
       // A full peer stops publishing its disk metric.
       const free = presence.online && metricNames.includes(disk) && !hasRoom.has(presence.id) ? 0 : left
+      const operator = admission?.operatorOf(presence.id)
       return {
         ...presence,
         trusted: trust.isTrusted(member.id),
         candidate: monitor.latestPing(member.id)?.reconciler === true,
         allocatable: exclusionOf(this.#components, member.id) === undefined
           && metricNames.every((name) => name === disk || metric(name) !== undefined),
-        domain: metric(domain)?.value ?? '',
+        admitted: admission && operator !== undefined,
+        domain: operator ?? metric(domain)?.value ?? '',
         used: Math.max(0, capacity - free),
         free
       }
     })
+  }
+
+  get audit (): ReconcilerHost['audit'] {
+    const admission = this.#components.admission?.()
+    return admission && ((peer, cid) => admission.audit(peer, cid))
+  }
+
+  get isAccepted (): ReconcilerHost['isAccepted'] {
+    const admission = this.#components.admission?.()
+    return admission && ((peer) => admission.isAccepted(peer))
   }
 
   /** Returns the active reconciler according to the pings. */
@@ -156,9 +169,9 @@ export class PeerHost implements ReconcilerHost {
   }
 
   mayReconcile = (): boolean => {
-    const { consensus, options, isReady } = this.#components
+    const { consensus, options, isReady, admission } = this.#components
     return options.replicationRepair && !options.followerMode && consensus.log.reconciliation !== undefined && isReady()
-      && (this.#isAccepted || consensus.trust.includesSelf?.() !== false)
+      && admission?.()?.isAuditor !== false && (this.#isAccepted || consensus.trust.includesSelf?.() !== false)
   }
 
   /**

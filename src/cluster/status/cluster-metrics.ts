@@ -16,23 +16,23 @@ export interface Readings {
   readonly now: number
 }
 
-export interface ClusterMetric {
+export interface ClusterMetric<From = Readings> {
   readonly name: string
   readonly type: 'gauge' | 'counter'
   readonly help: string
   /** The name of the label, if the metric has several values. */
   readonly label: string | undefined
   /** Returns a single value, or one for each value of the label. */
-  readonly read: (from: Readings) => number | ReadonlyMap<string, number>
+  readonly read: (from: From) => number | ReadonlyMap<string, number>
 }
 
-const metric = (
+export const metric = <From = Readings>(
   type: ClusterMetric['type'],
   name: string,
   help: string,
-  read: ClusterMetric['read'],
+  read: ClusterMetric<From>['read'],
   label?: string
-): ClusterMetric => ({ name: `ipfscluster_${name}`, type, help, label, read })
+): ClusterMetric<From> => ({ name: `ipfscluster_${name}`, type, help, label, read })
 const byProtocol = ({ bandwidth }: Readings, of: (bandwidth: Bandwidth) => bigint): ReadonlyMap<string, number> =>
   new Map(Array.from(bandwidth, ([protocol, passed]) => [protocol, Number(of(passed))]))
 

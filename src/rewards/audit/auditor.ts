@@ -3,10 +3,11 @@
  * peer assigned to this auditor gets one challenge at a random time.
  */
 import { Mutex } from '../../async/mutex.ts'
+import { within } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import { peerIdOfText } from '../../encoding/parse-address.ts'
-import type { RewardsContext } from '../context.ts'
+import { callTimeout, type RewardsContext } from '../context.ts'
 import { beginOf, epochAt, type Policy } from '../policy.ts'
 import { auditorsOf, peersByOperator } from '../settle/settlement.ts'
 import type { AuditJson } from '../views.ts'
@@ -19,11 +20,17 @@ import type { Provers } from './provers.ts'
 const retention = 30 * 86_400_000
 const largestNewPins = 10
 
+/** Called with each audit that affects pay, and again with its final verdict if that is `open`. */
+export type AuditListener = (peer: string, audit: AuditJson) => void
+
 export class Auditor {
   readonly journal: Journal
+  /** The number of audits since the start, by final verdict. */
+  readonly counts = { pass: 0, late: 0, missed: 0, absent: 0, empty: 0 }
   readonly #context: RewardsContext
   readonly #catalog: Catalog
   readonly #examiner: Examiner
+  readonly #onAudit: AuditListener | undefined
   readonly #scans = new Mutex()
   /**
    * The audits and retries that are still running, as one promise per time slot. Each promise maps to the epoch of its
@@ -34,9 +41,10 @@ export class Auditor {
   #begun = NaN
   #round: Round | undefined
 
-  constructor (context: RewardsContext, provers: Pick<Provers, 'reach'>) {
+  constructor (context: RewardsContext, provers: Pick<Provers, 'reach'>, onAudit?: AuditListener) {
     const { store, consensus, clock, community } = context
     this.#context = context
+    this.#onAudit = onAudit
     this.journal = new Journal(store, community.payer)
     this.#catalog = new Catalog(store, consensus.log.pinset, clock)
     this.#examiner = new Examiner(context, this.#catalog, provers)
@@ -119,9 +127,17 @@ export class Auditor {
     const audit = async (peer: string): Promise<boolean> => {
       if (await this.journal.has(epoch, slot, peer)) return true
       const { audit: first, retry } = await this.#examiner.audit(peer, round, options)
-      await this.journal.note(epoch, slot, peer, first)
+      await this.#note(epoch, slot, peer, first)
       if (retry !== undefined) {
-        retries.push(handled(retry(options).then(async (last) => await this.journal.note(epoch, slot, peer, last))))
+        retries.push(
+          this.#notify(peer, first, options),
+          handled(
+            retry(options).then(async (last) => {
+              await this.#note(epoch, slot, peer, last)
+              if (last.verdict === 'missed') await this.#notify(peer, last, options)
+            })
+          )
+        )
       }
       return first.verdict !== 'absent' || transport.connectedPeers().length > 0
     }
@@ -139,6 +155,20 @@ export class Auditor {
       await Promise.allSettled(audits)
       await Promise.allSettled(retries)
     }
+  }
+
+  async #note (epoch: number, slot: number, peer: string, audit: AuditJson): Promise<void> {
+    await this.journal.note(epoch, slot, peer, audit)
+    if (audit.verdict !== 'open') this.counts[audit.verdict]++
+    this.#onAudit?.(peer, audit)
+  }
+
+  /** Tells a peer that it has failed a challenge. Never rejects: Go peers and pinswarm 0.2.0 lack the method. */
+  async #notify (peer: string, audit: AuditJson, options: AbortOptions): Promise<void> {
+    const { client, clock, log } = this.#context
+    if (audit.verdict === 'missed') log.info('%s', `${peer} missed an audit (${audit.question}: ${audit.reason})`)
+    await within(clock, callTimeout, options, async (limited) => await client.call(peer, 'Failed', audit, limited))
+      .catch((error: unknown) => log.debug(`failed to tell ${peer} about its audit:`, errorText(error)))
   }
 
   /**

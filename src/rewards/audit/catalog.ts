@@ -22,6 +22,11 @@ interface Facts {
    */
   size: number | null
   isRootFalse: boolean
+  /**
+   * When this auditor first saw each current allocation. Absent if the pin is replicated everywhere, or was recorded by
+   * pinswarm 0.2.0. Its holders then count from `seenAt`.
+   */
+  allocatedAt?: Readonly<Record<string, number>>
 }
 
 export interface PaidPin extends Facts {
@@ -48,6 +53,18 @@ const saved = ({ cid, ...facts }: PaidPin): StoreOperation => ({
   value: dagCbor.encode(facts)
 })
 
+/** Updates the times of a pin's allocations. Returns true if they have changed. */
+function noteAllocations (pin: PaidPin, peers: readonly string[], now: number): boolean {
+  const known = pin.allocatedAt
+  const isSame = Object.keys(known ?? {}).length === peers.length
+    && peers.every((peer) => (known?.[peer] ?? Infinity) <= now)
+  if (isSame) return false
+  const since = (peer: string): number => Math.min(now, known === undefined ? pin.seenAt : known[peer] ?? now)
+  if (peers.length === 0) delete pin.allocatedAt
+  else pin.allocatedAt = Object.fromEntries(peers.map((peer) => [peer, since(peer)]))
+  return true
+}
+
 export class Catalog {
   readonly #parts: { readonly store: Store, readonly pinset: Pick<PinsetReader, 'listed'>, readonly clock: Clock }
   #pins: Map<string, PaidPin> | undefined
@@ -73,7 +90,8 @@ export class Catalog {
       for (const { cid, max_depth: depth, replication_factor_min: factor, allocations } of lines) {
         if (depth >= 0) continue
         gone.delete(cid)
-        let pin = known.get(cid)
+        const before = known.get(cid)
+        let pin = before
         // Set the first-seen time of a new pin. Also reset that time if it lies in the future, which happens after the
         // clock is set back.
         if (pin === undefined || pin.seenAt > now) {
@@ -87,12 +105,14 @@ export class Catalog {
             seenAt: now
           }
           known.set(cid, pin)
-          updates.push(saved(pin))
         }
+        if (noteAllocations(pin, allocations ?? [], now) || pin !== before) updates.push(saved(pin))
         if (pin.size === 0 || excluded.has(pin.content) || now - pin.seenAt < minAgeSeconds * 1000) continue
         if (factor < 0) holdings.everywhere.push(pin)
         else {
           for (const peer of allocations ?? []) {
+            // A new holder needs time to learn of the pin and to fetch it.
+            if (now - (pin.allocatedAt?.[peer] ?? now) < minAgeSeconds * 1000) continue
             if (holdings.allocated.get(peer)?.push(pin) === undefined) holdings.allocated.set(peer, [pin])
           }
         }

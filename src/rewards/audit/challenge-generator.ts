@@ -35,6 +35,10 @@ export interface Subject {
   readonly policy: Policy
 }
 
+/** Returns the CID of the pin that an audit challenged. The text of every challenge ends with it. */
+export const challengedPin = ({ question }: { readonly question: string }): string =>
+  question.slice(question.lastIndexOf(' ') + 1)
+
 export class ChallengeGenerator {
   readonly #context: RewardsContext
   /**

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest'
 import type { AddEntry, AddOptions } from '../../../src/adder/adder.ts'
 import { defaultPinOptions } from '../../../src/pin/pin.ts'
 import { collect, testCid } from '../../contract/values.ts'
+import { MemoryConnector } from '../../doubles/memory-connector.ts'
 import { runningCluster, TestCluster } from '../test-cluster.ts'
 
 const text = new TextEncoder()
@@ -51,6 +52,54 @@ describe('adding content to a cluster', () => {
       expect(connector.blockCount > 4).toBe(holds)
     }
   })
+
+  it.each([
+    { name: 'factor -1', factors: {}, options: {}, waits: false },
+    {
+      name: 'default factors 2 to 3',
+      factors: { replicationFactorMin: 2, replicationFactorMax: 3 },
+      options: {},
+      waits: false
+    },
+    {
+      name: 'shards',
+      factors: { replicationFactorMin: 2, replicationFactorMax: 3 },
+      options: { shard: true },
+      waits: false
+    },
+    {
+      name: 'default factor 3',
+      factors: { replicationFactorMin: 3, replicationFactorMax: 3 },
+      options: {},
+      waits: true
+    },
+    { name: 'no pin', factors: {}, options: { noPin: true }, waits: true }
+  ])(
+    'waits for a slow peer only if it is needed, and that peer gets all blocks: $name',
+    async ({ factors, options, waits }) => {
+      const cluster = new TestCluster()
+      const [local, fast] = [cluster.create(factors), cluster.create()]
+      const slow = new MemoryConnector({
+        needsBlocks: true,
+        fetch: async (cid) => await local.connector.blockGetLocal(cid)
+      })
+      cluster.create({ components: { connector: slow } })
+      await cluster.start()
+      let streamed = 0
+      slow.before('blockPut', async (_, abort) => {
+        await cluster.clock.sleep(20_000, abort)
+        streamed++
+      })
+      let isDone = false
+      const adding = collect(local.peer.add(files('a'), { pin: defaultPinOptions, ...options })).finally(() =>
+        isDone = true
+      )
+      await cluster.until(() => expect(isDone).toBe(true), 600_000)
+      await adding
+      expect(streamed === local.connector.blockCount).toBe(waits)
+      await cluster.until(() => expect(slow.blockCount).toBeGreaterThanOrEqual(fast.connector.blockCount))
+    }
+  )
 
   it('lets every peer read added content', async () => {
     const cluster = new TestCluster()

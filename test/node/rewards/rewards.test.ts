@@ -5,12 +5,12 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { createPeerProcess, type PeerProcess, run } from '../../processes.ts'
+import { createPeerProcess, freePort, type PeerProcess, run } from '../../processes.ts'
 import { eventually } from '../../raft/processes.ts'
 import { addFor, deleteBlocks, foundPair, rewardsAt } from '../../rewards/processes.ts'
 
-async function create (name: string): Promise<PeerProcess> {
-  const peer = await createPeerProcess({ name, secret: '18'.repeat(32), ipfs: 'helia' })
+async function create (name: string, env: NodeJS.ProcessEnv = {}): Promise<PeerProcess> {
+  const peer = await createPeerProcess({ name, secret: '18'.repeat(32), ipfs: 'helia', env })
   onTestFinished(peer.remove)
   onTestFinished(async () => await peer.stop('SIGKILL'))
   return peer
@@ -22,10 +22,15 @@ async function ctl (peer: PeerProcess, ...args: string[]): Promise<string> {
 }
 
 it(
-  'admits a new storage peer, pays it the exact amount, and detects when it loses the content',
+  'admits a new storage peer, pays it the exact amount, and makes it repair lost content',
   { timeout: 240_000 },
   async () => {
-    const [payer, owner] = [await create('payer'), await create('owner')]
+    const metricsPort = await freePort()
+    const stats = {
+      CLUSTER_METRICS_ENABLESTATS: 'true',
+      CLUSTER_METRICS_PROMETHEUSENDPOINT: `/ip4/127.0.0.1/tcp/${metricsPort}`
+    }
+    const [payer, owner] = [await create('payer'), await create('owner', stats)]
     const account = `0x${'ab'.repeat(20)}`
     const id = await foundPair(payer, owner, account)
     expect(await ctl(payer)).toContain(`${id} | owner | eth:${account} | waits to be admitted`)
@@ -51,9 +56,15 @@ it(
     expect(await ctl(owner, 'verify', merkle)).toContain('match the Merkle root 0x')
 
     await deleteBlocks(owner, 100)
-    await expect.poll(async () => await ctl(payer, 'audit', id), { timeout: 60_000 }).toMatch(
-      /^missed: byte \d+ of \w+: the peer does not have block/
+    await expect.poll(owner.log, { timeout: 60_000 }).toContain('repaired pin')
+    expect((await owner.ctl('health', 'alerts')).stdout.toString()).toMatch(
+      /failed an audit by \w+ \(byte \d+ of \w+: the peer does not have block/
     )
+    expect(await owner.ctl('ipfs', 'verify', '--full')).toMatchObject({ code: 0 })
+    const metrics = await (await fetch(`http://127.0.0.1:${metricsPort}/metrics`)).text()
+    expect(metrics).toContain('\nipfscluster_rewards_peers{state="admitted"} 1\n')
+    expect(metrics).toMatch(/^ipfscluster_rewards_challenges_failed [1-9]/m)
+    expect(metrics).toMatch(/^ipfscluster_rewards_last_epoch_earned\{unit="EUR"\} \d/m)
     await payer.stop('SIGKILL')
     await payer.start()
     expect(await ctl(payer, 'payout', String(epoch))).toBe(csv)

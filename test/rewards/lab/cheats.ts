@@ -165,6 +165,8 @@ export async function measure (
     await community.found()
     const cheater = await community.admit('cheater', settings)
     await community.pin(content, [cheater])
+    // A cheater does not repair its store when it fails an audit.
+    cheater.rewards.selfRepair.notice = () => {}
     await play?.(community, cheater)
     const measured = { seen: 0, pay: 0, asked: 0, missed: 0 }
     for (let epoch = 0; epoch < days; epoch++) {

@@ -44,10 +44,15 @@ async function real (): Promise<void> {
   row('Real processes, one epoch of 64 s', 'failed', 'predicted', 'pay', 'predicted')
   const levels = new Map([0, ...losses, 100].map((level) => [`deletes-${level}-of-100-blocks`, level]))
   const names = [...levels.keys(), 'is-killed']
-  const { member, size, close } = await startCommunity(names.map((name) => ({ name, side: 'ours', ipfs: 'helia' })), {
-    slots: 32,
-    slotSeconds: 2
-  })
+  const { member, size, close } = await startCommunity(
+    names.map((name) => ({ name, side: 'ours', ipfs: 'helia' })),
+    {
+      slots: 32,
+      slotSeconds: 2
+    },
+    undefined,
+    false
+  )
   try {
     const lost = new Map<string, number>()
     for (const [name, level] of levels) lost.set(name, await deleteBlocks(member(name), level) / size)

@@ -1,0 +1,13 @@
+/** What a cluster with rewards knows about its peers. It decides which of them receive allocations. */
+export interface Admission {
+  /** True if the local peer is an auditor. Only auditors may be the reconciler. */
+  readonly isAuditor: boolean
+  /** Returns the payout address of an admitted peer, which is its failure domain. */
+  operatorOf: (peer: string) => string | undefined
+  /** Returns true if the peer is admitted or trusted. */
+  isAccepted: (peer: string) => boolean
+  /** Returns the reason why the peer receives no allocations, if any. */
+  exclusionOf: (peer: string) => string | undefined
+  /** Returns the audit result for a replica. It is `unproven` if an untrusted holder has not passed its latest audit. */
+  audit: (peer: string, cid: string) => 'failed' | 'unproven' | undefined
+}
