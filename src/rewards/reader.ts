@@ -36,6 +36,8 @@ const closedOf = (policy: Policy, { close: { body: { epoch } }, state, report }:
   lines: report === undefined ? [] : linesOf(report)
 })
 
+const bytesIn = (lines: readonly LineJson[]): number => lines.reduce((total, { bytes }) => total + bytes, 0)
+
 const findingsOf = ({ days }: Report): readonly string[] => [
   ...new Set(
     days.flatMap(({ findings }) => findings).map(({ kind, cid, bytes, peers }) => {
@@ -65,19 +67,28 @@ export class RewardsReader {
     return newest.body
   }
 
-  async overview (names: ReadonlyMap<string, string>): Promise<Pick<OverviewJson, 'now' | 'owners' | 'epochs'>> {
-    const { ledger, clock } = this.#context
+  async overview (
+    names: ReadonlyMap<string, string>
+  ): Promise<Pick<OverviewJson, 'now' | 'owners' | 'demand' | 'epochs'>> {
+    const { self, ledger, clock } = this.#context
     const roster = await ledger.roster()
     const newest = roster.policies[0]?.body
-    if (newest === undefined) return { now: null, owners: [], epochs: [] }
+    if (newest === undefined) return { now: null, owners: [], demand: null, epochs: [] }
     const epoch = epochAt(newest, clock.now())
     const terms = roster.policyOf(epoch)?.body ?? newest
+    const recent = await this.#recent()
+    const last = recent.find(({ state }) => state === 'agreed')?.lines
     return {
       now: { epoch, ends: beginOf(newest, epoch + 1), terms, next: terms === newest ? null : newest },
       owners: ownersJson(await ownersOf(ledger), roster, epoch, names),
-      epochs: (await this.#recent()).map(({ lines, ...head }) => ({
+      demand: last === undefined ? null : {
+        bytes: bytesIn(last),
+        otherPeers: last.filter(({ peer }) => peer !== self).length,
+        ownBytes: bytesIn(last.filter(({ peer }) => peer === self))
+      },
+      epochs: recent.map(({ lines, ...head }) => ({
         ...head,
-        bytes: lines.reduce((total, { bytes }) => total + bytes, 0),
+        bytes: bytesIn(lines),
         amountMicro: String(sum(lines.map(({ amountMicro }) => BigInt(amountMicro))))
       }))
     }

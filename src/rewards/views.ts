@@ -1,5 +1,6 @@
 /** JSON types of the rewards API, and display text shared by `ctl` and the dashboard. Times are Unix milliseconds. */
 import { amountText } from './amounts.ts'
+import { type DemandJson, estimateOf, payFor } from './estimate.ts'
 
 /**
  * The state of a closed epoch (reward period):
@@ -23,6 +24,10 @@ export type AuditJson = {
   readonly verdict: typeof verdicts[number],
   /** The number of bytes that the peer was being paid to store at the time of the audit. */
   readonly bytes: number,
+  /** The full size of the pins that the peer held. Present only if it is more than `bytes`. */
+  readonly heldBytes?: number,
+  /** The part of `heldBytes` that is credited to another peer of the same operator. */
+  readonly duplicateBytes?: number,
   readonly question: string,
   readonly reason: string
 }
@@ -30,7 +35,12 @@ export type AuditJson = {
 export type LineJson = {
   readonly peer: string,
   readonly operator: string,
+  /** The bytes credited for each passed audit, on average. */
   readonly bytes: number,
+  /** The full size of the paid pins that the peer held, on average. Null with version 1 of the ledger rules. */
+  readonly heldBytes: number | null,
+  /** The bytes that the amount pays for at the full rate. `why` explains a difference from `heldBytes`. */
+  readonly paidBytes: number,
   readonly passed: number,
   readonly missed: number,
   readonly late: number,
@@ -103,6 +113,8 @@ export type OverviewJson = {
     readonly next: TermsJson | null
   } | null,
   readonly owners: readonly OwnerJson[],
+  /** Null if no recent epoch is agreed. */
+  readonly demand: DemandJson | null,
   /** Closed epochs, newest first. */
   readonly epochs: ReadonlyArray<EpochHeadJson & { readonly bytes: number, readonly amountMicro: string }>
 }
@@ -145,15 +157,33 @@ export const money = (amount: bigint | string | number, unit: string): string =>
   `${amountText(amount).replace(/0{1,4}$/, '')} ${unit}`
 
 /** Returns sentences that explain what storage earns and what reduces the pay. */
-export function termsText (terms: TermsJson, offered: number, bytesText: (bytes: number) => string): readonly string[] {
+export function termsText (
+  terms: TermsJson,
+  offered: number,
+  bytesText: (bytes: number) => string,
+  demand: DemandJson | null = null
+): readonly string[] {
   const { unit, rateMicroPerTiB: rate, slots, operatorMaxBytes: maxBytes } = terms
   const seconds = slots * terms.slotSeconds
   const epoch = seconds === 86_400 ? 'a day' : `in an epoch of ${seconds} s`
-  const full = money(BigInt(Math.min(offered, maxBytes)) * BigInt(rate) >> 40n, unit)
+  const { bytes: total = 0, ownBytes = 0 } = demand ?? {}
+  const pooled = total === 0 ? BigInt(rate) : (BigInt(terms.poolMicro) << 40n) / BigInt(total)
+  const expected = demand === null || total === 0 ? undefined : estimateOf(terms, offered, demand)
+  const estimate = [
+    expected === undefined
+      ? 'You earn only for content that the community gives you to store, and no recent epoch shows how much that is.'
+      : `The community pays for ${bytesText(total)} in total. ${
+        ownBytes > 0 ? 'Your share is' : 'With an equal share, you would store'
+      } ${bytesText(expected.bytes)}, which earns about ${money(expected.amountMicro, unit)} ${epoch}.`,
+    `If it adds enough content that the ${bytesText(offered)} that you offer are full, they earn up to ${
+      money(payFor(terms, offered, total - (expected?.bytes ?? 0)), unit)
+    }.`
+  ]
   return [
     `One TiB earns ${money(rate, unit)} ${epoch}.${
-      offered > 0 ? ` Once the ${bytesText(offered)} that you offer are full, they earn up to ${full}.` : ''
+      pooled < rate ? ` At present, the pool covers only ${money(pooled, unit)} of that.` : ''
     }`,
+    ...offered > 0 ? [estimate.join(' ')] : [],
     `Each auditor sends ${slots} challenges ${epoch}. A time slot is unpaid if the peer is offline or takes longer than ${
       terms.deadlineMs / 1000
     } s.`,

@@ -15,7 +15,16 @@ import { asSentence } from '../schemas.ts'
 import type { AuditJson } from '../views.ts'
 import type { Catalog, Holdings, PaidPin } from './catalog.ts'
 import { type Challenge, ChallengeGenerator, type Subject } from './challenge-generator.ts'
-import { drawPin, heldBy, type Holder, type Share, sharesOf, totalOf } from './paid-bytes.ts'
+import {
+  drawPin,
+  duplicateBytesOf,
+  heldBy,
+  type Holder,
+  type Share,
+  sharesOf,
+  totalOf,
+  unpaidPartOf
+} from './paid-bytes.ts'
 import type { Prover, Provers } from './provers.ts'
 
 /**
@@ -63,7 +72,7 @@ export class Examiner {
     const { self, clock, random } = this.#context
     const { policy } = round
     const blank = { auditor: self, at: Math.floor(clock.now()), bytes: 0, question: '', reason: '' }
-    let [prover, shares] = await this.#contact(peer, round, options)
+    let [prover, shares, duplicateBytes] = await this.#contact(peer, round, options)
     if (typeof prover === 'string') return { audit: { ...blank, verdict: 'absent', reason: prover } }
     for (let draws = 0; draws < maxDraws; draws++) {
       const pin = drawPin(shares, random())
@@ -80,23 +89,23 @@ export class Examiner {
             retry: async (later) => ({ ...audit, verdict: await this.#retry(question, subject, round, later) })
           }
         }
-        if (pin.size !== 0) return { audit: { ...details, verdict: 'pass' } }
+        if (pin.size !== 0) return { audit: { ...details, ...unpaidPartOf(shares, duplicateBytes), verdict: 'pass' } }
       }
       shares = shares.filter((share) => share.pin !== pin)
     }
     const reason = `the peer holds no paid pin; a new pin counts after ${Math.ceil(policy.minAgeSeconds / 60)} minutes`
-    return { audit: { ...blank, verdict: 'empty', reason } }
+    return { audit: { ...blank, ...unpaidPartOf([], duplicateBytes), verdict: 'empty', reason } }
   }
 
   /**
    * Contacts a peer. Returns either an object for sending it challenges, or the reason why it counts as absent. Also
-   * returns how many bytes of each pin the peer is paid for.
+   * returns how many bytes of each pin the peer is paid for, and how many are credited to another peer.
    */
   async #contact (
     peer: string,
     { policy, holdings, siblings }: Round,
     options: AbortOptions
-  ): Promise<[Prover | string, readonly Share[]]> {
+  ): Promise<[Prover | string, readonly Share[], number]> {
     const notHeld = new Set<PaidPin>()
     const note = (cid: string): void => {
       const pin = this.#catalog.find(cid)
@@ -114,7 +123,7 @@ export class Examiner {
     options.signal?.throwIfAborted()
     const family = siblings.get(peer) ?? []
     if (family.length > 1) this.#reported.set(peer, typeof prover === 'string' ? 'absent' : notHeld)
-    if (typeof prover === 'string') return [prover, []]
+    if (typeof prover === 'string') return [prover, [], 0]
     await this.#learnSizes(
       heldBy(holdings, [peer, notHeld]).filter(({ size }) => size === null),
       prover,
@@ -125,7 +134,11 @@ export class Examiner {
       const reported = this.#reported.get(other) ?? new Set()
       return reported === 'absent' ? [] : [[other, reported]]
     })
-    return [prover, sharesOf(holdings, [peer, notHeld], earlier, { copies: policy.copies, admitted: siblings.size })]
+    return [
+      prover,
+      sharesOf(holdings, [peer, notHeld], earlier, { copies: policy.copies, admitted: siblings.size }),
+      duplicateBytesOf(holdings, [peer, notHeld], earlier)
+    ]
   }
 
   /**

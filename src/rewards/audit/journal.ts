@@ -8,11 +8,22 @@
  */
 import * as dagCbor from '@ipld/dag-cbor'
 import { prefixRange, type Store } from '../../store/store.ts'
+import { sum } from '../amounts.ts'
 import { removeRange, sortable } from '../context.ts'
 import { type Body, type Finding, maxFindings } from '../ledger/records.ts'
 import type { AuditJson } from '../views.ts'
 
 const maxNewPins = 10
+
+/** Summarizes the bytes that a peer held during these audits. */
+function heldIn (audits: readonly AuditJson[]): [bytes: number, isShared: boolean, isDuplicate: boolean] {
+  const total = sum(audits.map(({ bytes, heldBytes = bytes }) => BigInt(heldBytes)))
+  return [
+    Number(total / BigInt(audits.length || 1)),
+    audits.some(({ bytes, heldBytes = bytes, duplicateBytes = 0 }) => heldBytes > bytes + duplicateBytes),
+    audits.some(({ duplicateBytes = 0 }) => duplicateBytes > 0)
+  ]
+}
 
 export class Journal {
   readonly #store: Store
@@ -45,14 +56,22 @@ export class Journal {
 
   /**
    * Builds this auditor's summary of an epoch (a Day record) from the recorded audits. A challenge that a restart left
-   * without a verdict counts as late rather than missed.
+   * without a verdict counts as late rather than missed. `hasHeld` adds the bytes held, which needs version 2 of the rules.
    */
-  async dayOf (epoch: number): Promise<Body<'day'>> {
+  async dayOf (epoch: number, hasHeld: boolean): Promise<Body<'day'>> {
     const slots = await this.#all(epoch, 's/')
     const rows: Record<string, [bigint, number, number, number, number]> = {}
-    for (const [name, { verdict, bytes }] of await this.#all<AuditJson>(epoch, 'a/')) {
+    const answered = new Map<string, AuditJson[]>()
+    for (const [name, audit] of await this.#all<AuditJson>(epoch, 'a/')) {
+      const { verdict, bytes } = audit
       const [peer = '', slot = ''] = name.split('/')
-      if (!slots.has(slot) || verdict === 'empty') continue
+      if (!slots.has(slot)) continue
+      if (hasHeld && (verdict === 'pass' || verdict === 'empty')) {
+        if (answered.get(peer)?.push(audit) === undefined) answered.set(peer, [audit])
+        // A peer whose content is all credited to another peer needs a row, although it was never challenged.
+        if (audit.heldBytes !== undefined) rows[peer] ??= [0n, 0, 0, 0, 0]
+      }
+      if (verdict === 'empty') continue
       const [byteSlots, asked, missed, late, absent] = rows[peer] ?? [0n, 0, 0, 0, 0]
       rows[peer] = [
         byteSlots + BigInt(verdict === 'pass' ? bytes : 0),
@@ -68,7 +87,8 @@ export class Journal {
       epoch,
       slots: slots.size,
       rows,
-      findings: [...faults.slice(0, maxFindings - maxNewPins), ...news.slice(0, maxNewPins)]
+      findings: [...faults.slice(0, maxFindings - maxNewPins), ...news.slice(0, maxNewPins)],
+      ...hasHeld ? { held: Object.keys(rows).sort().map((peer) => heldIn(answered.get(peer) ?? [])) } : {}
     }
   }
 

@@ -1,4 +1,5 @@
 /** Computes how many bytes of each pin a peer is paid for, and selects a random pin weighted by those bytes. */
+import type { AuditJson } from '../views.ts'
 import type { Holdings, PaidPin } from './catalog.ts'
 
 /** A peer and the pins that it reports as missing. */
@@ -36,6 +37,25 @@ export function sharesOf (
   add(holdings.allocated.get(peer) ?? [], 1)
   add(holdings.everywhere, admitted)
   return shares
+}
+
+/** Returns the size of the content that a peer holds, but that is credited to one of the `earlier` peers. */
+export function duplicateBytesOf (holdings: Holdings, holder: Holder, earlier: readonly Holder[]): number {
+  if (earlier.length === 0) return 0
+  const counted = new Set(earlier.flatMap((other) => heldBy(holdings, other)).map(({ content }) => content))
+  return heldBy(holdings, holder).reduce(
+    (total, { content, size }) => total + (counted.delete(content) ? size ?? 0 : 0),
+    0
+  )
+}
+
+/** Returns the fields of an audit that describe the bytes that a peer holds without being paid for them. */
+export function unpaidPartOf (
+  shares: readonly Share[],
+  duplicateBytes: number
+): Pick<AuditJson, 'heldBytes' | 'duplicateBytes'> {
+  const heldBytes = shares.reduce((total, { pin }) => total + (pin.size ?? 0), duplicateBytes)
+  return heldBytes > totalOf(shares) && Number.isSafeInteger(heldBytes) ? { heldBytes, duplicateBytes } : {}
 }
 
 export const totalOf = (shares: readonly Share[]): number => shares.reduce((total, { bytes }) => total + bytes, 0)

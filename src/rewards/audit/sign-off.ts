@@ -5,12 +5,13 @@
 import type { RewardsContext } from '../context.ts'
 import { type LedgerRecord, ofType } from '../ledger/records.ts'
 import type { Roster } from '../ledger/roster.ts'
+import { hasLatestRules } from '../rules.ts'
 import { judgeClose } from '../settle/outcome.ts'
 import type { Journal } from './journal.ts'
 
 export async function writeDay ({ self, ledger, log }: RewardsContext, journal: Journal, epoch: number): Promise<void> {
   if ((await ledger.list('day', epoch)).some(({ signer }) => signer === self)) return
-  const day = await journal.dayOf(epoch)
+  const day = await journal.dayOf(epoch, hasLatestRules((await ledger.roster()).policyOf(epoch)?.body))
   if (day.slots === 0) return
   await ledger.put(await ledger.sign('day', day))
   log.info(`wrote the audit summary for epoch ${epoch}: ${day.slots} slots, ${Object.keys(day.rows).length} peers`)

@@ -77,7 +77,12 @@ const bodies = {
         )
       )
     ),
-    findings: listOf(findingSchema, maxFindings)
+    findings: listOf(findingSchema, maxFindings),
+    /**
+     * For each row, in the order of the peer IDs: the average bytes held, whether some were shared among all peers, and
+     * whether some were credited to another peer. It is a list because a second map would exceed the size limit.
+     */
+    held: v.exactOptional(listOf(v.strictTuple([whole(), v.boolean(), v.boolean()]), maxAdmitted))
   }),
   close: v.strictObject({
     epoch: whole(),

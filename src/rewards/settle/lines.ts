@@ -1,6 +1,7 @@
 /** A human-readable report with one line per peer, showing what it earned and why. */
 import { listText } from '../../format-list.ts'
 import { amountText, apportion, sum } from '../amounts.ts'
+import { hasLatestRules } from '../rules.ts'
 import type { LineJson } from '../views.ts'
 import type { Report } from './report.ts'
 import { isUsable, peersByOperator, valueOf } from './settlement.ts'
@@ -23,11 +24,16 @@ function linesOfOperator (
   const values = new Map(peers.map((peer) => [peer, BigInt(report.peers[peer]?.value ?? 0)]))
   const shares = apportion(BigInt(amountMicro), values)
   const counting = days.filter((day) => auditors.includes(day.auditor) && isUsable(day, policy))
-  const isCapped = BigInt(value) < sum(values.values())
+  const uncapped = sum(values.values())
+  const isCapped = BigInt(value) < uncapped
+  const paidBytesOf = (own: bigint): number => {
+    const [covered, due] = amountMicro === dueMicro ? [1n, 1n] : [BigInt(amountMicro), BigInt(dueMicro)]
+    return own === 0n ? 0 : Number(own * BigInt(value) * covered / (uncapped * due * BigInt(policy.slots)))
+  }
   return peers.map((peer) => {
     // Show the counts from the auditor with the median result, because that result determines the pay.
     const day = counting.find((each) => valueOf(policy, each, peer) === values.get(peer))
-    const { byteSlots = '0', asked = 0, missed = 0, late = 0, absent = 0 } = day?.rows[peer] ?? {}
+    const { byteSlots = '0', asked = 0, missed = 0, late = 0, absent = 0, held } = day?.rows[peer] ?? {}
     const passed = asked - missed - late
     const idle = (day?.slots ?? 0) - asked - absent
     const reasons = [
@@ -39,6 +45,11 @@ function linesOfOperator (
       late > 0 && `${late} late and unpaid`,
       absent > 0 && `${absent} absent and unpaid`,
       idle > 0 && `no paid pins in ${idle} of ${day?.slots} slots`,
+      held?.isShared === true
+      && `the ${report.claims.length} peers share the pay for ${policy.copies} ${
+        policy.copies === 1 ? 'copy' : 'copies'
+      } of each pin that is replicated everywhere`,
+      held?.isDuplicate === true && 'content that another peer of its operator also holds is paid once',
       isCapped && 'its operator is above the limit',
       amountMicro !== dueMicro && `the pool covers ${BigInt(amountMicro) * 100n / BigInt(dueMicro)} % of the rate`
     ].filter((reason) => reason !== false)
@@ -47,6 +58,8 @@ function linesOfOperator (
       peer,
       operator,
       bytes,
+      heldBytes: held?.bytes ?? (hasLatestRules(policy) ? bytes : null),
+      paidBytes: paidBytesOf(values.get(peer) ?? 0n),
       passed,
       missed,
       late,
@@ -77,19 +90,23 @@ export function outvotedMisses (report: Report): readonly string[] {
 export const csvOf = (rows: ReadonlyArray<ReadonlyArray<string | number>>): string =>
   rows.map((cells) => `${cells.map((cell) => String(cell).includes(',') ? `"${cell}"` : cell).join(',')}\n`).join('')
 
-export const peersCsv = (report: Report): string =>
-  csvOf([
-    ['epoch', 'peer', 'operator', 'bytes', 'passed', 'missed', 'late', 'absent', 'amount', 'why'],
-    ...linesOf(report).map(({ peer, operator, bytes, passed, missed, late, absent, amountMicro, why }) => [
-      report.epoch,
-      peer,
-      operator,
-      bytes,
-      passed,
-      missed,
-      late,
-      absent,
-      amountText(amountMicro),
-      why
-    ])
+export function peersCsv (report: Report): string {
+  // Files of earlier rules versions must not change, so only the latest one has the last two columns.
+  const columns = hasLatestRules(report.policy) ? undefined : -2
+  const rows = linesOf(report).map((line) => [
+    report.epoch,
+    line.peer,
+    line.operator,
+    line.bytes,
+    line.passed,
+    line.missed,
+    line.late,
+    line.absent,
+    amountText(line.amountMicro),
+    line.why,
+    line.heldBytes ?? '',
+    line.paidBytes
   ])
+  const titles = 'epoch peer operator bytes passed missed late absent amount why held_bytes paid_bytes'.split(' ')
+  return csvOf([titles, ...rows].map((cells) => cells.slice(0, columns)))
+}

@@ -4,7 +4,7 @@
  */
 import canonicalize from 'canonicalize'
 import { ascending } from '../amounts.ts'
-import type { Finding, LedgerRecord } from '../ledger/records.ts'
+import type { Body, Finding, LedgerRecord } from '../ledger/records.ts'
 import type { Policy } from '../policy.ts'
 import { settle, type Settlement, sha256Hex } from './settlement.ts'
 
@@ -13,7 +13,9 @@ export type Row = {
   readonly asked: number,
   readonly missed: number,
   readonly late: number,
-  readonly absent: number
+  readonly absent: number,
+  /** Absent with version 1 of the rules. It does not affect pay. */
+  readonly held?: { readonly bytes: number, readonly isShared: boolean, readonly isDuplicate: boolean }
 }
 
 export type Report = Settlement & {
@@ -35,6 +37,14 @@ export interface Inputs {
   readonly days: ReadonlyArray<LedgerRecord<'day'>>
 }
 
+function rowOf (
+  [byteSlots, asked, missed, late, absent]: Body<'day'>['rows'][string],
+  held: readonly [number, boolean, boolean] | undefined
+): Row {
+  const row = { byteSlots: String(byteSlots), asked, missed, late, absent }
+  return held === undefined ? row : { ...row, held: { bytes: held[0], isShared: held[1], isDuplicate: held[2] } }
+}
+
 export function makeReport (cluster: string, epoch: number, { policy, claims, days }: Inputs): Report {
   const input = {
     epoch,
@@ -42,15 +52,15 @@ export function makeReport (cluster: string, epoch: number, { policy, claims, da
     claims: claims.map(({ body: { peer, operator } }) => ({ peer, operator })).sort((one, other) =>
       ascending(one.peer, other.peer)
     ),
-    days: days.map(({ signer, body: { slots, rows, findings } }) => ({
+    days: days.map(({ signer, body: { slots, rows, findings, held = [] } }) => ({
       auditor: signer,
       slots,
       findings,
       rows: Object.fromEntries(
-        Object.entries(rows).map(([peer, [byteSlots, asked, missed, late, absent]]) => [
-          peer,
-          { byteSlots: String(byteSlots), asked, missed, late, absent }
-        ])
+        Object.entries(rows).sort(([one], [other]) => ascending(one, other)).map((
+          [peer, row],
+          index
+        ) => [peer, rowOf(row, held[index])])
       )
     })).sort((one, other) => ascending(one.auditor, other.auditor))
   }

@@ -39,6 +39,36 @@ describe('paid bytes', { timeout: 60_000 }, () => {
     expect([await paid(0), await paid(0, other)]).toEqual([size * 1.5, size / 2])
   })
 
+  it('reports the bytes held and the bytes paid, with the reasons for a difference', async () => {
+    const { community, owner } = await open({ rules: 2, slots: 2, slotSeconds: 32, copies: 1, poolMicro: size })
+    const twin = await community.admit('twin', { payTo: `eth:0x${'1'.repeat(40)}` })
+    const other = await community.admit('other')
+    const everywhere = contentOf(leavesOf('everywhere', 20))
+    await community.pin(content, [owner, twin])
+    await community.pin(everywhere, [owner, twin, other], true)
+    await community.runTo(1, 1)
+    const { lines } = await other.rewards.reader.epoch(0)
+    const [first, second, third] = [...[owner.id, twin.id].sort(), other.id].map((id) =>
+      lines.find(({ peer }) => peer === id)
+    )
+    const shared = 'the 3 peers share the pay for 1 copy of each pin that is replicated everywhere'
+    expect(first).toMatchObject({ heldBytes: 2 * size, why: `${shared}; the pool covers 60 % of the rate` })
+    expect(second).toMatchObject({
+      heldBytes: 2 * size,
+      paidBytes: 0,
+      why: expect.stringContaining('is paid once') as string
+    })
+    expect(third).toMatchObject({ heldBytes: size, bytes: Math.floor(size / 3) })
+    // One byte earns one millionth.
+    expect(lines.map(({ paidBytes }) => paidBytes)).toEqual(lines.map(({ amountMicro }) => Number(amountMicro)))
+    expect((await other.rewards.reader.file(0, 'peers')).text).toContain(`,${size},${third?.paidBytes}\n`)
+    expect((await other.rewards.overview(new Map(), {})).demand).toEqual({
+      bytes: size + 2 * Math.floor(size / 3),
+      otherPeers: 2,
+      ownBytes: third?.bytes
+    })
+  })
+
   it('does not pay for pins younger than `minAgeSeconds`, or for pins that the peer reports as missing', async () => {
     const { community, owner, paid } = await open({ minAgeSeconds: 30 })
     expect(await paid(0)).toBe(size / 2)

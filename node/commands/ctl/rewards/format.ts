@@ -18,9 +18,13 @@ export function table (title: string, rows: ReadonlyArray<readonly string[]>): s
 }
 export const list = (title: string, lines: readonly string[]): string => table(title, lines.map((line) => [line]))
 
-const cellsOf = ({ amountMicro, bytes, passed, why }: LineJson, unit: string): readonly string[] => [
+const cellsOf = (
+  { amountMicro, bytes, heldBytes, paidBytes, passed, why }: LineJson,
+  unit: string
+): readonly string[] => [
   money(amountMicro, unit),
-  humanBytes(bytes),
+  heldBytes === null ? `${humanBytes(bytes)} counted` : `${humanBytes(heldBytes)} held`,
+  `${humanBytes(paidBytes)} paid`,
   `${passed} passed`,
   why
 ]
@@ -38,7 +42,10 @@ export function peerText ({ epochs, audits }: PeerRewardsJson, hasAllAudits: boo
     + (audits.length === 0 ? '' : table(count, shown) || `\n${count}.\n`)
 }
 
-export function peerStatusText ({ self, payer, now, owners, offered, problems }: OverviewJson, peer: string): string {
+export function peerStatusText (
+  { self, payer, now, owners, offered, demand, problems }: OverviewJson,
+  peer: string
+): string {
   const own = owners.find((owner) => owner.peer === peer)
   const who = peer === self ? 'This peer' : peer
   const unpaid = peer === payer
@@ -56,7 +63,7 @@ export function peerStatusText ({ self, payer, now, owners, offered, problems }:
       : `To admit it, run on the payer: ipfs-cluster-ctl rewards admit ${peer}\n`,
     `Epoch ${now.epoch + 1} begins at ${timeText(now.ends)}.\n`,
     list('Problems', problems),
-    list('Terms', termsText(now.terms, peer === self ? offered : 0, humanBytes)),
+    list('Terms', termsText(now.terms, peer === self ? offered : 0, humanBytes, demand)),
     now.next === null ? '' : list(`Terms from epoch ${now.next.fromEpoch}`, termsText(now.next, 0, humanBytes))
   ].join('')
 }

@@ -17,15 +17,24 @@ const head = {
   state: choice(['agreed', 'unsigned', 'incomplete', 'wrong']),
   unit: text()
 }
-const line = { peer, operator, amountMicro, why: text(), ...integers('bytes', 'passed', 'missed', 'late', 'absent') }
+const line = {
+  heldBytes: orNull(integer('the full size of the paid pins that the peer held; null with version 1 of the rules')),
+  paidBytes: integer('the bytes that the amount pays for at the full rate'),
+  peer,
+  operator,
+  amountMicro,
+  why: text(),
+  ...integers('bytes', 'passed', 'missed', 'late', 'absent')
+}
 const audit = object({
   auditor: peer,
   at: time,
   verdict: choice(verdicts),
   bytes: integer(),
+  ...integers('heldBytes', 'duplicateBytes'),
   question: text(),
   reason: text()
-})
+}, ['heldBytes', 'duplicateBytes'])
 const terms = object({
   unit: text(),
   auditors: listOf(peer),
@@ -41,6 +50,7 @@ const overview = object({
   owners: listOf(
     object({ peer, name: text(), operator, claimed: operator, state: choice(ownerStates), standing: text() })
   ),
+  demand: orNull(object(integers('bytes', 'otherPeers', 'ownBytes'))),
   epochs: listOf(object({ ...head, bytes: integer(), amountMicro }))
 })
 
