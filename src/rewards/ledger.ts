@@ -2,7 +2,8 @@
  * The rewards ledger: a second CRDT replica alongside the pinset, written by the payer and the auditors. Go peers never
  * see it.
  */
-import type { PrivateKey } from '@libp2p/interface'
+import type { PeerId, PrivateKey } from '@libp2p/interface'
+import type { CID } from 'multiformats/cid'
 import { LruMap } from '../collections/bounded-map.ts'
 import type { Startable } from '../component.ts'
 import { errorText } from '../component.ts'
@@ -11,6 +12,7 @@ import type { LocalBlocks } from '../ipfs/block-exchange.ts'
 import { limitedLog } from '../observations/rate-limited-log.ts'
 import { readRecord as readStored } from '../records/record.ts'
 import type { View } from '../records/view.ts'
+import { HeadRelay, headsProtocol, type HeadsResponse, type RelayStreams } from '../replica/relay/head-relay.ts'
 import { Replica, type ReplicaComponents } from '../replica/replica.ts'
 import { prefixRange } from '../store/store.ts'
 import type { Body, Community, LedgerRecord, RecordType } from './ledger/records.ts'
@@ -42,7 +44,10 @@ export async function refusalOf (community: Community, key: string, value?: Uint
   }
 }
 
-export interface LedgerComponents extends Omit<ReplicaComponents, 'isTrusted'> {
+export interface LedgerComponents extends Omit<ReplicaComponents, 'isTrusted' | 'relay'> {
+  readonly streams: ReplicaComponents['streams'] & RelayStreams
+  /** Throws if this peer must not sign anything now. */
+  readonly checkSigning: () => void
   readonly community: Community
   readonly key: PrivateKey
 }
@@ -51,6 +56,7 @@ export class Ledger implements Startable {
   readonly blocks: LocalBlocks
   readonly #components: LedgerComponents
   readonly #replica: Replica<object>
+  #relay!: HeadRelay
   readonly #outcomes = new LruMap<string, Promise<Outcome | undefined>>(40)
   #roster = new Roster([], [])
   #reading: Promise<Roster> | undefined
@@ -60,7 +66,11 @@ export class Ledger implements Startable {
     const rateLimited = limitedLog(components.logger, components.clock.now)
     this.#components = components
     this.#replica = new Replica(
-      { ...components, isTrusted: (peer) => this.writers.includes(peer.toString()) },
+      {
+        ...components,
+        isTrusted: (peer) => this.writers.includes(peer.toString()),
+        relay: (host) => this.#relay = new HeadRelay(host, components.streams, { protocol: `${headsProtocol}/ledger` })
+      },
       {
         topic: topicOf(`${community.clusterName}-ledger`),
         // Each payer has a separate ledger, because the validation rules depend on the payer.
@@ -109,6 +119,22 @@ export class Ledger implements Startable {
     return [...new Set([payer, ...auditors])]
   }
 
+  /** True if blocks of the ledger are known to be missing. */
+  get isIncomplete (): boolean {
+    return this.#replica.stats().missing > 0
+  }
+
+  /** Returns true if all of these blocks are merged. */
+  async has (heads: readonly CID[]): Promise<boolean> {
+    for (const cid of heads) if (await this.blocks.get(cid) === undefined) return false
+    return true
+  }
+
+  /** Requests a peer's heads, and starts to fetch those that the payer or an auditor has announced. */
+  async requestHeads (peer: PeerId): Promise<HeadsResponse> {
+    return await this.#relay.request(peer)
+  }
+
   async start (): Promise<void> {
     await this.#replica.start()
     await this.roster()
@@ -120,6 +146,7 @@ export class Ledger implements Startable {
 
   /** Signs a record. Throws RewardsError if it needs a rules version that the payer has not opted in to. */
   async sign<T extends RecordType> (type: T, body: Body<T>): Promise<LedgerRecord<T>> {
+    this.#components.checkSigning()
     const newest = (await this.roster()).policies[0]?.body
     const next = type === 'policy' ? body as Policy : undefined
     if (next !== undefined) checkSuccessor(newest, next)

@@ -20,10 +20,12 @@ import { rewardsHandlers } from './handlers.ts'
 import { Ledger, type LedgerComponents } from './ledger.ts'
 import type { Body, Community, LedgerRecord } from './ledger/records.ts'
 import { newestByPeer } from './ledger/roster.ts'
-import { admit, nextNumber, publishTerms } from './payer.ts'
+import { admit, nextNumber } from './payer.ts'
 import type { Policy } from './policy.ts'
 import { RewardsClient, rewardsServer } from './protocol.ts'
 import { RewardsReader } from './reader.ts'
+import { StartupGate } from './restore/startup-gate.ts'
+import { TermsFile } from './restore/terms-file.ts'
 import { Slicer } from './slices/slicer.ts'
 import { TreeStore } from './slices/tree-store.ts'
 import { Standings } from './standings.ts'
@@ -70,6 +72,7 @@ export class Rewards implements Startable {
   readonly #intake: ClaimIntake
   readonly #slicer: Slicer
   readonly #ends: EpochEnds
+  readonly #gate: StartupGate
   readonly #services: readonly Startable[]
   readonly #admissions = new Mutex()
   readonly #stopped = new AbortController()
@@ -92,6 +95,7 @@ export class Rewards implements Startable {
       clock,
       pubsub: transport.pubsub,
       streams: transport,
+      checkSigning: () => this.#gate.check(),
       logger: log
     })
     served.add(ledger.blocks)
@@ -117,6 +121,7 @@ export class Rewards implements Startable {
     const isSigner = (): boolean => ledger.writers.includes(self) || options.trustedPeers().includes(self)
     this.#components = components
     this.#options = options
+    this.#gate = new StartupGate(context)
     this.reader = new RewardsReader(context, auditor.journal)
     const book = new Book(context)
     this.statements = new StatementReader(context, book)
@@ -138,15 +143,21 @@ export class Rewards implements Startable {
     const { self, community, ledger } = this.context
     const { files } = this.#components
     await startAll(this.#services)
+    const terms = self === community.payer ? new TermsFile(this.context, files) : undefined
+    await terms?.load()
+    if (terms !== undefined && ledger.policy === undefined && await files.isFirstStart()) this.#gate.open()
+    this.#loops.push(this.#gate.run(this.#stopped.signal))
     await this.standings.refresh()
     const slot = (): number => (ledger.policy?.slotSeconds ?? 4) * 1000
     const interval = (): number => Math.min(slot() / 4, 10_000)
     const withPolicy = (work: (policy: Policy) => void | Promise<void>) => async () => {
       const [newest] = (await ledger.roster()).policies
-      if (newest !== undefined && this.#components.isReady()) await work(newest.body)
+      if (newest !== undefined && this.#gate.isOpen && this.#components.isReady()) await work(newest.body)
     }
-    if (self === community.payer) {
-      this.#repeat(files.termsName, interval, async () => await publishTerms(this.context, await files.readTerms()))
+    if (terms !== undefined) {
+      this.#repeat(files.termsName, interval, async () => {
+        if (this.#gate.isOpen) await terms.sync()
+      })
     }
     this.#repeat('connecting to the payer', () => Math.min(slot(), 60_000), async () => await this.#reachWriters())
     this.#repeat('submitting the claim', interval, withPolicy(async () => await this.#sendClaim()))
@@ -184,10 +195,20 @@ export class Rewards implements Startable {
       ? overview.now?.terms.auditors.filter((auditor) => !trust.isTrusted(peerIdOfText(auditor))) ?? []
       : []
     const problems = [
+      ...[this.#gate.problem ?? []].flat(),
       ...Array.from(this.#problems, ([task, reason]) => `${task}: ${reason}`),
       ...distrusted.map((auditor) => `the auditor ${auditor} is not in trusted_peers, so Go peers reject its requests`)
     ]
     return { self, payer, offered: payTo === '' ? 0 : offered || await capacity(), problems, ...overview }
+  }
+
+  /** Lets the payer sign without waiting for a member to confirm its ledger. */
+  resume (): { readonly wasWaiting: boolean } {
+    const { self, community: { payer }, log } = this.context
+    if (self !== payer) throw new RewardsError(`only the payer waits for its ledger: send the request to ${payer}`)
+    const wasWaiting = this.#gate.open()
+    if (wasWaiting) log.warn('`rewards resume` ended the ledger check, so the payer continues with its own copy')
+    return { wasWaiting }
   }
 
   async admit (peer: string, payTo: string | undefined): Promise<Body<'admission'>> {

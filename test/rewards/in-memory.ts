@@ -16,7 +16,10 @@ import { ContentExchange } from '../../src/exchange/content.ts'
 import { ServedBlocks } from '../../src/exchange/served-blocks.ts'
 import { informers } from '../../src/informer/index.ts'
 import { pinWith } from '../../src/pin/pin.ts'
+import { HeadRelay } from '../../src/replica/relay/head-relay.ts'
+import type { RelayHost } from '../../src/replica/relay/relay.ts'
 import type { OpenLink } from '../../src/rewards/audit/provers.ts'
+import type { PayerFiles } from '../../src/rewards/epoch-ends.ts'
 import { beginOf, epochAt, readTerms, type Terms } from '../../src/rewards/policy.ts'
 import { Rewards } from '../../src/rewards/rewards.ts'
 import type { EpochJson } from '../../src/rewards/views.ts'
@@ -37,6 +40,8 @@ export interface MemberSettings {
   readonly kubo?: string
   readonly connector?: MemoryConnector
   readonly store?: MemoryStore
+  /** Replaces parts of the payer's files. */
+  readonly files?: Partial<PayerFiles>
 }
 
 export interface Member {
@@ -115,7 +120,7 @@ export class MemoryCommunity {
     const kuboId = peerIdFromPrivateKey(await keyNamed(`kubo ${kubo ?? name}`))
     const { connector = new MemoryConnector({ id: kuboId, addresses: [multiaddr('/ip4/127.0.0.1/tcp/4001')] }) } = given
     if (kubo === name) this.#kubos.set(kuboId.toString(), connector)
-    const transport = this.#transports.get(name) ?? this.network.join(peerIdFromPrivateKey(key))
+    const transport = this.#transports.get(name) ?? this.network.join(peerIdFromPrivateKey(key), key)
     this.#transports.set(name, transport)
     const clock = { now: () => this.clock.now() + skew, sleep: this.clock.sleep }
     const write = (...words: unknown[]): void => void this.lines.push(`${name}: ${words.join(' ')}`)
@@ -142,7 +147,8 @@ export class MemoryCommunity {
             monitor,
             pubsub: transport.pubsub,
             peerId: transport.peerId,
-            streams: transport
+            streams: transport,
+            relay: (host: RelayHost) => new HeadRelay(host, transport)
           }
           const consensus = createCrdtConsensus(parts, { trustedPeers: auditors.map((id) => peerIdFromString(id)) })
           served.add(consensus.blocks)
@@ -152,7 +158,21 @@ export class MemoryCommunity {
       { peername: name, monitorPingInterval: rarely, ...replication },
       replication && ((components) => new Replication(components))
     )
-    const files = { termsName: 'rewards.json', readTerms: async () => this.terms, save: async () => {} }
+    const isFirstStart = !this.#members.has(name)
+    const files: PayerFiles = {
+      termsName: 'rewards.json',
+      readTerms: async () => this.terms,
+      hasTerms: async () => true,
+      replaceTerms: async (terms) => {
+        this.terms = terms
+        return 'rewards.old.json'
+      },
+      isFirstStart: async () => isFirstStart,
+      endFirstStart: async () => {},
+      isSaved: async () => false,
+      save: async () => {},
+      ...given.files
+    }
     const rewards = new Rewards(
       {
         ...shared,

@@ -123,6 +123,7 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
       commands: {
         status: lazy('Show reward rates and earnings', async () => (await import('./rewards/owners.ts')).status),
         admit: lazy('Admit a peer to the rewards program', async () => (await import('./rewards/owners.ts')).admit),
+        resume: lazy('Let a waiting payer sign again', async () => (await import('./rewards/resume.ts')).resume),
         vouch: lazy('Declare that you also own another peer', async () => (await import('./rewards/owners.ts')).vouch),
         audit: lazy('Send a storage challenge to a peer', async () => (await import('./rewards/owners.ts')).audit),
         report: lazy(

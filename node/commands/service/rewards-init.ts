@@ -13,7 +13,7 @@ import { readTerms } from '../../../src/rewards/policy.ts'
 import { latestRules } from '../../../src/rewards/rules.ts'
 import { readDocument } from '../../folder/folder.ts'
 import { exists } from '../../folder/setup.ts'
-import { termsName } from '../../rewards/payer-files.ts'
+import { markFirstStart, termsName } from '../../rewards/payer-files.ts'
 import { writeAtomic } from '../../system/files.ts'
 import { doing, type ServiceContext } from './context.ts'
 import { loadConfig } from './folder-access.ts'
@@ -79,6 +79,8 @@ export async function rewardsInit (context: ServiceContext, flags: RewardsInitFl
     const trusting = flags.onlyThisPeerPins === true ? withTrusted(document, [payer]) : document
     const changed = withFactors(withRepair(withPayer(trusting, payer), 'rebalance'))
     const { cluster } = decoded(applyEnvironment(changed, environment))
+    // If service.json already names this payer, it may come from a backup. The peer then asks a member first.
+    if (config.rewards === undefined) await markFirstStart(folder)
     await writeAtomic(folder.config, configText(changed), 0o600)
     await writeAtomic(path, `${JSON.stringify(terms, null, 2)}\n`, 0o644)
     return factorsText(config.cluster, cluster)

@@ -52,6 +52,7 @@ export const restScopes = {
   rewards: ['read'],
   rewardsPeer: ['read'],
   rewardsAdmit: ['admin'],
+  rewardsResume: ['admin'],
   rewardsVouch: ['admin'],
   rewardsAudit: ['admin'],
   rewardsEpoch: ['read'],

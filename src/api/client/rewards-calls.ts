@@ -16,6 +16,7 @@ export function rewardsCalls (client: JsonClient, options: AbortOptions = {}) {
     overview: async () => await get('') as OverviewJson,
     peer: async (peer: string, epoch = '') => await get(ofPeer(peer) + query('epoch', epoch)) as PeerRewardsJson,
     admit: async (peer: string, payTo = '') => await post(`${ofPeer(peer)}/admit${query('pay-to', payTo)}`) as Admitted,
+    resume: async () => await post('/resume') as { readonly wasWaiting: boolean },
     vouch: async (peer: string) => await post(`${ofPeer(peer)}/vouch`) as Omit<Admitted, 'fromEpoch'>,
     audit: async (peer: string) => await post(`${ofPeer(peer)}/audit`) as AuditJson,
     epoch: async (epoch: string | number) => await get(ofEpoch(epoch)) as EpochJson,

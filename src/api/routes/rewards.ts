@@ -57,6 +57,7 @@ export function rewardsRoutes (running: Rewards | undefined): readonly RestRoute
   })
   return [
     ['GET', '/rewards', overview, 'rewards'],
+    ['POST', '/rewards/resume', route(async (rewards) => rewards.resume()), 'rewardsResume'],
     ['GET', '/rewards/peers/:peer', peer, 'rewardsPeer'],
     ['POST', '/rewards/peers/:peer/admit', admit, 'rewardsAdmit'],
     ['POST', '/rewards/peers/:peer/vouch', vouch, 'rewardsVouch'],

@@ -22,6 +22,8 @@ export const maxKept = 256
 const maxAuthors = 96
 /** Maximum number of announcements whose blocks have not been merged yet. */
 const maxPending = 1024
+/** The newest of those are stored too, in case the peer stops between a merge and the next update. */
+const maxPendingStored = 32
 
 interface Kept extends Announcement {
   /** The priority of the highest merged block that the announcement names. */
@@ -35,7 +37,7 @@ export class KeptAnnouncements {
   readonly #host: RelayHost
   readonly #log: Logger
   #kept: readonly Kept[] = []
-  #saved: readonly Kept[] = []
+  #saved: readonly Announcement[] = []
   /** Maps each announcement to its source, oldest first. */
   readonly #pending = new Map<Announcement, string>()
 
@@ -52,19 +54,18 @@ export class KeptAnnouncements {
   async load (): Promise<void> {
     const { store, key, topic } = this.#host
     const stored = await store.get(key)
-    const kept: Kept[] = []
+    this.#kept = []
+    this.#pending.clear()
     try {
       for await (const bytes of framesOf(stored === undefined ? [] : [stored], maxAnnouncementBytes)) {
         const announcement = decodeAnnouncement(bytes)
         await verifyAnnouncement(announcement, topic)
-        const height = await this.#heightOf(announcement.heads)
-        if (height !== undefined) kept.push({ ...announcement, height })
+        this.add(announcement, 'store', maxPending)
       }
     } catch (error) {
       this.#log.warn('dropped stored head announcements:', errorText(error))
     }
-    this.#kept = this.#saved = kept
-    this.#pending.clear()
+    this.#saved = await this.#reselect()
   }
 
   /** Returns true if exactly this announcement is kept, and therefore verified. */
@@ -84,6 +85,14 @@ export class KeptAnnouncements {
   /** Repeats the selection for the current heads, and stores it if it has changed. Calls must not overlap. */
   async update (): Promise<void> {
     const { store, key } = this.#host
+    const all = await this.#reselect()
+    if (all.length === this.#saved.length && all.every((each, at) => each === this.#saved[at])) return
+    await store.batch([{ type: 'put', key, value: concat(all.map(({ bytes }) => frame([bytes]))) }])
+    this.#saved = all
+  }
+
+  /** Returns the announcements to store. */
+  async #reselect (): Promise<readonly Announcement[]> {
     const candidates = [...this.#kept]
     for (const announcement of [...this.#pending.keys()]) {
       const height = await this.#heightOf(announcement.heads)
@@ -92,10 +101,8 @@ export class KeptAnnouncements {
       // Some of its heads may still be on their way. The announcement is then a candidate again in the next update.
       if (await this.#areMerged(announcement.heads)) this.#pending.delete(announcement)
     }
-    const kept = this.#kept = this.#select(candidates)
-    if (kept.length === this.#saved.length && kept.every((each, at) => each === this.#saved[at])) return
-    await store.batch([{ type: 'put', key, value: concat(kept.map(({ bytes }) => frame([bytes]))) }])
-    this.#saved = kept
+    this.#kept = this.#select(candidates)
+    return [...this.#kept, ...[...this.#pending.keys()].slice(-maxPendingStored)]
   }
 
   #select (candidates: readonly Kept[]): readonly Kept[] {

@@ -191,6 +191,9 @@ describe('a failed audit', { timeout: 60_000 }, () => {
     })
     await community.clock.advance(100)
     expect(rewards.standings.audit(owner.id, String(cid))).toBe('failed')
+    await until(async () =>
+      expect((await rewards.overview(new Map(), {})).problems.join()).not.toContain('signs nothing')
+    )
     const spare = await community.admit('spare')
     for (const block of [first.root, ...first.leaves]) spare.connector.addBlock(block)
     await until(async () =>

@@ -2,9 +2,10 @@
  * End-to-end tests of storage rewards. They run the real CLI programs, both as the paying peer and as the owner of a
  * storage peer.
  */
-import { readFile, writeFile } from 'node:fs/promises'
+import { readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
+import type { Terms } from '../../../src/rewards/policy.ts'
 import { createPeerProcess, freePort, type PeerProcess, run } from '../../processes.ts'
 import { eventually } from '../../raft/processes.ts'
 import { addFor, deleteBlocks, foundPair, rewardsAt } from '../../rewards/processes.ts'
@@ -22,7 +23,7 @@ async function ctl (peer: PeerProcess, ...args: string[]): Promise<string> {
 }
 
 it(
-  'admits a new storage peer, pays it the exact amount, and makes it repair lost content',
+  'admits a new storage peer, pays it the exact amount, makes it repair lost content, and restores the payer',
   { timeout: 240_000 },
   async () => {
     const metricsPort = await freePort()
@@ -66,8 +67,23 @@ it(
     expect(metrics).toMatch(/^ipfscluster_rewards_challenges_failed [1-9]/m)
     expect(metrics).toMatch(/^ipfscluster_rewards_last_epoch_earned\{unit="EUR"\} \d/m)
     await payer.stop('SIGKILL')
+    await owner.stop()
     await payer.start()
     expect(await ctl(payer, 'payout', String(epoch))).toBe(csv)
+    expect(await ctl(payer)).toContain('the payer signs nothing until')
+    expect(await ctl(payer, 'resume')).toBe('The payer continues with its own copy of the ledger.\n')
+
+    // The payer loses its state. The owner's restart has emptied its gossip cache, so only a relay can restore it.
+    await payer.stop('SIGKILL')
+    const terms = async (): Promise<unknown> => JSON.parse(await readFile(join(payer.folder, 'rewards.json'), 'utf8'))
+    const { rateMicroPerTiB } = await terms() as Terms
+    for (const name of ['leveldb', 'rewards', 'rewards.json']) await rm(join(payer.folder, name), { recursive: true })
+    await owner.start()
+    const { addresses } = await (await fetch(`${owner.base}/id`)).json() as { addresses: string[] }
+    await payer.start(['--bootstrap', addresses.find((each) => each.startsWith('/ip4/127.0.0.1/tcp/')) ?? ''])
+    expect(await eventually(terms)).toMatchObject({ rateMicroPerTiB })
+    expect(await ctl(payer, 'payout', String(epoch))).toBe(csv)
+    await eventually(async () => (await (await fetch(`${payer.base}/allocations`)).text()).includes('"cid"'))
   }
 )
 

@@ -11,6 +11,7 @@ import { Replica } from '../../../src/replica/replica.ts'
 import { MemoryStore } from '../../../src/store/memory.ts'
 import type { Transport } from '../../../src/transport/transport.ts'
 import { collect, ManualClock } from '../../contract/values.ts'
+import { copyOf } from '../../doubles/copy-store.ts'
 import { createMemoryExchange } from '../../doubles/memory-exchange.ts'
 import { createMemoryNetwork } from '../../doubles/memory-network.ts'
 import { keyNamed } from '../../rewards/values.ts'
@@ -88,14 +89,6 @@ function openCluster () {
   return { clock, start, until, warnings }
 }
 
-async function copyOf (store: MemoryStore): Promise<MemoryStore> {
-  const copy = new MemoryStore()
-  for await (const entries of store.entries({})) {
-    await copy.batch(entries.map(([key, value]) => ({ type: 'put', key, value })))
-  }
-  return copy
-}
-
 const keptIn = async (store: MemoryStore): Promise<number> =>
   (await collect(framesOf([await store.get('/c/announcements') ?? new Uint8Array(0)], 10_000))).length
 
@@ -165,6 +158,19 @@ describe('relayed announcements', { timeout: 60_000 }, () => {
     await member.stop()
     await member.replica.clear()
     expect(await keptIn(member.store)).toBe(0)
+  })
+
+  it('survive a crash right after a merge', async () => {
+    const { clock, start, until } = openCluster()
+    const [writer, member] = [await start('writer'), await start('member')]
+    await writer.replica.write({ key: '/a', value: Uint8Array.of(1) })
+    await vi.waitFor(() => expect(member.count()).toBe(1))
+    const crashed = await copyOf(member.store)
+    await writer.stop()
+    await member.stop()
+    await clock.advance(gossipTime)
+    await start('member', { store: crashed })
+    await until((await start('newcomer')).count, 1)
   })
 
   it('are dropped if they are damaged in the store', async () => {

@@ -1,7 +1,7 @@
 /** OpenAPI operations for rewards. */
 import { fileFormats, ownerStates, verdicts } from '../../../rewards/views.ts'
 import { inQuery, jsonResponse, type Operation } from '../operation.ts'
-import { choice, integer, listOf, object, orNull, type Schema, text } from '../schema.ts'
+import { boolean, choice, integer, listOf, object, orNull, type Schema, text } from '../schema.ts'
 import { ref } from '../values.ts'
 
 const integers = (...names: readonly string[]): Readonly<Record<string, Schema>> =>
@@ -91,6 +91,11 @@ export const rewardsOperations = {
       'Approve a peer to earn rewards, starting with the next epoch. Only the peer that pays rewards can do this',
     parameters: [inQuery('pay-to', 'the payout address, for a peer that has not announced its own', operator)],
     answers: { 200: jsonResponse('the peer was admitted', object({ peer, operator, ...integers('seq', 'fromEpoch') })) }
+  },
+  rewardsResume: {
+    summary: 'Let the payer sign without waiting for a member to confirm its ledger',
+    answers: { 200: jsonResponse('the payer is signing', object({ wasWaiting: boolean() })) },
+    failures: { ...off, 409: 'this peer is not the payer' }
   },
   rewardsVouch: {
     ...ofPeer,

@@ -1,0 +1,11 @@
+import { MemoryStore } from '../../src/store/memory.ts'
+import type { Store } from '../../src/store/store.ts'
+
+/** Returns a backup of the store. */
+export async function copyOf (store: Store): Promise<MemoryStore> {
+  const copy = new MemoryStore()
+  for await (const entries of store.entries({})) {
+    await copy.batch(entries.map(([key, value]) => ({ type: 'put', key, value })))
+  }
+  return copy
+}
