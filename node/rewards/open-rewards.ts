@@ -27,7 +27,9 @@ export function openRewards (
   { peer, transport, store, exchange, served, folder, identity, logger, config }: RewardsServiceComponents,
   section: RewardsConfig
 ): Rewards {
+  if (peer.replication === undefined) throw new Error('rewards need a peer with the replication service')
   return new Rewards({
+    drains: peer.replication.drains,
     store,
     exchange,
     served,

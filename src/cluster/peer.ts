@@ -257,9 +257,9 @@ export class ClusterPeer implements Peer {
   async graph (options?: AbortOptions): Promise<ConnectGraph> {
     return await connectGraph({ ...this.context, peers: this.#parts.peers }, options)
   }
-  /** Returns recent alerts. In follower mode, the list is always empty. */
+  /** Returns recent alerts. In follower mode, it returns only those about this peer's failed audits. */
   alerts (): readonly Alert[] {
-    return this.context.options.followerMode ? [] : this.context.monitor.alerts()
+    return this.context.monitor.alerts().filter(({ name }) => !this.context.options.followerMode || name === 'audit')
   }
   sync (): SyncState {
     return syncState(this.context)

@@ -48,16 +48,16 @@ export async function publishTerms ({ ledger, clock, log }: RewardsContext, term
 
 /**
  * Admits a peer to earn rewards. If `payTo` is given, it is used instead of the payout address in the peer's claim. Go
- * peers need this, because they cannot send a claim.
+ * peers need this, because they cannot send a claim. `renews` signs a new admission even if nothing has changed.
  */
 export async function admit (
   context: RewardsContext,
   policy: Policy,
   peer: string,
-  payTo: string | undefined
+  payTo: string | undefined,
+  renews: boolean
 ): Promise<Body<'admission'>> {
-  const { self, community: { payer }, ledger, clock } = context
-  if (self !== payer) throw new RewardsError(`only the payer can admit peers: send the request to ${payer}`)
+  const { ledger, clock } = context
   const operator = payTo === undefined
     ? newestByPeer(await ledger.list('claim', peer)).get(peer)?.body.operator
     : readAddress(payTo)
@@ -67,10 +67,10 @@ export async function admit (
     )
   }
   adapters[policy.adapter].validateAddress(operator)
-  const { admitted } = await ledger.roster()
+  const { admitted, removed } = await ledger.roster()
   const before = admitted.get(peer)?.body
   const fromEpoch = nextEpoch(policy, clock.now())
-  if (before?.operator === operator && before.fromEpoch <= fromEpoch) return before
+  if (!renews && before?.operator === operator && before.fromEpoch <= fromEpoch) return before
   checkNewAddress(operator)
   if (before === undefined && admitted.size >= maxAdmitted) {
     throw new RewardsError(`the ledger has reached the limit of ${maxAdmitted} peers`)
@@ -96,7 +96,7 @@ export async function admit (
       'an operator cannot audit its own peers, and there is no other auditor: add one to the policy first'
     )
   }
-  const body = { peer, operator, seq: nextNumber(before?.seq, clock.now()), fromEpoch }
+  const body = { peer, operator, seq: nextNumber(before?.seq ?? removed.get(peer)?.body.seq, clock.now()), fromEpoch }
   await ledger.put(await ledger.sign('admission', body))
   return body
 }

@@ -1,6 +1,5 @@
 /** The rewards service of one peer. The ledger determines its role: payer, auditor, owner or read-only. */
 import type { PrivateKey } from '@libp2p/interface'
-import { Mutex } from '../async/mutex.ts'
 import { pauseFor, within } from '../async/signals.ts'
 import type { PeerContext } from '../cluster/components.ts'
 import type { AbortOptions, Logger, Startable } from '../component.ts'
@@ -9,6 +8,7 @@ import { peerIdOfText } from '../encoding/parse-address.ts'
 import type { ServedBlocks } from '../exchange/served-blocks.ts'
 import type { BlockExchange } from '../ipfs/block-exchange.ts'
 import type { Store } from '../store/store.ts'
+import { checkNewAddress } from './address-check.ts'
 import { Auditor } from './audit/auditor.ts'
 import { type OpenLink, Provers } from './audit/provers.ts'
 import { SelfRepair } from './audit/self-repair.ts'
@@ -20,7 +20,9 @@ import { rewardsHandlers } from './handlers.ts'
 import { Ledger, type LedgerComponents } from './ledger.ts'
 import type { Body, Community, LedgerRecord } from './ledger/records.ts'
 import { newestByPeer } from './ledger/roster.ts'
-import { admit, nextNumber } from './payer.ts'
+import { Membership, type MembershipComponents } from './owners/membership.ts'
+import { addressWarnings, omissions } from './owners/problems.ts'
+import { nextNumber } from './payer.ts'
 import type { Policy } from './policy.ts'
 import { RewardsClient, rewardsServer } from './protocol.ts'
 import { RewardsReader } from './reader.ts'
@@ -44,6 +46,7 @@ export interface RewardsComponents {
   readonly served: ServedBlocks
   readonly onConnect?: LedgerComponents['onConnect']
   readonly openLink: OpenLink
+  readonly drains: MembershipComponents['drains']
   readonly files: PayerFiles
   readonly log: Logger
   /** Random number source. @default a cryptographically secure source */
@@ -63,6 +66,7 @@ export class Rewards implements Startable {
   readonly reader: RewardsReader
   readonly statements: StatementReader
   readonly issuer: Issuer
+  readonly membership: Membership
   readonly context: RewardsContext
   readonly standings: Standings
   readonly selfRepair: SelfRepair
@@ -74,7 +78,6 @@ export class Rewards implements Startable {
   readonly #ends: EpochEnds
   readonly #gate: StartupGate
   readonly #services: readonly Startable[]
-  readonly #admissions = new Mutex()
   readonly #stopped = new AbortController()
   readonly #loops: Array<Promise<void>> = []
   /** The current error of each failing background task, by task name. */
@@ -126,6 +129,7 @@ export class Rewards implements Startable {
     const book = new Book(context)
     this.statements = new StatementReader(context, book)
     this.issuer = new Issuer(context, book)
+    this.membership = new Membership({ ...context, reader: this.reader, intake, drains: components.drains })
     this.#slicer = new Slicer({ ...context, trees, intake, isSigner })
     this.#ends = new EpochEnds({ ...context, auditor, reader: this.reader, files: components.files })
     this.#services = [
@@ -158,6 +162,11 @@ export class Rewards implements Startable {
       this.#repeat(files.termsName, interval, async () => {
         if (this.#gate.isOpen) await terms.sync()
       })
+      this.#repeat(
+        'moving the pins of departing peers',
+        () => Math.min(slot() / 4, 60_000),
+        withPolicy(async (policy) => await this.membership.tick(policy, this.#stopped))
+      )
     }
     this.#repeat('connecting to the payer', () => Math.min(slot(), 60_000), async () => await this.#reachWriters())
     this.#repeat('submitting the claim', interval, withPolicy(async () => await this.#sendClaim()))
@@ -197,6 +206,8 @@ export class Rewards implements Startable {
     const problems = [
       ...[this.#gate.problem ?? []].flat(),
       ...Array.from(this.#problems, ([task, reason]) => `${task}: ${reason}`),
+      ...await omissions(this.context),
+      ...addressWarnings(this.context, overview.owners),
       ...distrusted.map((auditor) => `the auditor ${auditor} is not in trusted_peers, so Go peers reject its requests`)
     ]
     return { self, payer, offered: payTo === '' ? 0 : offered || await capacity(), problems, ...overview }
@@ -212,9 +223,7 @@ export class Rewards implements Startable {
   }
 
   async admit (peer: string, payTo: string | undefined): Promise<Body<'admission'>> {
-    const admission = await this.#admissions.run(async () =>
-      await admit(this.context, await this.reader.policy(), peer, payTo)
-    )
+    const admission = await this.membership.admit(peer, payTo, this.#stopped)
     await this.standings.refresh()
     return admission
   }
@@ -283,6 +292,7 @@ export class Rewards implements Startable {
     const { payTo } = this.#options
     const newest = newestByPeer(await ledger.list('claim', self)).get(self)?.body
     if (payTo === '' || newest?.operator === payTo) return
+    checkNewAddress(payTo)
     // Resend the same record until it appears in the local ledger.
     if (this.#claim === undefined || this.#claim.body.seq <= (newest?.seq ?? 0)) {
       this.#claim = await ledger.sign('claim', {

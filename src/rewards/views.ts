@@ -119,6 +119,30 @@ export type OverviewJson = {
   readonly epochs: ReadonlyArray<EpochHeadJson & { readonly bytes: number, readonly amountMicro: string }>
 }
 
+export const terabyte = 10n ** 12n
+
+/** The figures that a community can publish. */
+export type SummaryJson = {
+  readonly clusterName: string,
+  readonly payer: string,
+  readonly at: number,
+  /** The newest terms, which may take effect only in the next epoch. */
+  readonly terms: TermsJson,
+  /** The number of admitted peers. */
+  readonly peers: number,
+  /** The bytes that the admitted peers held in the last agreed epoch. */
+  readonly storedBytes: number,
+  /** `storedBytes`, plus the free space that the admitted peers report. */
+  readonly offeredBytes: number,
+  /** What one stored TB earned in the last calendar month (UTC) or, if nothing was stored then, in this one. */
+  readonly earned: {
+    readonly begin: number,
+    readonly end: number,
+    readonly epochs: number,
+    readonly microPerTB: string
+  } | null
+}
+
 export type PeerRewardsJson = {
   readonly epochs: ReadonlyArray<EpochHeadJson & LineJson>,
   readonly audits: readonly AuditJson[]
@@ -169,6 +193,7 @@ export function termsText (
   const { bytes: total = 0, ownBytes = 0 } = demand ?? {}
   const pooled = total === 0 ? BigInt(rate) : (BigInt(terms.poolMicro) << 40n) / BigInt(total)
   const expected = demand === null || total === 0 ? undefined : estimateOf(terms, offered, demand)
+  const perTB = (perTiB: bigint): string => money(perTiB * terabyte >> 40n, unit)
   const estimate = [
     expected === undefined
       ? 'You earn only for content that the community gives you to store, and no recent epoch shows how much that is.'
@@ -180,8 +205,8 @@ export function termsText (
     }.`
   ]
   return [
-    `One TiB earns ${money(rate, unit)} ${epoch}.${
-      pooled < rate ? ` At present, the pool covers only ${money(pooled, unit)} of that.` : ''
+    `One TB earns ${perTB(BigInt(rate))} ${epoch}.${
+      pooled < rate ? ` At present, the pool covers only ${perTB(pooled)} of that.` : ''
     }`,
     ...offered > 0 ? [estimate.join(' ')] : [],
     `Each auditor sends ${slots} challenges ${epoch}. A time slot is unpaid if the peer is offline or takes longer than ${

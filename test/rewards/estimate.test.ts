@@ -27,7 +27,7 @@ it('limits the estimate to the content that there is to store', () => {
 
 it('limits the estimate to a share of the pool', () => {
   const text = shown(10, { bytes: 50 * tib, otherPeers: 9, ownBytes: 10 * tib })
-  expect(text).toContain('the pool covers only 0.02 EUR of that')
+  expect(text).toContain('the pool covers only 0.018189 EUR of that')
   expect(text).toMatch(/earns about 0.20 EUR a day.*up to 0.20 EUR/)
   expect(shown(20, null)).toContain('up to 1.00 EUR')
 })

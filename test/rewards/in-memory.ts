@@ -29,6 +29,7 @@ import { ManualClock } from '../contract/values.ts'
 import { MemoryConnector } from '../doubles/memory-connector.ts'
 import { createMemoryNetwork } from '../doubles/memory-network.ts'
 import { seededRandom } from '../doubles/random.ts'
+import { MockDrains } from './mock-drains.ts'
 import { clusterName, type Content, idOfKey, keyNamed } from './values.ts'
 
 export interface MemberSettings {
@@ -61,6 +62,7 @@ export class MemoryCommunity {
   readonly clock = new ManualClock()
   readonly network = createMemoryNetwork({ clock: this.clock })
   readonly lines: string[] = []
+  readonly drains = new MockDrains()
   /**
    * The reward terms that the payer publishes. At the default rate, one stored byte earns one millionth of a unit per
    * epoch.
@@ -183,6 +185,7 @@ export class MemoryCommunity {
         log,
         peer: peer.context,
         isReady: () => peer.isReady,
+        drains: this.drains,
         openLink: this.#openLink
       },
       { clusterName, payer: auditors[0] ?? '', payTo, offered: 0, trustedPeers: () => auditors }

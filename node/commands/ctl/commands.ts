@@ -122,8 +122,18 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
       defaultCommand: 'status',
       commands: {
         status: lazy('Show reward rates and earnings', async () => (await import('./rewards/owners.ts')).status),
-        admit: lazy('Admit a peer to the rewards program', async () => (await import('./rewards/owners.ts')).admit),
+        admit: lazy('Admit peers to the rewards program', async () => (await import('./rewards/membership.ts')).admit),
+        reject: lazy('Decline applicants', async () => (await import('./rewards/membership.ts')).reject),
+        remove: lazy(
+          'End the pay of a peer, and move its pins',
+          async () => (await import('./rewards/membership.ts')).remove
+        ),
+        leave: lazy(
+          'Hand over the pins of this peer, and leave',
+          async () => (await import('./rewards/membership.ts')).leave
+        ),
         resume: lazy('Let a waiting payer sign again', async () => (await import('./rewards/resume.ts')).resume),
+        page: lazy('Print a web page for applicants', async () => (await import('./rewards/page/command.ts')).page),
         vouch: lazy('Declare that you also own another peer', async () => (await import('./rewards/owners.ts')).vouch),
         audit: lazy('Send a storage challenge to a peer', async () => (await import('./rewards/owners.ts')).audit),
         report: lazy(

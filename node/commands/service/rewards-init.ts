@@ -71,7 +71,10 @@ export async function rewardsInit (context: ServiceContext, flags: RewardsInitFl
       unit: flags.unit,
       rateMicroPerTiB: readAmount(flags.rate),
       poolMicro: readAmount(flags.pool),
-      start: Math.floor(Date.now() / day) * day
+      start: Math.floor(Date.now() / day) * day,
+      // A lone auditor needs as many challenges a day as three auditors send with the default of 32 slots.
+      slots: 96,
+      slotSeconds: 900
     }
     // Leave the `closes` setting out of the reward terms file, so that its value is derived from the number of
     // auditors.

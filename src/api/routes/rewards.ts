@@ -2,7 +2,9 @@
 import type { Json } from '../../encoding/go/json.ts'
 import { readPeerId } from '../../input/peer-id.ts'
 import { RewardsError } from '../../rewards/errors.ts'
+import { summaryOf } from '../../rewards/owners/summary.ts'
 import type { Rewards } from '../../rewards/rewards.ts'
+import { asSentence } from '../../rewards/schemas.ts'
 import { fileFormats } from '../../rewards/views.ts'
 import { ApiError, badRequest, orBadRequest } from '../errors.ts'
 import { json } from '../http/response.ts'
@@ -14,6 +16,12 @@ const notEnabled =
 
 const peerOf = ({ param }: RouteContext): string =>
   orBadRequest(() => readPeerId(param('peer')), (reason) => `error decoding Peer ID: ${reason}`)
+
+function reasonOf ({ query }: RouteContext): string {
+  const reason = query.get('reason') ?? ''
+  if (asSentence(reason) !== reason) throw badRequest('the reason must be one line of at most 500 characters')
+  return reason
+}
 
 async function epochOf ({ reader }: Rewards, text: string): Promise<number> {
   if (text === 'last') return await reader.lastEpoch()
@@ -44,6 +52,12 @@ export function rewardsRoutes (running: Rewards | undefined): readonly RestRoute
   const admit = route(async (rewards, context) =>
     await rewards.admit(peerOf(context), context.query.get('pay-to') ?? undefined)
   )
+  const summary = route(async ({ context, reader }) => await summaryOf(context, await reader.policy()))
+  const reject = route(async ({ membership }, context) => await membership.reject(peerOf(context), reasonOf(context)))
+  const remove = route(async ({ membership }, context) =>
+    await membership.remove(peerOf(context), reasonOf(context), context.request)
+  )
+  const leave = route(async ({ membership }, { request }) => await membership.leave(request))
   const vouch = route(async (rewards, context) => await rewards.vouch(peerOf(context), context.request))
   const audit = route(async (rewards, context) => await rewards.auditNow(peerOf(context), context.request))
   const epoch = route(async (rewards, { param }) => await rewards.reader.epoch(await epochOf(rewards, param('epoch'))))
@@ -58,8 +72,12 @@ export function rewardsRoutes (running: Rewards | undefined): readonly RestRoute
   return [
     ['GET', '/rewards', overview, 'rewards'],
     ['POST', '/rewards/resume', route(async (rewards) => rewards.resume()), 'rewardsResume'],
+    ['GET', '/rewards/summary', summary, 'rewardsSummary'],
     ['GET', '/rewards/peers/:peer', peer, 'rewardsPeer'],
     ['POST', '/rewards/peers/:peer/admit', admit, 'rewardsAdmit'],
+    ['POST', '/rewards/peers/:peer/reject', reject, 'rewardsReject'],
+    ['POST', '/rewards/peers/:peer/remove', remove, 'rewardsRemove'],
+    ['POST', '/rewards/leave', leave, 'rewardsLeave'],
     ['POST', '/rewards/peers/:peer/vouch', vouch, 'rewardsVouch'],
     ['POST', '/rewards/peers/:peer/audit', audit, 'rewardsAudit'],
     ['GET', '/rewards/epochs/:epoch', epoch, 'rewardsEpoch'],

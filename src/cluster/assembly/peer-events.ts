@@ -51,7 +51,7 @@ export function peerEvents ({ context, background, events }: EventSources): Star
           progress.stop()
         },
         monitor.onAlert((alert) => {
-          if (!options.followerMode) events.emit('alert:raised', alert)
+          if (!options.followerMode || alert.name === 'audit') events.emit('alert:raised', alert)
         })
       )
     },

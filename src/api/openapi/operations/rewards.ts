@@ -61,6 +61,7 @@ const failures = {
   409: 'the operation is not possible; the message gives the reason'
 }
 const ofPeer = { failures, path: { peer: { description: 'the peer ID of a member', schema: peer } } }
+const reason = inQuery('reason', 'the reason, which every member can read; at most 500 characters', text())
 const ofEpoch = { failures, path: { epoch: { description: 'the epoch number, or `last`', schema: text() } } }
 
 export const rewardsOperations = {
@@ -73,6 +74,23 @@ export const rewardsOperations = {
       )
     },
     failures: off
+  },
+  rewardsSummary: {
+    summary: 'Get the figures that a community can publish, without any payout address',
+    answers: {
+      200: jsonResponse(
+        'the newest terms, the capacity of the admitted peers, and what one TB earned last month or else this month',
+        object({
+          clusterName: text(),
+          payer: peer,
+          at: time,
+          terms,
+          ...integers('peers', 'storedBytes', 'offeredBytes'),
+          earned: orNull(object({ begin: time, end: time, epochs: integer(), microPerTB: amountMicro }))
+        })
+      )
+    },
+    failures: { ...off, 409: failures[409] }
   },
   rewardsPeer: {
     ...ofPeer,
@@ -96,6 +114,38 @@ export const rewardsOperations = {
     summary: 'Let the payer sign without waiting for a member to confirm its ledger',
     answers: { 200: jsonResponse('the payer is signing', object({ wasWaiting: boolean() })) },
     failures: { ...off, 409: 'this peer is not the payer' }
+  },
+  rewardsReject: {
+    ...ofPeer,
+    summary: 'Decline the pending claim of a peer. Only the peer that pays rewards can do this',
+    parameters: [reason],
+    answers: { 200: jsonResponse('the claim was rejected', object({ peer, operator })) }
+  },
+  rewardsRemove: {
+    ...ofPeer,
+    summary: 'End the pay of a peer with the current epoch, and drain it. Only the peer that pays rewards can do this',
+    parameters: [reason],
+    answers: {
+      200: jsonResponse(
+        'the peer was removed',
+        object({
+          peer,
+          fromEpoch: integer('the first epoch in which the peer earns nothing'),
+          draining: boolean(),
+          drainError: text('the reason why the drain could not start, or an empty string')
+        })
+      )
+    }
+  },
+  rewardsLeave: {
+    summary: 'Ask the payer to drain this peer, and then to end its pay',
+    answers: {
+      200: jsonResponse(
+        'the request is in the ledger',
+        object({ peer, left: boolean('true if the payer has confirmed that other peers hold the pins') })
+      )
+    },
+    failures: { ...off, 409: failures[409] }
   },
   rewardsVouch: {
     ...ofPeer,

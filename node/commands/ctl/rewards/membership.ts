@@ -1,0 +1,147 @@
+/** `ipfs-cluster-ctl rewards admit | reject | remove | leave`. */
+import { rewardsCalls } from '../../../../src/api/client/rewards-calls.ts'
+import { ApiError } from '../../../../src/api/errors.ts'
+import { drainFromJson } from '../../../../src/api/json/drain.ts'
+import { backoffTime } from '../../../../src/async/backoff.ts'
+import { systemClock } from '../../../../src/component.ts'
+import type { Json } from '../../../../src/encoding/go/json.ts'
+import { printable } from '../../../../src/encoding/printable.ts'
+import { command, type CtlContext, text, toggle, UsageError } from '../command.ts'
+import { parsePeer } from '../ids.ts'
+import { duration } from '../pin-options.ts'
+import { WaitTimeoutError } from '../wait.ts'
+
+const peerOf = (given = ''): string => parsePeer(given, 'parsing peer ID')
+const reason = text('text', 'the reason, which every member can read')
+
+/** Decides on each peer in turn, with one result per peer. A refusal for one peer does not stop the others. */
+async function forEachPeer<T extends Json> (
+  { out, err }: CtlContext,
+  args: readonly string[],
+  decide: (peer: string) => Promise<T>,
+  format: (result: T) => string
+): Promise<void> {
+  const peers = new Set(args.map((each) => peerOf(each)))
+  let refused = 0
+  for (const peer of peers) {
+    try {
+      await out.value(await decide(peer), format)
+    } catch (error) {
+      if (peers.size === 1 || !(error instanceof ApiError) || error.code !== 409) throw error
+      err(`${peer}: ${printable(error.message)}\n`)
+      refused++
+    }
+  }
+  if (refused > 0) throw new UsageError(`the command failed for ${refused} of ${peers.size} peers`)
+}
+
+export const admit = command({
+  usage: '<peer ID>…',
+  minArguments: 1,
+  description:
+    'Admits peers to rewards, starting with the next epoch. Run it on the payer. `rewards` lists the applicants. Admitting a peer that is leaving or was removed also cancels its drain.',
+  examples: [
+    ['rewards admit 12D3KooW… 12D3KooW…', 'pay two peers, each to the address that it has claimed'],
+    ['rewards admit --pay-to eth:0x… 12D3KooW…', 'admit a Go peer']
+  ],
+  flags: { payTo: text('scheme:address', 'payout address for a peer that has not sent a claim') },
+  run: async (context) => {
+    const { client, args, flags, signal } = context
+    if (flags.payTo !== '' && args.length > 1) throw new UsageError('--pay-to takes one peer')
+    await forEachPeer(
+      context,
+      args,
+      async (peer) => await rewardsCalls(client, { signal }).admit(peer, flags.payTo),
+      ({ peer, operator, fromEpoch }) =>
+        `${peer} is admitted with payout address ${operator}, starting with epoch ${fromEpoch}.\n`
+    )
+  }
+})
+
+export const reject = command({
+  usage: '<peer ID>…',
+  minArguments: 1,
+  description:
+    'Declines applicants, or the new payout address of an admitted peer. Run it on the payer. A peer that claims another address applies again.',
+  examples: [['rewards reject --reason "we have enough storage" 12D3KooW…', 'decline an applicant']],
+  flags: { reason },
+  run: async (context) => {
+    const { client, args, flags, signal } = context
+    await forEachPeer(
+      context,
+      args,
+      async (peer) => await rewardsCalls(client, { signal }).reject(peer, flags.reason),
+      ({ peer, operator }) => `The claim of ${peer} with payout address ${operator} is rejected.\n`
+    )
+  }
+})
+
+export const remove = command({
+  usage: '<peer ID>',
+  description:
+    'Ends the pay of a peer with the current epoch, and moves its pins to other peers. Run it on the payer. The owner keeps what the peer has earned. The peer still has the cluster secret, so it can read the content and the ledger.',
+  examples: [['rewards remove --reason "offline since March" 12D3KooW…', 'remove a peer']],
+  flags: { reason },
+  run: async ({ client, args, flags, out, signal, program }) => {
+    const removed = await rewardsCalls(client, { signal }).remove(peerOf(args[0]), flags.reason)
+    await out.value(
+      removed,
+      ({ peer, fromEpoch, draining }) =>
+        `${peer} is removed, and earns nothing from epoch ${fromEpoch}.\n${
+          draining ? `Its pins are moving to other peers. To follow them: ${program} peers drain --wait ${peer}\n` : ''
+        }`
+    )
+    if (removed.drainError !== '') throw new UsageError(`its pins are not moving: ${printable(removed.drainError)}`)
+  }
+})
+
+/** The pause after a poll is at least this many times its duration, because it scans the pinset. */
+const restFactor = 4
+
+/** Polls until the payer has confirmed that the peer has left. */
+async function waitUntilLeft ({ client, err, signal }: CtlContext, peer: string, timeout: number): Promise<void> {
+  const deadline = timeout === 0 ? Infinity : performance.now() + timeout
+  let [shown, wasLeaving] = [-1, false]
+  for (let polls = 1;; polls++) {
+    const started = performance.now()
+    const own = (await rewardsCalls(client, { signal }).overview()).owners.find((owner) => owner.peer === peer)
+    if (own?.state === 'left') return
+    // The request takes a moment to reach the local ledger.
+    if (own?.state !== 'leaving' && (wasLeaving || own?.state !== 'admitted')) {
+      throw new UsageError(`the payer has ended the exit. This peer's status: ${printable(own?.standing ?? 'unknown')}`)
+    }
+    wasLeaving = own.state === 'leaving'
+    const { allocated } = drainFromJson(await client.peerDrainStatus(peer, { signal }))
+    if (allocated !== shown) {
+      err(allocated === 0 ? 'Waiting for the payer to confirm.\n' : `Pins still allocated to this peer: ${allocated}\n`)
+    }
+    shown = allocated
+    const now = performance.now()
+    if (now >= deadline) {
+      throw new WaitTimeoutError(`the peer is still leaving after ${timeout / 1000} seconds. Keep it running`)
+    }
+    const pause = Math.max(backoffTime(polls, 250, 5000), restFactor * (now - started))
+    await systemClock.sleep(Math.min(pause, deadline - now), { signal })
+  }
+}
+
+export const leave = command({
+  description:
+    `Asks the payer to move this peer's pins to other peers, and then to end its pay. The peer earns for what it stores until then, and you keep your balance. Keep the peer running until \`rewards\` shows that it has left. The exit continues without this command, and only the payer can undo it, with \`rewards admit\`.
+
+The pins can move only if enough other peers have free space. With --wait, the exit code is 0 only if the peer has left.`,
+  examples: [['rewards leave --wait', 'leave, and wait until the peer can be turned off']],
+  flags: {
+    wait: toggle('show the progress until the peer has left', 'w'),
+    waitTimeout: duration('timeout for --wait, such as 30m or 12h (default: none)', 'wt')
+  },
+  run: async (context) => {
+    const { client, flags, out, signal, program } = context
+    const { peer, left } = await rewardsCalls(client, { signal }).leave()
+    if (flags.wait && !left) await waitUntilLeft(context, peer, flags.waitTimeout)
+    await out.value({ peer, left: left || flags.wait }, (result) =>
+      result.left
+        ? 'This peer has left. Other peers hold its pins, so you can turn it off.\n'
+        : `This peer is leaving. Keep it running until its pins have moved. To wait for that: ${program} rewards leave --wait\n`)
+  }
+})

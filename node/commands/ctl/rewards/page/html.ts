@@ -1,0 +1,20 @@
+/** A template tag for HTML that escapes every interpolated string. */
+
+export class Html {
+  readonly text: string
+
+  constructor (text: string) {
+    this.text = text
+  }
+}
+
+type Part = string | false | Html | readonly Html[]
+
+function textOf (part: Part): string {
+  if (part === false) return ''
+  if (typeof part === 'string') return part.replaceAll(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`)
+  return part instanceof Html ? part.text : part.map(textOf).join('\n')
+}
+
+export const html = (strings: TemplateStringsArray, ...parts: readonly Part[]): Html =>
+  new Html(strings.map((text, index) => text + textOf(parts[index] ?? false)).join(''))
