@@ -12,7 +12,29 @@ export const rewardsDecoders: readonly Decoder[] = [
   {
     name: 'rewards-record',
     errors: ['DecodeError'],
-    seeds: async () => (await signedEpoch(1)).records.map(({ bytes }) => bytes),
+    seeds: async () => {
+      const { records, sign, day, policy: { cid: policy }, close: { cid: close } } = await signedEpoch(1)
+      const statement = await sign('statement', {
+        number: 1,
+        previous: null,
+        month: '2027-01',
+        through: 1,
+        issuedAt: 0,
+        policy,
+        epochs: [[1, close]],
+        withheld: [{ operator: 'a:b', reason: 'bounced' }],
+        lines: [['a:b', 2n ** 60n, 0, 2n ** 60n]],
+        root: null
+      })
+      return [
+        ...records,
+        statement,
+        await sign('day', { ...day, held: [[1, true, false]] }),
+        await sign('payment', { number: 1, statement: statement.cid, at: 0, reference: '7' }),
+        await sign('withholding', { operator: 'a:b', seq: 1, reason: '' }),
+        await sign('grant', { epoch: 2, policy, claims: [], like: 1, close, reason: 'outage' })
+      ].map(({ bytes }) => bytes)
+    },
     decode: readRecord
   },
   {

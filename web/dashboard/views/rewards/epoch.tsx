@@ -49,7 +49,7 @@ export function EpochPage ({ session, overview, epoch }: RewardsProps & { readon
     <>
       <ViewHead title={`Epoch ${shown.epoch}`} note={`Started ${formatTime(shown.begin)}`}>
         <Action title="Verify in this browser" run={recompute} />
-        {shown.state === 'agreed' && (
+        {shown.state === 'agreed' && shown.paidBy === 'file' && (
           <Action
             title="Export payouts"
             run={async () => save(await rewardsCalls(json).file(shown.epoch), shown.epoch)}
