@@ -80,7 +80,7 @@ export async function verifyStatementFile (file: Readonly<Record<string, unknown
     }
     return expected.root === null
       ? `There are no payments in statement ${body.number}. ${payer}`
-      : `The ${expected.claims.length} payments of the signed statement ${body.number} rebuild the Merkle root ${expected.root}. ${payer}`
+      : `The payments of the signed statement ${body.number} rebuild the Merkle root ${expected.root}. ${payer}`
   }
   const { state, reason } = new Evidence(signed, records).judge(statement)
   if (state !== 'verified') throw new RewardsError(`statement ${body.number} is ${state}: ${reason}`)

@@ -135,8 +135,10 @@ export function spanText ({ begin, end }: { readonly begin: number, readonly end
   return `${[begin, end].map((time) => new Date(time).toISOString().slice(0, 19).replace('T', ' ')).join(' to ')} UTC`
 }
 
-export const paymentText = ({ payment }: StatementHeadJson): string =>
-  payment === null ? 'not marked as paid' : `paid on ${dateText(payment.at)}, reference ${payment.reference}`
+export function paymentText ({ payment, totalMicro }: StatementHeadJson): string {
+  if (payment !== null) return `paid on ${dateText(payment.at)}, reference ${payment.reference}`
+  return totalMicro === '0' ? 'nothing to pay' : 'not marked as paid'
+}
 
 const openReasons = {
   unaudited: 'not audited',

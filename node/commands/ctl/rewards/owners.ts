@@ -1,9 +1,13 @@
 /** `ipfs-cluster-ctl rewards status | admit | vouch | audit`. */
 import { rewardsCalls } from '../../../../src/api/client/rewards-calls.ts'
+import { statementCalls } from '../../../../src/api/client/statement-calls.ts'
 import { auditText } from '../../../../src/rewards/views.ts'
 import { command, text, UsageError } from '../command.ts'
 import { parsePeer } from '../ids.ts'
 import { communityText, peerStatusText, peerText } from './format.ts'
+import { balanceText, statementsText } from './statement-format.ts'
+
+const shownStatements = 3
 
 const peerOf = (given = ''): string => parsePeer(given, 'parsing peer ID')
 
@@ -21,11 +25,18 @@ export const status = command({
     const id = peerOf(given ?? overview.self)
     const peer = overview.owners.some((owner) => owner.peer === id) ? await calls.peer(id, flags.epoch) : null
     const hasCommunity = given === undefined && (peer === null || id === overview.payer)
+    const paying = overview.now !== null && 'statements' in (overview.now.next ?? overview.now.terms)
+      ? statementCalls(client, { signal })
+      : undefined
+    const balance = peer === null ? undefined : await paying?.balance(id)
+    const statements = hasCommunity ? await paying?.list() : undefined
     await out.value(
-      { ...overview, peer },
+      { ...overview, peer, ...balance && { balance }, ...statements && { statements } },
       () =>
-        peerStatusText(overview, id) + (peer === null ? '' : peerText(peer, flags.epoch !== ''))
+        peerStatusText(overview, id) + (balance === undefined ? '' : `\n${balanceText(balance, shownStatements)}`)
+        + (peer === null ? '' : peerText(peer, flags.epoch !== ''))
         + (hasCommunity ? communityText(overview) : '')
+        + (statements === undefined ? '' : `\n${statementsText(statements, shownStatements)}`)
     )
   }
 })

@@ -28,7 +28,7 @@ export function statementText (statement: StatementJson): string {
   return [
     `Statement ${number} for ${spanText(statement)} is ${state === 'draft' ? 'a draft' : state}.\n`,
     `Epochs: ${epochs.length}. To pay: ${money(totalMicro, unit)}${
-      state === 'draft' ? '' : `, ${paymentText(statement)}`
+      state === 'draft' || totalMicro === '0' ? '' : `, ${paymentText(statement)}`
     }.\n`,
     root === null ? '' : `Merkle root: ${root}\n`,
     table('Addresses', rows.length === 0 ? [] : [titles, ...rows]),
@@ -41,7 +41,7 @@ export function statementText (statement: StatementJson): string {
   ].join('')
 }
 
-export function statementsText (all: StatementsJson): string {
+export function statementsText (all: StatementsJson, limit = Infinity): string {
   const { terms, next, balanceMicro, statements, open, withheld, problems } = all
   if (terms === null || next === null) return 'This community pays by daily payout files, so there are no statements.\n'
   const { unit } = terms
@@ -55,15 +55,20 @@ export function statementsText (all: StatementsJson): string {
     list('Problems', problems),
     table(
       'Statements',
-      statements.map((head) => [...headCells(head), money(head.totalMicro, head.unit), paymentText(head)])
+      statements.slice(0, limit).map((
+        head
+      ) => [...headCells(head), money(head.totalMicro, head.unit), paymentText(head)])
     ),
     table('Withheld', withheld.map(({ operator, reason }) => [operator, reason])),
     list('Not payable yet (`rewards grant` pays epochs that were not audited)', open.map(openText))
   ].join('')
 }
 
-function accountText ({ operator, unit, balanceMicro, dueMicro, paidMicro, next, statements }: AccountJson): string {
-  const rows = statements.map((line) => [
+function accountText (
+  { operator, unit, balanceMicro, dueMicro, paidMicro, next, statements }: AccountJson,
+  limit: number
+): string {
+  const rows = statements.slice(0, limit).map((line) => [
     ...headCells(line),
     `earned ${money(line.earnedMicro, line.unit)}`,
     line.why === '' ? `${money(line.amountMicro, line.unit)} ${paymentText(line)}` : line.why
@@ -79,5 +84,5 @@ function accountText ({ operator, unit, balanceMicro, dueMicro, paidMicro, next,
   ].join('')
 }
 
-export const balanceText = ({ accounts, problems }: BalanceJson): string =>
-  accounts.map(accountText).join('\n') + list('Problems', problems)
+export const balanceText = ({ accounts, problems }: BalanceJson, limit = Infinity): string =>
+  accounts.map((account) => accountText(account, limit)).join('\n') + list('Problems', problems)
