@@ -6,6 +6,7 @@ import type { Terms } from '../../../src/rewards/policy.ts'
 import { verifyPayout } from '../../../src/rewards/settle/verify-payout.ts'
 import { MemoryCommunity } from '../../rewards/in-memory.ts'
 import { contentOf, leavesOf } from '../../rewards/values.ts'
+import { ctlOf } from './ctl.ts'
 
 const [large, small] = [contentOf(leavesOf('large', 10)), contentOf(leavesOf('small', 1))]
 const [first, second] = [`eth:0x${'1'.repeat(40)}`, `eth:0x${'2'.repeat(40)}`]
@@ -112,41 +113,43 @@ it('ends the daily payout files where the statements start, and for good', { tim
   await expect(ledger.sign('policy', { ...policy, unit: 'USD' })).rejects.toThrow('the unit cannot be changed')
 })
 
-it(
-  'reports epochs without an auditor, and pays them in a later statement if granted',
-  { timeout: 60_000 },
-  async () => {
-    const { community, owner, closed, delivered } = await open()
-    await community.runTo(1)
-    const auditors = ['payer', 'second', 'third']
-    for (const name of auditors) await community.member(name).stop()
-    await community.runTo(3)
-    for (const name of auditors) await community.join(name, { payTo: '', store: community.member(name).store })
-    await closed(3)
-    const { issuer } = community.payer
-    const { statements } = owner.rewards
-    expect((await statements.list()).open).toMatchObject([{ first: 1, last: 2, state: 'unaudited' }])
-    await expect(issuer.issue({ month: '2027-01' }, false)).rejects.toThrow(/epochs 1-2 .*not audited.*rewards grant/)
-    await expect(issuer.grant(0, 1, 'outage')).rejects.toThrow('These are: 1-2')
-    expect(await issuer.grant(1, 1, 'outage')).toMatchObject([{ epoch: 1, like: 0 }])
-    await issuer.issue({ month: '2027-01' }, true)
-    await expect(issuer.grant(1, 1, 'again')).rejects.toThrow('These are: 2')
-    await issuer.grant(2, 2, 'outage', 3)
-    await issuer.issue({ through: 3 }, false)
-    await delivered()
-    for (const [name, epochs, like] of [['1', [0, 1], 0], ['2', [2, 3], 3]] as const) {
-      expect(await statements.statement(name)).toMatchObject({
-        state: 'verified',
-        epochs,
-        grants: [{ like, reason: 'outage' }],
-        lines: [{ earnedMicro: String(2 * large.size) }, { earnedMicro: String(2 * small.size) }]
-      })
-      expect(await verifyPayout(JSON.parse((await statements.file(name, 'json-signed')).text))).toContain(
-        'its 2 epochs'
-      )
-    }
+it('grants epochs without an auditor, and pays two months from the command line', { timeout: 60_000 }, async () => {
+  const { community, owner, closed, delivered } = await open()
+  await community.runTo(1)
+  const auditors = ['payer', 'second', 'third']
+  for (const name of auditors) await community.member(name).stop()
+  await community.runTo(3)
+  for (const name of auditors) await community.join(name, { payTo: '', store: community.member(name).store })
+  await closed(3)
+  const [atPayer, atOwner] = [await ctlOf(community.payer), await ctlOf(owner.rewards)]
+  expect(await atPayer('status')).toContain('epochs 1-2 (2027-01-31 23:58:56 to 2027-02-01 00:00:00 UTC): not audited')
+  expect(await atPayer('statement --month 2027-01')).toMatch(/exit code 2.*epochs 1-2 .*rewards grant/s)
+  expect(await atPayer('grant --reason outage 0-1')).toContain('These are: 1-2')
+  expect(await atPayer('grant --reason outage 1')).toBe('Granted epoch 1 (2027-01-31), paid like epoch 0: outage\n')
+  expect(await atPayer(`withhold --reason bounced ${second}`)).toContain('pay nothing')
+  expect(await atPayer('statement --month 2027-01 --dry-run')).toContain('is a draft')
+  expect(await atPayer('statement')).toContain('no statement has been issued')
+  expect(await atPayer('statement --month 2027-01 --skip-open')).toMatch(/is verified.*withheld: bounced.*epoch 2 /s)
+  expect(await atPayer('grant --reason again 1')).toContain('These are: 2')
+  expect(await atPayer('grant --reason outage --like 3 2')).toContain('paid like epoch 3')
+  expect(await atPayer(`release ${second}`)).toContain('no longer withheld')
+  await atPayer('statement --through 3')
+  for (const date of ['2027-02-30', '2027-03-01', '2026-02-01']) {
+    expect(await atPayer(`paid --reference 4711 --date ${date} 1`)).toContain('the date must')
   }
-)
+  expect(await atPayer('paid --reference 4711 --date 2027-02-01 2027-01')).toContain('Statement 1 is marked as paid')
+  expect(await atPayer('payout --statement 1')).toMatch(/,0.08,EUR,80000\nwarning: statement 1 was already paid/)
+  await delivered()
+  for (const [name, epochs] of [['1', [0, 1]], ['2', [2, 3]]] as const) {
+    expect(await owner.rewards.statements.statement(name)).toMatchObject({
+      epochs,
+      lines: [{ earnedMicro: String(2 * large.size) }, { earnedMicro: String(2 * small.size) }]
+    })
+    expect(await atOwner(`verify --statement ${name}`)).toContain('match the signed records of its 2 epochs')
+  }
+  expect(await atOwner('verify 0')).toContain('The earnings of epoch 0 match')
+  expect(await atOwner('balance')).toMatch(/0.08 EUR is in statements.*0.08 EUR paid on 2027-02-01, reference 4711/s)
+})
 
 it('detects a false statement, and counts only one of two with the same number', { timeout: 60_000 }, async () => {
   const { community, owner, closed, delivered, issuer } = await open({ ...byStatements, adapter: 'merkle' })

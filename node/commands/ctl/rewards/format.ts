@@ -1,4 +1,5 @@
 /** Formats rewards data as text. */
+import { dateText } from '../../../../src/rewards/statements/views.ts'
 import type { EpochJson, LineJson, OverviewJson, PeerRewardsJson } from '../../../../src/rewards/views.ts'
 import { auditText, money, termsText } from '../../../../src/rewards/views.ts'
 import { humanBytes } from '../format/humanize.ts'
@@ -18,13 +19,16 @@ export function table (title: string, rows: ReadonlyArray<readonly string[]>): s
 }
 export const list = (title: string, lines: readonly string[]): string => table(title, lines.map((line) => [line]))
 
+/** A daemon of version 0.2.0 does not report the bytes held and paid. */
+type Line = Omit<LineJson, 'heldBytes' | 'paidBytes'> & Partial<LineJson>
+
 const cellsOf = (
-  { amountMicro, bytes, heldBytes, paidBytes, passed, why }: LineJson,
+  { amountMicro, bytes, heldBytes = null, paidBytes, passed, why }: Line,
   unit: string
 ): readonly string[] => [
   money(amountMicro, unit),
   heldBytes === null ? `${humanBytes(bytes)} counted` : `${humanBytes(heldBytes)} held`,
-  `${humanBytes(paidBytes)} paid`,
+  ...paidBytes === undefined ? [] : [`${humanBytes(paidBytes)} paid`],
   `${passed} passed`,
   why
 ]
@@ -33,7 +37,7 @@ export function peerText ({ epochs, audits }: PeerRewardsJson, hasAllAudits: boo
   const failed = audits.filter(({ verdict }) => verdict !== 'pass')
   const earned = epochs.slice(0, shownEpochs).map((
     line
-  ) => [`epoch ${line.epoch}`, line.state, ...cellsOf(line, line.unit)])
+  ) => [dateText(line.begin), `epoch ${line.epoch}`, line.state, ...cellsOf(line, line.unit)])
   const shown = (hasAllAudits ? audits : failed.slice(0, shownAudits)).map((
     audit
   ) => [timeText(audit.at), auditText(audit)])
