@@ -33,6 +33,7 @@ export async function ctlOf (rewards: Rewards): Promise<(line: string) => Promis
     let text = ''
     const write = (chunk: string | Uint8Array): void => void (text += Buffer.from(chunk).toString())
     const code = await runCtl(['--host', host, 'rewards', ...line.split(' ')], {
+      write: async (bytes) => write(bytes),
       out: write,
       err: write,
       environment: {},
