@@ -142,7 +142,9 @@ const rewards = command({
         rate: required('amount', 'payment per TiB and day, such as 0.08'),
         pool: required('amount', 'maximum total payment per day, such as 10'),
         unit: required('name', 'currency of both amounts, such as EUR'),
-        onlyThisPeerPins: toggle('set `consensus.crdt.trusted_peers` to this peer only')
+        onlyThisPeerPins: toggle('set `consensus.crdt.trusted_peers` to this peer only'),
+        statements: toggle('pay by monthly statements instead of daily payout files'),
+        minimumPayout: optional('amount', 'smallest payment in a statement, such as 5; implies --statements')
       },
       run: async (context) => await (await import('./rewards-init.ts')).rewardsInit(context, context.flags)
     })

@@ -24,6 +24,8 @@ export interface RewardsInitFlags {
   readonly pool: string
   readonly unit: string
   readonly onlyThisPeerPins?: boolean
+  readonly statements?: boolean
+  readonly minimumPayout?: string | undefined
 }
 
 const day = 86_400_000
@@ -47,6 +49,7 @@ export async function rewardsInit (context: ServiceContext, flags: RewardsInitFl
   const { folder, environment, err } = context
   const { config, identity } = await loadConfig(context)
   const [payer, path] = [identity.peerId.toString(), folder.at(termsName)]
+  const hasStatements = flags.statements === true || flags.minimumPayout !== undefined
   const factors = await doing('setting up rewards', async () => {
     const document = await readDocument(folder)
     const { crdt, raft } = config.consensus
@@ -71,6 +74,7 @@ export async function rewardsInit (context: ServiceContext, flags: RewardsInitFl
       unit: flags.unit,
       rateMicroPerTiB: readAmount(flags.rate),
       poolMicro: readAmount(flags.pool),
+      ...hasStatements ? { statements: { minimumMicro: readAmount(flags.minimumPayout ?? '0') } } : {},
       start: Math.floor(Date.now() / day) * day,
       // A lone auditor needs as many challenges a day as three auditors send with the default of 32 slots.
       slots: 96,
@@ -91,6 +95,11 @@ export async function rewardsInit (context: ServiceContext, flags: RewardsInitFl
   err(`This peer is the payer and the auditor. The terms are in ${path}.
 Repair, rebalancing and scrubbing are enabled in cluster.replication.
 ${factors}
+${
+  hasStatements
+    ? 'Owners are paid by monthly statements: see `ipfs-cluster-ctl rewards statement --help`.'
+    : `Each day gets its own payout file. To pay by monthly statements instead, add "statements": {} to ${termsName}.`
+}
 Start or restart the peer. Rewards accrue from the next midnight (UTC).
 Then send peer owners the output of \`ipfs-cluster-service invite\`.
 `)

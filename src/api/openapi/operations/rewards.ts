@@ -1,5 +1,5 @@
 /** OpenAPI operations for rewards. */
-import { fileFormats, ownerStates, verdicts } from '../../../rewards/views.ts'
+import { adapterNames, fileFormats, ownerStates, verdicts } from '../../../rewards/views.ts'
 import { inQuery, jsonResponse, type Operation } from '../operation.ts'
 import { boolean, choice, integer, listOf, object, orNull, type Schema, text } from '../schema.ts'
 import { ref } from '../values.ts'
@@ -39,8 +39,14 @@ const terms = object({
   unit: text(),
   auditors: listOf(peer),
   ...integers('fromEpoch', 'rateMicroPerTiB', 'poolMicro', 'slots', 'slotSeconds'),
-  ...integers('deadlineMs', 'missFactor', 'copies', 'operatorMaxBytes')
-})
+  ...integers('deadlineMs', 'missFactor', 'copies', 'operatorMaxBytes'),
+  ...integers('version', 'start', 'auditorsPerOperator', 'closes', 'minAgeSeconds', 'sliceMinBytes', 'closeAfterMs'),
+  adapter: choice(adapterNames),
+  unpaid: listOf(text('a CID or a peer ID')),
+  retryAfterMs: listOf(integer()),
+  rules: integer('the version of the ledger rules; absent for version 1'),
+  statements: object(integers('minimumMicro', 'decimals'))
+}, ['rules', 'statements'])
 const overview = object({
   self: peer,
   payer: peer,
