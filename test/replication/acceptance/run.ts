@@ -18,7 +18,7 @@ replicas by hashing the block files. Needs kubo on PATH and, for Go peers, GO_CL
   --go N            how many of them are Go peers (default 3)
   --followers N     how many of them are followers (default 3)
   --voters N        the number of Raft voters (default 5)
-  --go-voters N     how many of them are Go peers (default 1)
+  --go-voters N     how many of them are Go peers (default 0)
   --grace SECONDS   the grace period; raise it on a busy machine (default 30)
   --phases A,B      run only these: ${phases.map(({ name }) => name).join(', ')}`
 
@@ -30,7 +30,7 @@ const { values } = parseArgs({
     go: { type: 'string', default: '3' },
     followers: { type: 'string', default: '3' },
     voters: { type: 'string', default: '5' },
-    'go-voters': { type: 'string', default: '1' },
+    'go-voters': { type: 'string', default: '0' },
     grace: { type: 'string', default: '30' },
     phases: { type: 'string' },
     help: { type: 'boolean', default: false }
