@@ -2,6 +2,7 @@
  * Operations of the payer, the peer that manages rewards: setting the terms, admitting peers and closing epochs (reward
  * periods).
  */
+import canonicalize from 'canonicalize'
 import { checkNewAddress } from './address-check.ts'
 import { readAddress } from './address.ts'
 import type { RewardsContext } from './context.ts'
@@ -27,9 +28,9 @@ export async function publishTerms ({ ledger, clock, log }: RewardsContext, term
   const { policies: [newest], admitted } = await ledger.roster()
   const fromEpoch = nextEpoch(terms, clock.now())
   if (newest !== undefined) {
-    if (
-      JSON.stringify({ ...newest.body, ...terms }) === JSON.stringify(newest.body) && newest.body.fromEpoch <= fromEpoch
-    ) return
+    const { version, fromEpoch: signedFrom } = newest.body
+    const isSame = canonicalize({ ...terms, version, fromEpoch: signedFrom }) === canonicalize(newest.body)
+    if (isSame && signedFrom <= fromEpoch) return
     if (!sameCalendar(newest.body, terms)) {
       const { start, slots, slotSeconds } = newest.body
       throw new RewardsError(

@@ -107,5 +107,12 @@ it(
     expect(await refusal(`join /ip4/127.0.0.1/tcp/1/p2p/${id} --pay-to a:b`)).toContain('has no payer')
     expect(await refusal(`join /ip4/127.0.0.1/tcp/1/p2p/${id} --max-storage 500`)).toContain('as 500GB')
     expect(await readFile(join(folder, 'service.json'), 'utf8')).toBe(before)
+
+    const init = 'rewards init --rate 1 --pool 1 --unit JPY --only-this-peer-pins --minimum-payout 500'
+    await run('ipfs-cluster-service', init.split(' '), { env })
+    expect(JSON.parse(await readFile(join(folder, 'rewards.json'), 'utf8'))).toMatchObject({
+      rules: 2,
+      statements: { minimumMicro: 500_000_000, decimals: 0 }
+    })
   }
 )

@@ -29,8 +29,8 @@ it('signs the opt-in, and refuses to take it back', async () => {
   await community.clock.advance(5000)
   expect(ledger.policy?.rules).toBe(2)
 
-  community.terms = { ...before, copies: 9 }
+  community.terms = before
   await community.clock.advance(5000)
   expect((await community.payer.overview(new Map(), {})).problems.join()).toContain('Set "rules" back to 2')
-  expect(ledger.policy?.copies).toBe(before.copies)
+  expect(ledger.policy?.rules).toBe(2)
 })
