@@ -129,6 +129,8 @@ export async function startCommunity (
       ...terms
     }
     await writeAtomic(join(payer.folder, 'rewards.json'), JSON.stringify(file), 0o644)
+    // Without `rewards init`, the payer would first wait for a peer that has a ledger.
+    await rewardsAt(payer).resume()
     for (const [index, { name }] of owners.entries()) {
       await eventually(async () => await rewardsAt(payer).admit(cluster.member(name).id, `test:${index}`))
     }

@@ -14,6 +14,11 @@ import { RewardsError } from '../errors.ts'
 const checkInterval = 500
 /** The first and the longest delay before a peer is queried again, in ms. */
 const retry = [1000, 30_000] as const
+/**
+ * How long a payer without a ledger waits for other peers if the first ones have none either, in ms. Such a peer may be
+ * a newcomer that has been waiting for the payer. Members dial the payer once per minute.
+ */
+const emptyLedgerWait = 90_000
 /** The wait is logged as a warning after `first` ms, and then every `again` ms. */
 const warnAfter = { first: 30_000, again: 3_600_000 }
 
@@ -102,7 +107,10 @@ export class StartupGate {
     }
     // Audits against a partial pinset would underpay the owners.
     if (consensus.progress().queue > 0) return 'it is fetching the pinset'
-    if (isConfirmed) return undefined
+    if (isConfirmed) {
+      const isEarly = policy === undefined && timeSince(clock, this.#startedAt) < emptyLedgerWait
+      return isEarly ? 'no peer has sent a ledger so far, so it waits up to 90 s for others' : undefined
+    }
 
     const whom = named.size === 0 ? 'any member' : 'an admitted member or an auditor'
     if (ledgers.length > 0) return 'a member has records that this peer lacks, but no signed announcement of them'

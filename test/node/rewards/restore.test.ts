@@ -97,6 +97,17 @@ describe('a restored payer', { timeout: 60_000 }, () => {
     await community.payer.admit(stranger.id, 'test:stranger')
   })
 
+  it('without a ledger gives its members time to connect if a newcomer is first', async () => {
+    const { community, owner, problems, startPayer, resumed, count } = await open()
+    await owner.stop()
+    await community.member('payer').stop()
+    await community.join('newcomer')
+    await startPayer()
+    await community.clock.advance(80_000)
+    expect([await problems(), await count('policy')]).toEqual([expect.stringContaining('no peer has sent a ledger'), 0])
+    await resumed()
+  })
+
   it('keeps waiting if a member has newer records but no announcement of them', async () => {
     const { community, owner, problems, startPayer, until } = await open()
     await community.clock.advance(5000)
