@@ -94,7 +94,9 @@ export class KeptAnnouncements {
   /** Returns the announcements to store. */
   async #reselect (): Promise<readonly Announcement[]> {
     const candidates = [...this.#kept]
-    for (const announcement of [...this.#pending.keys()]) {
+    // Announcements that arrive meanwhile wait for the next update.
+    const pending = [...this.#pending.keys()]
+    for (const announcement of pending) {
       const height = await this.#heightOf(announcement.heads)
       if (height === undefined) continue
       candidates.push({ ...announcement, height })
