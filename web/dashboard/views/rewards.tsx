@@ -1,4 +1,4 @@
-/** The Rewards view: the payment terms, this peer's earnings and the community totals. */
+/** The Rewards view: payments and applicants, this peer's earnings, the community totals and the terms. */
 import type { JSX } from 'preact'
 import '../styles/rewards.css'
 import { rewardsCalls } from '../../../src/api/client/rewards-calls.ts'
@@ -7,10 +7,12 @@ import type { Route } from '../route.ts'
 import { unlessNotFound } from '../session/optional-route.ts'
 import type { Session } from '../session/session.ts'
 import { Empty, formatBytes, formatTime, Notice, Panel, useLoaded, ViewHead } from '../ui/index.ts'
+import { Applicants } from './rewards/applicants.tsx'
 import { Community } from './rewards/community.tsx'
 import { EpochPage } from './rewards/epoch.tsx'
 import { Owner } from './rewards/owner.tsx'
 import { nameIn, Pending, type RewardsProps, Sentences, usePolled } from './rewards/parts.tsx'
+import { Balance, NextStatement } from './rewards/payments.tsx'
 
 const overviewOf = async ({ mode, client }: Session, signal: AbortSignal): Promise<OverviewJson | undefined> =>
   mode === 'tab' ? undefined : await unlessNotFound(rewardsCalls(client.json, { signal }).overview())
@@ -21,7 +23,8 @@ export function useHasRewards (session: Session): boolean {
 }
 
 function Overview (props: RewardsProps): JSX.Element {
-  const { self, now, offered, problems, owners } = props.overview
+  const { self, payer, now, offered, problems, owners } = props.overview
+  const isOwner = owners.some(({ peer }) => peer === self)
   return (
     <>
       <ViewHead
@@ -31,6 +34,11 @@ function Overview (props: RewardsProps): JSX.Element {
           : `Epoch ${now.epoch + 1} begins ${formatTime(now.ends)}`}
       />
       {problems.map((problem) => <Notice key={problem} tone="warning">{problem}</Notice>)}
+      {now !== null && self === payer && <Applicants {...props} />}
+      {now !== null && self === payer && <NextStatement {...props} />}
+      {isOwner && <Balance {...props} peer={self} />}
+      {isOwner && <Owner {...props} peer={self} />}
+      {now !== null && <Community {...props} />}
       {now !== null && (
         <Panel title="Reward terms">
           <Sentences all={termsText(now.terms, offered, formatBytes)} />
@@ -42,8 +50,6 @@ function Overview (props: RewardsProps): JSX.Element {
           <Sentences all={termsText(now.next, offered, formatBytes)} />
         </Panel>
       )}
-      {owners.some(({ peer }) => peer === self) && <Owner {...props} peer={self} />}
-      {now !== null && <Community {...props} />}
     </>
   )
 }
@@ -56,6 +62,7 @@ function Page (
   return (
     <>
       <ViewHead title={`Rewards for ${nameIn(props.overview)(name)}`} />
+      <Balance key={`balance ${name}`} {...props} peer={name} />
       <Owner key={name} {...props} peer={name} />
     </>
   )

@@ -1,13 +1,9 @@
-/**
- * Lists all reward epochs and the owners of storage peers. On the peer that pays the rewards, it also lets the user
- * admit new owners.
- */
+/** Lists all reward epochs and the owners of storage peers. */
 import type { JSX } from 'preact'
-import { rewardsCalls } from '../../../../src/api/client/rewards-calls.ts'
 import { money, type OverviewJson, type OwnerJson } from '../../../../src/rewards/views.ts'
 import { hrefOf } from '../../route.ts'
-import { type Column, confirm, formatBytes, formatTime, Panel, Table } from '../../ui/index.ts'
-import { Action, epochColumn, HeldChart, nameIn, type RewardsProps, StateBadge } from './parts.tsx'
+import { type Column, formatBytes, formatTime, Panel, Table } from '../../ui/index.ts'
+import { epochColumn, HeldChart, nameIn, type RewardsProps, StateBadge } from './parts.tsx'
 
 const epochColumns: ReadonlyArray<Column<OverviewJson['epochs'][number]>> = [
   epochColumn,
@@ -17,30 +13,14 @@ const epochColumns: ReadonlyArray<Column<OverviewJson['epochs'][number]>> = [
   { key: 'amount', title: 'Earned', numeric: true, cell: ({ amountMicro, unit }) => money(amountMicro, unit) }
 ]
 
-export function Community ({ session, overview, reload }: RewardsProps): JSX.Element {
-  const { self, payer, epochs, owners } = overview
+export function Community ({ overview }: RewardsProps): JSX.Element {
+  const { epochs, owners } = overview
   const nameOf = nameIn(overview)
-  const admit = async ({ peer, claimed }: OwnerJson): Promise<void> => {
-    const text =
-      `From the next epoch, this peer’s rewards are paid to ${claimed}. Peer names are not verified, so check the peer ID: ${peer}`
-    if (await confirm({ title: `Admit ${nameOf(peer)}?`, text, action: 'Admit' })) {
-      await rewardsCalls(session.client.json).admit(peer)
-    }
-    reload()
-  }
   const ownerColumns: ReadonlyArray<Column<OwnerJson>> = [
     { key: 'peer', title: 'Peer', cell: ({ peer }) => <a href={hrefOf('rewards', 'peers', peer)}>{nameOf(peer)}</a> },
-    { key: 'address', title: 'Payout address', wideOnly: true, cell: ({ operator, claimed }) => claimed || operator },
-    {
-      key: 'standing',
-      title: 'Status',
-      cell: (owner) =>
-        self === payer && owner.claimed !== ''
-          ? <Action title="Admit" run={async () => await admit(owner)} />
-          : owner.standing
-    }
+    { key: 'address', title: 'Payout address', wideOnly: true, cell: ({ operator, claimed }) => operator || claimed },
+    { key: 'standing', title: 'Status', cell: ({ standing }) => standing }
   ]
-  const waitingFirst = owners.toSorted((one, other) => Number(one.claimed === '') - Number(other.claimed === ''))
   return (
     <>
       <Panel title="Community">
@@ -56,7 +36,7 @@ export function Community ({ session, overview, reload }: RewardsProps): JSX.Ele
               No owners have requested payment yet. To request it, join with <code>--pay-to</code>.
             </p>
           )
-          : <Table caption="Peer owners" columns={ownerColumns} rows={waitingFirst} keyOf={({ peer }) => peer} />}
+          : <Table caption="Peer owners" columns={ownerColumns} rows={owners} keyOf={({ peer }) => peer} />}
       </Panel>
     </>
   )

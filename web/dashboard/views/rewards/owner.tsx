@@ -2,6 +2,7 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { rewardsCalls } from '../../../../src/api/client/rewards-calls.ts'
+import { dateText } from '../../../../src/rewards/statements/views.ts'
 import { type AuditJson, auditText, type PeerRewardsJson } from '../../../../src/rewards/views.ts'
 import { type Column, Facts, formatTime, Notice, Panel, plural, Table } from '../../ui/index.ts'
 import {
@@ -19,6 +20,7 @@ const shownAudits = 20
 
 const earnedColumns: ReadonlyArray<Column<PeerRewardsJson['epochs'][number]>> = [
   epochColumn,
+  { key: 'begin', title: 'Date', wideOnly: true, cell: ({ begin }) => dateText(begin) },
   { key: 'state', title: 'State', wideOnly: true, cell: (line) => <StateBadge {...line} /> },
   ...lineColumns
 ]
@@ -60,9 +62,10 @@ export function Owner (
   const { json } = session.client
   const [loaded, reload] = usePolled(session, peer, async (signal) => await rewardsCalls(json, { signal }).peer(peer))
   const [audit, setAudit] = useState<AuditJson>()
-  const { standing = 'no payment requested', operator = '', claimed = '–' } =
+  const { state, standing = 'no payment requested', operator = '', claimed = '' } =
     owners.find((owner) => owner.peer === peer) ?? {}
-  const mayAudit = [payer, ...now?.terms.auditors ?? []].includes(self) || (peer === self && operator !== '')
+  const mayAudit = [payer, ...now?.terms.auditors ?? []].includes(self)
+    || (peer === self && (state === 'admitted' || state === 'leaving'))
   const aside = mayAudit && (
     <Action title="Audit this peer now" run={async () => setAudit(await rewardsCalls(json).audit(peer))} />
   )
@@ -75,7 +78,7 @@ export function Owner (
           </Notice>
         )}
       </div>
-      <Facts items={[['Status', standing], ['Payout address', operator || claimed], ['Peer ID', peer]]} />
+      <Facts items={[['Status', standing], ['Payout address', operator || claimed || '–'], ['Peer ID', peer]]} />
       {loaded.kind === 'loaded' ? <History {...loaded.value} /> : <Pending loaded={loaded} reload={reload} />}
     </Panel>
   )

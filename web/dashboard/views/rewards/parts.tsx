@@ -44,13 +44,15 @@ export const Sentences = ({ all }: { readonly all: readonly string[] }): JSX.Ele
   <ul class="sentences">{all.map((each) => <li key={each}>{each}</li>)}</ul>
 
 /** A button that shows a spinner while its action runs and a toast if it fails. */
-export function Action ({ title, run }: { readonly title: string, readonly run: () => Promise<void> }): JSX.Element {
+export function Action (
+  { title, run, disabled }: { readonly title: string, readonly run: () => Promise<void>, readonly disabled?: boolean }
+): JSX.Element {
   const [isBusy, setBusy] = useState(false)
   const onClick = (): void => {
     setBusy(true)
     void run().catch((error: unknown) => toastError(`“${title}” failed`, error)).finally(() => setBusy(false))
   }
-  return <Button busy={isBusy} onClick={onClick}>{title}</Button>
+  return <Button busy={isBusy} disabled={disabled} onClick={onClick}>{title}</Button>
 }
 
 const stateTones = { agreed: 'good', unsigned: 'busy', incomplete: 'busy', wrong: 'bad' } as const
@@ -63,7 +65,14 @@ export const epochColumn: Column<EpochHeadJson> = {
 }
 
 export const lineColumns: ReadonlyArray<Column<LineJson & { readonly unit: string }>> = [
-  { key: 'bytes', title: 'Stored', numeric: true, wideOnly: true, cell: ({ bytes }) => formatBytes(bytes) },
+  {
+    key: 'held',
+    title: 'Held',
+    numeric: true,
+    wideOnly: true,
+    cell: (line) => formatBytes(line.heldBytes ?? line.bytes)
+  },
+  { key: 'paid', title: 'Paid for', numeric: true, wideOnly: true, cell: ({ paidBytes }) => formatBytes(paidBytes) },
   { key: 'passed', title: 'Passed', numeric: true, wideOnly: true, cell: ({ passed }) => passed },
   { key: 'missed', title: 'Missed', numeric: true, wideOnly: true, cell: ({ missed }) => missed },
   { key: 'late', title: 'Late', numeric: true, wideOnly: true, cell: ({ late }) => late },
