@@ -12,7 +12,8 @@ const purlOf = ({ name, version }: Package): string =>
 function componentOf (item: Package, type: 'application' | 'library'): object {
   const [, group, name] = /^(?:(@[^/]+)\/)?(.+)$/.exec(item.name) ?? []
   const { version, description, license } = item
-  const licenses = typeof license === 'string' ? [{ expression: license }] : undefined
+  // SPDX operators are uppercase, but some packages write `MIT or MPL-2.0`.
+  const licenses = typeof license === 'string' ? [{ expression: license.replaceAll(' or ', ' OR ') }] : undefined
   return { type, 'bom-ref': purlOf(item), group, name, version, description, licenses, purl: purlOf(item) }
 }
 
