@@ -128,10 +128,14 @@ export type SummaryJson = {
   readonly at: number,
   /** The newest terms, which may take effect only in the next epoch. */
   readonly terms: TermsJson,
+  /** The minimum payout of a statement. Null if the community pays by daily payout files. */
+  readonly minimumMicro: number | null,
   /** The number of admitted peers. */
   readonly peers: number,
   /** The bytes that the admitted peers held in the last agreed epoch. */
   readonly storedBytes: number,
+  /** The part of `storedBytes` that shared the pool, before deductions. */
+  readonly creditedBytes: number,
   /** `storedBytes`, plus the free space that the admitted peers report. */
   readonly offeredBytes: number,
   /** What one stored TB earned in the last calendar month (UTC) or, if nothing was stored then, in this one. */

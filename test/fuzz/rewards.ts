@@ -13,7 +13,7 @@ export const rewardsDecoders: readonly Decoder[] = [
     name: 'rewards-record',
     errors: ['DecodeError'],
     seeds: async () => {
-      const { records, sign, day, policy: { cid: policy }, close: { cid: close } } = await signedEpoch(1)
+      const { records, sign, day, policy: { cid: policy }, close: { cid: close, signer: peer } } = await signedEpoch(1)
       const statement = await sign('statement', {
         number: 1,
         previous: null,
@@ -32,6 +32,9 @@ export const rewardsDecoders: readonly Decoder[] = [
         await sign('day', { ...day, held: [[1, true, false]] }),
         await sign('payment', { number: 1, statement: statement.cid, at: 0, reference: '7' }),
         await sign('withholding', { operator: 'a:b', seq: 1, reason: '' }),
+        await sign('rejection', { peer, seq: 1, reason: 'full' }),
+        await sign('leave', { peer, seq: 1 }),
+        await sign('removal', { peer, seq: 2, fromEpoch: 3, reason: '', drained: true }),
         await sign('grant', { epoch: 2, policy, claims: [], like: 1, close, reason: 'outage' })
       ].map(({ bytes }) => bytes)
     },

@@ -19,7 +19,9 @@ const peerOf = ({ param }: RouteContext): string =>
 
 function reasonOf ({ query }: RouteContext): string {
   const reason = query.get('reason') ?? ''
-  if (asSentence(reason) !== reason) throw badRequest('the reason must be one line of at most 500 characters')
+  if (reason !== '' && asSentence(reason) !== reason) {
+    throw badRequest('the reason must be one line of at most 500 characters')
+  }
   return reason
 }
 

@@ -1,4 +1,4 @@
-/** Computes the figures that a community can publish. They name no peer and no payout address. */
+/** Computes the figures that a community can publish. They contain no payout address. */
 import { sum } from '../amounts.ts'
 import type { RewardsContext } from '../context.ts'
 import { beginOf, epochAt, type Policy } from '../policy.ts'
@@ -11,6 +11,7 @@ const maxEpochs = 31 * 24
 interface Totals {
   readonly epoch: number
   readonly bytes: bigint
+  readonly credited: bigint
   readonly amount: bigint
 }
 
@@ -25,6 +26,7 @@ async function totalsIn ({ ledger }: RewardsContext, policy: Policy, begin: numb
     totals.push({
       epoch,
       bytes: sum(lines.map(({ heldBytes, bytes }) => BigInt(heldBytes ?? bytes))),
+      credited: sum(lines.map(({ bytes }) => BigInt(bytes))),
       amount: sum(lines.map(({ amountMicro }) => BigInt(amountMicro)))
     })
   }
@@ -53,18 +55,16 @@ export async function summaryOf (context: RewardsContext, newest: Policy): Promi
   // Peers report their own free space. The limit keeps a kubo without StorageMax from offering 2^63 bytes.
   const free = monitor.latestValid('freespace').filter(({ peer }) => admitted.has(peer.toString()))
     .map(({ weight }) => Math.max(0, Math.min(Number(weight), newest.operatorMaxBytes)))
-  const storedBytes = Number((thisMonth.at(-1) ?? lastMonth.at(-1))?.bytes ?? 0)
-  const { unit, rateMicroPerTiB, poolMicro, slots, slotSeconds, deadlineMs, missFactor, copies } = newest
-  const { fromEpoch, operatorMaxBytes, auditors } = newest
+  const latest = thisMonth.at(-1) ?? lastMonth.at(-1)
+  const storedBytes = Number(latest?.bytes ?? 0)
   return {
     ...community,
     at: now,
-    terms: {
-      ...{ fromEpoch, unit, rateMicroPerTiB, poolMicro, slots, slotSeconds },
-      ...{ deadlineMs, missFactor, copies, operatorMaxBytes, auditors }
-    },
+    terms: newest,
+    minimumMicro: newest.statements?.minimumMicro ?? null,
     peers: admitted.size,
     storedBytes,
+    creditedBytes: Number(latest?.credited ?? 0),
     offeredBytes: free.reduce((total, bytes) => total + bytes, storedBytes),
     earned: earnedIn(newest, lastMonth) ?? earnedIn(newest, thisMonth)
   }

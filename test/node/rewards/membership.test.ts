@@ -4,6 +4,7 @@ import { signRecord, verifyRecord } from '../../../src/rewards/ledger/records.ts
 import { makeReport, reportHash } from '../../../src/rewards/settle/report.ts'
 import { type Member, MemoryCommunity } from '../../rewards/in-memory.ts'
 import { clusterName, contentOf, leavesOf } from '../../rewards/values.ts'
+import { ctlOf } from './ctl.ts'
 
 vi.setConfig({ testTimeout: 60_000 })
 
@@ -134,4 +135,24 @@ it('shows a problem to an admitted owner who is missing from a closed epoch', as
   await ledger.put(await ledger.sign('close', { epoch: 0, policy: policy.cid, claims: [], days: [], reportSha256 }))
   await settle()
   expect((await overviewAt(owner)).problems).toEqual([expect.stringMatching(/is missing from .* \(epoch 0\)/)])
+})
+
+it('runs the membership commands, and fails if any part of the job is not done', async () => {
+  const { community, owner, payer, settle } = await open()
+  const [ann, bob] = [await community.join('ann'), await community.join('bob')]
+  await settle()
+  const [atPayer, atOwner] = [await ctlOf(payer), await ctlOf(owner.rewards)]
+  expect(await atPayer(`reject --reason a\nb ${bob.id}`)).toContain('the reason must be one line')
+  expect(await atPayer(`reject ${bob.id}`)).toMatch(/^The claim of .* test:bob is rejected/)
+  expect(await atPayer(`admit ${bob.id} ${ann.id}`)).toMatch(
+    /^exit code 1: .*was rejected.*is admitted with payout address test:ann.*failed for 1 of 2 peers/s
+  )
+  expect(await atOwner('leave')).toMatch(/^This peer is leaving/)
+  community.drains.allocated = 0
+  await settle()
+  expect(await atOwner('leave --wait')).toMatch(/^This peer has left/)
+  community.drains.refusal = new Error('repair is off')
+  expect(await atPayer(`remove ${ann.id}`)).toMatch(/^exit code 1: .* is removed.*are not moving: repair is off/s)
+  community.drains.refusal = undefined
+  expect(await atPayer(`remove ${ann.id}`)).toMatch(/^\w+ is removed.*Its pins are moving/s)
 })

@@ -60,7 +60,7 @@ export function peerStatusText (
     own === undefined
       ? `${who} ${unpaid}.\n`
       : `${who}: ${own.standing}. Payout address: ${
-        own.state === 'applicant' ? own.claimed : own.operator || 'none'
+        own.state === 'applicant' ? own.claimed : own.operator || own.claimed || 'none'
       }\n`,
     own === undefined || own.claimed === ''
       ? ''

@@ -1,4 +1,4 @@
-/** `ipfs-cluster-ctl rewards status | admit | vouch | audit`. */
+/** `ipfs-cluster-ctl rewards status | vouch | audit`. */
 import { rewardsCalls } from '../../../../src/api/client/rewards-calls.ts'
 import { statementCalls } from '../../../../src/api/client/statement-calls.ts'
 import { auditText } from '../../../../src/rewards/views.ts'
@@ -37,25 +37,6 @@ export const status = command({
         + (peer === null ? '' : peerText(peer, flags.epoch !== ''))
         + (hasCommunity ? communityText(overview) : '')
         + (statements === undefined ? '' : `\n${statementsText(statements, shownStatements)}`)
-    )
-  }
-})
-
-export const admit = command({
-  usage: '<peer ID>',
-  description:
-    'Admits a peer to rewards, starting with the next epoch. Run it on the payer. `rewards` lists the waiting peers.',
-  examples: [
-    ['rewards admit 12D3KooW…', 'pay to the address that the peer has claimed'],
-    ['rewards admit --pay-to eth:0x… 12D3KooW…', 'admit a Go peer']
-  ],
-  flags: { payTo: text('scheme:address', 'payout address for a peer that has not sent a claim') },
-  run: async ({ client, args, flags, out, signal }) => {
-    const admitted = await rewardsCalls(client, { signal }).admit(peerOf(args[0]), flags.payTo)
-    await out.value(
-      admitted,
-      ({ peer, operator, fromEpoch }) =>
-        `${peer} is admitted with payout address ${operator}, starting with epoch ${fromEpoch}.\n`
     )
   }
 })

@@ -91,7 +91,8 @@ export const rewardsOperations = {
           payer: peer,
           at: time,
           terms,
-          ...integers('peers', 'storedBytes', 'offeredBytes'),
+          minimumMicro: orNull(integer('the minimum payout; null without statements')),
+          ...integers('peers', 'storedBytes', 'creditedBytes', 'offeredBytes'),
           earned: orNull(object({ begin: time, end: time, epochs: integer(), microPerTB: amountMicro }))
         })
       )

@@ -30,9 +30,9 @@ li { margin: .5rem 0; }
 dl { display: grid; grid-template-columns: repeat(auto-fit, minmax(13rem, 1fr)); gap: .75rem; }
 dl > div, pre { padding: .75rem 1rem; border-radius: .5rem; background: var(--box); }
 dd { margin: 0; }
-dt + dd { font-size: 1.6rem; font-weight: 600; }
+dt + dd { font-size: 1.6rem; line-height: 1.3; font-weight: 600; }
 dd + dd, footer { color: var(--muted); font-size: .875rem; }
-pre { margin: .5rem 0; white-space: pre-wrap; word-break: break-all; user-select: all; }
+pre { margin: .5rem 0; white-space: pre-wrap; user-select: all; }
 footer { margin-top: 2rem; }
 `)
 
@@ -51,10 +51,17 @@ function earnedFigure ({ at, earned, terms: { unit, slots, slotSeconds } }: Summ
   // Round down to hundredths, unless that would hide most of the amount.
   const amount = BigInt(microPerTB) < 1_000_000n ? BigInt(microPerTB) : BigInt(microPerTB) / 10_000n * 10_000n
   return figure(
-    `One TB earned ${isThisMonth ? 'so far this month' : 'last month'}`,
+    `One TB earned ${isThisMonth ? 'this month' : 'last month'}`,
     money(amount, unit),
     `In ${counted(epochs, slots * slotSeconds === 86_400 ? 'day' : 'epoch')}, ${span}, after all deductions.`
   )
+}
+
+function termsOf ({ terms, minimumMicro, peers, creditedBytes }: SummaryJson): readonly string[] {
+  const sentences = termsText(terms, 0, humanBytes, { bytes: creditedBytes, otherPeers: peers, ownBytes: 0 })
+  if (minimumMicro === null) return sentences
+  const minimum = ` A balance below ${money(minimumMicro, terms.unit)} is carried forward.`
+  return [...sentences, `Earnings are paid by monthly statements.${minimumMicro > 0 ? minimum : ''}`]
 }
 
 function contactOf (contact: string): Html {
@@ -83,7 +90,7 @@ and <code>ADDRESS</code>, which is your payout address, such as <code>iban:…</
 }
 
 export function renderPage (summary: SummaryJson, options: PageOptions): string {
-  const { clusterName, at, terms, peers, storedBytes, offeredBytes } = summary
+  const { clusterName, at, peers, storedBytes, offeredBytes } = summary
   const title = options.title || `Store content for ${clusterName}`
   return html`<!doctype html>
 <html lang="en">
@@ -106,7 +113,7 @@ ${figure('Offered', humanBytes(offeredBytes), `Stored and free space of ${counte
 </dl>
 <h2>Terms</h2>
 <ul>
-${termsText(terms, 0, humanBytes).map((sentence) => html`<li>${sentence}</li>`)}
+${termsOf(summary).map((sentence) => html`<li>${sentence}</li>`)}
 </ul>
 <p>${whatAnAuditShows}</p>
 <h2>Join</h2>
