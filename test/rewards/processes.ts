@@ -143,7 +143,9 @@ export async function startCommunity (
       return metrics.every((text) => ids.every((id) => text.includes(id)))
     })
     let size = 0
-    for (const holders of isShared ? [ids] : ids.map((id) => [id])) size = await addFor(payer, holders, chunk)
+    for (const holders of isShared ? [ids] : ids.map((id) => [id])) {
+      size = await eventually(async () => await addFor(payer, holders, chunk))
+    }
     return { ...cluster, size }
   } catch (error) {
     await cluster.close()

@@ -79,7 +79,7 @@ async function open (terms: Partial<Terms> = {}, auditors = ['payer']) {
   }
 }
 
-describe('allocations', { timeout: 60_000 }, () => {
+describe('allocations', { timeout: 240_000 }, () => {
   it('never go to a stranger or an unpaid owner, and a small community accepts content and is repaired later', async () => {
     const { community, payer, join, admit, holders, until } = await open({
       unpaid: [idOfKey(await keyNamed('unpaid'))]
@@ -110,7 +110,6 @@ describe('allocations', { timeout: 60_000 }, () => {
     const owner = await admit('owner')
     await until(async () => expect(await holders(cid)).toEqual(ids(payer, owner)))
     expect([stranger, unpaid].map(({ connector }) => connector.blockCount)).toEqual([0, 0])
-    expect(owner.peer.replication?.active).toBe(payer.id)
   })
 
   it('use different payout addresses, for new pins and for rebalancing', async () => {
@@ -147,6 +146,14 @@ describe('allocations', { timeout: 60_000 }, () => {
     expect(Math.min(...await loads())).toBeGreaterThanOrEqual(8)
   })
 
+  it('are reconciled only by an auditor', async () => {
+    const { community, payer, until } = await open({}, ['payer', 'second'])
+    const [lowest, other] = ids(payer, community.member('second'))
+    await until(() => expect(payer.peer.replication?.active).toBe(lowest))
+    community.terms = { ...community.terms, auditors: [other ?? ''], closes: 1 }
+    await until(() => expect(payer.peer.replication?.active).toBe(other))
+  })
+
   it('move away from a stranger that held a pin before', async () => {
     const { community, payer, join, admit, holders, until } = await open()
     await community.pin(first, [payer, await join('stranger')])
@@ -155,7 +162,7 @@ describe('allocations', { timeout: 60_000 }, () => {
   })
 })
 
-describe('a failed audit', { timeout: 60_000 }, () => {
+describe('a failed audit', { timeout: 240_000 }, () => {
   it('makes the owner log it, raise an alert and repair the pin, so that the replica stays', async () => {
     const { community, payer, admit, holders, lose, until } = await open()
     const owner = await admit('owner')

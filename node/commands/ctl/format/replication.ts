@@ -24,7 +24,8 @@ const caveatTexts: Readonly<Record<ReplicationCaveat, string>> = {
 }
 const blockedRemedies: Readonly<Record<BlockedReason, string>> = {
   'no source': 'A pin without a source needs one of its holders back, or its content added again.',
-  'no eligible peer': 'A pin without an eligible peer needs another server with free space.',
+  'no eligible peer':
+    'A pin without an eligible peer needs another server with free space. With rewards, the payer must admit it.',
   'too many failed replicas':
     'For a pin with too many failed replicas, fix the errors that "status CID" shows, or add its content again.'
 }

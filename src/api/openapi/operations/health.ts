@@ -24,7 +24,7 @@ export const healthOperations = {
     failures: { 500: 'failed to query the peers' }
   },
   alerts: {
-    summary: 'List alerts for expired metrics, and for clock, identity and replication problems',
+    summary: 'List alerts for expired metrics, and for clock, identity, replication and audit problems',
     answers: { 200: jsonResponse('the alerts, newest first', listOf(ref('Alert'))) },
     failures: {}
   },
