@@ -1,7 +1,8 @@
 /** Routes for statements and balances, which are part of the rewards feature. */
 import type { Json } from '../../encoding/go/json.ts'
+import { monthPattern } from '../../rewards/month.ts'
 import type { Rewards } from '../../rewards/rewards.ts'
-import { monthPattern, type Period } from '../../rewards/statements/views.ts'
+import type { Period } from '../../rewards/statements/views.ts'
 import { adapterNames } from '../../rewards/views.ts'
 import { badRequest } from '../errors.ts'
 import type { Handler, RestRoute, RouteContext } from './route.ts'

@@ -23,7 +23,7 @@ import {
   validated,
   whole
 } from '../schemas.ts'
-import { statementBodies } from '../statements/records.ts'
+import { statementBodies } from './statement-records.ts'
 
 export const maxRecordBytes = 1 << 20
 /**

@@ -1,9 +1,8 @@
-/** Verifies a payout file offline. */
+/** Verifies an epoch's payout file offline. */
 import * as v from 'valibot'
 import { isObject } from '../../encoding/object-fields.ts'
 import { RewardsError } from '../errors.ts'
 import { hashText, peerText, validated, whole } from '../schemas.ts'
-import { verifyStatementFile } from '../statements/files.ts'
 import type { RecordsJson } from '../views.ts'
 import { verifyBundle } from './outcome.ts'
 import { checkPaidByFile, merkleTreeOf, paymentsOf } from './payout.ts'
@@ -65,7 +64,6 @@ export const verifyEpoch = async (bundle: RecordsJson): Promise<string> =>
 
 /** Returns a description of what was verified. Throws if the file is invalid. */
 export async function verifyPayout (file: unknown): Promise<string> {
-  if (isObject(file) && 'statement' in file) return await verifyStatementFile(file)
   if (isObject(file) && 'root' in file) return verifyMerkleFile(file)
   const signed = validated(signedFile, file)
   const { report, close, ending } = await verifyAgreed(signed)

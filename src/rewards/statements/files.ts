@@ -2,6 +2,7 @@
 import canonicalize from 'canonicalize'
 import { base64pad } from 'multiformats/bases/base64'
 import * as v from 'valibot'
+import { isObject } from '../../encoding/object-fields.ts'
 import { amountText } from '../amounts.ts'
 import { RewardsError } from '../errors.ts'
 import { type Body, type Community, ofType, verifyRecord } from '../ledger/records.ts'
@@ -9,6 +10,7 @@ import type { Policy, Terms } from '../policy.ts'
 import { peerText, validated } from '../schemas.ts'
 import { csvOf } from '../settle/lines.ts'
 import { jsonText, merkleTreeOf } from '../settle/payout.ts'
+import { verifyPayout } from '../settle/verify-payout.ts'
 import type { FileJson } from '../views.ts'
 import { Evidence, paymentsIn } from './judge.ts'
 
@@ -61,8 +63,11 @@ export const statementFiles: Readonly<
 
 const signedFile = v.object({ clusterName: v.string(), payer: peerText, records: v.array(v.string()) })
 
-/** Returns a description of what was verified. Throws if the file is invalid. */
-export async function verifyStatementFile (file: Readonly<Record<string, unknown>>): Promise<string> {
+/** Verifies the payout file of a statement or an epoch. Returns a description of what was verified, or throws. */
+export const verifyFile = async (file: unknown): Promise<string> =>
+  isObject(file) && 'statement' in file ? await verifyStatementFile(file) : await verifyPayout(file)
+
+async function verifyStatementFile (file: Readonly<Record<string, unknown>>): Promise<string> {
   const signed = validated(signedFile, file)
   const records = await Promise.all(
     signed.records.map(async (text) => await verifyRecord(base64pad.baseDecode(text), signed))

@@ -120,8 +120,6 @@ export type BalanceJson = {
   readonly problems: readonly string[]
 }
 
-export const monthPattern = /^[2-9]\d{3}-(?:0[1-9]|1[0-2])$/
-
 /** Selects the period of a new statement. */
 export type Period = { readonly month: string } | { readonly through: number }
 

@@ -3,7 +3,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { sum } from '../../../src/rewards/amounts.ts'
 import type { Body } from '../../../src/rewards/ledger/records.ts'
 import type { Terms } from '../../../src/rewards/policy.ts'
-import { verifyPayout } from '../../../src/rewards/settle/verify-payout.ts'
+import { verifyFile } from '../../../src/rewards/statements/files.ts'
 import { MemoryCommunity } from '../../rewards/in-memory.ts'
 import { contentOf, leavesOf } from '../../rewards/values.ts'
 import { ctlOf } from './ctl.ts'
@@ -54,11 +54,11 @@ it('pays a month, carries the rest forward, and shows each owner the payment', {
   )
   for (const format of ['payout', 'json-signed'] as const) {
     const { text } = await statements.file('1', format)
-    expect(await verifyPayout(JSON.parse(text))).toContain(`rebuild the Merkle root ${january.root}`)
-    await expect(verifyPayout(JSON.parse(text.replace('"120000"', '"130000"')))).rejects.toThrow('not match')
+    expect(await verifyFile(JSON.parse(text))).toContain(`rebuild the Merkle root ${january.root}`)
+    await expect(verifyFile(JSON.parse(text.replace('"120000"', '"130000"')))).rejects.toThrow('not match')
   }
   const daily = { unit: 'EUR', reportSha256: '0'.repeat(64), payments: [], ...await owner.rewards.reader.records(0) }
-  await expect(verifyPayout(daily)).rejects.toThrow('is paid by a statement')
+  await expect(verifyFile(daily)).rejects.toThrow('is paid by a statement')
 
   const balanceMicro = String(4 * large.size - paid)
   expect((await statements.balance(owner.id)).accounts).toMatchObject([{ balanceMicro, dueMicro: String(paid) }])
@@ -162,7 +162,7 @@ it('detects a false statement, and counts only one of two with the same number',
   const verify = async (change: Partial<Body<'statement'>>): Promise<string> => {
     const file = JSON.parse((await community.payer.statements.file('2', 'json-signed')).text) as { records: string[] }
     const forged = Buffer.from((await ledger.sign('statement', { ...two.body, ...change })).bytes).toString('base64')
-    return await verifyPayout({ ...file, records: [forged, ...file.records] })
+    return await verifyFile({ ...file, records: [forged, ...file.records] })
   }
   await verify({})
   await expect(verify({ epochs: [...one.body.epochs, ...two.body.epochs] })).rejects.toThrow('would be paid twice')

@@ -64,7 +64,8 @@ export const verify = command({
   flags: { statement: statementFlag },
   run: async ({ client, args, flags: { statement }, out, signal }) => {
     checkOneSubject(args, statement)
-    const { verifyEpoch, verifyPayout } = await import('../../../../src/rewards/settle/verify-payout.ts')
+    const { verifyEpoch } = await import('../../../../src/rewards/settle/verify-payout.ts')
+    const { verifyFile } = await import('../../../../src/rewards/statements/files.ts')
     const what = statement === '' ? args[0] ?? 'last' : `statement ${statement}`
     const check = async (verify: () => Promise<string>): Promise<void> => {
       const shown = await verify().catch((cause: unknown) => {
@@ -73,7 +74,7 @@ export const verify = command({
       await out.value({ shown }, () => `${shown}\n`)
     }
     const checkFile = async (read: () => string | Promise<string>): Promise<void> =>
-      await check(async () => await verifyPayout(parseJsonText(await read(), what)))
+      await check(async () => await verifyFile(parseJsonText(await read(), what)))
     if (statement !== '') {
       const file = await statementCalls(client, { signal }).file(statement, 'json-signed')
       return await checkFile(() => file.text)

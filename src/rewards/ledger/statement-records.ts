@@ -1,8 +1,8 @@
 /** The bodies of the ledger records about statements. Only the payer may sign them. */
 import * as v from 'valibot'
 import { addressPattern } from '../address.ts'
+import { monthPattern } from '../month.ts'
 import { link, listOf, sentence, whole } from '../schemas.ts'
-import { monthPattern } from './views.ts'
 
 /** Bounds the lists in a record. The size limit of a record is usually reached first. */
 const maxEntries = 50_000
