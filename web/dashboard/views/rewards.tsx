@@ -23,7 +23,7 @@ export function useHasRewards (session: Session): boolean {
 }
 
 function Overview (props: RewardsProps): JSX.Element {
-  const { self, payer, now, offered, problems, owners } = props.overview
+  const { self, payer, now, offered, demand, problems, owners } = props.overview
   const isOwner = owners.some(({ peer }) => peer === self)
   return (
     <>
@@ -41,13 +41,13 @@ function Overview (props: RewardsProps): JSX.Element {
       {now !== null && <Community {...props} />}
       {now !== null && (
         <Panel title="Reward terms">
-          <Sentences all={termsText(now.terms, offered, formatBytes)} />
+          <Sentences all={termsText(now.terms, offered, formatBytes, demand)} />
           <p class="muted">{whatAnAuditShows}</p>
         </Panel>
       )}
       {now !== null && now.next !== null && (
         <Panel title={`Terms starting in epoch ${now.next.fromEpoch}`}>
-          <Sentences all={termsText(now.next, offered, formatBytes)} />
+          <Sentences all={termsText(now.next, offered, formatBytes, demand)} />
         </Panel>
       )}
     </>
