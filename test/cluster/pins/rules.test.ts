@@ -156,6 +156,12 @@ describe('the RPC service of a peer', () => {
     )
   })
 
+  it('shows a follower only the alerts about its own audits', async () => {
+    const { peer, id } = (await runningCluster(1, { followerMode: true })).at(0)
+    for (const name of ['clock', 'audit']) peer.context.monitor.raise({ peer: id, name, value: '' })
+    expect(peer.alerts().map(({ name }) => name)).toEqual(['audit'])
+  })
+
   it('refuses trusted RPC methods to untrusted callers, and refuses garbage collection in follower mode', async () => {
     const cluster = await runningCluster(2, { followerMode: true, crdt: { trustedPeers: [] } })
     const rpc = createRpcClient({ transport: cluster.at(0).transport, local: {}, clock: cluster.clock })

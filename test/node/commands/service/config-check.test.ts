@@ -232,6 +232,7 @@ test('warns about the terms of a payer, and about a payout address that cannot b
   await service('rewards init --rate 0.08 --pool 10 --unit EUR --only-this-peer-pins'.split(' '))
   expect(linesOf(await check())).toEqual([])
   const terms = JSON.parse(await readFile(join(folder, 'rewards.json'), 'utf8')) as object
+  expect(terms).toMatchObject({ slots: 96, slotSeconds: 900 })
   await writeFile(join(folder, 'rewards.json'), JSON.stringify({ ...terms, pool: 1 }))
   const result = await check({ CLUSTER_REWARDS_PAYTO: 'ethereum:0x1' })
   expect(result.code).toBe(0)
