@@ -10,13 +10,12 @@ import { RewardsError } from '../errors.ts'
 import type { Body } from '../ledger/records.ts'
 import { admit, nextNumber } from '../payer.ts'
 import { epochAt, type Policy } from '../policy.ts'
-import type { RewardsReader } from '../reader.ts'
 import { requireLatestRules } from '../rules.ts'
 import type { RemovedJson } from '../views.ts'
 import { type Owner, ownersOf } from './owner.ts'
 
 export interface MembershipComponents extends RewardsContext {
-  readonly reader: RewardsReader
+  readonly reader: { policy: () => Promise<Policy> }
   readonly intake: ClaimIntake
   readonly drains: Pick<Drains, 'drain' | 'cancel' | 'status' | 'draining'>
 }

@@ -3,9 +3,8 @@ import { readFile } from 'node:fs/promises'
 import { text as readAll } from 'node:stream/consumers'
 import { rewardsCalls } from '../../../../../src/api/client/rewards-calls.ts'
 import { errorText } from '../../../../../src/component.ts'
-import { decodeJoinLink, type JoinLink } from '../../../../../src/join/join-link.ts'
+import { decodeJoinLink, encodeJoinFragment, type JoinLink } from '../../../../../src/join/join-link.ts'
 import { isLocal } from '../../../../../src/transport/addresses.ts'
-import { invitationText } from '../../../service/join/invitation-text.ts'
 import { command, text, UsageError } from '../../command.ts'
 import { renderPage } from './render.ts'
 
@@ -49,7 +48,7 @@ The page contains the invitation only with --invitation. The invitation is the c
     if (link !== undefined && (link.payer !== summary.payer || link.clusterName !== summary.clusterName)) {
       throw new UsageError('the invitation is not for this community. Create one with `ipfs-cluster-service invite`')
     }
-    const invitation = link === undefined ? '' : invitationText({ ...link, role: 'reader' })
+    const invitation = link === undefined ? '' : encodeJoinFragment({ ...link, role: 'reader' }).replace('join=', '')
     const hasSecret = link?.secret !== undefined
     await out.bytes(Buffer.from(renderPage(summary, { ...flags, invitation, hasSecret })))
     if (hasSecret) err(secretWarning)
