@@ -2,6 +2,7 @@ import * as dagCbor from '@ipld/dag-cbor'
 import { CID } from 'multiformats/cid'
 import { sha256 } from 'multiformats/hashes/sha2'
 import { describe, expect, it } from 'vitest'
+import type { ClusterPeer } from '../../../src/cluster/peer.ts'
 import { preparePin } from '../../../src/cluster/pins/pin-rules.ts'
 import type { Pin } from '../../../src/pin/pin.ts'
 import { pinWith } from '../../../src/pin/pin.ts'
@@ -158,7 +159,8 @@ describe('the RPC service of a peer', () => {
 
   it('shows a follower only the alerts about its own audits', async () => {
     const { peer, id } = (await runningCluster(1, { followerMode: true })).at(0)
-    for (const name of ['clock', 'audit']) peer.context.monitor.raise({ peer: id, name, value: '' })
+    const { monitor } = (peer as ClusterPeer).context
+    for (const name of ['clock', 'audit']) monitor.raise({ peer: id, name, value: '' })
     expect(peer.alerts().map(({ name }) => name)).toEqual(['audit'])
   })
 
