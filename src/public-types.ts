@@ -32,7 +32,7 @@ export type {
   ResolvedPeerOptions
 } from './cluster/components.ts'
 export type { PinCheck, VerifyOptions, VerifyProgress, VerifyStep } from './cluster/ipfs/verify.ts'
-export type { Admission } from './cluster/pins/admission.ts'
+export type { Admission } from './cluster/admission.ts'
 export type { AnnounceOptions } from './cluster/tasks/background.ts'
 export type { PeerTracing } from './cluster/traced-components.ts'
 export type { Lacking, Member, StorageState, SyncState } from './cluster/types.ts'

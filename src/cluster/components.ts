@@ -21,7 +21,7 @@ import type { LightOptions } from '../tracker/light/light-keeper.ts'
 import type { StatelessTrackerOptions } from '../tracker/stateless.ts'
 import type { PinTracker } from '../tracker/tracker.ts'
 import type { AddressBook, Transport } from '../transport/transport.ts'
-import type { Admission } from './pins/admission.ts'
+import type { Admission } from './admission.ts'
 import type { PeerTracing } from './traced-components.ts'
 import type { StorageState } from './types.ts'
 

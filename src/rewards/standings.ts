@@ -1,7 +1,7 @@
 /** Tells the allocator and the reconciler which peers are admitted, and what their recent audits showed. */
 import { forEachConcurrently } from '../async/concurrently.ts'
 import { within } from '../async/signals.ts'
-import type { Admission } from '../cluster/pins/admission.ts'
+import type { Admission } from '../cluster/admission.ts'
 import { type AbortOptions, errorText, timeSince } from '../component.ts'
 import { peerIdFromText } from '../encoding/peer-ids.ts'
 import { timingFor } from '../replication/timing.ts'
