@@ -13,7 +13,8 @@ import { createGoPeer, newSecret } from './programs.ts'
 
 const wait = { timeout: 60_000, interval: 250 }
 const pins = 1500
-const pinsOf = async (base: string): Promise<number> => (await call(base, 'GET', '/allocations?filter=all')).lines
+/** Counts ordinary pins. A restarted peer may briefly add a meta pin to make the Go peer announce its heads. */
+const pinsOf = async (base: string): Promise<number> => (await call(base, 'GET', '/allocations?filter=pin')).lines
 
 describe.runIf(has('go'))(
   `a Go peer and a pinswarm peer under load${needs('go')}`,
