@@ -55,7 +55,7 @@ test("the paying peer admits a storage peer, and that peer's owner can see and v
 
     const file = join(payer.folder, 'rewards.json')
     const terms = JSON.parse(await readFile(file, 'utf8')) as object
-    await writeAtomic(file, JSON.stringify({ ...terms, statements: { minimumMicro: 5e6 } }), 0o644)
+    await writeAtomic(file, JSON.stringify({ ...terms, rules: 2, statements: { minimumMicro: 5e6 } }), 0o644)
     await eventually(async () => (await statementCalls(new JsonClient({ url: owner.base })).list()).terms ?? false)
     await page.goto(`${owner.base}/webui/#/rewards`)
     await expect(panels.first()).toHaveText('Payments')

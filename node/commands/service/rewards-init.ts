@@ -70,11 +70,12 @@ export async function rewardsInit (context: ServiceContext, flags: RewardsInitFl
       )
     }
     const given = {
-      rules: latestRules,
       unit: flags.unit,
       rateMicroPerTiB: readAmount(flags.rate),
       poolMicro: readAmount(flags.pool),
-      ...hasStatements ? { statements: { minimumMicro: readAmount(flags.minimumPayout ?? '0') } } : {},
+      ...hasStatements
+        ? { rules: latestRules, statements: { minimumMicro: readAmount(flags.minimumPayout ?? '0') } }
+        : {},
       start: Math.floor(Date.now() / day) * day,
       // A lone auditor needs as many challenges a day as three auditors send with the default of 32 slots.
       slots: 96,
@@ -98,7 +99,7 @@ ${factors}
 ${
   hasStatements
     ? 'Owners are paid by monthly statements: see `ipfs-cluster-ctl rewards statement --help`.'
-    : `Each day gets its own payout file. To pay by monthly statements instead, add "statements": {} to ${termsName}.`
+    : `Each day gets its own payout file. To pay by monthly statements instead, add "rules": ${latestRules} and "statements": {} to ${termsName}.`
 }
 Start or restart the peer. Rewards accrue from the next midnight (UTC).
 Then send peer owners the output of \`ipfs-cluster-service invite\`.

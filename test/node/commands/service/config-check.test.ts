@@ -233,6 +233,7 @@ test('warns about the terms of a payer, and about a payout address that cannot b
   expect(linesOf(await check())).toEqual([])
   const terms = JSON.parse(await readFile(join(folder, 'rewards.json'), 'utf8')) as object
   expect(terms).toMatchObject({ slots: 96, slotSeconds: 900 })
+  expect(terms).not.toHaveProperty('rules')
   await writeFile(join(folder, 'rewards.json'), JSON.stringify({ ...terms, pool: 1 }))
   const result = await check({ CLUSTER_REWARDS_PAYTO: 'ethereum:0x1' })
   expect(result.code).toBe(0)
