@@ -3,6 +3,7 @@ import { type AbortOptions, errorText, systemClock } from '../../component.ts'
 import { peerIdFromText } from '../../encoding/peer-ids.ts'
 import type { Metric } from '../../monitor/metric.ts'
 import type { PinJson } from '../../pin/pin-json.ts'
+import { isSynchronized } from '../../records/progress.ts'
 import type {
   PeerFacts,
   PeerPresence,
@@ -190,10 +191,7 @@ export class PeerHost implements ReconcilerHost {
     return true
   }
 
-  isSynchronized = (): boolean => {
-    const { dirty, synced, known } = this.#components.consensus.progress()
-    return !dirty && synced >= known
-  }
+  isSynchronized = (): boolean => isSynchronized(this.#components.consensus.progress())
 
   isCurrent = (): boolean => this.isSynchronized() && (clockLead(this.#components) ?? 0) === 0
 }
