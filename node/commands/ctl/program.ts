@@ -124,7 +124,7 @@ async function reportError (error: unknown, encoding: Encoding, streams: Program
   }
   const reason = printable(errorText(error))
   if (named(error, 'WaitTimeoutError')) {
-    streams.err(`error waiting for pin status: ${reason}\n`)
+    streams.err(`${reason}\n`)
     return exitCodes.waitTimeout
   }
   if (named(error, 'DamageError')) {

@@ -77,9 +77,10 @@ export async function waitUntil (
     )
   } catch (error) {
     if (deadline?.aborted === true && !signal.aborted) {
-      throw new WaitTimeoutError(`context deadline exceeded: not ${target} after ${timeout / 1000} seconds`, {
-        cause: error
-      })
+      throw new WaitTimeoutError(
+        `error waiting for pin status: context deadline exceeded: not ${target} after ${timeout / 1000} seconds`,
+        { cause: error }
+      )
     }
     throw error
   } finally {

@@ -72,7 +72,7 @@ export class HolderChoice {
       throw new PinRefusedError(
         `not enough peers for ${pin.replicationFactorMin} replicas (${
           candidatesText(candidates)
-        }). Add servers, or choose a lower minimum`,
+        }). Wait for servers that have just started, add servers, or choose a lower minimum`,
         { cause }
       )
     }

@@ -69,7 +69,7 @@ export async function removeSafely (
     const allocated = repairs ? await firstCids(survey.allocated()) : ''
     if (allocated !== '') {
       throw new DrainRefusedError(
-        `peer ${id} is running and still holds ${allocated}. Run "peers drain --wait ${id}" first. To remove the peer now and lose the content that only it has, use "peers rm --force"`
+        `peer ${id} is running and still holds ${allocated}. Run "peers drain --wait ${id}" first. To remove the peer now, at the risk of losing content, use "peers rm --force"`
       )
     }
     await requireOtherReplicas(components, peer, options, survey)
