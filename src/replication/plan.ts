@@ -80,7 +80,10 @@ function remove ({ min, max, replicas, safe }: Situation): Change | undefined {
 const domainOf = ({ sites }: Layout, peer: string): string => sites.get(peer)?.domain ?? peer
 const excessOf = (site: Site | undefined): number => site === undefined ? 0 : site.load - site.share
 
-/** Returns the holder to trim first. `added` is a holder whose load does not include this pin yet. */
+/**
+ * Returns the holder to trim first: the most overloaded one, preferring those that share a failure domain. `added` is a
+ * new holder, whose load does not include this pin yet.
+ */
 function mostDispensable (layout: Layout, holders: readonly string[], added?: string): string {
   const shared = holders.filter((peer) =>
     holders.some((other) => other !== peer && domainOf(layout, other) === domainOf(layout, peer))

@@ -293,7 +293,7 @@ export class Reconciler {
       loads.set(peer, (loads.get(peer) ?? 0) - 1)
       statuses.forget(pin.cid, peer)
       this.#removals.add(pin.cid, peer, state === 'failed')
-      // A failure counts against a peer only now that others have the content. It could have been unobtainable.
+      // Count the failure against the peer only now that others have the content, which proves that it was available.
       if (state === 'failed') downtime.failed(peer)
     }
     for (const peer of addedBy(change, before)) {

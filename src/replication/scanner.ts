@@ -32,7 +32,7 @@ export interface ScanResult {
 const maxBacklog = 30_000
 /** The number of pins whose replicas are checked in one round of requests. */
 const checkBatch = 5000
-/** Each pin has one of these slots of the day, in which its replicas are checked. */
+/** The day is divided into this many slots. A pin's CID selects the slot in which its replicas are checked. */
 const slots = 288
 const never = formatGoTime(undefined)
 

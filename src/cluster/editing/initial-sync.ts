@@ -17,7 +17,10 @@ const longestDelay = 60_000
 
 export class InitialSync {
   readonly #components: Components
-  /** The start of the initial sync, or undefined once it has ended. Every pin counts as older until this is loaded. */
+  /**
+   * When the initial sync began, or undefined once it has ended. It is Infinity until the stored value is loaded, so
+   * that every pin counts as older than the sync.
+   */
   #startedAt: number | undefined = Infinity
 
   constructor (components: Components) {

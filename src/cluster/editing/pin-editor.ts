@@ -26,7 +26,7 @@ export const pinEditor = (options?: RemovalLogOptions): PinEditorFactory => (pee
   const expire = async (abort: AbortOptions): Promise<never> => {
     for (;;) {
       await clock.sleep(expiryInterval, abort)
-      // Use the time of the other peers if this clock is ahead.
+      // Subtract this clock's lead over the other peers, so that records do not expire early.
       const ahead = clockLead(peer)
       if (ahead !== undefined) await removals.expire(clock.now() - ahead).catch(warn)
     }
