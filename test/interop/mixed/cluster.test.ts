@@ -78,7 +78,9 @@ describe.runIf(present).each(
       folder = await mkdtemp(join(tmpdir(), 'pinswarm-mixed-'))
       const group = (name: string) => (): NodeJS.ProcessEnv => ({
         CLUSTER_TAGS_TAGS: `group:${name}`,
-        CLUSTER_BALANCED_ALLOCATEBY: 'tag:group,freespace'
+        CLUSTER_BALANCED_ALLOCATEBY: 'tag:group,freespace',
+        // With repair, which `init --ipfs helia` enables, placement is random.
+        CLUSTER_REPLICATION_REPAIR: 'false'
       })
       cluster = await startMixed([
         { name: 'go a', side: 'go', ipfs: 'kubo', storageMax: '20GB', env: group('a') },
