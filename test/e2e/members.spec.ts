@@ -105,6 +105,14 @@ test('a newly joined tab shows the same replica counts as a server', async ({ br
   await phone.goto(link)
   await phone.getByRole('button', { name: 'Join' }).click()
   await isLive(phone)
+  // The tab's first status request to the other server can fail, and an open list does not repeat it.
+  await expect(async () => {
+    await goTo(phone, 'Pins')
+    await expect(rowOf(phone, name)).toContainText('2/2', { timeout: 15_000 }).catch(async (error: unknown) => {
+      await phone.reload()
+      throw error
+    })
+  }).toPass({ timeout: 75_000 })
   await expectViews(phone, cid, { row: ['pinned', '2/2'], holders: '2 of 2 durable copies', other: 'online' })
 
   const guest = await tabs.open(browser)
