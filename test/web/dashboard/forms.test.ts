@@ -2,7 +2,7 @@
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { defaultPinOptions } from '../../../src/pin/pin.ts'
-import { parseRoute } from '../../../web/dashboard/route.ts'
+import { hrefWith, parseRoute } from '../../../web/dashboard/route.ts'
 import { servedBy } from '../../../web/dashboard/session/start.ts'
 import { itemsOfFiles, together } from '../../../web/dashboard/views/add/items.ts'
 import { targetOf } from '../../../web/dashboard/views/add/pin.tsx'
@@ -96,6 +96,11 @@ describe('address parsing', () => {
   it('parses any URL fragment into a route', () => {
     expect(parseRoute('').parts).toEqual(['pins'])
     expect(parseRoute('#/pins/bafy?x=1').parts).toEqual(['pins', 'bafy'])
+    const query = { path: 'a b/ü?&=#%+', q: 'x' }
+    expect(parseRoute(hrefWith(['pins'], { ...query, empty: '', unset: undefined }))).toEqual({
+      parts: ['pins'],
+      query
+    })
     fc.assert(fc.property(fc.string(), (text) => {
       expect(parseRoute(`#${text}`).parts.length).toBeGreaterThan(0)
     }))
