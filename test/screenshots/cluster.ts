@@ -1,0 +1,91 @@
+/** A cluster of three real servers with realistic content. */
+import { randomBytes, randomInt } from 'node:crypto'
+import { readdir } from 'node:fs/promises'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { ClusterClient } from '../../src/api/client.ts'
+import { forEachConcurrently } from '../../src/async/concurrently.ts'
+import { createPeerProcess, type PeerProcess } from '../processes.ts'
+
+/** The storage limit of each server, by name. The dashboard is that of the first one, and the last one fails. */
+const limits = { 'home-nas': '400MB', 'vps-frankfurt': '250MB', 'office-mini': '150MB' }
+
+const unusualNames = [
+  'تقرير الميزانية السنوية ٢٠٢٦.txt',
+  'חוזה שכירות (סופי).txt',
+  '議事録 2026年3月.txt',
+  'Minutes of the extraordinary general meeting of the Harbour Street residents’ association, final version (2).txt'
+]
+const kinds = ['Invoice #.txt', 'Field notes #.md', 'sensor-readings-#.csv', 'backup-#.json', 'Letter #.txt']
+
+/** Returns the name of the generated file with this index. */
+export const fileName = (index: number): string =>
+  unusualNames[index] ?? kinds[index % kinds.length]?.replace('#', String(index)) ?? ''
+
+/** Repeats `check` until it returns true. */
+export async function until (what: string, check: () => Promise<boolean>): Promise<void> {
+  const timeout = AbortSignal.timeout(900_000)
+  while (!await check()) {
+    if (timeout.aborted) throw new Error(`timed out waiting for ${what}`)
+    await sleep(1000)
+  }
+}
+
+export async function createServers (): Promise<readonly PeerProcess[]> {
+  const secret = randomBytes(32).toString('hex')
+  return await Promise.all(
+    Object.entries(limits).map(async ([name, limit]) =>
+      await createPeerProcess({
+        name,
+        secret,
+        ipfs: 'helia',
+        env: { CLUSTER_HELIA_STORAGEMAX: limit, CLUSTER_HELIA_SYNC: 'false', CLUSTER_MONITORPINGINTERVAL: '5s' }
+      })
+    )
+  )
+}
+
+/** Starts the servers, and waits until pins can be allocated to all of them. */
+export async function startServers (first: PeerProcess, others: readonly PeerProcess[]): Promise<void> {
+  await first.start()
+  const client = new ClusterClient({ url: first.base })
+  const address = (await client.id()).addresses.map(String).find((each) => !each.includes('/ws')) ?? ''
+  await Promise.all(others.map(async (server) => await server.start(['--bootstrap', address])))
+  for (const name of ['freespace', 'tag:group']) {
+    await until(`the ${name} metrics`, async () => (await client.metrics(name)).length > others.length)
+  }
+}
+
+/**
+ * Adds `count` generated files with two copies each, and then every entry of `folder`. One generated file in 125 has its
+ * only copy on the server `fragile`.
+ */
+export async function addContent (
+  server: PeerProcess,
+  fragile: PeerProcess,
+  { count, folder }: { readonly count: number, readonly folder: string | undefined }
+): Promise<void> {
+  const client = new ClusterClient({ url: server.base })
+  const { id } = await new ClusterClient({ url: fragile.base }).id()
+  await forEachConcurrently(Array(count).keys(), 16, async (index) => {
+    const name = fileName(index)
+    const copies = index % 125 === 5 ? 1 : 2
+    const content = new Blob([`${name}\n${randomBytes(randomInt(200, 20_000)).toString('base64')}`])
+    const added = client.add([{ kind: 'file', path: name, content }], {
+      name,
+      cidVersion: 1,
+      replicationFactorMin: copies,
+      replicationFactorMax: copies,
+      userAllocations: copies === 1 ? [id] : []
+    })
+    for await (const _ of added) continue
+  })
+  for (const name of folder === undefined ? [] : await readdir(folder)) {
+    const added = await server.ctl('add', '-r', '--cid-version', '1', '--name', name, join(folder ?? '', name))
+    if (added.code !== 0) throw new Error(`failed to add ${name}: ${added.stderr}`)
+  }
+  await until('all replicas', async () => {
+    const { counts, caveats } = await client.replication()
+    return counts.under_replicated === 0 && caveats.length === 0
+  })
+}
