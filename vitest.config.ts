@@ -93,7 +93,9 @@ export default defineConfig({
         // These tests mostly wait for default timers, so all of them run at once, after the other projects.
         test: {
           name: 'network',
-          include: ['test/network/**/*.test.ts'],
+          include: [
+            process.env['NETWORK_SUITE'] === 'community' ? 'test/network/community/*.test.ts' : 'test/network/*.test.ts'
+          ],
           sequence: { groupOrder: 1 },
           maxWorkers: 32,
           maxConcurrency: 32,

@@ -19,6 +19,9 @@ export interface PeerJson {
   readonly addresses: readonly string[]
 }
 
+/** The name of one of the project's programs, followed by its arguments. */
+export type Command = readonly [program: string, ...args: readonly string[]]
+
 export class Daemon {
   readonly name: string
   /**
@@ -27,8 +30,9 @@ export class Daemon {
   host: Host
   /** The combined stdout and stderr of every run of this daemon. */
   log = ''
+  /** The configuration folder. */
+  readonly folder: string
   readonly #internet: Internet
-  readonly #folder: string
   readonly #env: NodeJS.ProcessEnv
   #process: ChildProcess | undefined
 
@@ -36,7 +40,7 @@ export class Daemon {
     this.name = host.name
     this.host = host
     this.#internet = internet
-    this.#folder = join(internet.folder, host.name, '.ipfs-cluster')
+    this.folder = join(internet.folder, host.name, '.ipfs-cluster')
     this.#env = { HOME: join(internet.folder, host.name), IPFS_CLUSTER_LOG_LEVEL: 'info', ...env }
   }
 
@@ -44,18 +48,28 @@ export class Daemon {
     return this.#process !== undefined
   }
 
+  /** Runs one of the project's programs as this daemon's user, and returns its standard output. */
+  async run ([program, ...args]: Command): Promise<string> {
+    return await this.host.run([process.execPath, programPath(program), ...args], this.#env)
+  }
+
   async service (...args: readonly string[]): Promise<string> {
-    return await this.host.run([process.execPath, programPath('ipfs-cluster-service'), ...args], this.#env)
+    return await this.run(['ipfs-cluster-service', ...args])
   }
 
   async ctl (...args: readonly string[]): Promise<string> {
-    return await this.host.run([process.execPath, programPath('ipfs-cluster-ctl'), ...args], this.#env)
+    return await this.run(['ipfs-cluster-ctl', ...args])
   }
 
   /** Runs `pinswarm` with these arguments, without waiting for it to be ready. */
   async launch (...args: readonly string[]): Promise<void> {
+    await this.launchCommand(['pinswarm', ...args])
+  }
+
+  /** Runs a command that starts the daemon, without waiting for it to be ready. */
+  async launchCommand ([program, ...args]: Command): Promise<void> {
     await this.#internet.assertClosed()
-    const child = this.host.spawn([process.execPath, programPath('pinswarm'), ...args], this.#env)
+    const child = this.host.spawn([process.execPath, programPath(program), ...args], this.#env)
     this.#process = child
     for (const stream of [child.stdout, child.stderr]) {
       stream.setEncoding('utf8').on('data', (text: string) => {
@@ -86,6 +100,13 @@ export class Daemon {
     this.#process = undefined
   }
 
+  /** Ends the daemon as a power cut does. */
+  async kill (): Promise<void> {
+    const child = this.#process
+    this.#process = undefined
+    if (child?.kill('SIGKILL') === true) await once(child, 'exit')
+  }
+
   /** Returns the JSON response of a REST API route. */
   async get<T> (path: string): Promise<T> {
     return JSON.parse(await this.#request(path)) as T
@@ -114,7 +135,7 @@ export class Daemon {
 
   /** Reads a file of the configuration folder. */
   async file (name: string): Promise<string> {
-    return await readFile(join(this.#folder, name), 'utf8')
+    return await readFile(join(this.folder, name), 'utf8')
   }
 
   async #request (path: string): Promise<string> {

@@ -1,0 +1,178 @@
+/** A rewards community on a simulated internet, and an observer that counts its replicas on the disks. */
+import { mkdir, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { expect, vi } from 'vitest'
+import type { PinJson } from '../../../src/pin/pin-json.ts'
+import type { Terms } from '../../../src/rewards/policy.ts'
+import type { EpochJson, OverviewJson } from '../../../src/rewards/views.ts'
+import type { Content } from '../../replication/acceptance/content.ts'
+import { BlockFolder, ReplicaMonitor } from '../../replication/acceptance/stores.ts'
+import { Daemon } from '../daemon.ts'
+import type { Host } from '../host.ts'
+import type { Internet } from '../internet.ts'
+import { documented } from './manual.ts'
+
+/** The number of replicas that each pin gets: the maximum that `rewards init` sets. */
+export const factor = 3
+
+/**
+ * These two settings are the only deviations from the manual. An epoch takes a minute instead of a day, and the small
+ * test content earns about 7 EUR per epoch, so that some owners reach the minimum payout.
+ */
+const shortGracePeriod = { CLUSTER_REPLICATION_GRACEPERIOD: '60s' }
+const shortTerms = {
+  rateMicroPerTiB: 3_333_333_333_333,
+  slots: 6,
+  slotSeconds: 10,
+  minAgeSeconds: 5,
+  deadlineMs: 8000,
+  retryAfterMs: [10_000],
+  closeAfterMs: 25_000
+} satisfies Partial<Terms>
+
+export interface Member {
+  readonly name: string
+  readonly id: string
+  readonly blocks: BlockFolder
+  readonly log: () => string
+}
+
+export interface Server extends Member {
+  readonly daemon: Daemon
+}
+
+/** Retries `check` for up to ten epochs. */
+export const until = async <T>(check: () => Promise<T>): Promise<T> =>
+  await vi.waitFor(check, { timeout: 600_000, interval: 3000 })
+
+export const addressOf = ({ name }: Pick<Member, 'name'>): string => `mailto:${name}@example.org`
+
+const serverOf = async (daemon: Daemon): Promise<Server> => ({
+  name: daemon.name,
+  id: await daemon.peerId(),
+  blocks: new BlockFolder(join(daemon.folder, 'helia/blocks'), 'embedded'),
+  log: () => daemon.log,
+  daemon
+})
+
+export class Community {
+  readonly internet: Internet
+  readonly payer: Server
+  readonly contents: readonly Content[]
+  /** Every peer that has joined, including the payer. */
+  readonly members: Member[]
+  readonly monitor: ReplicaMonitor
+  readonly #stopped = new AbortController()
+  #watching: Promise<void> | undefined
+
+  private constructor (internet: Internet, payer: Server, contents: readonly Content[]) {
+    this.internet = internet
+    this.payer = payer
+    this.contents = contents
+    this.members = [payer]
+    this.monitor = new ReplicaMonitor(contents, () => this.members.map(({ blocks }) => blocks), factor)
+  }
+
+  /** Starts the payer as in "Pay for storage". */
+  static async create (internet: Internet, contents: readonly Content[]): Promise<Community> {
+    const daemon = new Daemon(internet, (await internet.server('payer')).host, shortGracePeriod)
+    await daemon.run(documented('rewards', 'service init'))
+    await daemon.run(documented('rewards', 'rewards init'))
+    const terms = { ...JSON.parse(await daemon.file('rewards.json')) as Terms, ...shortTerms, start: Date.now() }
+    await writeFile(join(daemon.folder, 'rewards.json'), JSON.stringify(terms))
+    await daemon.launchCommand(documented('rewards', 'service daemon'))
+    await daemon.ready()
+    return new Community(internet, await serverOf(daemon), contents)
+  }
+
+  /** Starts a peer as in "Offer storage". */
+  async join (host: Host): Promise<Server> {
+    const [invitation = ''] = /\beyJ[\w-]+/.exec(await this.payer.daemon.run(documented('rewards', 'invite'))) ?? []
+    const daemon = new Daemon(this.internet, host, shortGracePeriod)
+    const values = { 'eyJ2Ijox…': invitation, 'iban:DE89370400440532013000': addressOf(host) }
+    await daemon.launchCommand(documented('rewards', 'pinswarm join', values))
+    await daemon.ready()
+    const server = await serverOf(daemon)
+    this.members.push(server)
+    return server
+  }
+
+  /** Waits until the peers have applied, and admits them with one command. */
+  async admit (applicants: readonly Member[]): Promise<void> {
+    const ids = applicants.map(({ id }) => id)
+    await until(async () => {
+      const listing = await this.payer.daemon.run(documented('rewards', '# list the peers that await admission'))
+      for (const id of ids) expect(listing).toContain(id)
+    })
+    await this.payer.daemon.run(documented('community', 'rewards admit', { 'PEER1 PEER2 PEER3': ids.join(' ') }))
+  }
+
+  /** Adds all content through the payer, waits for its replicas, and then counts them every second. */
+  async addContent (): Promise<void> {
+    for (const { car } of this.contents) {
+      const file = join(this.internet.folder, 'content.car')
+      await writeFile(file, car)
+      await this.payer.daemon.host.run(['curl', '-fsSF', `file=@${file}`, 'http://127.0.0.1:9094/add?format=car'])
+    }
+    await this.settle()
+    this.#watching = (async () => {
+      while (!this.#stopped.signal.aborted) await Promise.all([this.monitor.sweep(), sleep(1000)])
+    })()
+  }
+
+  /** Returns the contents whose pins are allocated to a member. */
+  async allocatedTo ({ id }: Member): Promise<readonly Content[]> {
+    const allocations = await this.#allocations()
+    return this.contents.filter(({ cid }) => allocations.get(cid)?.includes(id))
+  }
+
+  /** Waits until every pin is allocated to exactly three peers that have all of its blocks. */
+  async settle (): Promise<void> {
+    await until(async () => {
+      const allocations = await this.#allocations()
+      for (const content of this.contents) {
+        const holders = this.members.filter(({ id }) => allocations.get(content.cid)?.includes(id))
+        const incomplete = holders.filter(({ blocks }) => !blocks.holds(content)).map(({ name }) => name)
+        expect({ holders: holders.length, incomplete }, content.cid).toEqual({ holders: factor, incomplete: [] })
+      }
+    })
+  }
+
+  /** Returns the results of all agreed epochs, oldest first. */
+  async epochs ({ daemon }: Server = this.payer): Promise<readonly EpochJson[]> {
+    const { epochs } = await daemon.get<OverviewJson>('/rewards')
+    const agreed = epochs.filter(({ state }) => state === 'agreed').toReversed()
+    return await Promise.all(agreed.map(async ({ epoch }) => await daemon.get<EpochJson>(`/rewards/epochs/${epoch}`)))
+  }
+
+  /** Waits for an agreed epoch, the current or a later one, in which all of these members earn. */
+  async earn (members: readonly Member[]): Promise<EpochJson> {
+    const { now } = await this.payer.daemon.get<OverviewJson>('/rewards')
+    return await until(async () => {
+      const [last] = (await this.payer.daemon.get<OverviewJson>('/rewards')).epochs
+      expect(last?.epoch).toBeGreaterThanOrEqual(now?.epoch ?? 0)
+      const result = await this.payer.daemon.get<EpochJson>(`/rewards/epochs/${last?.epoch}`)
+      const paid = new Set(result.lines.filter(({ amountMicro }) => amountMicro !== '0').map(({ peer }) => peer))
+      const unpaid = members.filter(({ id }) => !paid.has(id)).map(({ name }) => name)
+      expect({ state: result.state, unpaid }, JSON.stringify(result.lines)).toEqual({ state: 'agreed', unpaid: [] })
+      return result
+    })
+  }
+
+  async saveLogs (folder: string): Promise<void> {
+    await mkdir(folder, { recursive: true })
+    for (const { name, id, log } of this.members) await writeFile(join(folder, `${name}.log`), `${id}\n${log()}`)
+  }
+
+  async stop (): Promise<void> {
+    this.#stopped.abort()
+    await this.#watching
+  }
+
+  async #allocations (): Promise<ReadonlyMap<string, readonly string[]>> {
+    const listing = await this.payer.daemon.host.run(['curl', '-fsS', 'http://127.0.0.1:9094/allocations'])
+    const pins = listing.split('\n').flatMap((line) => line === '' ? [] : JSON.parse(line) as PinJson)
+    return new Map(pins.map(({ cid, allocations }) => [cid, allocations ?? []]))
+  }
+}
