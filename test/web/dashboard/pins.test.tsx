@@ -91,6 +91,18 @@ it('refetches the visible statuses after the pinset is reloaded', async () => {
   await expect.poll(knowledge).toBe('queried')
 })
 
+it('repeats a failed status query of a visible pin without an event', async () => {
+  const { session, pins } = await sessionWith(1)
+  const cid = pins[0]?.cid.toString() ?? ''
+  const list = await loaded(session)
+  session.cluster.statusOfPins = 'cluster_error'
+  session.cluster.onStatus = () => {
+    session.cluster.statusOfPins = 'pinned'
+  }
+  list.feed.setVisible([cid])
+  await expect.poll(() => list.table.tally(list.table.row(cid) ?? -1).durable, { timeout: 20_000 }).toBe(2)
+})
+
 it('repeats pending status and peer list requests after the event stream is interrupted', async () => {
   const { session, pins } = await sessionWith(1)
   const cid = pins[0]?.cid.toString() ?? ''

@@ -11,9 +11,8 @@ import type { Session } from '../session/session.ts'
 import type { PinTable } from './pin-table.ts'
 
 const unsettled = parseStatusFilter('error,queued,pinning,unpinning,unexpectedly_unpinned')
-const cidsPerQuery = 60
 /**
- * Backoff delays in ms for polling the visible pins that are still being pinned. Polling is needed because work on
+ * Backoff delays in ms for polling the visible pins that lack a copy. Polling is needed because work on
  * other peers emits no local events.
  */
 const pollDelays: readonly number[] = [1_000, 2_000, 4_000, 8_000]
@@ -145,7 +144,7 @@ export class StatusFeed {
     const open = this.#visible.filter((cid) => {
       const row = table.row(cid)
       return row !== undefined && isOpen(cid, row)
-    }).slice(0, cidsPerQuery)
+    })
     if (open.length > 0 && this.#session.live.state !== 'offline') await this.#query(open)
     const wait = document.hidden ? slowPoll : pollDelays[this.#round++] ?? slowPoll
     const left = this.#visible.some((cid) => {
@@ -155,11 +154,15 @@ export class StatusFeed {
     if (left) this.#schedule(wait)
   }
 
-  /** Returns true if the pin is in progress, or if some allocated peers have not received it yet. */
+  /**
+   * Returns true if the status can change without an event. That applies to every missing copy, except those of offline
+   * servers, whose return is announced.
+   */
   #isUnsettled (row: number): boolean {
     const table = this.#table()
     const { durable, busy, failed, unreachable } = table.tally(row)
-    return busy > 0 || (failed === 0 && durable + unreachable < wantedOf(table.wanted[row] ?? 0, this.#members))
+    return busy + failed > 0 || unreachable > this.#members.silentCount
+      || durable + unreachable < wantedOf(table.wanted[row] ?? 0, this.#members)
   }
 
   async #query (cids: readonly string[]): Promise<void> {
