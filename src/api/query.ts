@@ -191,6 +191,15 @@ export function cidsParameter (query: URLSearchParams): readonly CID[] {
   return text === '' ? [] : text.split(',').map((item) => cidParameter(item.trim()))
 }
 
+/** Parses the `timeout` of a status request, in ms. */
+export function statusTimeout (query: URLSearchParams): number | undefined {
+  const text = query.get('timeout') ?? ''
+  if (text === '') return undefined
+  const ms = orBadRequest(() => parseDuration(text), (reason) => `parameter timeout invalid: ${reason}`)
+  if (ms < 1 || ms > 60_000) throw badRequest('parameter timeout must be between 1ms and 1m')
+  return ms
+}
+
 /** Parses a parameter that must be one of `choices`. An empty value selects the first. */
 export function choice<const T extends readonly [string, ...string[]]> (
   query: URLSearchParams,

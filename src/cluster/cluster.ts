@@ -17,7 +17,16 @@ import type { PeerInfo, RepoGc } from '../rpc/methods.ts'
 import type { PinProgress, RetainedCopy } from '../tracker/tracker.ts'
 import type { Bandwidth } from '../transport/transport.ts'
 import type { VerifyOptions, VerifyStep } from './ipfs/verify.ts'
-import type { ConnectGraph, Lacking, LocalOptions, Member, RepoGcOptions, StorageState, SyncState } from './types.ts'
+import type {
+  ConnectGraph,
+  Lacking,
+  LocalOptions,
+  Member,
+  RepoGcOptions,
+  StatusOptions,
+  StorageState,
+  SyncState
+} from './types.ts'
 
 export interface ClusterEvents {
   'pin:added': CustomEvent<Pin>
@@ -89,7 +98,7 @@ export interface Cluster {
    */
   settled: () => Promise<void>
 
-  status: (cid: CID, options?: LocalOptions) => Promise<GlobalPinInfo>
+  status: (cid: CID, options?: StatusOptions) => Promise<GlobalPinInfo>
   statusAll: (filter: StatusFilter, options?: LocalOptions) => AsyncIterable<GlobalPinInfo>
   /**
    * Yields the status of all or selected pins in batches. Each status is a JSON string without a trailing newline. Use
@@ -127,6 +136,8 @@ export interface Cluster {
   storage: (options?: AbortOptions) => Promise<StorageState>
   /** Sums the IPFS storage of all peers. Peers that do not respond within 15 s are left out. */
   repoStat: (options?: AbortOptions) => Promise<RepoStat>
+  /** Returns the IPFS storage of each server, by peer ID. Servers that do not respond within 5 s are left out. */
+  peerStorage?: (options?: AbortOptions) => Promise<ReadonlyMap<string, RepoStat>>
   bandwidth: () => ReadonlyMap<string, Bandwidth>
   metricNames: () => readonly string[]
   metrics: (name: string) => readonly Metric[]

@@ -26,14 +26,23 @@ import { assemblePeer, type PeerServices, type ReplicationFactory } from './asse
 import type { Cluster, ClusterEvents, RemoveOptions } from './cluster.ts'
 import type { PeerComponents, PeerContext, PeerOptions } from './components.ts'
 import { repoGc, repoGcParts } from './ipfs/repo-gc.ts'
-import { repoStat } from './ipfs/repo-stat.ts'
+import { peerStorage, repoStat } from './ipfs/repo-stat.ts'
 import type { VerifyOptions, VerifyStep } from './ipfs/verify.ts'
 import { verifyPins } from './ipfs/verify.ts'
 import { connectGraph } from './members/graph.ts'
 import { removePeer } from './replication/remove-peer.ts'
 import { syncState } from './status/sync-state.ts'
 import type { AnnounceOptions } from './tasks/background.ts'
-import type { ConnectGraph, Lacking, LocalOptions, Member, RepoGcOptions, StorageState, SyncState } from './types.ts'
+import type {
+  ConnectGraph,
+  Lacking,
+  LocalOptions,
+  Member,
+  RepoGcOptions,
+  StatusOptions,
+  StorageState,
+  SyncState
+} from './types.ts'
 
 /** A peer that can be started once and stopped. */
 export interface Peer extends Cluster, Startable {
@@ -211,7 +220,7 @@ export class ClusterPeer implements Peer {
     await this.context.consensus.log.settled()
   }
 
-  async status (cid: CID, options?: LocalOptions): Promise<GlobalPinInfo> {
+  async status (cid: CID, options?: StatusOptions): Promise<GlobalPinInfo> {
     return await this.#parts.status.status(cid, options)
   }
   statusAll (filter: StatusFilter, options?: LocalOptions): AsyncIterable<GlobalPinInfo> {
@@ -286,6 +295,9 @@ export class ClusterPeer implements Peer {
 
   async repoStat (options?: AbortOptions): Promise<RepoStat> {
     return await repoStat(this.context, options)
+  }
+  async peerStorage (options?: AbortOptions): Promise<ReadonlyMap<string, RepoStat>> {
+    return await peerStorage(this.context, options)
   }
 
   bandwidth (): ReadonlyMap<string, Bandwidth> {

@@ -68,6 +68,15 @@ export interface LocalOptions extends AbortOptions {
   readonly local?: boolean | undefined
 }
 
+export interface StatusOptions extends LocalOptions {
+  /**
+   * The time in ms after which a peer that has not responded is reported with `cluster_error`. It does not apply with
+   * `local`, or to the local peer.
+   * @default 15_000
+   */
+  readonly timeout?: number | undefined
+}
+
 export interface RepoGcOptions extends LocalOptions {
   /**
    * If true, a peer that uses kubo collects garbage without waiting for running add operations. Those operations may

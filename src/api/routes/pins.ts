@@ -18,7 +18,8 @@ import {
   pinOptions,
   pinSelection,
   pinTypesFilter,
-  statusFilter
+  statusFilter,
+  statusTimeout
 } from '../query.ts'
 import type { Handler, RestRoute, RouteContext } from './route.ts'
 
@@ -115,7 +116,13 @@ export const pinRoutes: readonly RestRoute[] = [
   [
     'GET',
     '/pins/:cid',
-    async (context) => statusReply(await context.cluster.status(cidParameter(context.param('cid')), scope(context))),
+    async (context) =>
+      statusReply(
+        await context.cluster.status(cidParameter(context.param('cid')), {
+          ...scope(context),
+          timeout: statusTimeout(context.query)
+        })
+      ),
     'status'
   ],
   ['POST', '/pins/:cid', pin, 'pin'],

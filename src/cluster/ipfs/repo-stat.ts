@@ -1,4 +1,4 @@
-/** The combined IPFS storage of all peers. */
+/** The IPFS storage of the cluster's peers. */
 import type { PeerId } from '@libp2p/interface'
 import { within } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
@@ -8,27 +8,50 @@ import { responseTimeout } from '../../rpc/rpc.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
 
-type Components = Pick<PeerContext, 'self' | 'connector' | 'consensus' | 'rpc' | 'clock' | 'log'>
+type Components = Pick<PeerContext, 'self' | 'connector' | 'consensus' | 'monitor' | 'rpc' | 'clock' | 'log'>
+
+/** The timeout in ms of `peerStorage`. It is short, because a dashboard waits for the result. */
+const storageTimeout = 5_000
 
 /** Sums the repository size and storage limit of all peers that respond. */
-export async function repoStat (
-  { self, connector, consensus, rpc, clock, log }: Components,
-  { signal }: AbortOptions = {}
-): Promise<RepoStat> {
-  const query = async (peer: PeerId, options: AbortOptions): Promise<RepoStat> =>
-    peer.equals(self) ? await connector.repoStat(options) : await rpc.call(peer, 'IPFSConnector.RepoStat', {}, options)
-  const members = await consensus.peerset.peers()
-  const stats = await Promise.all(members.map(async (peer): Promise<readonly RepoStat[]> => {
-    try {
-      return [await within(clock, responseTimeout, { signal }, async (options) => await query(peer, options))]
-    } catch (error) {
-      signal?.throwIfAborted()
-      if (!isAuthorizationError(error)) log.error(`${peer.toString()} repo/stat errored:`, errorText(error))
-      return []
-    }
-  }))
-  return stats.flat().reduce(
+export async function repoStat (components: Components, { signal }: AbortOptions = {}): Promise<RepoStat> {
+  const peers = await components.consensus.peerset.peers()
+  const stats = await statsOf(components, peers, { signal, timeout: responseTimeout, level: 'error' })
+  return [...stats.values()].reduce(
     (sum, { repoSize, storageMax }) => ({ repoSize: sum.repoSize + repoSize, storageMax: sum.storageMax + storageMax }),
     { repoSize: 0n, storageMax: 0n }
   )
+}
+
+/** Asks each server for its storage. The `freespace` metric cannot replace this, because a full peer publishes none. */
+export async function peerStorage (
+  components: Components,
+  { signal }: AbortOptions = {}
+): Promise<ReadonlyMap<string, RepoStat>> {
+  const { consensus, monitor } = components
+  const servers = (await consensus.peerset.peers()).filter((peer) => monitor.latestPing(peer)?.light !== true)
+  return await statsOf(components, servers, { signal, timeout: storageTimeout, level: 'debug' })
+}
+
+/** Leaves out the peers that fail, and logs their errors at `level`. */
+async function statsOf (
+  { self, connector, rpc, clock, log }: Components,
+  peers: readonly PeerId[],
+  { signal, timeout, level }: AbortOptions & { readonly timeout: number, readonly level: 'error' | 'debug' }
+): Promise<ReadonlyMap<string, RepoStat>> {
+  const query = async (peer: PeerId, options: AbortOptions): Promise<RepoStat> =>
+    peer.equals(self) ? await connector.repoStat(options) : await rpc.call(peer, 'IPFSConnector.RepoStat', {}, options)
+  const stats = new Map<string, RepoStat>()
+  await Promise.all(peers.map(async (peer) => {
+    try {
+      stats.set(
+        peer.toString(),
+        await within(clock, timeout, { signal }, async (options) => await query(peer, options))
+      )
+    } catch (error) {
+      signal?.throwIfAborted()
+      if (!isAuthorizationError(error)) log[level](`${peer.toString()} repo/stat errored:`, errorText(error))
+    }
+  }))
+  return stats
 }

@@ -13,6 +13,7 @@ import { responseTimeout } from '../../rpc/rpc.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
 import type { MemberVersions } from '../members/versions.ts'
+import type { StatusOptions } from '../types.ts'
 import { reportedFailures } from './light-peer-filter.ts'
 import { GlobalInfoBuilder, placeholderInfo } from './pin-infos.ts'
 
@@ -44,7 +45,7 @@ export class StatusQueries {
   }
 
   /** Returns the cluster-wide status of one CID. */
-  async one (method: Method, cid: CID, options: AbortOptions): Promise<GlobalPinInfo> {
+  async one (method: Method, cid: CID, options: StatusOptions): Promise<GlobalPinInfo> {
     const query = await this.#find(cid, options)
     const members = await this.members()
     const { pin } = query
@@ -82,7 +83,7 @@ export class StatusQueries {
     all: readonly Query[],
     members: readonly PeerId[],
     peers: readonly PeerId[],
-    options: AbortOptions,
+    options: StatusOptions,
     lost?: LostPeers
   ): Promise<ReadonlyArray<readonly [PeerId, PeerResponse]>> {
     const responses = await Promise.all(peers.map(async (peer) => {
@@ -129,17 +130,17 @@ export class StatusQueries {
     method: Method,
     peer: PeerId,
     cids: readonly CID[],
-    options: AbortOptions,
+    options: StatusOptions,
     lost: LostPeers = new Map()
   ): Promise<PeerResponse> {
-    const { clock, log } = this.#components
+    const { self, clock, log } = this.#components
     const name = peer.toString()
     if (lost.has(name)) return { error: lost.get(name) }
     try {
       return {
         infos: await within(
           clock,
-          responseTimeout,
+          peer.equals(self) ? responseTimeout : options.timeout ?? responseTimeout,
           options,
           async (limited) => await this.#infos(method, peer, cids, limited)
         )

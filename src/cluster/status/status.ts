@@ -14,7 +14,7 @@ import { globalText, shortText, summaryText } from '../../pin/status-text.ts'
 import type { StatusFilter } from '../../pin/status.ts'
 import type { PeerContext } from '../components.ts'
 import { MemberVersions } from '../members/versions.ts'
-import type { LocalOptions } from '../types.ts'
+import type { LocalOptions, StatusOptions } from '../types.ts'
 import { reportedFailures } from './light-peer-filter.ts'
 import type { Keyed, Listing, MergeOptions, PeerEntries } from './merge-listings.ts'
 import { mergeListings } from './merge-listings.ts'
@@ -43,10 +43,10 @@ export class StatusService {
     this.#queries = new StatusQueries(components, this.#versions)
   }
 
-  async status (cid: CID, { local = false, signal }: LocalOptions = {}): Promise<GlobalPinInfo> {
+  async status (cid: CID, { local = false, signal, timeout }: StatusOptions = {}): Promise<GlobalPinInfo> {
     return local
       ? globalOf(await this.#components.tracker.status(cid, { signal }))
-      : await this.#queries.one('PinTracker.Status', cid, { signal })
+      : await this.#queries.one('PinTracker.Status', cid, { signal, timeout })
   }
 
   async recover (cid: CID, { local = false, signal }: LocalOptions = {}): Promise<GlobalPinInfo> {

@@ -1,6 +1,6 @@
 /** OpenAPI operations for the pinset and pin status. */
 import type { Operation } from '../operation.ts'
-import { cidInPath, listing, notACid, value } from '../operation.ts'
+import { cidInPath, inQuery, listing, notACid, value } from '../operation.ts'
 import {
   cidsParameter,
   local,
@@ -64,9 +64,16 @@ export const pinOperations = {
   status: {
     summary: 'Get the status of a CID',
     path,
-    parameters: [local],
+    parameters: [
+      local,
+      inQuery(
+        'timeout',
+        'how long to wait for other peers, such as `3s`. The default is `15s`, and the maximum `1m`',
+        text()
+      )
+    ],
     answers: value('GlobalPinInfo', 'the pin status; `unpinned` on all peers if the CID is not in the pinset'),
-    failures: { 400: notACid, 500: statusFailed }
+    failures: { 400: 'invalid CID or timeout', 500: statusFailed }
   },
   pin: {
     summary: 'Pin a CID',
