@@ -1,6 +1,7 @@
 /** The context shared by the rewards components. */
 import type { PeerContext } from '../cluster/components.ts'
 import type { Store } from '../store/store.ts'
+import { RewardsError } from './errors.ts'
 import type { Ledger } from './ledger.ts'
 import type { Community } from './ledger/records.ts'
 import type { RewardsClient } from './protocol.ts'
@@ -22,6 +23,11 @@ export interface RewardsContext
 
 /** Timeout for calls other than audits, in ms. */
 export const callTimeout = 10_000
+
+/** Throws RewardsError unless this peer is the payer. `action` completes the phrase "only the payer can". */
+export function requirePayer ({ self, community: { payer } }: RewardsContext, action: string): void {
+  if (self !== payer) throw new RewardsError(`only the payer can ${action}: send the request to ${payer}`)
+}
 
 export function secureRandom (): number {
   const [high = 0, low = 0] = crypto.getRandomValues(new Uint32Array(2))

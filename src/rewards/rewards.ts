@@ -13,7 +13,7 @@ import { Auditor } from './audit/auditor.ts'
 import { type OpenLink, Provers } from './audit/provers.ts'
 import { SelfRepair } from './audit/self-repair.ts'
 import { ClaimIntake } from './claim-intake.ts'
-import { callTimeout, type RewardsContext, secureRandom } from './context.ts'
+import { callTimeout, requirePayer, type RewardsContext, secureRandom } from './context.ts'
 import { EpochEnds, type PayerFiles } from './epoch-ends.ts'
 import { RewardsError } from './errors.ts'
 import { rewardsHandlers } from './handlers.ts'
@@ -215,8 +215,8 @@ export class Rewards implements Startable {
 
   /** Lets the payer sign without waiting for a member to confirm its ledger. */
   resume (): { readonly wasWaiting: boolean } {
-    const { self, community: { payer }, log } = this.context
-    if (self !== payer) throw new RewardsError(`only the payer waits for its ledger: send the request to ${payer}`)
+    const { log } = this.context
+    requirePayer(this.context, 'resume signing')
     const wasWaiting = this.#gate.open()
     if (wasWaiting) log.warn('`rewards resume` ended the ledger check, so the payer continues with its own copy')
     return { wasWaiting }

@@ -5,7 +5,7 @@ import { type AbortOptions, errorText, timeSince } from '../../component.ts'
 import { peerIdOfText } from '../../encoding/parse-address.ts'
 import { listText } from '../../format-list.ts'
 import type { ClaimIntake } from '../claim-intake.ts'
-import type { RewardsContext } from '../context.ts'
+import { requirePayer, type RewardsContext } from '../context.ts'
 import { RewardsError } from '../errors.ts'
 import type { Body } from '../ledger/records.ts'
 import { admit, nextNumber } from '../payer.ts'
@@ -94,15 +94,16 @@ export class Membership {
   }
 
   /**
-   * The payer's periodic work: raises an alert for new applicants, and sees exits through. It depends only on the
-   * ledger, so it also restarts drains whose records were lost with the payer's disk.
+   * The payer's periodic work: raises an alert for new applicants, and drains the peers that are leaving or were
+   * removed. It depends only on the ledger, so it also restarts drains whose records were lost with the payer's disk.
    */
   async tick (policy: Policy, options: AbortOptions): Promise<void> {
     const { ledger, transport, drains, consensus: { trust } } = this.#components
     const owners = await ownersOf(ledger)
     this.#announce(policy, owners)
     const connected = new Set(transport.connectedPeers().map(String))
-    // A removed peer that is offline needs no drain: repair replaces its replicas. A trusted one may store unpaid.
+    // A removed peer that is offline needs no drain, because repair replaces its replicas. A trusted peer is not drained
+    // again, because it may keep storing pins without pay.
     const exits = owners.filter(({ peer, state, removal }) =>
       state === 'leaving'
       || (removal !== undefined && connected.has(peer) && !drains.draining().has(peer)
@@ -114,7 +115,7 @@ export class Membership {
         failures.push(`${exit.peer}: ${errorText(error)}`)
       })
     }
-    if (failures[0] !== undefined) throw new RewardsError(failures[0])
+    if (failures.length > 0) throw new RewardsError(listText(failures.slice(0, 3), failures.length))
   }
 
   async #continueExit ({ peer, state, admission }: Owner, options: AbortOptions): Promise<void> {
@@ -185,8 +186,8 @@ export class Membership {
     peer: string,
     decide: (policy: Policy, owner: Owner | undefined) => Promise<T>
   ): Promise<T> {
-    const { self, community: { payer }, ledger, reader } = this.#components
-    if (self !== payer) throw new RewardsError(`only the payer can ${verb} peers: send the request to ${payer}`)
+    const { ledger, reader } = this.#components
+    requirePayer(this.#components, `${verb} peers`)
     return await this.#mutex.run(async () => await decide(await reader.policy(), (await ownersOf(ledger, peer))[0]))
   }
 }

@@ -1,7 +1,7 @@
 /** Operations of the payer on statements: issuing them, marking them as paid, withholding and granting. */
 import { Mutex } from '../../async/mutex.ts'
 import { readAddress } from '../address.ts'
-import type { RewardsContext } from '../context.ts'
+import { requirePayer, type RewardsContext } from '../context.ts'
 import { RewardsError } from '../errors.ts'
 import type { Body } from '../ledger/records.ts'
 import { nextNumber } from '../payer.ts'
@@ -156,8 +156,7 @@ export class Issuer {
   }
 
   async #asPayer<T> (action: string, work: (chain: Chain) => Promise<T>): Promise<T> {
-    const { self, community: { payer } } = this.#context
-    if (self !== payer) throw new RewardsError(`only the payer can ${action}: send the request to ${payer}`)
+    requirePayer(this.#context, action)
     return await this.#mutex.run(async () => await work(await this.#book.requireChain()))
   }
 }
