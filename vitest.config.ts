@@ -45,6 +45,8 @@ const portable = process.env['ALL_IN_CHROMIUM'] === '1' ? [] : [
   'tracker/**',
   'adder/shards.test.ts',
   'api/openapi-requests.test.ts',
+  'input/pin-list-{random,shapes}.test.ts',
+  'transport/libp2p/patches/yamux-window.test.ts',
   'transport/{memory,stream-scheduler}.test.ts'
 ].map((files) => `test/${files}`)
 
@@ -59,7 +61,7 @@ const withModuleMocks = ['test/node/commands/ctl/get.test.ts']
 export default defineConfig({
   test: {
     // Tests mostly wait for peers. On two cores, the default would run only one file at a time.
-    maxWorkers: Math.max(2, availableParallelism()),
+    maxWorkers: Math.max(3, availableParallelism()),
     projects: [
       // Modules hold no state, so test files can share them. That saves at least half a second per file.
       {

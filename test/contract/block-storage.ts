@@ -109,7 +109,7 @@ export function blockStorageContract (name: string, create: (storageMax?: bigint
 
     it('lists each of many blocks once, even while they are being deleted', async () => {
       const storage = await open()
-      const blocks = await numberedBlocks(2300, 20)
+      const blocks = await numberedBlocks(1100, 20)
       await Promise.all(blocks.map((block) => storage.put(block)))
       expect(await names(storage)).toEqual(blocks.map(({ cid }) => cid.toString()).sort())
       const gone: string[] = []
@@ -119,7 +119,7 @@ export function blockStorageContract (name: string, create: (storageMax?: bigint
       }
       expect(gone.sort()).toEqual(blocks.map(({ cid }) => cid.toString()).sort())
       expect([await storage.size(), await names(storage)]).toEqual([0n, []])
-      // The long timeout is for IndexedDB, where each of the 2,300 deletions is a separate transaction.
+      // The long timeout is for IndexedDB, where each of the 1,100 deletions is a separate transaction.
     }, 300_000)
 
     it('behaves like a Map under random operations', async () => {

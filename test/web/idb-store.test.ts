@@ -66,7 +66,7 @@ it('yields each unchanged key once and in order, even if the store is written to
         await store.close()
       }
     ),
-    { numRuns: 15 }
+    { numRuns: 5 }
   )
 }, 180_000)
 

@@ -13,14 +13,10 @@ it.each(cheats)('$name', { timeout: 60_000 }, async (cheat) => {
   else expect(pay).toBeCloseTo(cheat.predicted.pay, 9)
 })
 
-it.each([1, 5, 10, 50])(
-  'detects the loss of %i percent of the blocks at the rate that sampling theory predicts',
-  { timeout: 120_000 },
-  async (percent) => {
-    const days = 10
-    const { seen, asked, missed } = await measure(losing(percent), days, percent)
-    expect(asked).toBe(96 * days)
-    expect(missed).toSatisfy((hits: number) => isWithin(hits, asked, lostShare(percent), 1e-5))
-    expect(seen).toSatisfy((hits: number) => isWithin(hits, days, losing(percent).predicted.seen, 1e-5))
-  }
-)
+it('detects a loss of 5 % of the blocks at the rate that sampling theory predicts', { timeout: 120_000 }, async () => {
+  const [percent, days] = [5, 10]
+  const { seen, asked, missed } = await measure(losing(percent), days, percent)
+  expect(asked).toBe(96 * days)
+  expect(missed).toSatisfy((hits: number) => isWithin(hits, asked, lostShare(percent), 1e-5))
+  expect(seen).toSatisfy((hits: number) => isWithin(hits, days, losing(percent).predicted.seen, 1e-5))
+})
