@@ -2,6 +2,7 @@
 import { createAdder } from '../src/adder/unixfs.ts'
 import { balancedAllocator } from '../src/allocator/balanced.ts'
 import { type Api, createApi } from '../src/api/api.ts'
+import { inventoryRoutes } from '../src/api/routes/inventory.ts'
 import { libp2pCrdt } from '../src/cluster/assembly/libp2p-crdt.ts'
 import { StopStack } from '../src/cluster/assembly/stop-stack.ts'
 import { ipfsSources } from '../src/cluster/ipfs/ipfs-sources.ts'
@@ -18,6 +19,7 @@ import { resolverOf } from '../src/transport/dial/dns-addresses.ts'
 import type { Libp2pTransport } from '../src/transport/libp2p/libp2p.ts'
 import { createLibp2pTransport } from '../src/transport/libp2p/libp2p.ts'
 import { version } from '../src/version.ts'
+import { forwardedInventory } from './forwarded-inventory.ts'
 import { serveCall } from './helia/calls.ts'
 import type { TabHelia } from './helia/tab-helia.ts'
 import { IdleReplication } from './ipfs/idle-replication.ts'
@@ -193,7 +195,7 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
     for (const part of [peer, keepAddresses(state, transport, log), life, search]) await stack.start(part, abort)
 
     // 6. The REST API and the operations of Helia, which all tabs call. Background replication pauses while it is in use.
-    const served = createApi(peer, { invitation: () => link })
+    const served = createApi(peer, { invitation: () => link, routes: inventoryRoutes(forwardedInventory(peer)) })
     stack.defer(() => served.close())
     const api: Api = {
       ...served,

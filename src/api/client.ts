@@ -18,6 +18,7 @@ import { pinFromJson } from '../pin/pin-json.ts'
 import type { Identifier, Pin, PinRequest, PinType } from '../pin/pin.ts'
 import type { StatusFilter } from '../pin/status.ts'
 import { formatStatusFilter } from '../pin/status.ts'
+import type { Inventory, InventoryFile } from '../replication/inventory/report.ts'
 import { pinReplicationFromJson, replicationFromJson } from '../replication/report-json.ts'
 import type { PinReplication, ReplicationReport, ReplicationState } from '../replication/report.ts'
 import type { PeerInfo, RepoGc } from '../rpc/methods.ts'
@@ -58,6 +59,15 @@ export type { ContentOptions, DirectoryEntry, RemoteNode } from './client/conten
 export type { AddRequest, EventsRequest, InviteRequest, SelectionRequest } from './client/query.ts'
 export type { Identifier, PinRequest } from '../pin/pin.ts'
 export type { BlockedPin, DrainStatus } from '../cluster/replication/drain-status.ts'
+export type {
+  FileKind,
+  FileState,
+  FileTotal,
+  Inventory,
+  InventoryFile,
+  InventoryPeer,
+  MissingReason
+} from '../replication/inventory/report.ts'
 export type { PinReplication, ReplicationReport, ReplicationState } from '../replication/report.ts'
 export type { EditCallOptions, RemovedRequest, RestoreCallOptions } from './client/editing.ts'
 export type { ContentState, EditResult, PinEdit, RemovedPin, RestoreResult } from '../pin/editing.ts'
@@ -267,6 +277,14 @@ export class ClusterClient {
   /** Lists the pins that `replication()` counts in a state. */
   replicationPins (state: ReplicationState, options?: AbortOptions): AsyncIterable<PinReplication> {
     return mapped(this.json.replicationPins(state, options), pinReplicationFromJson)
+  }
+  /** Adds up the sizes and reachable copies of all files. Go peers and pinswarm 0.2.0 respond with 404. */
+  async inventory (options?: AbortOptions): Promise<Inventory> {
+    return await this.json.inventory(options) as unknown as Inventory
+  }
+  /** Lists the size and copies of each pin. With `since`, lists only the changes after that `Inventory.version`. */
+  inventoryFiles (since?: number, options?: AbortOptions): AsyncIterable<InventoryFile> {
+    return this.json.inventoryFiles(since, options) as AsyncIterable<unknown> as AsyncIterable<InventoryFile>
   }
   /** Removes a pin in the state `reappeared`, even if it is a shard. Any other CID causes a 404 error. */
   async removeReappeared (cid: Identifier, options?: AbortOptions): Promise<Pin> {

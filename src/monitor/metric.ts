@@ -48,4 +48,6 @@ export interface PingValue {
   readonly life?: number | undefined
   /** Whether the peer offers to be the active reconciler. Go neither writes nor reads this field. @default false */
   readonly reconciler?: boolean | undefined
+  /** Whether the peer has a storage budget, so that it may lack pins with factor -1. @default false */
+  readonly partial?: boolean | undefined
 }

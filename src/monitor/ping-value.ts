@@ -14,7 +14,7 @@ export const maxInstance = 64
 
 /** Encodes a ping value as JSON, omitting empty fields. */
 export const encodePingValue = (
-  { peerName, ipfsId, ipfsAddresses, light, instance, life, reconciler }: PingValue
+  { peerName, ipfsId, ipfsAddresses, light, instance, life, reconciler, partial }: PingValue
 ): string =>
   stringifyGo({
     ...(peerName === '' ? {} : { peer_name: peerName }),
@@ -23,7 +23,8 @@ export const encodePingValue = (
     ...(light === true ? { light: true } : {}),
     ...(instance === undefined ? {} : { instance }),
     ...(life === undefined ? {} : { life }),
-    ...(reconciler === true ? { reconciler } : {})
+    ...(reconciler === true ? { reconciler } : {}),
+    ...(partial === true ? { partial } : {})
   })
 
 /**
@@ -42,7 +43,8 @@ export function decodePingValue (text: string): PingValue {
     ...light === true ? { light } : {},
     ...typeof instance === 'string' && instance.length <= maxInstance ? { instance } : {},
     ...isAmount(life) ? { life } : {},
-    ...reconciler === true ? { reconciler } : {}
+    ...reconciler === true ? { reconciler } : {},
+    ...value['partial'] === true ? { partial: true } : {}
   }
 }
 

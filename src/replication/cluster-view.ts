@@ -45,6 +45,10 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
     this.downtime = new Downtime(timing)
   }
 
+  get servers (): readonly string[] {
+    return this.#servers
+  }
+
   /** Reads the peers from the host. Time counts as downtime only while the local peer is connected. */
   refresh (): void {
     const peers = this.#host.peers()

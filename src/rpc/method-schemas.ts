@@ -111,6 +111,9 @@ export const methodSchemas: { readonly [M in RpcMethodName]: MethodSchema<M> } =
   'PeerMonitor.IsDoubled': method('unary', str, bool),
   'Replication.Report': method('unary', bool, str),
   'Replication.Pins': method('stream', str, str),
+  'Replication.Inventory': method('unary', empty, str),
+  'Replication.Files': method('stream', str, str),
+  'Replication.Sizes': method('unary', list(str, 100), list(str, 100), { maxArgument: 128 * kib }),
   'Replication.Drains': method('unary', drainRecords, drainRecords, { maxArgument: 256 * kib }),
   // An IPFS block is normally at most 2 MiB. The limit is higher because a user can force a larger block.
   'IPFSConnector.BlockStream': method('stream', nodeWithMeta, empty, { maxArgument: 8 * mib }),

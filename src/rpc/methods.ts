@@ -79,6 +79,12 @@ export interface RpcMethods {
   'Replication.Report': Unary<boolean, string>
   /** pinswarm only: lists the pins in a replication state as JSON, as in the REST API. */
   'Replication.Pins': Stream<string, string>
+  /** pinswarm servers only: returns the inventory as JSON, as in the REST API. */
+  'Replication.Inventory': Unary<Empty, string>
+  /** pinswarm servers only: lists the entries of the inventory that have changed after a version, as JSON. */
+  'Replication.Files': Stream<string, string>
+  /** pinswarm servers only: returns the kind and size of each CID whose root block the callee has. */
+  'Replication.Sizes': Unary<readonly string[], readonly string[]>
   /** pinswarm only: merges the caller's drain records, and returns all records of the callee. */
   'Replication.Drains': Unary<readonly DrainRecord[], readonly DrainRecord[]>
   'IPFSConnector.BlockStream': Stream<NodeWithMeta, Empty>
@@ -167,6 +173,9 @@ export const rpcPolicy = {
   'Replication.Report': 'trusted',
   'Replication.Pins': 'trusted',
   'Replication.Drains': 'trusted',
+  'Replication.Inventory': 'trusted',
+  'Replication.Files': 'trusted',
+  'Replication.Sizes': 'trusted',
   'IPFSConnector.BlockStream': 'trusted',
   'IPFSConnector.HasContent': 'trusted',
   'IPFSConnector.RepoStat': 'trusted',

@@ -48,6 +48,8 @@ const calls: Readonly<Record<Exclude<keyof ClusterClient, 'json'>, (client: Clus
   verify: (client) => client.verify(),
   replication: (client) => client.replication(),
   replicationPins: (client) => client.replicationPins('unavailable'),
+  inventory: (client) => client.inventory(),
+  inventoryFiles: (client) => client.inventoryFiles(),
   retained: (client) => client.retained(),
   removeReappeared: (client) => client.removeReappeared(cid),
   release: (client) => client.release(cid),

@@ -14,7 +14,7 @@ export const serverEndpoints = [
   ...[
     ...editingRoutes,
     ...raftRoutes(undefined as never),
-    ...replicationRoutes(undefined as never),
+    ...replicationRoutes({} as never),
     ...drainRoutes(undefined as never),
     ...rewardsRoutes(undefined)
   ].map(

@@ -63,6 +63,7 @@ import {
   encodeSyncResponse
 } from '../../src/replica/bulk/frames.ts'
 import { decodeElement, encodeElement } from '../../src/replica/store/elements.ts'
+import { measurementOf } from '../../src/replication/inventory/file-sizes.ts'
 import { pinReplicationFromJson, replicationFromJson } from '../../src/replication/report-json.ts'
 import { readReport } from '../../src/rpc/gc-report.ts'
 import { methodSchemas } from '../../src/rpc/method-schemas.ts'
@@ -610,6 +611,7 @@ const texts: readonly Decoder[] = [
     ['{"scanned_at":"2026-11-25T12:00:00Z","pins":2,"counts":{"under_replicated":1,"unavailable":0,"blocked":1,"unverified":0,"reappeared":0},"blocked":{"no source":1,"no eligible peer":0,"too many failed replicas":0},"reconciler":{"id":"a","peername":"b"},"basis":"statuses","transfers":[{"id":"a","peername":"","pins":1}],"queued":0,"draining":[],"overdue":1,"grace_period_seconds":0.5,"repair":"on","caveats":["syncing"],"offline":[{"id":"a","peername":"b","last_seen":null,"pins":1}]}'],
     (text) => replicationFromJson(asObject(parseJson(text), 'report'))
   ),
+  ofText('file-size', [], ['file 1024', 'folder 99', 'data'], measurementOf),
   ofText(
     'replication-pin',
     [...decodeError, ...invalidValue],

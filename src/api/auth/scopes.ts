@@ -43,6 +43,8 @@ export const restScopes = {
   bandwidth: ['read'],
   replication: ['read'],
   replicationPins: ['read'],
+  inventory: ['read'],
+  inventoryFiles: ['read'],
   removeReappeared: ['admin'],
   retained: ['read'],
   release: ['admin'],

@@ -203,6 +203,12 @@ export class JsonClient {
   replicationPins (state: string, options: AbortOptions = {}): AsyncGenerator<JsonObject> {
     return this.#stream('GET', '/health/replication/pins', { ...options, query: new URLSearchParams({ state }) })
   }
+  async inventory (options: AbortOptions = {}): Promise<JsonObject> {
+    return await this.#value('GET', '/health/inventory', options)
+  }
+  inventoryFiles (since = 0, options: AbortOptions = {}): AsyncGenerator<JsonObject> {
+    return this.#stream('GET', `/health/inventory/files?since=${since}`, options)
+  }
   async removeReappeared (cid: Identifier, options: AbortOptions = {}): Promise<JsonObject> {
     return await this.#value('DELETE', `/health/replication/reappeared/${encodeURIComponent(cid.toString())}`, options)
   }

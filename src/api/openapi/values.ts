@@ -2,12 +2,15 @@
 import { contentStates, editOutcomes, restoreOutcomes } from '../../pin/editing.ts'
 import { pinTypes } from '../../pin/pin.ts'
 import { trackerStatusBits } from '../../pin/status.ts'
+import { fileKinds, fileStates, missingReasons } from '../../replication/inventory/report.ts'
 import { blockedReasons, replicationCaveats } from '../../replication/report.ts'
 import type { Schema } from './schema.ts'
 import { boolean, choice, int64, integer, listOf, mapOf, object, orNull, text } from './schema.ts'
 
 const to = (name: string): Schema => ({ $ref: `#/components/schemas/${name}` })
 const [cid, peerId, address, time] = ['Cid', 'PeerId', 'Multiaddr', 'Time'].map(to) as [Schema, Schema, Schema, Schema]
+
+const fileTotal = { files: integer(), bytes: int64('the sum of the known sizes') }
 
 const metric = {
   name: text(),
@@ -220,6 +223,38 @@ const peers = {
     offline: listOf(peerId),
     reason: choice(blockedReasons, 'why the pin is blocked')
   }, ['reason']),
+  Inventory: object({
+    source: peerId,
+    version: int64('increases when an entry changes; valid only for this source'),
+    scanned_at: time,
+    caveats: listOf(choice(replicationCaveats, 'a condition of the source that may make the inventory wrong')),
+    ...fileTotal,
+    unsized: integer('number of files whose size is unknown'),
+    measuring: boolean('true while sizes are being read'),
+    states: object(Object.fromEntries(fileStates.map((state) => [state, object(fileTotal)]))),
+    single_copy: integer('number of safe files that have only one copy'),
+    peers: listOf(object({
+      id: peerId,
+      peername: text(),
+      problem: orNull(choice(['offline', 'unresponsive', 'unverified'], 'why none of its copies count')),
+      last_seen: orNull(time),
+      ...fileTotal,
+      only_copy: object(fileTotal),
+      unavailable: object(fileTotal),
+      at_risk: object(fileTotal),
+      fetching: integer('number of files that it is fetching'),
+      failed: integer('number of files that it failed to pin')
+    }))
+  }),
+  InventoryFile: object({
+    cid,
+    kind: orNull(choice(fileKinds)),
+    size: orNull(int64('bytes, as declared by the root block')),
+    state: choice(fileStates),
+    copies: integer('number of reachable copies'),
+    minimum: integer(),
+    missing: mapOf(choice(missingReasons), 'the holders whose copies do not count')
+  }),
   RetainedCopy: object({
     cid,
     reason: text('why the copy is kept: the confirmed replicas, and the state of each holder')

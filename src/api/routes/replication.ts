@@ -7,11 +7,13 @@ import { ApiError } from '../errors.ts'
 import { json } from '../http/response.ts'
 import { linesOf, listing } from '../http/stream.ts'
 import { cidParameter } from '../query.ts'
+import { inventoryRoutes } from './inventory.ts'
 import type { RestRoute } from './route.ts'
 
 export const replicationRoutes = (
-  health: Pick<Replication, 'report' | 'list' | 'removeReappeared'>
+  health: Pick<Replication, 'report' | 'list' | 'removeReappeared' | 'inventory'>
 ): readonly RestRoute[] => [
+  ...inventoryRoutes(health.inventory),
   ['GET', '/health/replication', async () => json(replicationToJson(await health.report())), 'replication'],
   ['GET', '/health/replication/pins', async ({ request, query }) => {
     const wanted = query.get('state') ?? 'under_replicated'

@@ -1,4 +1,4 @@
-/** Sends the reconciler's status requests to holders. */
+/** Sends the status requests of the reconciler and the inventory to holders. */
 import { CID } from 'multiformats/cid'
 import { mapInOrder } from '../../async/concurrently.ts'
 import { within } from '../../async/signals.ts'
@@ -27,10 +27,32 @@ const statusOf = ({ cid, allocations, created, status, error }: PinInfo): Holder
   outOfSpace: status === 'pin_error' && spaceError.test(error)
 })
 
-export function holderRequests (
-  { rpc, monitor, clock, log }: Pick<PeerContext, 'rpc' | 'monitor' | 'clock' | 'log'>
-): StatusRequests {
-  /** A response that breaks off still counts, because a missing status confirms nothing. */
+type Components = Pick<PeerContext, 'rpc' | 'monitor' | 'clock' | 'log'>
+
+/** For the reconciler, a response that breaks off still counts, because a missing status confirms nothing. */
+export const holderRequests = (components: Components): StatusRequests => requests(components, unfinishedBits, true)
+
+/**
+ * The inventory counts a copy unless its holder lists it as missing. The listing must therefore be complete, and also
+ * names content that IPFS has lost. It fails if IPFS is down.
+ */
+export function inventoryRequests (components: Components): StatusRequests {
+  const { unfinished } = requests(components, unfinishedBits | trackerStatusBits.unexpectedly_unpinned, false)
+  const { statuses } = holderRequests(components)
+  // A holder reports these statuses until it has received the pin.
+  const isOnItsWay = ({ status }: HolderStatus): boolean => status === 'unpinned' || status === 'remote'
+  return {
+    unfinished,
+    statuses: async (peer, cids, options) => {
+      const response = await statuses(peer, cids, options)
+      if (typeof response === 'string') return response
+      return response.map((each) => isOnItsWay(each) ? { ...each, status: 'pin_queued' } : each)
+    }
+  }
+}
+
+/** Without `acceptsPartial`, an incomplete response counts as a refusal, which leaves the holder unverified. */
+function requests ({ rpc, monitor, clock, log }: Components, filter: number, acceptsPartial: boolean): StatusRequests {
   const collect = async (
     peer: string,
     options: AbortOptions,
@@ -45,19 +67,20 @@ export function holderRequests (
       options.signal?.throwIfAborted()
       log.debug('status request to %s failed: %s', peer, errorText(error))
       if (statuses.length === 0) return isAuthorizationError(error) ? 'refused' : 'silent'
+      if (!acceptsPartial) return 'refused'
     }
-    return statuses
+    return acceptsPartial || statuses.length < maxStatuses ? statuses : 'refused'
   }
   return {
     unfinished: async (peer, options) => {
       const response = await collect(
         peer,
         options,
-        (limited) => rpc.stream(peerIdFromText(peer), 'PinTracker.StatusAll', [unfinishedBits], limited)
+        (limited) => rpc.stream(peerIdFromText(peer), 'PinTracker.StatusAll', [filter], limited)
       )
       return typeof response === 'string'
         ? response
-        : response.filter(({ status }) => matchesFilter(status, unfinishedBits))
+        : response.filter(({ status }) => matchesFilter(status, filter))
     },
     statuses: async (peer, texts, options) =>
       await collect(peer, options, (limited) => {

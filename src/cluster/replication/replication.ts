@@ -26,6 +26,7 @@ import { timedCall } from '../../rpc/timed-call.ts'
 import type { BlockedPin } from './drain-status.ts'
 import { Drains, type DrainsComponents } from './drains.ts'
 import { PeerHost } from './host.ts'
+import { InventoryService } from './inventory.ts'
 import { Repair, type RepairComponents } from './repair.ts'
 
 export type ReplicationComponents = RepairComponents & Omit<DrainsComponents, 'reconciler'>
@@ -36,6 +37,7 @@ const startupPings = 3
 export class Replication implements Startable {
   /** The peer starts it earlier than this service, and stops it later. */
   readonly drains: Drains
+  readonly inventory: InventoryService
   readonly #components: ReplicationComponents
   readonly #timing: Timing
   readonly #abort = new AbortController()
@@ -70,6 +72,8 @@ export class Replication implements Startable {
       this.#timing,
       this.#abort.signal
     )
+    const caveats = (): readonly ReplicationCaveat[] => this.#caveats()
+    this.inventory = new InventoryService({ ...components, caveats }, host, this.#timing, this.#abort.signal)
     this.#repair = replicationRepair && !followerMode ? new Repair(components, host) : undefined
   }
 
@@ -91,6 +95,7 @@ export class Replication implements Startable {
       return reconciler
     }
     return {
+      ...this.inventory.handlers,
       'Replication.Drains': async (records) => await this.drains.exchange(records),
       'Replication.Report': async (isFresh) => {
         const report = await this.#ownReport(isFresh)
@@ -124,7 +129,7 @@ export class Replication implements Startable {
 
   async stop (): Promise<void> {
     this.#abort.abort(new Error('the peer is stopping'))
-    await Promise.all([this.#running, this.#reporter.idle()])
+    await Promise.all([this.#running, this.#reporter.idle(), this.inventory.idle()])
   }
 
   /**
@@ -236,6 +241,7 @@ export class Replication implements Startable {
   }
 
   async #check (): Promise<void> {
+    this.inventory.expire()
     if (this.#isStarting()) return
     const report = await this.#report(false)
     this.#counts = report.counts

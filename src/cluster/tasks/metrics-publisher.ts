@@ -162,7 +162,8 @@ export class MetricsPublisher {
     const value = {
       ...this.#identity,
       life: life === this.#defaultTtl ? undefined : life,
-      reconciler: this.isReconciler
+      reconciler: this.isReconciler,
+      partial: this.#components.options.tracker?.share !== undefined
     }
     await this.#components.monitor.publish(this.#ping(this.#components.self, encodePingValue(value), life), options)
   }

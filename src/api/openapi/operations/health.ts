@@ -4,7 +4,7 @@ import { eventTypes } from '../../json/events.ts'
 import type { Operation } from '../operation.ts'
 import { cidInPath, emptyResponse, inQuery, jsonResponse, listing, value } from '../operation.ts'
 import { local } from '../parameters.ts'
-import { boolean, choice, listOf, mapOf, text } from '../schema.ts'
+import { boolean, choice, integer, listOf, mapOf, text } from '../schema.ts'
 import { ref } from '../values.ts'
 
 export const healthOperations = {
@@ -43,6 +43,17 @@ export const healthOperations = {
     parameters: [inQuery('state', 'the default is under_replicated', choice(replicationStates))],
     answers: listing('PinReplication', 'the pins'),
     failures: { 400: 'unknown state', 500: 'failed to read the pinset' }
+  },
+  inventory: {
+    summary: 'Add up the sizes and reachable copies of all files, for the cluster and for each peer',
+    answers: value('Inventory', 'the totals'),
+    failures: { 500: 'failed to read the pinset', 503: 'this browser tab gets no inventory from any server' }
+  },
+  inventoryFiles: {
+    summary: 'List the size and reachable copies of each pin, as of the last inventory',
+    parameters: [inQuery('since', 'lists only the entries that have changed after this version', integer())],
+    answers: listing('InventoryFile', 'the entries'),
+    failures: { 400: 'invalid version', 500: 'failed to read the pinset', 503: 'this browser tab has no inventory' }
   },
   removeReappeared: {
     summary: 'Remove a reappeared pin, even if it is a shard',

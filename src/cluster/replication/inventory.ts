@@ -1,0 +1,202 @@
+/** Provides the inventory of a server. It is built on request, and dropped when nobody has asked for a while. */
+import { CID } from 'multiformats/cid'
+import { pauseFor, withAnySignal } from '../../async/signals.ts'
+import { errorText } from '../../component.ts'
+import { formatTime } from '../../encoding/go/json-time.ts'
+import { peerIdFromText } from '../../encoding/peer-ids.ts'
+import type { SurveyPeer } from '../../replication/inventory/copy-survey.ts'
+import { FileSizes } from '../../replication/inventory/file-sizes.ts'
+import { FileTable, type TableHost } from '../../replication/inventory/file-table.ts'
+import type { Inventory, InventoryFile } from '../../replication/inventory/report.ts'
+import type { ReplicationCaveat } from '../../replication/report.ts'
+import { restAfter, type Timing } from '../../replication/timing.ts'
+import type { RpcHandlers } from '../../rpc/rpc.ts'
+import { timedCall } from '../../rpc/timed-call.ts'
+import type { Store } from '../../store/store.ts'
+import { shardsOf } from '../pins/shards.ts'
+import { inventoryRequests } from './holder-requests.ts'
+import type { HostComponents, PeerHost } from './host.ts'
+
+export interface InventoryComponents extends HostComponents {
+  readonly store?: Store | undefined
+  readonly caveats: () => readonly ReplicationCaveat[]
+}
+
+interface Scan {
+  /** Summarizes the pinset and the peers at the start of the scan. */
+  readonly inputs: string
+  readonly startedAt: number
+  readonly endedAt: number
+  /** The time after `endedAt` in which no other scan starts. */
+  readonly rest: number
+}
+
+/** The age in ms at which a scan is repeated, even if all copies were in place and nothing has changed. */
+const maxAge = 30_000
+/** How long a request waits for a scan or for sizes, in ms, before it is served from what is known. */
+const longestWait = 2_000
+/** The time in ms without requests after which the table is dropped, because it takes memory for every pin. */
+const idleTime = 300_000
+
+export class InventoryService {
+  readonly #components: InventoryComponents
+  readonly #host: PeerHost
+  readonly #timing: Timing
+  readonly #signal: AbortSignal
+  readonly #sizes: FileSizes
+  #table: FileTable | undefined
+  #last: Scan | undefined
+  #scanning: Promise<void> | undefined
+  #measuring: Promise<void> | undefined
+  #requestedAt = -Infinity
+
+  /** Scans are shared between callers, so only `signal` aborts them. */
+  constructor (components: InventoryComponents, host: PeerHost, timing: Timing, signal: AbortSignal) {
+    const { store, connector, monitor } = components
+    this.#components = components
+    this.#host = host
+    this.#timing = timing
+    this.#signal = signal
+    this.#sizes = new FileSizes({
+      self: host.self,
+      store,
+      localBlock: async (cid, options) => await connector.blockGetLocal(cid, options),
+      describe: async (peer, cids, options) => {
+        const id = peerIdFromText(peer)
+        // Go peers, whose pings have no instance ID, lack the method.
+        if (monitor.latestPing(id)?.instance === undefined) return []
+        return await timedCall(components, id, 'Replication.Sizes', cids, options)
+      }
+    })
+  }
+
+  get handlers (): RpcHandlers {
+    const files = (since: number): AsyncIterable<InventoryFile> => this.files(since)
+    return {
+      'Replication.Sizes': async (cids, { signal }) => await this.#sizes.describe(cids, { signal }),
+      'Replication.Inventory': async () => JSON.stringify(await this.summary()),
+      'Replication.Files': async function* (versions) {
+        for await (const since of versions) {
+          for await (const file of files(Number(since))) yield JSON.stringify(file)
+          return
+        }
+      }
+    }
+  }
+
+  async summary (): Promise<Inventory> {
+    const table = await this.#current()
+    const { peers, ...totals } = table.totals()
+    const members = new Map(this.#components.members().map((member) => [member.id.toString(), member]))
+    return {
+      source: this.#host.self,
+      version: table.version,
+      scanned_at: formatTime(this.#last?.startedAt ?? 0),
+      caveats: this.#components.caveats(),
+      ...totals,
+      measuring: this.#measuring !== undefined,
+      peers: Array.from(peers, ([id, held]) => {
+        const { name = '', lastSeen } = members.get(id) ?? {}
+        const seen = lastSeen === undefined ? null : formatTime(lastSeen)
+        return { id, peername: name, problem: table.survey.problemOf(id), last_seen: seen, ...held }
+      })
+    }
+  }
+
+  /** Lists the entries that have changed after a version of the summary. Scans only if there is no table. */
+  async *files (since: number): AsyncGenerator<InventoryFile> {
+    yield* ((this.#last && this.#table) ?? await this.#current()).changedSince(since)
+  }
+
+  /** Drops the table if it is no longer used. Must be called periodically. */
+  expire (): void {
+    const isBusy = this.#scanning !== undefined || this.#measuring !== undefined
+    if (!isBusy && this.#host.monotonic() - this.#requestedAt >= idleTime) this.#table = this.#last = undefined
+  }
+
+  /** Resolves when no scan or measurement is running. */
+  async idle (): Promise<void> {
+    await Promise.allSettled([this.#scanning])
+    await this.#measuring
+  }
+
+  async #current (): Promise<FileTable> {
+    const table = this.#table ??= new FileTable(this.#tableHost(), this.#sizes, this.#timing)
+    const last = this.#last
+    const now = this.#host.monotonic()
+    // After a pause in the requests, the last scan is too old to stand in for a slow one.
+    const isRecent = last !== undefined && now - this.#requestedAt < 2 * maxAge
+    if (this.#scanning === undefined && this.#isDue(table)) {
+      this.#scanning = this.#scan(table).finally(() => {
+        this.#scanning = undefined
+      })
+    }
+    const wasMeasuring = this.#measuring !== undefined
+    await (isRecent ? this.#briefly(this.#scanning) : this.#scanning)
+    if (!wasMeasuring) await this.#briefly(this.#measuring)
+    this.#requestedAt = this.#host.monotonic()
+    return table
+  }
+
+  #isDue (table: FileTable): boolean {
+    if (this.#last === undefined) return true
+    const age = this.#host.monotonic() - this.#last.endedAt
+    return age >= this.#last.rest && (age >= maxAge || table.survey.isChanging || this.#last.inputs !== this.#inputs())
+  }
+
+  #inputs (): string {
+    const servers = this.#peers().filter(({ light }) => !light)
+    return this.#host.pinsetVersion() + JSON.stringify(servers)
+  }
+
+  async #scan (table: FileTable): Promise<void> {
+    const { clock, log } = this.#components
+    const options = { signal: this.#signal }
+    const [inputs, startedAt, started] = [this.#inputs(), clock.now(), this.#host.monotonic()]
+    const unmeasured = await table.scan(options).catch((error: unknown) => {
+      // Later requests must fail too, instead of being served from an old scan.
+      this.#last = undefined
+      throw error
+    })
+    const endedAt = this.#host.monotonic()
+    this.#last = { inputs, startedAt, endedAt, rest: Math.min(maxAge, restAfter(endedAt - started)) }
+    this.#measuring ??= table.measure(unmeasured, options).catch((error: unknown) => {
+      log.debug('failed to read the sizes of pins: %s', errorText(error))
+    }).finally(() => {
+      this.#measuring = undefined
+    })
+  }
+
+  async #briefly (work: Promise<void> | undefined): Promise<void> {
+    if (work === undefined) return
+    const ended = new AbortController()
+    await withAnySignal([ended.signal, this.#signal], async (signal) => {
+      await Promise.race([work, pauseFor(this.#components.clock, longestWait, signal)]).finally(() => ended.abort())
+    })
+  }
+
+  #peers (): readonly SurveyPeer[] {
+    const { members, monitor } = this.#components
+    return members().map(({ id, state, kind }) => ({
+      id: id.toString(),
+      online: state === 'present',
+      light: kind === 'tab',
+      awaited: state === 'awaited',
+      partial: monitor.latestPing(id)?.partial === true
+    }))
+  }
+
+  #tableHost (): TableHost {
+    const { self, clock, monotonic, pins, pinsetVersion, audit, isAccepted } = this.#host
+    const { connector } = this.#components
+    return {
+      ...{ self, clock, monotonic, pins, pinsetVersion, audit, isAccepted },
+      ...inventoryRequests(this.#components),
+      peers: () => this.#peers(),
+      shardsOf: async (clusterDag, options) => {
+        const blockGet = async (cid: CID) => await connector.blockGetLocal(cid, options) ?? new Uint8Array()
+        return (await shardsOf({ blockGet }, CID.parse(clusterDag), options).catch(() => [])).map(String)
+      }
+    }
+  }
+}

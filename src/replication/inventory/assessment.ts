@@ -1,0 +1,65 @@
+/** Derives the state of a file from the copies of its holders. Pure. */
+import { type FileState, fileStates, type MissingReason } from './report.ts'
+
+/** Files with the same minimum and the same copies share one assessment. */
+export interface Assessment {
+  /** Equal for equal assessments. */
+  readonly key: string
+  readonly state: FileState
+  readonly copies: number
+  readonly minimum: number
+  readonly holders: readonly string[]
+  readonly missing: Readonly<Record<string, MissingReason>>
+  /** The holders of the only reachable copy. A sharded file can have several. */
+  readonly soleHolders: readonly string[]
+}
+
+export function assess (
+  minimum: number,
+  holders: readonly string[],
+  reasonOf: (peer: string) => MissingReason | undefined
+): Assessment {
+  const missing: Record<string, MissingReason> = {}
+  const present: string[] = []
+  for (const peer of holders) {
+    const reason = reasonOf(peer)
+    if (reason === undefined) present.push(peer)
+    else missing[peer] = reason
+  }
+  const count = (reason: MissingReason): number => Object.values(missing).filter((each) => each === reason).length
+  const copies = present.length
+  return {
+    key: `${minimum} ${holders.map((peer) => peer + (missing[peer] ?? '')).join()}`,
+    state: stateOf(Math.max(1, minimum), copies, count('fetching'), count('unverified')),
+    copies,
+    minimum,
+    holders,
+    missing,
+    soleHolders: copies === 1 ? present : []
+  }
+}
+
+function stateOf (minimum: number, copies: number, fetching: number, unverified: number): FileState {
+  if (copies >= minimum) return 'safe'
+  if (copies + fetching >= minimum) return 'pending'
+  if (copies + fetching + unverified >= minimum) return 'unknown'
+  if (copies > 0) return 'at_risk'
+  return unverified > 0 ? 'unknown' : 'unavailable'
+}
+
+/** The assessment of a sharded file whose shards are not known. */
+export const unknownShards: Assessment = { ...assess(1, [], () => undefined), key: 'unknown', state: 'unknown' }
+
+/** Combines the assessments of shards. A file needs all of them, so the worst one decides. */
+export function assessShards (shards: readonly Assessment[]): Assessment {
+  const worstFirst = [...new Set(shards)].sort((one, other) =>
+    fileStates.indexOf(one.state) - fileStates.indexOf(other.state) || one.copies - other.copies
+  )
+  return {
+    ...worstFirst[0] ?? unknownShards,
+    key: worstFirst.map(({ key }) => key).join(';'),
+    holders: [...new Set(worstFirst.flatMap(({ holders }) => holders))],
+    missing: Object.fromEntries(worstFirst.toReversed().flatMap(({ missing }) => Object.entries(missing))),
+    soleHolders: [...new Set(worstFirst.flatMap(({ soleHolders }) => soleHolders))]
+  }
+}

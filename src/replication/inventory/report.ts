@@ -1,0 +1,90 @@
+/** The inventory: the size and the reachable copies of every file, with totals. These types are also its JSON form. */
+import type { ReplicationCaveat } from '../report.ts'
+
+/**
+ * A file is in exactly one of these states, listed from worst to best:
+ * - `unavailable`: it has no reachable copy.
+ * - `at_risk`: it has fewer reachable copies than its minimum.
+ * - `unknown`: whether it has enough copies depends on holders that could not be checked.
+ * - `pending`: it will have enough copies when its holders have fetched it.
+ * - `safe`: it has at least its minimum number of reachable copies.
+ */
+export const fileStates = ['unavailable', 'at_risk', 'unknown', 'pending', 'safe'] as const
+export type FileState = typeof fileStates[number]
+
+/**
+ * Why the copy of a holder does not count:
+ * - `offline`: the holder sends no pings.
+ * - `unresponsive`: it sends pings, but it or its IPFS node fails to report statuses.
+ * - `full`: it has no space for the content.
+ * - `error`: it failed to pin the content, has lost it, or has missed an audit.
+ * - `unverified`: it refuses status requests, or this peer has just started and has not received its ping yet.
+ * - `fetching`: it has not finished pinning.
+ */
+export const missingReasons = ['offline', 'unresponsive', 'full', 'error', 'unverified', 'fetching'] as const
+export type MissingReason = typeof missingReasons[number]
+
+/** `data` is any DAG that is not UnixFS. A `part` is a shard or a cluster DAG, and is left out of all totals. */
+export const fileKinds = ['file', 'folder', 'data', 'part'] as const
+export type FileKind = typeof fileKinds[number]
+
+/** A sharded file has the state and the copies of its worst shard. */
+export interface InventoryFile {
+  readonly cid: string
+  /** Null until a holder has read the root block. */
+  readonly kind: FileKind | null
+  /** The length of a file, or the DAG size of a folder, as declared by the root block. Null if unknown. */
+  readonly size: number | null
+  readonly state: FileState
+  /** The number of reachable copies. */
+  readonly copies: number
+  readonly minimum: number
+  /** The holders whose copies do not count, by peer ID. A safe file can have some too. */
+  readonly missing: Readonly<Record<string, MissingReason>>
+}
+
+export interface FileTotal {
+  readonly files: number
+  /** The sum of the known sizes. Each file counts once, however many copies it has. */
+  readonly bytes: number
+}
+
+export interface InventoryPeer extends FileTotal {
+  readonly id: string
+  /** Empty if the name is unknown. */
+  readonly peername: string
+  /** Why none of its copies count. Null if it responds. */
+  readonly problem: 'offline' | 'unresponsive' | 'unverified' | null
+  /** When its last ping arrived, in RFC 3339. Null if none is recorded. */
+  readonly last_seen: string | null
+  /** The files whose only reachable copy is on this peer. */
+  readonly only_copy: FileTotal
+  /** The files in the state `unavailable` whose copy on this peer is missing. */
+  readonly unavailable: FileTotal
+  /** The files in the state `at_risk` whose copy on this peer is missing. */
+  readonly at_risk: FileTotal
+  /** The number of files that it is fetching. */
+  readonly fetching: number
+  /** The number of files whose copy on this peer is missing with the reason `error` or `full`. */
+  readonly failed: number
+}
+
+/** `files` counts ordinary and sharded pins that have not expired. */
+export interface Inventory extends FileTotal {
+  /** The server that made the inventory. A browser tab forwards requests to a server. */
+  readonly source: string
+  /** Increases when an entry changes. Versions of different sources are not comparable. */
+  readonly version: number
+  /** When the holders were asked, in RFC 3339. */
+  readonly scanned_at: string
+  readonly caveats: readonly ReplicationCaveat[]
+  /** The number of files whose size is unknown, and therefore missing from all `bytes`. */
+  readonly unsized: number
+  /** True while sizes are being read. */
+  readonly measuring: boolean
+  readonly states: Readonly<Record<FileState, FileTotal>>
+  /** The number of safe files that have only one copy, which their minimum allows. */
+  readonly single_copy: number
+  /** The peers that should hold files. `files` and `bytes` count those files. */
+  readonly peers: readonly InventoryPeer[]
+}

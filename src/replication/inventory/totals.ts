@@ -1,0 +1,56 @@
+/** Adds up files for the cluster and for each peer. */
+import type { Assessment } from './assessment.ts'
+import type { Measurement } from './file-sizes.ts'
+import { fileStates, type Inventory, type InventoryPeer } from './report.ts'
+
+interface Total {
+  files: number
+  bytes: number
+}
+
+export type PeerTotals = Omit<InventoryPeer, 'id' | 'peername' | 'problem' | 'last_seen'>
+
+export interface Totals extends Pick<Inventory, 'files' | 'bytes' | 'unsized' | 'states' | 'single_copy'> {
+  readonly peers: ReadonlyMap<string, PeerTotals>
+}
+
+const zero = (): Total => ({ files: 0, bytes: 0 })
+const newPeer = () => ({ ...zero(), only_copy: zero(), unavailable: zero(), at_risk: zero(), fetching: 0, failed: 0 })
+
+function add (total: Total, { files, bytes }: Total): void {
+  total.files += files
+  total.bytes += bytes
+}
+
+export function totalsOf (files: Iterable<Measurement & { readonly assessment: Assessment }>): Totals {
+  const groups = new Map<Assessment, Total>()
+  let unsized = 0
+  for (const { assessment, kind, size } of files) {
+    if (kind === 'part') continue
+    const group = groups.get(assessment) ?? zero()
+    groups.set(assessment, group)
+    add(group, { files: 1, bytes: size ?? 0 })
+    if (size === null) unsized++
+  }
+
+  const all = zero()
+  const states = Object.fromEntries(fileStates.map((state) => [state, zero()])) as Record<Assessment['state'], Total>
+  const peers = new Map<string, ReturnType<typeof newPeer>>()
+  let singleCopy = 0
+  for (const [{ state, copies, holders, missing, soleHolders }, group] of groups) {
+    add(all, group)
+    add(states[state], group)
+    if (state === 'safe' && copies === 1) singleCopy += group.files
+    for (const id of holders) {
+      const peer = peers.get(id) ?? newPeer()
+      const reason = missing[id]
+      peers.set(id, peer)
+      add(peer, group)
+      if (soleHolders.includes(id)) add(peer.only_copy, group)
+      if (reason !== undefined && (state === 'unavailable' || state === 'at_risk')) add(peer[state], group)
+      if (reason === 'fetching') peer.fetching += group.files
+      if (reason === 'error' || reason === 'full') peer.failed += group.files
+    }
+  }
+  return { ...all, unsized, states, single_copy: singleCopy, peers }
+}

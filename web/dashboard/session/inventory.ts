@@ -1,0 +1,89 @@
+/** Keeps the peer's inventory up to date while a view listens to it. All views share one instance. */
+import type { Inventory } from '../../../src/api/client.ts'
+import { httpStatus } from '../problem.ts'
+import type { Session } from './session.ts'
+
+/**
+ * - `unsupported`: the peer is a Go peer or pinswarm 0.2.0.
+ * - `failed`: the last request failed, so the safety of files is unknown. A tab gets a 503 error if no server responds.
+ */
+export type InventoryState =
+  | { readonly kind: 'loading' | 'unsupported' }
+  | { readonly kind: 'failed', readonly error: unknown }
+  | { readonly kind: 'loaded', readonly inventory: Inventory }
+
+/** The delays in ms between requests. */
+const delays = { afterEvent: 300, changing: 2_000, settled: 10_000, hidden: 60_000 }
+
+const isChanging = ({ measuring, states, peers }: Inventory): boolean =>
+  measuring || states.pending.files > 0 || peers.some(({ fetching }) => fetching > 0)
+
+export class InventoryWatch {
+  state: InventoryState = { kind: 'loading' }
+  readonly #session: Session
+  readonly #listeners = new Set<() => void>()
+  #request: AbortController | undefined
+  #timer: ReturnType<typeof setTimeout> | undefined
+  #dueAt = Infinity
+  /** The number of requests that still follow an event closely. The first may be served from an older scan. */
+  #followUps = 0
+
+  constructor (session: Session) {
+    this.#session = session
+    session.live.subscribe(['pin:added', 'pin:removed', 'status:changed', 'member:changed'], this.refresh)
+    session.live.subscribe(['events:dropped'], () => {
+      // A request made before an interruption may never be answered.
+      this.#request?.abort()
+      this.refresh()
+    })
+  }
+
+  /** Registers a listener for changes of `state`, and returns an unsubscribe function. */
+  readonly onChange = (listener: () => void): () => void => {
+    if (this.#listeners.add(listener).size === 1) {
+      document.addEventListener('visibilitychange', this.refresh)
+      this.#schedule(0)
+    }
+    return () => {
+      this.#listeners.delete(listener)
+      if (this.#listeners.size === 0) document.removeEventListener('visibilitychange', this.refresh)
+    }
+  }
+
+  readonly refresh = (): void => {
+    this.#followUps = 2
+    this.#schedule(document.hidden ? delays.settled : delays.afterEvent)
+  }
+
+  #schedule (delay: number): void {
+    if (this.#request !== undefined || performance.now() + delay >= this.#dueAt) return
+    clearTimeout(this.#timer)
+    this.#dueAt = performance.now() + delay
+    this.#timer = setTimeout(() => void this.#fetch(), delay)
+  }
+
+  async #fetch (): Promise<void> {
+    this.#dueAt = Infinity
+    if (this.#listeners.size === 0 || this.state.kind === 'unsupported') return
+    const { signal } = this.#request = new AbortController()
+    this.#followUps--
+    try {
+      this.state = { kind: 'loaded', inventory: await this.#session.client.inventory({ signal }) }
+    } catch (error) {
+      if (!signal.aborted) this.state = httpStatus(error) === 404 ? { kind: 'unsupported' } : { kind: 'failed', error }
+    }
+    this.#request = undefined
+    const { state } = this
+    const isSoon = this.#followUps > 0 || state.kind !== 'loaded' || isChanging(state.inventory)
+    this.#schedule(document.hidden ? delays.hidden : isSoon ? delays.changing : delays.settled)
+    for (const listener of this.#listeners) listener()
+  }
+}
+
+const watches = new WeakMap<Session, InventoryWatch>()
+
+export function inventoryOf (session: Session): InventoryWatch {
+  const watch = watches.get(session) ?? new InventoryWatch(session)
+  watches.set(session, watch)
+  return watch
+}

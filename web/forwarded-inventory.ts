@@ -1,0 +1,40 @@
+/** Gets the inventory from a server, because a tab does not survey the holders itself. */
+import type { PeerId } from '@libp2p/interface'
+import { ApiError } from '../src/api/errors.ts'
+import type { InventorySource } from '../src/api/routes/inventory.ts'
+import type { ClusterPeer } from '../src/cluster/peer.ts'
+import type { Inventory, InventoryFile } from '../src/replication/inventory/report.ts'
+import { timedCall } from '../src/rpc/timed-call.ts'
+
+export function forwardedInventory (peer: ClusterPeer): InventorySource {
+  const { context } = peer
+  /** The server that responded last. It is asked first, because versions are valid only on one server. */
+  let source: PeerId | undefined
+  const unavailable = (): ApiError =>
+    new ApiError(503, 'no reachable pinswarm server shares its inventory with this tab')
+  return {
+    summary: async ({ signal }) => {
+      const servers = peer.members()
+        .filter(({ id, kind, state }) => kind !== 'tab' && state === 'present' && context.consensus.trust.isTrusted(id))
+        .sort((one, other) => Number(other.id.equals(source)) - Number(one.id.equals(source)))
+      for (const { id } of servers) {
+        try {
+          const inventory = JSON.parse(
+            await timedCall(context, id, 'Replication.Inventory', {}, { signal })
+          ) as Inventory
+          source = id
+          return inventory
+        } catch {
+          signal?.throwIfAborted()
+        }
+      }
+      throw unavailable()
+    },
+    files: async function* (since, { signal }) {
+      if (source === undefined) throw unavailable()
+      for await (const line of context.rpc.stream(source, 'Replication.Files', [String(since)], { signal })) {
+        yield JSON.parse(line) as InventoryFile
+      }
+    }
+  }
+}
