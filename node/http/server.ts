@@ -10,6 +10,7 @@ import type { ApiRequest, ApiResponse } from '../../src/api/http/response.ts'
 import type { ComponentLogger, Logger, Startable } from '../../src/component.ts'
 import { errorText, longestTimer } from '../../src/component.ts'
 import { accessLine, redactUrl } from './access-log.ts'
+import { compressed } from './compression.ts'
 import { HeadLimits } from './head-limits.ts'
 import { whenUploaded } from './held-response.ts'
 import { addressOf, listen, listenOptions } from './listen.ts'
@@ -274,7 +275,7 @@ class ApiHttpServer implements HttpServer {
   async #respond (request: ApiRequest): Promise<ApiResponse> {
     const done = this.#scheduler.begin()
     try {
-      return await this.#api.fetch(request)
+      return await compressed(request, await this.#api.fetch(request))
     } finally {
       done()
     }

@@ -1,0 +1,80 @@
+/**
+ * Compresses listings and dashboard files for browsers, which may be on a slow link. Other clients are left out even
+ * though Go's and Node's offer gzip: they usually run on the same machine, where compression only costs time.
+ */
+import { promisify } from 'node:util'
+import { constants, createGzip, gzip } from 'node:zlib'
+import type { ApiRequest, HeaderList } from '../../src/api/http/response.ts'
+import { ApiResponse, isStream } from '../../src/api/http/response.ts'
+import { drained } from './request.ts'
+
+const compressible = /^(?:application\/(?:json|x-ndjson)|text\/(?:html|css|javascript)|image\/svg\+xml)\b/
+/** Bodies below this many bytes fit in one packet anyway. */
+const minSize = 1024
+/** A stream is compressed in batches of this many bytes, or of whatever arrives within `batchDelay` ms. */
+const batchSize = 65_536
+const batchDelay = 20
+
+const isBrowserWithGzip = ({ headers }: ApiRequest): boolean =>
+  headers.get('user-agent')?.startsWith('Mozilla/') === true
+  && /(?:^|,)\s*gzip\s*(?:;\s*q=(?!0(?:\.0*)?\s*(?:,|$))|,|$)/i.test(headers.get('accept-encoding') ?? '')
+
+function isCompressible ({ status, headers }: ApiResponse): boolean {
+  const valueOf = (name: string): string | undefined => headers.find(([known]) => known === name)?.[1]
+  return status === 200 && compressible.test(valueOf('Content-Type') ?? '')
+    // Pinned files declare their length, which ranges and progress bars rely on.
+    && valueOf('Content-Length') === undefined && valueOf('Content-Encoding') === undefined
+    // Responses with secrets are marked no-store. Their compressed size could reveal parts of the secret.
+    && valueOf('Cache-Control') !== 'no-store'
+}
+
+/** Compresses a stream. Each batch is flushed, so that a slow listing still shows its first lines at once. */
+async function* gzipped (body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const stream = createGzip({ level: constants.Z_BEST_SPEED, flush: constants.Z_SYNC_FLUSH })
+  let batch: Uint8Array[] = []
+  let size = 0
+  let timer: NodeJS.Timeout | undefined
+  const flush = (): void => {
+    clearTimeout(timer)
+    if (size > 0 && !stream.destroyed) stream.write(Buffer.concat(batch))
+    ;[batch, size, timer] = [[], 0, undefined]
+  }
+  const pump = async (): Promise<void> => {
+    for await (const chunk of body) {
+      if (stream.destroyed) return
+      batch.push(chunk)
+      size += chunk.length
+      if (size >= batchSize) flush()
+      else timer ??= setTimeout(flush, batchDelay)
+      if (stream.writableNeedDrain) await drained(stream)
+    }
+    flush()
+    stream.end()
+  }
+  const pumping = pump().catch((error: unknown) => stream.destroy(error as Error))
+  try {
+    yield* stream
+  } finally {
+    stream.destroy()
+    await pumping
+  }
+}
+
+/** Returns the response with a gzip body if it is worth compressing, and otherwise unchanged. */
+export async function compressed (request: ApiRequest, response: ApiResponse): Promise<ApiResponse> {
+  const { status, body, trailers } = response
+  if (request.method !== 'GET' || body === undefined || !isBrowserWithGzip(request)) return response
+  if (!isCompressible(response) || (!isStream(body) && body.length < minSize)) return response
+  const headers: HeaderList = [
+    // A strong ETag would promise the same bytes as the uncompressed response.
+    ...response.headers.map(([name, value]) => [name, /^etag$/i.test(name) ? `W/${value}` : value] as const),
+    ['Content-Encoding', 'gzip'],
+    ['Vary', 'Accept-Encoding']
+  ]
+  return new ApiResponse({
+    status,
+    headers,
+    trailers,
+    body: isStream(body) ? gzipped(body) : await promisify(gzip)(body)
+  })
+}
