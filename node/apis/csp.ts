@@ -1,6 +1,6 @@
 /**
  * The Content-Security-Policy of the dashboard. Allows only its own scripts, plus WebAssembly for cryptography.
- * Connections are unrestricted, because users choose which APIs and peers to connect to.
+ * Connections and media are unrestricted, because users choose which APIs and peers to connect to.
  */
 import type { Plugin } from 'vite'
 
@@ -8,8 +8,11 @@ export const pagePolicy = [
   "default-src 'none'",
   "script-src 'self' 'wasm-unsafe-eval'",
   "style-src 'self'",
-  "img-src 'self' data: blob:",
-  "media-src 'self' blob:",
+  'img-src http: https: data: blob:',
+  'media-src http: https: blob:',
+  // Frames show PDFs. A PDF in a blob inherits this policy, and some viewers count as a plugin.
+  'frame-src http: https: blob:',
+  'object-src blob:',
   "font-src 'self'",
   "worker-src 'self'",
   "manifest-src 'self'",

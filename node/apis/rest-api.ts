@@ -1,11 +1,13 @@
 /** Creates the REST API of a running peer from the `api.restapi` configuration. */
 import { createApi } from '../../src/api/api.ts'
 import { openApiOf } from '../../src/api/openapi/document.ts'
+import { archiveRoutes } from '../../src/api/routes/archive.ts'
 import type { Invitation, RestRoute } from '../../src/api/routes/route.ts'
 import type { Cluster } from '../../src/cluster/cluster.ts'
 import type { HttpApiConfig } from '../../src/config/sections/http-api.ts'
 import { inviteToken, withInviteToken } from '../folder/invite-token.ts'
 import type { HttpServer } from '../http/server.ts'
+import { contentTickets } from './content-tickets.ts'
 import type { ApiHost } from './http-api.ts'
 import { openHttpApi } from './http-api.ts'
 import { withApiFile } from './local-api.ts'
@@ -20,19 +22,20 @@ export async function openRestApi (
   routes: readonly RestRoute[] = []
 ): Promise<HttpServer> {
   const token = await inviteToken(host.folder)
+  const tickets = contentTickets()
   const server = await openHttpApi(
     'restapi',
     config,
     host,
     ({ tokens, ...options }) =>
-      createApi(cluster, {
+      tickets.accept(createApi(cluster, {
         ...options,
         tokens: tokens && withInviteToken(tokens, token),
         pages: webUi(webUiFolder()),
         invitation,
-        routes,
+        routes: [...routes, ...archiveRoutes, tickets.route],
         describe: openApiOf
-      })
+      }))
   )
   return withApiFile(server, host.folder, config.sslCertFile !== '', host.logger.forComponent('restapi'))
 }

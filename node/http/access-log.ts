@@ -27,11 +27,11 @@ const printable = (text: string): string =>
 
 const maxLoggedUrl = 8192
 
-/** Redacts a request URL for logging, because the `ipfs` CLI puts the `--api-auth` secret in the query string. */
+/** Redacts the secrets in a request URL for logging: content tickets, and `--api-auth` of the `ipfs` CLI. */
 export const redactUrl = (url = ''): string =>
   url.replaceAll(
     /([?&][^=&]*)=[^&]*/g,
-    (pair, name: string) => /^.api(?:-|%2d)auth$/i.test(name) ? `${name}=hidden` : pair
+    (pair, name: string) => /^.(?:api(?:-|%2d)auth|ticket)$/i.test(name) ? `${name}=hidden` : pair
   ).slice(0, maxLoggedUrl)
 
 /** Formats one access log line. `bytes` is the size of the response body as sent. */

@@ -1,4 +1,5 @@
 import { endpointOf, endpoints } from '../../src/api/api.ts'
+import { archiveRoutes } from '../../src/api/routes/archive.ts'
 import { drainRoutes } from '../../src/api/routes/drain.ts'
 import { editingRoutes } from '../../src/api/routes/editing.ts'
 import { raftRoutes } from '../../src/api/routes/raft.ts'
@@ -16,8 +17,11 @@ export const serverEndpoints = [
     ...raftRoutes(undefined as never),
     ...replicationRoutes({} as never),
     ...drainRoutes(undefined as never),
-    ...rewardsRoutes(undefined)
+    ...rewardsRoutes(undefined),
+    ...archiveRoutes
   ].map(
     endpointOf
-  )
+  ),
+  // The handlers of these endpoints need Node.js.
+  ['GET', '/tickets/:cid', 'ticket'] as const
 ]

@@ -172,9 +172,12 @@ export function requestsTo (
       { weight: 4, arbitrary: pairs(parameter, true) },
       { weight: 1, arbitrary: pairs(parameter, false) }
     )
+  // Downloads wait for missing content, so they get only CIDs that exist.
+  const validInPath = (parameter: DescribedParameter): Arbitrary<string> =>
+    template.startsWith('/archive/') ? roots : valueOf(parameter, true, roots)
   const path = fc.tuple(
     ...drawn('path').map((parameter) =>
-      fc.oneof({ weight: 4, arbitrary: valueOf(parameter, true, roots) }, { weight: 1, arbitrary: malformed }).filter(
+      fc.oneof({ weight: 4, arbitrary: validInPath(parameter) }, { weight: 1, arbitrary: malformed }).filter(
         isPathLike
       ).map((value): Pair => [parameter.name, value])
     )

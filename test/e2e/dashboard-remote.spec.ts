@@ -102,8 +102,8 @@ test('adds dropped files as one folder, and adds a folder from the file picker',
   await page.getByRole('button', { name: 'Add 2 items' }).click()
   const uploads = page.getByRole('region', { name: 'Uploads' })
   await uploads.getByRole('link').click()
-  await expect(page.getByRole('list', { name: 'Folder' }).getByRole('button')).toHaveText([/one\.txt/, /two\.txt/])
-  await page.getByRole('button', { name: /two\.txt/ }).click()
+  await expect(page.getByRole('list', { name: 'Folder' }).getByRole('link')).toHaveText([/one\.txt/, /two\.txt/])
+  await page.getByRole('link', { name: /two\.txt/ }).click()
   await expect(page.getByRole('region', { name: 'Text of two.txt' })).toHaveText('two')
 
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-spec-'))
@@ -115,7 +115,7 @@ test('adds dropped files as one folder, and adds a folder from the file picker',
     await page.getByLabel('Folder to add').setInputFiles(join(folder, 'album'))
     await page.getByRole('button', { name: 'Add album' }).click()
     await uploads.getByRole('listitem').filter({ hasText: 'album' }).getByRole('link').click()
-    await expect(page.getByRole('list', { name: 'Folder' }).getByRole('button')).toHaveText([/inside/, /a\.txt/])
+    await expect(page.getByRole('list', { name: 'Folder' }).getByRole('link')).toHaveText([/inside/, /a\.txt/])
   } finally {
     await rm(folder, { recursive: true, force: true })
   }

@@ -36,6 +36,8 @@ export const restScopes = {
   add: ['pin'],
   content: ['read'],
   contentHead: ['read'],
+  archive: ['read'],
+  ticket: ['read'],
   health: [],
   ready: [],
   graph: ['read'],

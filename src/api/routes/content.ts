@@ -61,7 +61,7 @@ const contentHeaders = ({ mode, mtime }: ContentNode, etag: string, type?: strin
 ]
 
 /** Builds a Content-Disposition header with an ASCII fallback for old clients and the UTF-8 name (RFC 6266). */
-const disposition = (kind: string, name: string): string =>
+export const disposition = (kind: string, name: string): string =>
   `${kind}; filename="${name.replaceAll(/[^ -~]|["%\\]/g, '_')}"; filename*=UTF-8''${
     encodeURIComponent(name).replaceAll(/['()*]/g, (mark) => `%${mark.charCodeAt(0).toString(16)}`)
   }`

@@ -1,6 +1,6 @@
 /** Tests the file names used for opening and downloading pins. */
 import { expect, it } from 'vitest'
-import { fileNameOf } from '../../../web/dashboard/views/pin/media.ts'
+import { fileNameOf } from '../../../web/dashboard/content/media.ts'
 
 it('appends an extension if the name has no known extension', () => {
   const bytes = (text: string): Uint8Array => Uint8Array.from(text, (sign) => sign.charCodeAt(0))

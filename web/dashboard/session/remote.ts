@@ -3,6 +3,7 @@ import type { ClientOptions } from '../../../src/api/client.ts'
 import { ClusterClient, webTransport } from '../../../src/api/client.ts'
 import type { AbortOptions } from '../../../src/component.ts'
 import { httpStatus } from '../problem.ts'
+import { contentLinksAt } from './content-links.ts'
 import { LiveStream } from './event-stream.ts'
 import { forgetLogin, forgetPeer, type Login, rememberedToken } from './saved-settings.ts'
 import type { Session } from './session.ts'
@@ -61,9 +62,7 @@ export function remoteSession (options: RemoteOptions, { onLeft, onRefused }: Re
     title: new URL(options.url).host,
     add: (entries, { onUpload, ...add }) =>
       new ClusterClient({ ...base, transport: uploadTransport(onUpload) }).add(entries, add),
-    contentUrl: options.login === undefined
-      ? (path) => `${options.url}/ipfs/${path.split('/').map(encodeURIComponent).join('/')}`
-      : undefined,
+    contentLinks: contentLinksAt(options.url, options.login, fetchWithoutPrompt),
     leave: async () => {
       await close()
       forgetLogin(options.url)

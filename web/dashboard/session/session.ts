@@ -25,6 +25,14 @@ export interface Live {
   readonly retry: () => void
 }
 
+/** URLs from which the browser itself can load a file or folder. The name sets the file's type and saved name. */
+export interface ContentLinks {
+  readonly view: (name: string) => string
+  readonly download: (name: string) => string
+  /** A ZIP archive of a folder. */
+  readonly archive: (name: string) => string
+}
+
 /** A connection to the peer that the page shows, either over HTTP or within this browser. */
 export interface Session {
   readonly mode: 'remote' | 'tab'
@@ -42,10 +50,15 @@ export interface Session {
   /** Adds files and reports the number of bytes sent. Works in every browser. */
   readonly add: (entries: readonly UploadEntry[], options: AddCallOptions) => AsyncIterable<Added>
   /**
-   * Returns a URL from which the browser can load content directly. This method is optional: without it, content can be
-   * read only through `client`.
+   * Returns URLs for the content with this CID, whose `path` starts with the CID of its pin. They are valid for an hour.
+   * Without this method, content can be read only through `client`.
    */
-  readonly contentUrl?: ((path: string) => string) | undefined
+  readonly contentLinks?:
+    | ((
+      content: { readonly cid: string, readonly path: readonly string[] },
+      signal: AbortSignal
+    ) => Promise<ContentLinks>)
+    | undefined
   /** Closes the session but keeps its saved state, so that it can be reopened. */
   readonly close: () => Promise<void>
   /** Ends the session and forgets the credentials. In tab mode, leaves the cluster and deletes the stored data. */

@@ -1,12 +1,13 @@
-/** The detail view of a pin: its holders, their progress, its options and its content. */
+/** The detail view of a pin: its content, its holders and their progress, and its options. */
 import { CID } from 'multiformats/cid'
 import type { JSX } from 'preact'
-import { useEffect, useState } from 'preact/hooks'
+import { useState } from 'preact/hooks'
 import type { Pin } from '../../../src/pin/pin.ts'
 import { recover, requestOf, titleOf, unpin } from '../actions.ts'
+import { hrefOfPath, parsePath } from '../content/location.ts'
 import { pinListOf } from '../pin-list/pin-list.ts'
 import { httpStatus } from '../problem.ts'
-import { hrefOf, navigate } from '../route.ts'
+import { hrefOf, navigate, useRoute } from '../route.ts'
 import { mayChange } from '../session/permissions.ts'
 import type { Session } from '../session/session.ts'
 import { Button, CopyText, Empty, ErrorState, LinkButton, Loading, toast, toastError } from '../ui/index.ts'
@@ -14,6 +15,7 @@ import { PinContent } from './pin/content.tsx'
 import type { PinDetails } from './pin/details.ts'
 import { usePinDetails } from './pin/details.ts'
 import { PinHolders } from './pin/holders.tsx'
+import { usePageKeys } from './pin/navigation.tsx'
 import { EditDialog, PinFacts } from './pin/options.tsx'
 import '../styles/pin.css'
 
@@ -121,11 +123,11 @@ function Body (
   if (details.isGone) return <NotPinned session={session} cid={cid} last={pin.value} />
   return (
     <div class="pin-columns">
+      <PinContent session={session} pin={pin.value} statuses={statuses} />
       <div class="pin-column">
         <PinHolders session={session} pin={pin.value} statuses={statuses} progress={progress} onRetry={reload} />
-        <PinContent session={session} pin={pin.value} statuses={statuses} />
+        <PinFacts pin={pin.value} size={pinListOf(session).sizes.get(cid)} />
       </div>
-      <PinFacts pin={pin.value} size={pinListOf(session).sizes.get(cid)} />
     </div>
   )
 }
@@ -133,26 +135,20 @@ function Body (
 function PinPage ({ session, cid }: { readonly session: Session, readonly cid: string }): JSX.Element {
   const details = usePinDetails(session, cid)
   const pin = details.pin.kind === 'loaded' ? details.pin.value : undefined
-  useEffect(() => {
-    const onKey = (event: KeyboardEvent): void => {
-      if (
-        event.key === 'Escape' && document.querySelector('dialog[open]') === null
-        && !(event.target instanceof HTMLElement && event.target.closest('input, textarea, select') !== null)
-      ) navigate('pins')
-    }
-    addEventListener('keydown', onKey)
-    return () => {
-      removeEventListener('keydown', onKey)
-    }
-  }, [])
+  const path = parsePath(useRoute().query['path'])
+  usePageKeys((key) => {
+    if (key === 'Escape') location.hash = path.length === 0 ? hrefOf('pins') : hrefOfPath(cid, path.slice(0, -1))
+  })
   return (
     <div class="view">
       <header class="view-head">
         <div class="view-title">
           <nav aria-label="Breadcrumb">
-            <a class="back" href={hrefOf('pins')}>Pins</a>
+            <a class="back" href={hrefOf('pins')}>Files</a>
           </nav>
-          <h1 class="pin-title">{pin === undefined || pin.name === '' ? 'Pin' : pin.name}</h1>
+          <h1 class="pin-title">
+            <bdi>{pin === undefined || pin.name === '' ? 'Pin' : pin.name}</bdi>
+          </h1>
           <CopyText text={cid} label="Copy the CID" />
         </div>
         {pin !== undefined && !details.isGone && <Actions session={session} pin={pin} onRecovered={details.reload} />}

@@ -1,9 +1,9 @@
 /** OpenAPI operations for uploading and downloading content. */
 import { carType, directoryType, rawType, symlinkType } from '../../http/media-types.ts'
 import type { Operation } from '../operation.ts'
-import { inHeader, inQuery, streamOf } from '../operation.ts'
+import { cidInPath, inHeader, inQuery, jsonResponse, notACid, streamOf } from '../operation.ts'
 import { addParameters, pinOptionParameters } from '../parameters.ts'
-import { listOf, orNull, text } from '../schema.ts'
+import { listOf, object, orNull, text } from '../schema.ts'
 import { ref } from '../values.ts'
 
 const added = streamOf(
@@ -113,5 +113,33 @@ export const contentOperations = {
     }
   },
   content,
-  contentHead: { ...content, summary: 'Get the status code and headers of a download, without the body' }
+  contentHead: { ...content, summary: 'Get the status code and headers of a download, without the body' },
+  archive: {
+    summary: 'Download a directory as a ZIP archive',
+    path: { cid: cidInPath },
+    parameters: [inQuery('name', 'the name of the archive and of the folder in it. The default is the CID', text())],
+    answers: {
+      200: {
+        description: 'an uncompressed archive, in which a symlink is a file that contains its target',
+        headers: { 'Content-Disposition': 'the file name', 'X-Content-Type-Options': 'nosniff' },
+        content: { 'application/zip': {} }
+      }
+    },
+    failures: {
+      400: 'the CID is invalid or not a directory',
+      409: 'the directory has more than 65,535 entries, or a path longer than 1,024 characters',
+      500: 'failed to read the content',
+      504: 'the directory was not found within 20 s'
+    }
+  },
+  ticket: {
+    summary: 'Get a ticket with which a browser can load one CID without credentials',
+    description:
+      'Add `?ticket=` to `/ipfs/{cid}` or `/archive/{cid}`. The ticket ends after an hour, when the peer restarts, or when the credentials of this request become invalid.',
+    path: { cid: cidInPath },
+    answers: {
+      200: { ...jsonResponse('the ticket', object({ ticket: text() })), headers: { 'Cache-Control': 'no-store' } }
+    },
+    failures: { 400: notACid }
+  }
 } satisfies Record<string, Operation>

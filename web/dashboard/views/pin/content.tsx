@@ -1,117 +1,19 @@
-/** Shows a pin's content: a browsable folder, or a file to preview and download. */
+/** Shows a pin's content at the path in the URL: a folder to browse, or a file with next and previous. */
 import type { JSX } from 'preact'
-import { useEffect, useState } from 'preact/hooks'
-import type { DirectoryEntry, RemoteNode } from '../../../../src/api/client.ts'
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { Pin } from '../../../../src/pin/pin.ts'
+import type { Item } from '../../content/location.ts'
+import { hrefOfPath, itemFinder, parsePath } from '../../content/location.ts'
 import type { Tally } from '../../copies.ts'
-import type { Session } from '../../session/session.ts'
+import { useRoute } from '../../route.ts'
+import type { ContentLinks, Session } from '../../session/session.ts'
 import type { Loaded } from '../../ui/hooks.ts'
 import { useLoaded, useMembers } from '../../ui/hooks.ts'
-import { Button, Empty, ErrorState, formatBytes, Icon, Loading, Panel, plural } from '../../ui/index.ts'
+import { Empty, ErrorState, Loading } from '../../ui/index.ts'
 import type { Statuses } from './details.ts'
-import { FileContent } from './file.tsx'
 import { tallyOfPin } from './holders.tsx'
-
-const maxEntries = 2_000
-
-export type Shown =
-  | { readonly kind: 'directory', readonly entries: readonly DirectoryEntry[], readonly isTruncated: boolean }
-  | { readonly kind: 'file', readonly size: number | undefined, readonly head: Uint8Array }
-  | { readonly kind: 'symlink', readonly target: string }
-
-async function entriesOf (entries: AsyncIterable<DirectoryEntry>): Promise<Shown> {
-  const found: DirectoryEntry[] = []
-  for await (const entry of entries) {
-    if (found.length === maxEntries) return { kind: 'directory', entries: found, isTruncated: true }
-    found.push(entry)
-  }
-  return { kind: 'directory', entries: found, isTruncated: false }
-}
-
-/** Reads only the first bytes of a file. */
-async function headOf (content: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
-  for await (const chunk of content) if (chunk.length > 0) return chunk.slice(0, 4096)
-  return new Uint8Array(0)
-}
-
-async function inspect (node: RemoteNode): Promise<Shown> {
-  switch (node.kind) {
-    case 'directory':
-      return await entriesOf(node.entries)
-    case 'symlink':
-      return node
-    case 'file':
-      return {
-        kind: 'file',
-        size: node.size === undefined ? undefined : Number(node.size),
-        head: await headOf(node.content)
-      }
-  }
-}
-
-function Folder (
-  { entries, isTruncated, onOpen }: {
-    readonly entries: readonly DirectoryEntry[],
-    readonly isTruncated: boolean,
-    readonly onOpen: (name: string) => void
-  }
-): JSX.Element {
-  if (entries.length === 0) return <p class="muted">This folder is empty.</p>
-  const sorted = entries.toSorted((a, b) =>
-    Number(b.type === 'directory') - Number(a.type === 'directory') || a.name.localeCompare(b.name)
-  )
-  return (
-    <>
-      <ul class="folder" aria-label="Folder">
-        {sorted.map(({ name, type, size }) => (
-          <li key={name}>
-            <button
-              type="button"
-              onClick={() => {
-                onOpen(name)
-              }}
-            >
-              <Icon name={type === 'directory' ? 'folder' : 'file'} />
-              <span class="folder-name">{name}</span>
-              <span class="num muted">{type === 'directory' ? '' : formatBytes(size)}</span>
-            </button>
-          </li>
-        ))}
-      </ul>
-      {isTruncated && <p class="muted">Only the first {plural(maxEntries, 'entry', 'entries')} are shown.</p>}
-    </>
-  )
-}
-
-function Crumbs (
-  { root, path, onPath }: {
-    readonly root: string,
-    readonly path: readonly string[],
-    readonly onPath: (path: readonly string[]) => void
-  }
-): JSX.Element {
-  return (
-    <nav class="crumbs" aria-label="Path in the content">
-      {[root, ...path].map((name, depth) =>
-        depth === path.length
-          ? <span key={depth} aria-current="page">{name}</span>
-          : (
-            <span key={depth}>
-              <button
-                type="button"
-                onClick={() => {
-                  onPath(path.slice(0, depth))
-                }}
-              >
-                {name}
-              </button>
-              <span aria-hidden="true"> / </span>
-            </span>
-          )
-      )}
-    </nav>
-  )
-}
+import { ItemContent } from './item.tsx'
+import { Crumbs, Stepper } from './navigation.tsx'
 
 /** Time in ms to wait for the content before showing an explanation of the delay. */
 const hintDelay = 5_000
@@ -143,6 +45,9 @@ function Searching ({ tally }: { readonly tally: Tally | undefined }): JSX.Eleme
   return <Empty icon="search" title={title}>{text} The content will appear once a peer provides it.</Empty>
 }
 
+/** How often the links of the open item are renewed, in ms. They expire after an hour. */
+const renewalInterval = 20 * 60_000
+
 interface PinContentProps {
   readonly session: Session
   readonly pin: Pin
@@ -150,67 +55,65 @@ interface PinContentProps {
 }
 
 export function PinContent ({ session, pin, statuses }: PinContentProps): JSX.Element {
-  const { name } = pin
-  const cid = pin.cid.toString()
+  const root = pin.cid.toString()
   const members = useMembers(session)
-  const [path, setPath] = useState<readonly string[]>([])
-  const [isOpen, setIsOpen] = useState(true)
-  const target = [cid, ...path].join('/')
-  const [shown, reload] = useLoaded(
+  const path = parsePath(useRoute().query['path'])
+  const href = hrefOfPath(root, path)
+  const find = useMemo(() => itemFinder(session.client, root), [session, root])
+  const [loaded, reload] = useLoaded(
     session,
-    isOpen ? target : '',
-    async (signal): Promise<Shown | undefined> =>
-      isOpen ? await inspect(await session.client.get(target, { signal, timeout: 0 })) : undefined
+    href,
+    async (signal): Promise<readonly [Item, ContentLinks | undefined]> => {
+      const item = await find(path, { signal })
+      // A peer of an earlier release has no tickets. The content is then read through the client.
+      return [
+        item,
+        await session.contentLinks?.({ cid: item.cid, path: [root, ...path] }, signal).catch(() => undefined)
+      ]
+    }
   )
-  const title = path.at(-1) ?? (name === '' ? cid.slice(-12) : name)
+  useEffect(() => {
+    const timer = setInterval(reload, renewalInterval)
+    return () => clearInterval(timer)
+  }, [reload])
+  const rootName = pin.name === '' ? root.slice(-12) : pin.name
+  const name = path.at(-1)
+  // The item that was shown last. While the next one loads, it keeps the stepper in place, and with it the focus.
+  const last = useRef<{ readonly item: Item, readonly path: readonly string[] }>(undefined)
+  const cameFrom = useMemo(() => last.current?.path[path.length], [href])
+  if (loaded.kind === 'loaded') last.current = { item: loaded.value[0], path }
+  const folderPath = path.slice(0, -1)
+  const folder = last.current?.path.slice(0, -1).join('/') === folderPath.join('/')
+    ? last.current.item.parent
+    : undefined
   return (
-    <Panel
-      title="Content"
-      aside={
-        <Button
-          tone="quiet"
-          icon={isOpen ? 'up' : 'down'}
-          label={isOpen ? 'Hide the content' : 'Show the content'}
-          onClick={() => {
-            setIsOpen(!isOpen)
-          }}
-        />
-      }
-    >
-      {isOpen && path.length > 0 && <Crumbs root={name === '' ? 'root' : name} path={path} onPath={setPath} />}
-      {isOpen && shown.kind === 'loading' && (
+    <section class="panel content" aria-label="Content">
+      {name !== undefined && (
+        <div class="content-bar">
+          <Crumbs root={root} rootName={rootName} path={path} />
+          {folder !== undefined && <Stepper root={root} folderPath={folderPath} folder={folder} name={name} />}
+        </div>
+      )}
+      {loaded.kind === 'loading' && (
         <Searching
-          key={target}
+          key={href}
           tally={statuses.kind === 'loaded' ? tallyOfPin(pin, statuses.value, members) : undefined}
         />
       )}
-      {isOpen && shown.kind === 'failed' && (
-        <ErrorState title="Could not load the content" error={shown.error} onRetry={reload} />
+      {loaded.kind === 'failed' && (
+        <ErrorState title="Could not load the content" error={loaded.error} onRetry={reload} />
       )}
-      {isOpen && shown.kind === 'loaded' && shown.value?.kind === 'directory' && (
-        <Folder
-          entries={shown.value.entries}
-          isTruncated={shown.value.isTruncated}
-          onOpen={(entry) => {
-            setPath([...path, entry])
-          }}
+      {loaded.kind === 'loaded' && (
+        <ItemContent
+          key={href}
+          client={session.client}
+          item={loaded.value[0]}
+          links={loaded.value[1]}
+          title={name ?? rootName}
+          lastOpened={cameFrom}
+          hrefOf={(entry) => hrefOfPath(root, [...path, entry])}
         />
       )}
-      {isOpen && shown.kind === 'loaded' && shown.value?.kind === 'file' && (
-        <FileContent
-          key={target}
-          session={session}
-          target={target}
-          title={title}
-          size={shown.value.size}
-          head={shown.value.head}
-        />
-      )}
-      {isOpen && shown.kind === 'loaded' && shown.value?.kind === 'symlink' && (
-        <p>
-          Symbolic link to <span class="mono">{shown.value.target}</span>
-        </p>
-      )}
-    </Panel>
+    </section>
   )
 }

@@ -1,17 +1,23 @@
 /** Detects a file's type from its first bytes and name, to choose a preview and a file extension. */
-import { contentTypeOf } from '../../../../src/api/http/media-types.ts'
+import { contentTypeOf } from '../../../src/api/http/media-types.ts'
 
 export interface Media {
-  readonly kind: 'image' | 'text' | 'audio' | 'video'
+  readonly kind: 'image' | 'text' | 'audio' | 'video' | 'pdf'
   readonly type: string
 }
+
+export const svgType = 'image/svg+xml'
+/** Limits SVG images that are shown from a `data:` URL, in bytes. */
+export const maxSvgSize = 2 ** 20
 
 const signatures: ReadonlyArray<readonly [RegExp, Media['kind'], string]> = [
   [/^\x89PNG\r\n/, 'image', 'image/png'],
   [/^ÿØÿ/, 'image', 'image/jpeg'],
+  [/^%PDF-/, 'pdf', 'application/pdf'],
   [/^GIF8[79]a/, 'image', 'image/gif'],
   [/^RIFF....WEBP/s, 'image', 'image/webp'],
   [/^....ftypavif/s, 'image', 'image/avif'],
+  [/^....ftyp(?:hei[cx]|mif1)/s, 'image', 'image/heic'],
   [/^....ftypM4A/s, 'audio', 'audio/mp4'],
   [/^....ftyp/s, 'video', 'video/mp4'],
   [/^.Eß£/s, 'video', 'video/webm'],
@@ -19,7 +25,7 @@ const signatures: ReadonlyArray<readonly [RegExp, Media['kind'], string]> = [
   [/^OggS/, 'audio', 'audio/ogg'],
   [/^fLaC/, 'audio', 'audio/flac'],
   [/^RIFF....WAVE/s, 'audio', 'audio/wav'],
-  [/^\s*(?:<\?xml[^>]*>\s*)?(?:<!--[\s\S]*?-->\s*)?<svg[\s>]/, 'image', 'image/svg+xml']
+  [/^\s*(?:<\?xml[^>]*>\s*)?(?:<!--[\s\S]*?-->\s*)?<svg[\s>]/, 'image', svgType]
 ]
 
 /** Returns true if the bytes are valid UTF-8 without control characters. The last character may be truncated. */
@@ -34,7 +40,7 @@ function isText (bytes: Uint8Array): boolean {
   }
 }
 
-/** Returns the media type for a preview, or undefined if the file cannot be previewed. */
+/** Returns the media type for a preview, or undefined if the file cannot be previewed. HTML counts as plain text. */
 export function mediaOf (head: Uint8Array): Media | undefined {
   // Convert the bytes to characters directly instead of using TextDecoder, because browsers decode `latin1` as
   // windows-1252.
@@ -46,7 +52,6 @@ export function mediaOf (head: Uint8Array): Media | undefined {
 
 /** Signatures and extensions of file types that have no preview. */
 const extensions: ReadonlyArray<readonly [start: string, ending: string]> = [
-  ['%PDF-', 'pdf'],
   ['PK\x03\x04', 'zip'],
   ['\x1f\x8b', 'gz']
 ]
@@ -71,11 +76,12 @@ function extensionOf (head: Uint8Array): string | undefined {
  */
 export function fileNameOf (title: string, head: Uint8Array): string {
   const ending = contentTypeOf(title) === contentTypeOf('') ? extensionOf(head) : undefined
-  return ending === undefined ? title : `${title}.${ending}`
+  return ending === undefined || title.toLowerCase().endsWith(`.${ending}`) ? title : `${title}.${ending}`
 }
 
-/** Returns the maximum number of bytes that a preview reads. */
-export const previewLimit = (kind: Media['kind']): number =>
-  kind === 'text' ? 256 * 1024 : kind === 'image' ? 32 * 2 ** 20 : 256 * 2 ** 20
-/** Media larger than this many bytes is previewed only on request. */
-export const autoPreviewLimit = 8 * 2 ** 20
+/** Returns true if the name has the extension of an image format that browsers show. */
+export const isImageName = (name: string): boolean => contentTypeOf(name).startsWith('image/')
+
+/** Returns the maximum number of bytes that a preview reads into a blob. */
+export const blobLimit = ({ kind, type }: Media): number =>
+  kind === 'text' ? 256_000 : type === svgType ? maxSvgSize : 256_000_000

@@ -1,0 +1,56 @@
+/** `GET /archive/<cid>` downloads a directory as a ZIP archive. The route is not bundled for browser tabs. */
+import { withTimeout } from '../../async/signals.ts'
+import type { Cluster } from '../../cluster/cluster.ts'
+import type { AbortOptions } from '../../component.ts'
+import { bytesOfName } from '../../encoding/file-names.ts'
+import { ApiError, badRequest } from '../errors.ts'
+import { ApiResponse } from '../http/response.ts'
+import { cidParameter } from '../query.ts'
+import type { ZipSource } from '../zip.ts'
+import { zipOf } from '../zip.ts'
+import { disposition } from './content.ts'
+import type { Handler, RestRoute } from './route.ts'
+
+const sourceOf = (cluster: Cluster, options: AbortOptions): ZipSource => ({
+  async *list (cid) {
+    const node = await cluster.content(`/ipfs/${cid}`, options)
+    if (node.kind !== 'directory') throw badRequest(`${cid} is not a directory`)
+    for await (const entry of node.entries()) {
+      yield { name: entry.name, cid: entry.cid.toString(), size: entry.size, isDirectory: entry.kind === 'directory' }
+    }
+  },
+  async *read (cid) {
+    const node = await cluster.content(`/ipfs/${cid}`, options)
+    if (node.kind === 'file') yield* node.content()
+    else if (node.kind === 'symlink') yield bytesOfName(node.target)
+    else throw new Error(`${cid} was listed as a file, but is a directory`)
+  }
+})
+
+/** How long the peer searches for the directory before it responds with 504, in ms. */
+const rootTimeout = 20_000
+
+const archive: Handler = async ({ cluster, request: { signal }, param, query, clock }) => {
+  const cid = cidParameter(param('cid')).toString()
+  const name = (query.get('name') ?? '') || cid
+  await withTimeout(clock, rootTimeout, { signal }, async (limited) => {
+    await cluster.content(`/ipfs/${cid}`, limited).catch((error: unknown) => {
+      throw limited.signal.aborted
+        ? new ApiError(504, `${cid} was not found. Check that a peer with it is online`)
+        : error
+    })
+  })
+  const { size, content } = await zipOf(cid, name, sourceOf(cluster, { signal }))
+  return new ApiResponse({
+    status: 200,
+    headers: [
+      ['Content-Type', 'application/zip'],
+      ['Content-Length', String(size)],
+      ['Content-Disposition', disposition('attachment', `${name}.zip`)],
+      ['X-Content-Type-Options', 'nosniff']
+    ],
+    body: content
+  })
+}
+
+export const archiveRoutes: readonly RestRoute[] = [['GET', '/archive/:cid', archive, 'archive']]

@@ -1,0 +1,77 @@
+/** Packs a directory into a ZIP archive. A server streams it to the browser, and a tab builds it itself. */
+import { makeZip, predictLength } from 'client-zip'
+import { bytesOfName } from '../encoding/file-names.ts'
+import { ApiError } from './errors.ts'
+
+export interface ZipEntry {
+  readonly name: string
+  readonly cid: string
+  readonly size: bigint
+  readonly isDirectory: boolean
+}
+
+/** Reads content by CID. */
+export interface ZipSource {
+  readonly list: (cid: string) => AsyncIterable<ZipEntry>
+  /** Returns the bytes of a file, or the target of a symbolic link. */
+  readonly read: (cid: string) => AsyncIterable<Uint8Array>
+}
+
+/** The most entries that the ZIP format counts without its 64-bit extension. */
+const maxEntries = 65_535
+const maxPathLength = 1024
+
+const tooLarge = (reason: string): ApiError =>
+  new ApiError(409, `cannot create an archive: ${reason}. Download the folder with \`pinswarm get\``)
+
+/** Replaces the characters that would make an extracted file leave its folder. */
+const safeName = (name: string): string => /^\.{0,2}$/.test(name) ? `_${name}` : name.replaceAll(/[/\\\0]/g, '_')
+
+/** Returns the directory and all entries below it, with their paths as names. */
+async function entriesBelow (root: ZipEntry, source: ZipSource): Promise<readonly ZipEntry[]> {
+  const found = [root]
+  // The loop also visits the entries that it appends.
+  for (const parent of found) {
+    if (!parent.isDirectory) continue
+    for await (const entry of source.list(parent.cid)) {
+      const name = `${parent.name}/${safeName(entry.name)}`
+      if (found.length === maxEntries) throw tooLarge(`the folder has more than ${maxEntries} entries`)
+      if (name.length > maxPathLength) throw tooLarge(`a path is longer than ${maxPathLength} characters`)
+      found.push({ ...entry, name })
+    }
+  }
+  return found
+}
+
+/** Yields a file's bytes. Throws if they differ from the listed size, which the archive's size was computed from. */
+async function* bytesOf ({ name, cid, size }: ZipEntry, source: ZipSource): AsyncGenerator<Uint8Array> {
+  let read = 0n
+  for await (const chunk of source.read(cid)) {
+    read += BigInt(chunk.length)
+    if (read > size) break
+    yield chunk
+  }
+  if (read !== size) throw new Error(`${name} does not have the ${size} bytes that its folder lists`)
+}
+
+/**
+ * Returns an uncompressed archive that extracts to the folder `name`. A symbolic link becomes a file that contains its
+ * target. The tree is listed first, so the size is known, and a folder that is too large fails before the first byte.
+ */
+export async function zipOf (
+  cid: string,
+  name: string,
+  source: ZipSource
+): Promise<{ readonly size: bigint, readonly content: AsyncIterable<Uint8Array> }> {
+  const entries = await entriesBelow({ name: safeName(name), cid, size: 0n, isDirectory: true }, source)
+  const members = entries.map((entry) =>
+    entry.isDirectory
+      ? { name: bytesOfName(entry.name) }
+      : { name: bytesOfName(entry.name), size: entry.size, input: bytesOf(entry, source) }
+  )
+  const content = async function* (): AsyncGenerator<Uint8Array> {
+    const reader = makeZip(members).getReader()
+    for (let next = await reader.read(); !next.done; next = await reader.read()) yield next.value
+  }
+  return { size: predictLength(members), content: content() }
+}

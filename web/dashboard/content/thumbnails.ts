@@ -1,0 +1,45 @@
+/** Creates thumbnails in the browser. A peer stores only the original images. */
+import type { ClusterClient } from '../../../src/api/client.ts'
+import { Semaphore } from '../../../src/async/semaphore.ts'
+import { LruMap } from '../../../src/collections/bounded-map.ts'
+import { maxSvgSize, mediaOf, svgType } from './media.ts'
+import { blobOf, dataUrlOf } from './read.ts'
+
+/** Width and height of a thumbnail in pixels, enough for a tile on a high-density screen. */
+const side = 360
+/** Larger images get no thumbnail, because the whole image is downloaded for it. */
+export const maxThumbnailSource = 32 * 2 ** 20
+
+/** Leaves some of the browser's six connections to the rest of the dashboard. */
+const downloads = new Semaphore(3)
+/** Data URLs by CID, about 25 kB each. */
+const cache = new LruMap<string, string>(1000)
+
+export const cachedThumbnail = (cid: string): string | undefined => cache.get(cid)
+
+async function scaled (image: Blob): Promise<string> {
+  const media = mediaOf(new Uint8Array(await image.slice(0, 512).arrayBuffer()))
+  if (media?.type === svgType && image.size <= maxSvgSize) return await dataUrlOf(image.slice(0, image.size, svgType))
+  const bitmap = await createImageBitmap(image)
+  const canvas = new OffscreenCanvas(side, side)
+  const context = canvas.getContext('2d')
+  if (context === null) throw new Error('this browser cannot scale images')
+  const crop = Math.min(bitmap.width, bitmap.height)
+  context.imageSmoothingQuality = 'high'
+  context.drawImage(bitmap, (bitmap.width - crop) / 2, (bitmap.height - crop) / 2, crop, crop, 0, 0, side, side)
+  bitmap.close()
+  const type = media?.type === 'image/jpeg' ? media.type : 'image/webp'
+  return await dataUrlOf(await canvas.convertToBlob({ type, quality: 0.8 }))
+}
+
+/** Returns the URL of a square thumbnail. Rejects if the browser cannot decode the image. */
+export async function thumbnailOf (client: ClusterClient, cid: string, signal: AbortSignal): Promise<string> {
+  if (!await downloads.acquire(signal)) throw signal.reason
+  try {
+    const url = cache.get(cid) ?? await scaled(await blobOf(client.cat(cid, { signal }), { limit: maxThumbnailSource }))
+    cache.set(cid, url)
+    return url
+  } finally {
+    downloads.release()
+  }
+}

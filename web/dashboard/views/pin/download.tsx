@@ -1,0 +1,50 @@
+/** The button that saves a file or an archive. */
+import type { JSX } from 'preact'
+import { useRef, useState } from 'preact/hooks'
+import type { Download } from '../../content/read.ts'
+import { blobOf } from '../../content/read.ts'
+import { Button, formatBytes, Progress, toastError } from '../../ui/index.ts'
+
+function save (url: string, name: string): void {
+  const link = document.createElement('a')
+  link.href = url
+  link.download = name
+  link.click()
+}
+
+interface DownloadProps {
+  readonly label: string
+  readonly name: string
+  /** A URL that the browser downloads itself. Without one, the page reads the content and then saves it. */
+  readonly url: string | undefined
+  readonly open: (signal: AbortSignal) => Download | Promise<Download>
+}
+
+export function DownloadButton ({ label, name, url, open }: DownloadProps): JSX.Element {
+  const [progress, setProgress] = useState<{ readonly bytes: number, readonly size: number }>()
+  const abort = useRef<AbortController>(undefined)
+  const download = async (): Promise<void> => {
+    if (url !== undefined) return save(url, name)
+    const { signal } = abort.current = new AbortController()
+    setProgress({ bytes: 0, size: 0 })
+    try {
+      const { size = 0, content } = await open(signal)
+      const onBytes = (bytes: number): void => setProgress({ bytes, size: Number(size) })
+      const blobUrl = URL.createObjectURL(await blobOf(content, { onBytes }))
+      save(blobUrl, name)
+      setTimeout(() => URL.revokeObjectURL(blobUrl), 60_000)
+    } catch (error) {
+      if (!signal.aborted) toastError(`Could not download ${name}`, error)
+    } finally {
+      setProgress(undefined)
+    }
+  }
+  if (progress === undefined) return <Button icon="download" onClick={() => void download()}>{label}</Button>
+  const { bytes, size } = progress
+  return (
+    <div class="downloading">
+      <Progress label={`Download of ${name}`} value={size === 0 ? undefined : bytes / size} text={formatBytes(bytes)} />
+      <Button tone="quiet" icon="close" label="Cancel the download" onClick={() => abort.current?.abort()} />
+    </div>
+  )
+}

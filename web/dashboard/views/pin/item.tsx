@@ -1,0 +1,87 @@
+/** Shows one file, folder or symbolic link, with its size and the buttons that open and download it. */
+import type { JSX } from 'preact'
+import type { Item } from '../../content/location.ts'
+import { blobLimit, fileNameOf, mediaOf } from '../../content/media.ts'
+import type { Content, Folder } from '../../content/read.ts'
+import { archiveOf } from '../../content/read.ts'
+import type { ContentLinks } from '../../session/session.ts'
+import { formatBytes, LinkButton, plural } from '../../ui/index.ts'
+import { DownloadButton } from './download.tsx'
+import type { FolderProps } from './folder.tsx'
+import { FolderContent } from './folder.tsx'
+import { PreviewBody, usePreview } from './preview.tsx'
+
+interface ItemProps extends Omit<FolderProps, 'folder'> {
+  readonly item: Item
+  readonly links: ContentLinks | undefined
+  readonly title: string
+}
+
+function FileItem (
+  { client, item: { cid }, links, title, size, head }: ItemProps & Extract<Content, { kind: 'file' }>
+): JSX.Element {
+  const media = mediaOf(head)
+  const fileName = fileNameOf(title, head)
+  // Does not append an extension to text files, whose extensions vary and may be absent, as in "Makefile".
+  const savedName = media?.kind === 'text' ? title : fileName
+  const file = { client, cid, title, size, media, url: links?.view(fileName) }
+  const preview = usePreview(file)
+  const isWhole = media !== undefined && (size ?? 0) <= blobLimit(media)
+  const openUrl = file.url ?? (isWhole && 'blobUrl' in preview ? preview.blobUrl : undefined)
+  return (
+    <>
+      <div class="content-bar">
+        <p class="muted num">{[size === undefined ? [] : formatBytes(size), media?.type ?? []].flat().join(' · ')}</p>
+        <div class="view-actions">
+          {media !== undefined && openUrl !== undefined && (
+            <LinkButton icon="open" href={openUrl} external>Open</LinkButton>
+          )}
+          <DownloadButton
+            label="Download"
+            name={savedName}
+            url={links?.download(savedName)}
+            open={(signal) => ({ size, content: client.cat(cid, { signal, timeout: 0 }) })}
+          />
+        </div>
+      </div>
+      <PreviewBody preview={preview} file={file} />
+    </>
+  )
+}
+
+/** Returns a summary such as `2 folders, 12 files (48 MB)`. The size does not include subfolders. */
+function summaryOf ({ entries }: Folder): string {
+  const files = entries.filter(({ type }) => type !== 'directory')
+  const folders = entries.length - files.length
+  const bytes = files.reduce((sum, { size }) => sum + size, 0n)
+  return [
+    ...folders === 0 ? [] : [plural(folders, 'folder')],
+    ...files.length === 0 ? [] : [`${plural(files.length, 'file')} (${formatBytes(bytes)})`]
+  ].join(', ')
+}
+
+export function ItemContent (props: ItemProps): JSX.Element {
+  const { item: { cid, content }, links, title, ...folderProps } = props
+  if (content.kind === 'file') return <FileItem {...props} {...content} />
+  if (content.kind === 'symlink') {
+    return (
+      <p>
+        Symbolic link to <bdi class="mono">{content.target}</bdi>
+      </p>
+    )
+  }
+  return (
+    <>
+      <div class="content-bar">
+        <p class="muted num">{summaryOf(content)}</p>
+        <DownloadButton
+          label="Download as ZIP"
+          name={`${title}.zip`}
+          url={links?.archive(title)}
+          open={async (signal) => await archiveOf(props.client, cid, title, { signal })}
+        />
+      </div>
+      <FolderContent {...folderProps} folder={content} />
+    </>
+  )
+}
