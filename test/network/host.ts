@@ -55,8 +55,8 @@ export class Host {
       child.stderr.setEncoding('utf8').toArray(),
       once(child, 'exit') as Promise<[number | null]>
     ])
-    if (code !== 0) throw new Error(`${this.name}: ${command.join(' ')} exited with ${code}: ${stderr.join('')}`)
-    return stdout.join('')
+    if (code === 0) return stdout.join('')
+    throw new Error(`${this.name}: ${command.join(' ')} exited with ${code}: ${[...stdout, ...stderr].join('')}`)
   }
 
   async shell (script: string): Promise<string> {

@@ -94,7 +94,7 @@ describe.runIf(has(...prerequisites))(`a rewards community${needs(...prerequisit
 
     await community.addContent()
     await community.earn(owners)
-    await expect(steady.daemon.ctl('pin', 'rm', community.contents[0]?.cid ?? '')).rejects.toThrow(/follower/i)
+    await expect(steady.daemon.ctl('add', import.meta.filename)).rejects.toThrow(/follower/i)
     await steady.daemon.run(documented('rewards', 'rewards audit'))
     expect(await fewestReplicas()).toBe(factor)
   })
