@@ -5,9 +5,12 @@ import type { Allocator } from '../src/allocator/allocator.ts'
 import { balancedAllocator } from '../src/allocator/balanced.ts'
 import { drainRoutes } from '../src/api/routes/drain.ts'
 import { editingRoutes } from '../src/api/routes/editing.ts'
+import { alertRoutes, historyRoutes } from '../src/api/routes/history.ts'
 import { raftRoutes } from '../src/api/routes/raft.ts'
 import { replicationRoutes } from '../src/api/routes/replication.ts'
 import { rewardsRoutes } from '../src/api/routes/rewards.ts'
+import type { RestRoute } from '../src/api/routes/route.ts'
+import { settingsRoutes } from '../src/api/routes/settings.ts'
 import { libp2pCrdt } from '../src/cluster/assembly/libp2p-crdt.ts'
 import { onStop, StopStack } from '../src/cluster/assembly/stop-stack.ts'
 import { pinEditor } from '../src/cluster/editing/pin-editor.ts'
@@ -23,6 +26,7 @@ import { RaftConsensus } from '../src/consensus/raft/raft-consensus.ts'
 import { bitswapExchange } from '../src/exchange/bitswap.ts'
 import { ContentExchange } from '../src/exchange/content.ts'
 import { ServedBlocks } from '../src/exchange/served-blocks.ts'
+import { Recorder } from '../src/history/recorder.ts'
 import type { InformerFactory } from '../src/informer/index.ts'
 import type { HeliaBackend } from '../src/ipfs/embedded/backend.ts'
 import { HeliaConnector } from '../src/ipfs/embedded/helia.ts'
@@ -59,7 +63,11 @@ import { readStateReset } from './folder/state-reset.ts'
 import type { HttpServer } from './http/server.ts'
 import { openHelia } from './ipfs/helia-node.ts'
 import { nodeKuboPost } from './ipfs/kubo-post.ts'
+import { serverAlerting } from './observations/alerting.ts'
 import { prepareRaft } from './raft/prepare-raft.ts'
+import type { ConfigFile } from './settings/config-file.ts'
+import { LiveConfig, type LiveConfigComponents } from './settings/live-config.ts'
+import { settingsHost } from './settings/settings-host.ts'
 import { openLevelStore } from './store/level-store.ts'
 import { diskFree } from './system/disk-free.ts'
 import { directCertificate } from './transport/direct-certificate.ts'
@@ -73,6 +81,8 @@ export interface RunOptions {
   readonly logger: ComponentLogger
   /** Returns the current configuration, parts of which may be reloaded while the peer runs. */
   readonly config: () => Config
+  /** Edits `service.json`, and applies the result to this peer. */
+  readonly file: ConfigFile
   readonly hasApis: boolean
   /** The peer addresses given by `--bootstrap`. */
   readonly joinThrough: readonly Multiaddr[]
@@ -89,6 +99,7 @@ export interface RunningPeer {
   readonly transport: Libp2pTransport
   /** The embedded store. Undefined if the peer uses kubo. */
   readonly embedded: HeliaBackend | undefined
+  readonly live: LiveConfig
   readonly rest?: HttpServer | undefined
   readonly pinsvc?: HttpServer | undefined
   readonly proxy?: HttpServer | undefined
@@ -131,7 +142,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
 
     // 4. Open the IPFS connector. Content pinned for a previous cluster is protected until the user keeps or drops
     // those pins.
-    const { connector, services } = await openConnector(
+    const { connector, services, setStorageMax } = await openConnector(
       { folder, logger, measures, store, members, sources: () => ipfsSources(monitor, transport.peerId) },
       config.ipfsConnector
     )
@@ -148,6 +159,8 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
         isWriter: (): boolean => peer.consensus.trust.includesSelf?.() !== false
       })
     let rewards: Rewards | undefined
+    const clusterUsed = async (abort: AbortOptions): Promise<number> => Number((await peer.repoStat(abort)).repoSize)
+    const recorder = new Recorder({ cluster: () => peer, store, clock: systemClock, log, clusterUsed })
     const peer: ClusterPeer = new ClusterPeer(
       {
         transport,
@@ -159,11 +172,17 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
         consensus: ({ hooks }) =>
           raft === undefined
             ? libp2pCrdt(
-              { ...shared, hooks, monitor, store, exchange, stateBlocks, measures, relay },
+              { ...shared, hooks: recorder.hooks(hooks), monitor, store, exchange, stateBlocks, measures, relay },
               crdtOptions(config)
             )
             : new RaftConsensus(
-              { ...shared, hooks, storage: raft.storage, addressBook: transport, clock: systemClock },
+              {
+                ...shared,
+                hooks: recorder.hooks(hooks),
+                storage: raft.storage,
+                addressBook: transport,
+                clock: systemClock
+              },
               raft.options
             ),
         informers: [...configuredInformers(config), ...options.informers ?? []],
@@ -190,11 +209,12 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
       isReady: () => peer.isReady
     })
     await stack.start(peerstoreKeeper, abort)
-    const { scrubInterval } = peer.context.options
-    if (scrubInterval > 0) {
-      const ready = async (): Promise<void> => await peer.ready()
-      await stack.start(new Scrub({ ...peer.context, store, measures, ready }, scrubInterval), abort)
-    }
+    const { history } = recorder
+    const ready = async (): Promise<void> => await peer.ready()
+    const createScrub = (interval: number): Scrub => new Scrub({ ...peer.context, store, measures, ready }, interval)
+    const live = new LiveConfig({ peer, history, setStorageMax, createScrub }, config)
+    const alerting = serverAlerting(peer, history, options.config)
+    for (const service of [recorder, live, alerting]) await stack.start(service, abort)
     if (former !== undefined) await stack.start(former.settling(peer), abort)
     const { replication } = peer
     if (config.rewards !== undefined) {
@@ -205,8 +225,13 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
 
     // 7. The HTTP APIs. Stop them concurrently: each gives running requests a grace period, and consecutive grace
     // periods could exceed the `docker stop` timeout.
+    const routes = [
+      ...historyRoutes(recorder),
+      ...alertRoutes(alerting.alerts),
+      ...settingsRoutes(settingsHost({ ...options, cluster: peer, history, webhook: alerting.webhook }))
+    ]
     const apis = options.hasApis
-      ? await openApis({ peer, transport, connector, tracing, replication, rewards }, options)
+      ? await openApis({ peer, transport, connector, tracing, replication, rewards, routes }, options)
       : {}
     stack.defer(async () => {
       await Promise.all(Object.values(apis).map(async (api) => await api?.stop()))
@@ -224,7 +249,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
 
     abort.signal?.throwIfAborted()
     const embedded = connector instanceof HeliaConnector ? connector.backend : undefined
-    return { peer, transport, embedded, ...apis, stop: async () => await stack.stop() }
+    return { peer, transport, embedded, live, ...apis, stop: async () => await stack.stop() }
   } catch (error) {
     await stack.stop().catch((failure: unknown) => log.error('failed to clean up after a failed start', failure))
     throw error
@@ -280,16 +305,23 @@ interface ConnectorComponents extends Pick<RunOptions, 'folder' | 'logger'> {
   readonly sources: () => readonly Multiaddr[]
 }
 
+interface OpenedConnector extends Pick<LiveConfigComponents, 'setStorageMax'> {
+  readonly connector: IpfsConnector
+  readonly services: readonly Startable[]
+}
+
 /** Opens the embedded store or the connection to kubo. The peer must run the returned `services`. */
 async function openConnector (
   { folder, logger, measures, store, members, sources }: ConnectorComponents,
   ipfs: Config['ipfsConnector']
-): Promise<{ readonly connector: IpfsConnector, readonly services: readonly Startable[] }> {
+): Promise<OpenedConnector> {
   if (ipfs.kind === 'helia') {
     const { storageMax, network, pinTimeout, sync } = ipfs.helia
     const options = { storageMax: BigInt(storageMax), network, pinTimeout, sync, sources }
-    const connector = await openHelia(folder.at(ipfs.helia.folder), { logger, measures, members }, options)
-    return { connector, services: [] }
+    let limit = { storageMax: options.storageMax }
+    const onOpen = (storage: typeof limit): void => void (limit = storage)
+    const connector = await openHelia(folder.at(ipfs.helia.folder), { logger, measures, members, onOpen }, options)
+    return { connector, services: [], setStorageMax: (bytes) => void (limit.storageMax = bytes) }
   }
   const { ipfshttp } = ipfs
   const poster = nodeKuboPost()
@@ -316,11 +348,12 @@ interface ServedComponents extends Pick<RunningPeer, 'peer' | 'transport'> {
   readonly replication: Replication | undefined
   readonly rewards: Rewards | undefined
   readonly tracing: PeerTracing | undefined
+  readonly routes: readonly RestRoute[]
 }
 
 /** Creates the configured API servers without starting them. */
 async function openApis (
-  { peer, transport, connector, tracing, replication, rewards }: ServedComponents,
+  { peer, transport, connector, tracing, replication, rewards, routes }: ServedComponents,
   { config, folder, logger }: RunOptions
 ): Promise<Pick<RunningPeer, 'rest' | 'pinsvc' | 'proxy'>> {
   const { api: { restapi, pinsvcapi, ipfsproxy }, ipfsConnector } = config()
@@ -340,7 +373,8 @@ async function openApis (
         ...editingRoutes,
         ...raftRoutes(peer.consensus),
         ...replication ? [...replicationRoutes(replication), ...drainRoutes(replication.drains)] : [],
-        ...rewardsRoutes(rewards)
+        ...rewardsRoutes(rewards),
+        ...routes
       ]
     ),
     pinsvc: pinsvcapi && await openPinsvcApi(peer, pinsvcapi, host),

@@ -29,6 +29,7 @@ import { defaultFolder, folderAt, loadFolder } from './folder/folder.ts'
 import type { Identity } from './folder/identity.ts'
 import { exists, peerIdOf, setUpFolder } from './folder/setup.ts'
 import { LazyHelia } from './ipfs/lazy-helia.ts'
+import { ConfigFile } from './settings/config-file.ts'
 import { keepingSockets } from './transport/lasting-listener.ts'
 
 export interface NodePeerOptions {
@@ -45,6 +46,12 @@ export interface NodePeerOptions {
   readonly environment?: Environment | undefined
   /** Modifies the configuration after the file and environment variables are applied. The change is not saved. */
   readonly configure?: ((config: Config) => Config) | undefined
+  /**
+   * Whether `POST /settings` may edit the folder's service.json and apply it. Set this only if `config` equals that file
+   * with `environment` applied.
+   * @default true, unless `config` is given
+   */
+  readonly editableConfig?: boolean | undefined
   /** Serve the REST API and the other configured HTTP APIs. @default true */
   readonly restApi?: boolean | undefined
   /** Addresses of peers to join through, each ending in /p2p/<peer ID>. @default [] */
@@ -77,8 +84,8 @@ export interface NodePeer extends Startable {
   readonly name: string
   readonly config: Config
   /**
-   * Applies the settings that need no restart: trusted peers and API credentials. Returns the changed keys in two
-   * lists: `taken` (applied now) and `waiting` (require a restart).
+   * Applies the settings that need no restart: trusted peers, API credentials and those of `POST /settings`. Returns
+   * the changed keys in two lists: `taken` (applied now) and `waiting` (require a restart).
    */
   readonly reconfigure: (config: Config) => Pick<TakenOver, 'taken' | 'waiting'>
   /** The complete cluster API. The other methods of this interface are shortcuts to its most common operations. */
@@ -248,10 +255,15 @@ class FullPeer implements NodePeer {
   }
 
   reconfigure (next: Config): Pick<TakenOver, 'taken' | 'waiting'> {
-    const { config, ...keys } = reloadConfig(this.config, this.#components.options.configure?.(next) ?? next)
+    const { config, ...keys } = this.#reloaded(next)
     this.#config = config
     this.#running?.peer.consensus.trust.configure(config.consensus.crdt.trustedPeers)
+    this.#running?.live.apply(config)
     return keys
+  }
+
+  #reloaded (next: Config): TakenOver {
+    return reloadConfig(this.config, this.#components.options.configure?.(next) ?? next)
   }
 
   async start (abort?: AbortOptions): Promise<void> {
@@ -265,11 +277,18 @@ class FullPeer implements NodePeer {
     if (this.#running !== undefined) return
     const { folder, identity, logger, options } = this.#components
     const { allocator, informers, bootstrap = [], resync = false, restApi = true } = options
+    const { environment = {}, editableConfig = options.config === undefined } = options
     this.#running = await runPeer({
       folder,
       identity,
       logger,
       config: () => this.#config,
+      file: new ConfigFile({
+        folder,
+        environment: editableConfig ? environment : undefined,
+        apply: (config) => void this.reconfigure(config),
+        waiting: (config) => this.#reloaded(config).waiting
+      }),
       hasApis: restApi,
       joinThrough: bootstrap,
       resync,

@@ -2,15 +2,17 @@
 import { createAdder } from '../src/adder/unixfs.ts'
 import { balancedAllocator } from '../src/allocator/balanced.ts'
 import { type Api, createApi } from '../src/api/api.ts'
+import { historyRoutes } from '../src/api/routes/history.ts'
 import { inventoryRoutes } from '../src/api/routes/inventory.ts'
 import { libp2pCrdt } from '../src/cluster/assembly/libp2p-crdt.ts'
 import { StopStack } from '../src/cluster/assembly/stop-stack.ts'
 import { ipfsSources } from '../src/cluster/ipfs/ipfs-sources.ts'
 import { ClusterPeer, type Peer } from '../src/cluster/peer.ts'
-import { type AbortOptions, type ComponentLogger, errorText } from '../src/component.ts'
+import { type AbortOptions, type ComponentLogger, errorText, systemClock } from '../src/component.ts'
 import { bitswapExchange } from '../src/exchange/bitswap.ts'
 import { ContentExchange } from '../src/exchange/content.ts'
 import { ServedBlocks } from '../src/exchange/served-blocks.ts'
+import { Recorder } from '../src/history/recorder.ts'
 import { informers } from '../src/informer/index.ts'
 import { lostPinSearch } from '../src/ipfs/embedded/lost-pins.ts'
 import { pubsubMonitor } from '../src/monitor/pubsub-monitor.ts'
@@ -127,7 +129,8 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
     // the consensus.
     /** True while the browser throttles this page's timers. */
     let isThrottled = false
-    const peer = new ClusterPeer({
+    const recorder = new Recorder({ cluster: () => peer, store: state, clock: systemClock, log })
+    const peer: ClusterPeer = new ClusterPeer({
       transport,
       monitor,
       store: state,
@@ -136,7 +139,7 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
       contentStore: { kind: 'tab', persisted: async () => (await estimateQuota())?.persisted === true },
       consensus: ({ hooks }) =>
         libp2pCrdt(
-          { transport, logger, hooks, monitor, store: state, exchange, stateBlocks },
+          { transport, logger, hooks: recorder.hooks(hooks), monitor, store: state, exchange, stateBlocks },
           { clusterName: link.clusterName, trustedPeers: link.trustedPeers }
         ),
       informers: [...link.allowLightPeers ? [informers.disk()] : [], informers.pinqueue()],
@@ -192,10 +195,13 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
         void announce({ isLeaving: true })
       }
     })
-    for (const part of [peer, keepAddresses(state, transport, log), life, search]) await stack.start(part, abort)
+    for (const part of [peer, recorder, keepAddresses(state, transport, log), life, search]) {
+      await stack.start(part, abort)
+    }
 
     // 6. The REST API and the operations of Helia, which all tabs call. Background replication pauses while it is in use.
-    const served = createApi(peer, { invitation: () => link, routes: inventoryRoutes(forwardedInventory(peer)) })
+    const routes = [...inventoryRoutes(forwardedInventory(peer)), ...historyRoutes(recorder)]
+    const served = createApi(peer, { invitation: () => link, routes })
     stack.defer(() => served.close())
     const api: Api = {
       ...served,

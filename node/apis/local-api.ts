@@ -58,6 +58,8 @@ export interface LocalApi {
    */
   readonly https: boolean
   readonly credentials: { readonly user: string, readonly password: string } | undefined
+  /** Set if the caller has read the folder's `admin.token`. */
+  readonly adminToken?: string | undefined
 }
 
 /**

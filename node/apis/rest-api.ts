@@ -5,7 +5,7 @@ import { archiveRoutes } from '../../src/api/routes/archive.ts'
 import type { Invitation, RestRoute } from '../../src/api/routes/route.ts'
 import type { Cluster } from '../../src/cluster/cluster.ts'
 import type { HttpApiConfig } from '../../src/config/sections/http-api.ts'
-import { inviteToken, withInviteToken } from '../folder/invite-token.ts'
+import { acceptingLocalTokens } from '../folder/local-tokens.ts'
 import type { HttpServer } from '../http/server.ts'
 import { contentTickets } from './content-tickets.ts'
 import type { ApiHost } from './http-api.ts'
@@ -21,7 +21,7 @@ export async function openRestApi (
   invitation: () => Promise<Invitation>,
   routes: readonly RestRoute[] = []
 ): Promise<HttpServer> {
-  const token = await inviteToken(host.folder)
+  const withLocalTokens = await acceptingLocalTokens(host.folder, host.logger.forComponent('restapi'))
   const tickets = contentTickets()
   const server = await openHttpApi(
     'restapi',
@@ -30,7 +30,7 @@ export async function openRestApi (
     ({ tokens, ...options }) =>
       tickets.accept(createApi(cluster, {
         ...options,
-        tokens: tokens && withInviteToken(tokens, token),
+        tokens: tokens && withLocalTokens(tokens),
         pages: webUi(webUiFolder()),
         invitation,
         routes: [...routes, ...archiveRoutes, tickets.route],

@@ -48,7 +48,10 @@ async function findApi (path: string, environment: Environment): Promise<LocalAp
   const isNamed = path !== '' || (environment['IPFS_CLUSTER_PATH'] ?? '') !== ''
   if (!isNamed && !await exists(folder.config)) return undefined
   const api = await localApi(folder, readConfig(await readDocument(folder), environment, { peername: '' }).config.api)
-  if (api !== undefined) return api
+  if (api !== undefined) {
+    const { readLocalToken } = await import('../folder/local-tokens.ts')
+    return { ...api, adminToken: await readLocalToken(folder, 'admin').catch(() => undefined) }
+  }
   throw new UsageError(
     `error : no peer with a REST API is running in ${folder.path}. Start it with \`${invocation.start}\`, or select another peer with --config or --host`
   )

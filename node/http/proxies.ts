@@ -35,10 +35,13 @@ function streamOf (chunks: AsyncIterable<Uint8Array<ArrayBuffer>>): ReadableStre
 
 export async function fetchByProxy (
   address: string | URL,
-  { headers, signal }: Pick<RequestInit, 'headers' | 'signal'>
+  { headers, signal, method = 'GET', redirect = 'follow', body }: RequestInit
 ): Promise<Response> {
   const response = await fetchBy(address, {
     dispatcher,
+    method,
+    redirect,
+    body: body == null ? null : await new Response(body).arrayBuffer(),
     ...headers === undefined ? {} : { headers: Object.fromEntries(new Headers(headers)) },
     ...signal == null ? {} : { signal }
   })

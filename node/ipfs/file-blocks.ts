@@ -8,7 +8,7 @@ import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { decode } from 'multiformats/hashes/digest'
 import { randomBytes } from 'node:crypto'
-import { mkdir, readdir, readFile, rename, rm, stat, unlink, writeFile } from 'node:fs/promises'
+import { access, constants, mkdir, readdir, readFile, rename, rm, stat, unlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Semaphore } from '../../src/async/semaphore.ts'
 import type { Logger } from '../../src/component.ts'
@@ -61,7 +61,8 @@ export interface FileBlocksOptions {
 }
 
 export class FileBlocks implements BlockStorage {
-  readonly storageMax: bigint
+  /** May be changed at any time. A lower limit removes no blocks. */
+  storageMax: bigint
   readonly #folder: string
   readonly #log: Logger
   readonly #folders = new Map<string, Promise<unknown>>()
@@ -323,7 +324,11 @@ export class FileBlocks implements BlockStorage {
     return this.#size
   }
 
+  /** Rejects if the disk is gone, or was remounted read-only after errors. The peer then announces no free space. */
   async diskFree (): Promise<bigint | undefined> {
+    await access(this.#folder, constants.W_OK).catch((cause: unknown) => {
+      throw new Error(`the block folder is not writable (${codeOf(cause) ?? 'unknown error'})`, { cause })
+    })
     return await diskFree(this.#folder)
   }
 

@@ -17,6 +17,8 @@ export interface HeliaNodeComponents {
   readonly logger: ComponentLogger
   readonly members?: MemberBlocks | undefined
   readonly measures?: Measures | undefined
+  /** Receives the block storage, whose limit can be changed while it is in use. */
+  readonly onOpen?: ((storage: Pick<FileBlocks, 'storageMax'>) => void) | undefined
 }
 
 export interface HeliaNodeOptions extends HeliaOptions {
@@ -37,7 +39,7 @@ export interface HeliaNodeOptions extends HeliaOptions {
 /** Opens the embedded IPFS node in `folder`, creating the folder if necessary. The connector's `stop` closes it. */
 export async function openHelia (
   folder: string,
-  { logger, members, measures }: HeliaNodeComponents,
+  { logger, members, measures, onOpen }: HeliaNodeComponents,
   options: HeliaNodeOptions = {}
 ): Promise<HeliaConnector> {
   await mkdir(folder, { recursive: true })
@@ -50,6 +52,7 @@ export async function openHelia (
       logger.forComponent('helia'),
       { sync: options.sync, store }
     )
+    onOpen?.(storage)
     const network = contentNode(
       { key, storage, logger },
       { network: options.network ?? 'private', sources: options.sources }

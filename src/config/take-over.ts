@@ -1,6 +1,6 @@
 /** Determines which configuration changes a running peer can apply, and which require a restart. */
 import { isObject } from '../encoding/object-fields.ts'
-import type { Config } from './config.ts'
+import type { Config, IpfsConnectorConfig } from './config.ts'
 import { encodeConfig } from './encode.ts'
 import type { Json } from './json.ts'
 import type { HttpApiConfig } from './sections/http-api.ts'
@@ -42,13 +42,35 @@ const withCredentials = <T extends HttpApiConfig | undefined>(
     ? api
     : { ...api, basicAuthCredentials }
 
+/** Applies the name, the default replication factors, repair, scrubbing and the webhook. */
+function withClusterSettings (running: Config['cluster'], next: Config['cluster']): Config['cluster'] {
+  const { peername, replicationFactorMin, replicationFactorMax, disableRepinning, alertWebhookUrl } = next
+  const { repair, scrubInterval } = next.replication
+  return {
+    ...running,
+    peername,
+    replicationFactorMin,
+    replicationFactorMax,
+    disableRepinning,
+    alertWebhookUrl,
+    replication: { ...running.replication, repair, scrubInterval }
+  }
+}
+
+const withStorageMax = (running: IpfsConnectorConfig, next: IpfsConnectorConfig): IpfsConnectorConfig =>
+  running.kind === 'helia' && next.kind === 'helia'
+    ? { ...running, helia: { ...running.helia, storageMax: next.helia.storageMax } }
+    : running
+
 /**
- * Applies the settings that can change without a restart: `consensus.crdt.trusted_peers` and each API's
- * `basic_auth_credentials`. Credentials are applied only if the API has some both before and after the change.
+ * Applies the keys that can change without a restart: those of `src/settings`, `consensus.crdt.trusted_peers` and each
+ * API's `basic_auth_credentials`. Credentials are applied only if the API has some both before and after the change.
  */
 export function reloadConfig (running: Config, next: Config): TakenOver {
   const config: Config = {
     ...running,
+    cluster: withClusterSettings(running.cluster, next.cluster),
+    ipfsConnector: withStorageMax(running.ipfsConnector, next.ipfsConnector),
     consensus: {
       ...running.consensus,
       crdt: { ...running.consensus.crdt, trustedPeers: next.consensus.crdt.trustedPeers }

@@ -2,9 +2,11 @@ import { endpointOf, endpoints } from '../../src/api/api.ts'
 import { archiveRoutes } from '../../src/api/routes/archive.ts'
 import { drainRoutes } from '../../src/api/routes/drain.ts'
 import { editingRoutes } from '../../src/api/routes/editing.ts'
+import { alertRoutes, historyRoutes } from '../../src/api/routes/history.ts'
 import { raftRoutes } from '../../src/api/routes/raft.ts'
 import { replicationRoutes } from '../../src/api/routes/replication.ts'
 import { rewardsRoutes } from '../../src/api/routes/rewards.ts'
+import { settingsRoutes } from '../../src/api/routes/settings.ts'
 
 /**
  * The endpoints of every peer, plus the Raft, replication and rewards endpoints that only servers have. Their handlers are never
@@ -18,6 +20,9 @@ export const serverEndpoints = [
     ...replicationRoutes({} as never),
     ...drainRoutes(undefined as never),
     ...rewardsRoutes(undefined),
+    ...historyRoutes(undefined as never),
+    ...alertRoutes(undefined as never),
+    ...settingsRoutes(undefined as never),
     ...archiveRoutes
   ].map(
     endpointOf

@@ -36,6 +36,7 @@ it.each([[true, {}], [false, { sync: false }], [false, { leveldbOptions: { no_sy
       identity: await createIdentity(),
       folder: folderAt(path),
       logger: silentLogger,
+      file: undefined as never,
       hasApis: false,
       joinThrough: [],
       resync: false

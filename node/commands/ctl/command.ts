@@ -1,5 +1,6 @@
 /** Types and helpers for defining the commands of `ipfs-cluster-ctl`. */
 import type { JsonClient } from '../../../src/api/client/json-client.ts'
+import type { LocalApi } from '../../apis/local-api.ts'
 import type { Definition, Input } from '../cli/command.ts'
 import type { Flags } from '../cli/flags.ts'
 import type { Output } from './output.ts'
@@ -20,6 +21,8 @@ export interface CtlContext {
   readonly err: (text: string) => void
   /** The program name, for use in suggested commands. */
   readonly program: string
+  /** The API of the peer in a local folder. Undefined if the peer was selected by its address. */
+  readonly local?: LocalApi | undefined
 }
 
 export type CommandContext<F extends Flags> = CtlContext & Input<F>

@@ -22,8 +22,8 @@ export const ctlProgram: Program<CtlContext> = {
   notes: `Global options must precede the command.
 
 Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2 API error; 3 unknown command;
-4 damage remains (\`ipfs verify\`) or pins are under-replicated (\`health replication\`); 62 --wait-timeout expired;
-125 cancelled.`,
+4 damage remains (\`ipfs verify\`) or pins are under-replicated (\`health replication\`), or an alert is active
+(\`health problems\`); 62 --wait-timeout expired; 125 cancelled.`,
   commands: {
     id: lazy('Show information about the contacted peer', async () => (await import('./commands/id.ts')).id),
     peers: {
@@ -82,6 +82,14 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
           'List recent alerts, such as lost peers',
           async () => (await import('./commands/health-alerts.ts')).healthAlerts
         ),
+        problems: lazy(
+          'List the alerts that are still active',
+          async () => (await import('./commands/health-history.ts')).healthProblems
+        ),
+        history: lazy(
+          'List past events, such as added pins and outages',
+          async () => (await import('./commands/health-history.ts')).healthHistory
+        ),
         bandwidth: lazy(
           'Show network traffic by protocol',
           async () => (await import('./commands/health-bandwidth.ts')).healthBandwidth
@@ -101,6 +109,21 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
         raft: lazy(
           'Show the Raft leader and the log position of each voter',
           async () => (await import('./commands/health-raft.ts')).healthRaft
+        )
+      }
+    },
+    settings: {
+      summary: 'Show and change the settings of the contacted peer',
+      commands: {
+        show: lazy('Show the settings', async () => (await import('./commands/settings.ts')).show),
+        set: lazy('Change settings without a restart', async () => (await import('./commands/settings.ts')).set),
+        'test-webhook': lazy(
+          'Send a test message to the alert webhook',
+          async () => (await import('./commands/settings.ts')).testWebhook
+        ),
+        link: lazy(
+          'Print a dashboard link with admin rights',
+          async () => (await import('./commands/settings.ts')).link
         )
       }
     },

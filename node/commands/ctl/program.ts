@@ -48,6 +48,7 @@ async function clientOf (
   flags: Globals,
   streams: ProgramStreams,
   local: LocalApi | undefined,
+  needsAdmin: boolean,
   onClose: (close: () => Promise<void>) => void
 ): Promise<JsonClient> {
   const [{ JsonClient }, { isScopedToken }, { nodeTransport }, { parseHosts, urlOf }] = await Promise.all([
@@ -66,8 +67,9 @@ async function clientOf (
     ? await parseHosts(flags.host, https, { secret: flags.secret, onClose }, streams.environment)
     : await parseHosts(local.host, flags.https || local.https)
   const colon = given.indexOf(':')
+  const adminToken = needsAdmin ? local?.adminToken : undefined
   const credentials = given === ''
-    ? local?.credentials
+    ? adminToken === undefined ? local?.credentials : { token: adminToken }
     : isScopedToken(given)
     ? { token: given }
     : colon < 0
@@ -137,7 +139,7 @@ async function reportError (error: unknown, encoding: Encoding, streams: Program
 }
 
 async function runCommand (
-  { globals, run }: Invocation<CtlContext>,
+  { globals, words, run }: Invocation<CtlContext>,
   streams: ProgramStreams,
   caller: Caller
 ): Promise<number> {
@@ -151,14 +153,17 @@ async function runCommand (
   const closing: Array<() => Promise<void>> = []
   try {
     encoding = encodingOf(flags)
+    const local = await caller.findApi?.()
     return await run({
-      client: await clientOf(flags, streams, await caller.findApi?.(), (close) => {
+      // Other commands do not send the admin token, because pins that are created with a token record its owner.
+      client: await clientOf(flags, streams, local, words[0] === 'settings', (close) => {
         closing.push(close)
       }),
       out: new Output(encoding, streams.write),
       signal: controller.signal,
       err: streams.err,
-      program: caller.name
+      program: caller.name,
+      local
     })
   } catch (error) {
     if (!controller.signal.aborted) return await reportError(error, encoding, streams)

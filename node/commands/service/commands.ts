@@ -124,8 +124,8 @@ const replication = command({
       flags: { rebalance: toggle('also move replicas to peers that hold less than their share, such as new peers') },
       notes:
         `Sets \`repair\` and \`scrub_interval\` under \`cluster.replication\` in service.json, and sets \`cluster.disable_repinning\`
-to true. A grace period or scrub interval that is already in the file is kept. Run it on every trusted server, and
-restart them. Then follow the repairs with \`ipfs-cluster-ctl health replication\`.
+to true. A grace period or scrub interval that is already in the file is kept. Run it on every trusted server. Only
+--rebalance needs a restart. Then follow the repairs with \`ipfs-cluster-ctl health replication\`.
 
 To turn repair off again, set \`cluster.replication.repair\` to false.`,
       run: async (context) => await (await import('./replication-enable.ts')).enableReplication(context, context.flags)

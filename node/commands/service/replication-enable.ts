@@ -69,8 +69,8 @@ export async function enableReplication (
     return err(['Repair is already enabled. Nothing was changed.', '', ...notes(config), ''].join('\n'))
   }
   await doing('saving configuration', async () => await writeAtomic(folder.config, configText(changed), 0o600))
-  err(
-    [`Updated ${folder.config}:`, ...changes, '', ...notes(config), '', 'Restart this peer to apply the changes.', '']
-      .join('\n')
-  )
+  const effect = mode === 'rebalance'
+    ? 'Restart this peer to start rebalancing.'
+    : 'A running peer applies the changes within a few seconds.'
+  err([`Updated ${folder.config}:`, ...changes, '', ...notes(config), '', effect, ''].join('\n'))
 }

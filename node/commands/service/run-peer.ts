@@ -141,6 +141,8 @@ async function startPeer (
       folder: folder.path,
       config,
       identity,
+      environment: context.environment,
+      editableConfig: options.reload === undefined,
       logger,
       configure: (loaded) => withFlags(loaded, options),
       bootstrap: options.bootstrap,

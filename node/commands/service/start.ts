@@ -7,7 +7,7 @@ import { printable } from '../../../src/encoding/printable.ts'
 import { version } from '../../../src/version.ts'
 import { webUiFolder } from '../../apis/webui.ts'
 import { defaultFolder, folderAt, inspectFolder } from '../../folder/folder.ts'
-import { inviteToken } from '../../folder/invite-token.ts'
+import { localToken } from '../../folder/local-tokens.ts'
 import { exists, parsePeers, setUpFolder } from '../../folder/setup.ts'
 import { loggerFromEnvironment, valueOf } from '../../observations/logger.ts'
 import type { NodePeer } from '../../peer.ts'
@@ -44,7 +44,7 @@ export const shownToken = async (
   { outIsPrivate, folder }: Pick<ServiceContext, 'outIsPrivate' | 'folder'>,
   { api: { restapi } }: Pick<Config, 'api'>
 ): Promise<string | undefined> =>
-  outIsPrivate === true && restapi?.basicAuthCredentials === null ? await inviteToken(folder) : undefined
+  outIsPrivate === true && restapi?.basicAuthCredentials === null ? await localToken(folder, 'invite') : undefined
 
 /** Formats the summary printed at startup: the peer's details and suggested next commands. */
 function readyBlock (peer: NodePeer, folder: string, isDefaultFolder: boolean, token: string | undefined): string {
@@ -72,6 +72,7 @@ function readyBlock (peer: NodePeer, folder: string, isDefaultFolder: boolean, t
       peer.restAddresses().length === 0 ? ['off'] : peer.restAddresses().map((address) => urlOf(address, isTls))
     ],
     ['Dashboard', [dashboardRow(peer.restAddresses(), isTls, token)]],
+    ['Settings', [`${pinswarm} settings link`]],
     ['Content', content],
     ['Folder', [folder]],
     ['Add a file', [`${pinswarm} add FILE`]],

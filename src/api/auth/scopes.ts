@@ -83,6 +83,15 @@ export const restScopes = {
   verify: ['admin'],
   events: ['read'],
   invite: ['invite'],
+  history: ['read'],
+  storageHistory: ['read'],
+  activeAlerts: ['read'],
+  settings: ['read'],
+  settingsChange: ['admin'],
+  webhookTest: ['admin'],
+  tokens: ['admin'],
+  tokenCreate: ['admin'],
+  tokenRevoke: ['admin'],
   openApi: ['read'],
   token: ['admin']
 } as const satisfies Readonly<Record<OperationName, readonly Scope[]>>

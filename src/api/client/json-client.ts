@@ -356,6 +356,17 @@ export class JsonClient {
   async raft (options: AbortOptions = {}): Promise<RaftJson> {
     return await this.#value('GET', '/raft', options) as RaftJson
   }
+  /** Calls any route that responds with one JSON value or none. `json` is the request body. */
+  async request (
+    method: Method,
+    path: string,
+    { json, signal }: AbortOptions & { readonly json?: Json | undefined } = {}
+  ): Promise<Json | undefined> {
+    const content = json === undefined
+      ? {}
+      : { headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(json) }
+    return await valueOf(await this.#send(method, path, { signal, ...content }))
+  }
   /** Calls a route under `/rewards`. */
   async rewards (method: Method, path: string, options: AbortOptions = {}): Promise<JsonObject> {
     return await this.#value(method, `/rewards${path}`, options)

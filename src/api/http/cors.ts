@@ -35,7 +35,7 @@ export interface Cors {
 const safeMethods = new Set(['GET', 'HEAD', 'OPTIONS'])
 
 /** Checks whether the request comes from a page served by this API, or was not sent by a web page at all. */
-function isSameOrigin ({ headers }: ApiRequest): boolean {
+export function isSameOrigin ({ headers }: ApiRequest): boolean {
   const site = headers.get('sec-fetch-site')
   if (site !== null) return site === 'same-origin' || site === 'none'
   // Without Sec-Fetch-Site, compare Origin with Host. Browsers omit Sec-Fetch-Site over plain HTTP, except to

@@ -36,7 +36,7 @@ export interface RequestBody {
 }
 
 /** The HTTP error statuses that a route can document. The body of each such response follows the `Error` schema. */
-type Failure = 400 | 401 | 404 | 406 | 409 | 500 | 503 | 504
+type Failure = 400 | 401 | 403 | 404 | 406 | 409 | 500 | 503 | 504
 
 export interface Operation {
   readonly summary: string

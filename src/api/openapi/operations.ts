@@ -10,6 +10,7 @@ import { peerOperations } from './operations/peers.ts'
 import { pinOperations } from './operations/pins.ts'
 import { raftOperations } from './operations/raft.ts'
 import { rewardsOperations } from './operations/rewards.ts'
+import { settingsOperations } from './operations/settings.ts'
 import { statementOperations } from './operations/statements.ts'
 
 export const all = {
@@ -19,6 +20,7 @@ export const all = {
   ...healthOperations,
   ...contentOperations,
   ...raftOperations,
+  ...settingsOperations,
   ...rewardsOperations,
   ...statementOperations
 }

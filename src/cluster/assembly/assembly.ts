@@ -241,7 +241,7 @@ function createContext (
 }
 
 const adderComponents = (
-  { self, rpc, connector, clock, options: { replicationFactorMin }, consensus: { log } }: PeerContext,
+  { self, rpc, connector, clock, options, consensus: { log } }: PeerContext,
   pipeline: PinPipeline,
   logger: ComponentLogger
 ): PeerAdderComponents => ({
@@ -250,7 +250,9 @@ const adderComponents = (
   connector,
   logger,
   clock,
-  replicationFactorMin,
+  get replicationFactorMin () {
+    return options.replicationFactorMin
+  },
   allocate: (options) => pipeline.allocateNew(options),
   pin: async (pin, options) => await pipeline.submit(pin, options),
   isPinned: async (cid, options) => await log.pinset.has(cid, options),

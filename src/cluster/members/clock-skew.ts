@@ -18,7 +18,7 @@ const kind = 'clock'
  * Untrusted peers are ignored, because they could report a false time.
  */
 function clocksOf (
-  { self, consensus: { trust }, monitor }: Components
+  { self, consensus: { trust }, monitor }: Omit<Components, 'log'>
 ): { readonly clocks: readonly PeerClock[], readonly median: number } | undefined {
   const others = monitor.clocks()?.filter(({ peer }) => trust.isTrusted(peer))
   if (others === undefined) return undefined
@@ -36,6 +36,13 @@ export function clockLead (components: Components): number | undefined {
   return -known.median > tolerance ? -known.median : 0
 }
 
+/** Returns the peers whose clocks are wrong, with their offsets from the median. */
+export function wrongClocks (components: Omit<Components, 'log'>): readonly PeerClock[] {
+  const { clocks, median } = clocksOf(components) ?? { clocks: [], median: 0 }
+  return clocks.map(({ peer, ahead }) => ({ peer, ahead: ahead - median }))
+    .filter(({ ahead }) => Math.abs(ahead) > tolerance)
+}
+
 /**
  * Reports peers whose clocks are wrong. Each peer is reported only once, unless its clock is corrected and later goes
  * wrong again.
@@ -50,11 +57,9 @@ export class ClockSkewReporter {
 
   report (): void {
     const { self, monitor, log } = this.#components
-    const { clocks, median } = clocksOf(this.#components) ?? { clocks: [], median: 0 }
-    const wrong = clocks.filter(({ ahead }) => Math.abs(ahead - median) > tolerance)
-    for (const { peer, ahead } of wrong) {
+    const wrong = wrongClocks(this.#components)
+    for (const { peer, ahead: off } of wrong) {
       if (this.#reported.has(peer.toString())) continue
-      const off = ahead - median
       const value = `its clock is ${formatDuration(Math.abs(off))} ${
         off > 0 ? 'ahead of' : 'behind'
       } the clocks of the other peers`

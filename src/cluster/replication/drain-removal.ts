@@ -23,7 +23,7 @@ export class DrainRefusedError extends Error {
 
 /** The number of pins that a refusal names. */
 const maxNamed = 3
-export const enableRepair = 'run "ipfs-cluster-service replication enable" and restart the peer'
+export const enableRepair = 'run "ipfs-cluster-service replication enable"'
 
 async function firstCids (pins: AsyncIterable<{ readonly cid: string }>): Promise<string> {
   const cids: string[] = []

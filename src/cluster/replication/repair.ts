@@ -1,4 +1,4 @@
-/** Runs the reconciler on a server with repair enabled, announces it in the ping, and logs what it does. */
+/** Runs the reconciler while repair is enabled on a server, announces it in the ping, and logs what it does. */
 import { pauseFor } from '../../async/signals.ts'
 import { Wakeable } from '../../async/wakeable-sleep.ts'
 import { type AbortOptions, errorText } from '../../component.ts'
@@ -82,7 +82,9 @@ export class Repair {
   async #tick (options: AbortOptions): Promise<void> {
     const { isReady, log } = this.#components
     const { reconciler } = this
-    if (!isReady()) return
+    // After repair is turned off, one more tick withdraws this peer as a candidate.
+    const isOff = !this.#components.options.replicationRepair && !this.#isAnnounced && !this.#isActive
+    if (isOff || !isReady()) return
     const now = this.#host.monotonic()
     if (now - this.#acceptanceAt >= reconciler.timing.scan && await this.#host.checkAcceptance(options)) {
       this.#acceptanceAt = now

@@ -54,7 +54,7 @@ export class Replication implements Startable {
   #alerted: { readonly at: number, readonly pins: number } | undefined
 
   constructor (components: ReplicationComponents) {
-    const { replicationGracePeriod, replicationRepair, followerMode } = components.options
+    const { replicationGracePeriod, followerMode } = components.options
     this.#components = components
     this.#timing = timingFor(replicationGracePeriod)
     this.drains = new Drains({
@@ -74,7 +74,7 @@ export class Replication implements Startable {
     )
     const caveats = (): readonly ReplicationCaveat[] => this.#caveats()
     this.inventory = new InventoryService({ ...components, caveats }, host, this.#timing, this.#abort.signal)
-    this.#repair = replicationRepair && !followerMode ? new Repair(components, host) : undefined
+    this.#repair = followerMode ? undefined : new Repair(components, host)
   }
 
   /** The counts of the last periodic check. Undefined until the pings of other peers have had time to arrive. */
@@ -134,10 +134,10 @@ export class Replication implements Startable {
 
   /**
    * Makes the active reconciler scan, and returns its report. If that scan takes long, the report is that of the previous
-   * one. Falls back to a report from pings.
+   * one. Falls back to a report from pings. Without `isFresh`, the last periodic scan is used.
    */
-  async report (): Promise<ReplicationReport> {
-    return await this.#report(true)
+  async report (isFresh = true): Promise<ReplicationReport> {
+    return await this.#report(isFresh)
   }
 
   /** Lists the pins that `report` counts in a state. */
@@ -255,7 +255,7 @@ export class Replication implements Startable {
     if (this.#hasWarned || repair !== 'off' || reconciler !== undefined || !this.#reporter.hasAllocations) return
     this.#hasWarned = true
     this.#components.log.warn(
-      'repair is off: if a peer fails, the pins that are allocated to it keep one replica fewer. To replace lost replicas, run "ipfs-cluster-service replication enable" on the trusted servers, and restart them'
+      'repair is off: if a peer fails, the pins that are allocated to it keep one replica fewer. To replace lost replicas, run "ipfs-cluster-service replication enable" on the trusted servers'
     )
   }
 

@@ -49,6 +49,11 @@ export class Findings {
     this.#variables.set(key, { name, isEmpty })
   }
 
+  /** Returns the name of the environment variable that set `key`, if one did. */
+  variableOf (key: string): string | undefined {
+    return this.#variables.get(key)?.name
+  }
+
   /**
    * Records an error. `value` is shown to the user, so it must not be a secret. If the invalid value is that of an
    * environment variable, pass the variable's `name`.

@@ -210,6 +210,17 @@ export const clusterSchema = schema({
     /** The interval in which the peer reads and hashes all of its pinned content once. `0s` disables scrubbing. */
     scrubInterval: optionalDuration(0, { extension: true, hide: 'at default' })
   }),
+  /** The URL to which the peer [sends alerts](../monitoring.md#webhook) and their resolutions. */
+  alertWebhookUrl: text('', {
+    extension: true,
+    hide: 'when zero',
+    zeroIsDefault: true,
+    secret: true,
+    check: (value) =>
+      value === '' || (/^https?:\/\/\S{1,2000}$/i.test(value) && URL.canParse(value))
+        ? undefined
+        : 'must be a URL that begins with http:// or https://'
+  }),
   /** Whether pins can be allocated to light peers (browser tabs), whose copies then count as replicas. */
   allowLightPeers: flag(false, { extension: true, hide: 'when zero' }),
   /**

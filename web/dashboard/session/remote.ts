@@ -25,6 +25,10 @@ const fetchWithoutPrompt: typeof fetch = async (input, init) => await fetch(inpu
 export const remoteClient = ({ url, login }: RemoteOptions): ClusterClient =>
   new ClusterClient({ url, credentials: login, transport: webTransport(fetchWithoutPrompt) })
 
+/** Creates a client that sends a token instead of the session's credentials. */
+export const tokenClient = (url: string, token: string): ClusterClient =>
+  new ClusterClient({ url, credentials: { token }, transport: webTransport(fetchWithoutPrompt) })
+
 export interface RemoteHooks {
   /** Called when the user leaves the session. */
   readonly onLeft: () => void
@@ -50,6 +54,7 @@ export function remoteSession (options: RemoteOptions, { onLeft, onRefused }: Re
   }
   return {
     mode: 'remote',
+    url: options.url,
     client,
     live,
     close,
@@ -57,7 +62,7 @@ export function remoteSession (options: RemoteOptions, { onLeft, onRefused }: Re
       const token = options.login === undefined ? rememberedToken(options.url) : undefined
       return token === undefined
         ? client
-        : new ClusterClient({ url: options.url, credentials: { token }, transport: webTransport(fetchWithoutPrompt) })
+        : tokenClient(options.url, token)
     },
     title: new URL(options.url).host,
     add: (entries, { onUpload, ...add }) =>

@@ -1,6 +1,6 @@
 /**
  * Saves dashboard settings on this device: the last peer shown, the peer that runs in this browser, the API credentials
- * (if the user opted in), and the invite token from the page URL. The cluster secret is never saved here.
+ * (if the user opted in), and the invite and admin tokens. The cluster secret is never saved here.
  */
 
 export interface Login {
@@ -22,6 +22,7 @@ const lastPeerKey = 'pinswarm:place'
 const tabKey = 'pinswarm:tab'
 const loginKey = (url: string): string => `pinswarm:login:${url}`
 const tokenKey = (url: string): string => `pinswarm:invite:${url}`
+const adminKey = (url: string): string => `pinswarm:admin:${url}`
 
 function read (storage: () => Storage, key: string): Readonly<Record<string, unknown>> | undefined {
   try {
@@ -104,7 +105,18 @@ export const rememberToken = (url: string, token: string): void => {
   write(session, tokenKey(url), { token })
 }
 
-/** Forgets both the credentials and the token. */
+/** Returns the saved admin token for the API at `url`. It is kept until the browser tab closes. */
+export function rememberedAdminToken (url: string): string | undefined {
+  const value = read(session, adminKey(url))
+  return typeof value?.['token'] === 'string' ? value['token'] : undefined
+}
+
+/** Undefined forgets the token. */
+export const rememberAdminToken = (url: string, token: string | undefined): void => {
+  write(session, adminKey(url), token && { token })
+}
+
+/** Forgets the credentials and the tokens. */
 export const forgetLogin = (url: string): void => {
-  for (const key of [loginKey(url), tokenKey(url)]) write(session, key, undefined)
+  for (const key of [loginKey(url), tokenKey(url), adminKey(url)]) write(session, key, undefined)
 }

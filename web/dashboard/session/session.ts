@@ -42,6 +42,8 @@ export interface Session {
    * puts the cluster secret in a link. If this method is absent, `client` is used.
    */
   readonly inviter?: (() => ClusterClient) | undefined
+  /** The base URL of the API. Set only in remote mode. */
+  readonly url?: string | undefined
   readonly live: Live
   /** This browser's own peer. Set only in tab mode. */
   readonly peer?: WebPeer | undefined

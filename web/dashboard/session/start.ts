@@ -11,7 +11,7 @@ import type { RemoteOptions } from './remote.ts'
 import { isUnauthorized, remoteClient } from './remote.ts'
 import type { SavedPeer } from './saved-settings.ts'
 import type { Login } from './saved-settings.ts'
-import { rememberedLogin, rememberedPeer, rememberToken } from './saved-settings.ts'
+import { rememberAdminToken, rememberedLogin, rememberedPeer, rememberToken } from './saved-settings.ts'
 
 export type Start =
   | { readonly kind: 'join', readonly link: JoinLink }
@@ -35,20 +35,23 @@ export interface TakenLink {
  * Removes a fragment of the form `#name=…` from the address bar and history, and returns it. `%3D` is accepted in place
  * of `=`, because mail and chat programs may percent-encode it.
  */
-function takeFragment (name: string): string | undefined {
+function takeFragment (name: string, next = '#/pins'): string | undefined {
   const { hash } = location
   if (!new RegExp(`^#${name}(=|%3D)`, 'i').test(hash)) return undefined
-  history.replaceState(null, '', `${location.pathname}${location.search}#/pins`)
+  history.replaceState(null, '', `${location.pathname}${location.search}${next}`)
   dispatchEvent(new HashChangeEvent('hashchange'))
   return hash
 }
 
 /**
- * Removes the invite token from the page URL and saves it. The token comes from the dashboard URL that a peer prints.
+ * Removes the invite token or the admin token from the page URL and saves it. They come from the dashboard URLs that a
+ * peer prints.
  */
 export function takeToken (): void {
   const token = takeFragment('token')?.replace(/^#token(=|%3D)/i, '')
   if (token !== undefined) rememberToken(servedBy(location), token)
+  const admin = takeFragment('admin', '#/settings')?.replace(/^#admin(=|%3D)/i, '')
+  if (admin !== undefined) rememberAdminToken(servedBy(location), admin)
 }
 
 /** Removes the join link from the URL and decodes it. */

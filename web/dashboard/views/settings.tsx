@@ -1,4 +1,4 @@
-/** The Settings view: theme, connection details, and logging out or leaving the cluster. */
+/** The Settings view: the peer's settings, the theme, connection details, and logging out or leaving the cluster. */
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { WebPeer } from '../../web-peer.ts'
@@ -21,6 +21,7 @@ import {
   useLoaded,
   ViewHead
 } from '../ui/index.ts'
+import { PeerSettings } from './settings/peer-settings.tsx'
 import { StoragePanel } from './storage.tsx'
 
 const tabRoleTexts: Readonly<Record<WebPeer['role'], string>> = {
@@ -154,6 +155,17 @@ export function SettingsView ({ session }: { readonly session: Session }): JSX.E
   return (
     <div class="view narrow">
       <ViewHead title="Settings" />
+      {isTab
+        ? (
+          <>
+            <Notice>
+              This browser is the peer. To change the storage limit, repair, alerts or API tokens of a server, open that
+              server’s dashboard.
+            </Notice>
+            <StoragePanel session={session} />
+          </>
+        )
+        : <PeerSettings session={session} />}
       <Panel title="Appearance">
         <Choice
           label="Theme"
@@ -163,7 +175,6 @@ export function SettingsView ({ session }: { readonly session: Session }): JSX.E
         />
       </Panel>
       <ConnectionPanel session={session} />
-      <StoragePanel session={session} />
       <Panel title={isTab ? 'Membership' : 'Session'}>
         <Notice>
           {isTab

@@ -29,7 +29,7 @@ const blockedRemedies: Readonly<Record<BlockedReason, string>> = {
   'too many failed replicas':
     'For a pin with too many failed replicas, fix the errors that "status CID" shows, or add its content again.'
 }
-const enable = 'run "ipfs-cluster-service replication enable" on the trusted servers, and restart them'
+const enable = 'run "ipfs-cluster-service replication enable" on the trusted servers'
 
 export const pinCount = (count: number): string => `${formatCount(count)} ${count === 1 ? 'pin' : 'pins'}`
 

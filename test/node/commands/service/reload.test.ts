@@ -88,12 +88,12 @@ test("syncs a peer's pins once a reload makes it trusted, and stops when a reloa
   }, waitOptions)
 
   // Send no SIGHUP: the peer detects the file change itself.
-  await editConfig(alpha, 'cluster', { replication_factor_min: 1, replication_factor_max: 2 })
+  await editConfig(alpha, 'cluster', { state_sync_interval: '7m', pin_recover_interval: '9m' })
   await trustOnly(alpha)
   await waitForLog(alpha, `consensus.crdt.trusted_peers: no longer trusted: ${beta.id}`)
   await waitForLog(
     alpha,
-    /these changes require a restart: cluster\.replication_factor_min, cluster\.replication_factor_max/
+    /these changes require a restart: cluster\.state_sync_interval, cluster\.pin_recover_interval/
   )
   const third = await pin()
   await waitForPing()

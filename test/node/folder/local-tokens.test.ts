@@ -1,9 +1,10 @@
-/** Tests the invite token in a peer's folder, which authorizes requests for the cluster secret. */
+/** Tests the invite token and the admin token in a peer's folder. */
 import { readFile, stat, writeFile } from 'node:fs/promises'
 import { beforeEach, expect, test } from 'vitest'
 import { shownToken } from '../../../node/commands/service/start.ts'
 import { folderAt } from '../../../node/folder/folder.ts'
-import { inviteToken, withInviteToken } from '../../../node/folder/invite-token.ts'
+import { acceptingLocalTokens, localToken } from '../../../node/folder/local-tokens.ts'
+import { silentLogger } from '../../../src/component.ts'
 import { defaultConfig } from '../../../src/config/config.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
 
@@ -14,22 +15,24 @@ beforeEach(async () => {
 
 test('the invite token is created once, is readable only by its owner, and is regenerated if truncated', async () => {
   const folder = folderAt(path)
-  const token = await inviteToken(folder)
+  const token = await localToken(folder, 'invite')
   expect(token).toMatch(/^pwt_[0-9a-f]{16}_[\w-]{43}$/)
   expect((await readFile(folder.at('invite.token'), 'utf8')).trim()).toBe(token)
   if (process.platform !== 'win32') expect((await stat(folder.at('invite.token'))).mode & 0o777).toBe(0o600)
-  expect(await inviteToken(folder)).toBe(token)
+  expect(await localToken(folder, 'invite')).toBe(token)
   await writeFile(folder.at('invite.token'), token.slice(0, 20))
-  expect(await inviteToken(folder)).not.toBe(token.slice(0, 20))
+  expect(await localToken(folder, 'invite')).not.toBe(token.slice(0, 20))
 })
 
-test('the invite token grants only the invite scope and does not affect other tokens', async () => {
+test('each local token grants only its own scope, and other tokens are not affected', async () => {
   const other = { owner: 'ana', scopes: ['read'] } as const
-  const gate = withInviteToken({
+  const folder = folderAt(path)
+  const gate = (await acceptingLocalTokens(folder, silentLogger.forComponent('')))({
     check: async (text) => text === 'ana' ? other : undefined,
     limit: (cluster) => cluster
-  }, 'own')
-  expect(await gate.check('own', 0)).toMatchObject({ scopes: ['invite'] })
+  })
+  expect(await gate.check(await localToken(folder, 'invite'), 0)).toMatchObject({ scopes: ['invite'] })
+  expect(await gate.check(await localToken(folder, 'admin'), 0)).toMatchObject({ scopes: ['admin'] })
   expect(await gate.check('ana', 0)).toBe(other)
   expect(await gate.check('', 0)).toBeUndefined()
 })
@@ -37,7 +40,7 @@ test('the invite token grants only the invite scope and does not affect other to
 test('the invite token is shown only on a private terminal, and only if the API has no credentials', async () => {
   const folder = folderAt(path)
   const config = defaultConfig({ peername: 'alpha', secret: 'ab'.repeat(32), ipfs: 'helia' })
-  const token = await inviteToken(folder)
+  const token = await localToken(folder, 'invite')
   expect(await shownToken({ folder, outIsPrivate: true }, config)).toBe(token)
   for (const outIsPrivate of [false, undefined]) {
     expect(await shownToken({ folder, outIsPrivate }, config)).toBeUndefined()

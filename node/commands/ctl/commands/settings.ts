@@ -1,0 +1,134 @@
+/** `ipfs-cluster-ctl settings show | set | test-webhook | link`. */
+import { settingsCalls } from '../../../../src/api/client/settings-calls.ts'
+import type { Json } from '../../../../src/encoding/go/json.ts'
+import type { SettingChanges, SettingName, Settings } from '../../../../src/settings/types.ts'
+import { command, UsageError } from '../command.ts'
+import { parseHosts, urlOf } from '../endpoints.ts'
+import { humanBytes } from '../format/humanize.ts'
+
+function copiesOf (text: string): SettingChanges {
+  const [, min, max = min] = /^(\d+)(?:-(\d+))?$/.exec(text) ?? []
+  if (text === 'all') return { replication_factor_min: -1, replication_factor_max: -1 }
+  if (min === undefined) throw new UsageError('error : copies must be a number, a range such as 2-3, or "all"')
+  return { replication_factor_min: Number(min), replication_factor_max: Number(max) }
+}
+
+function repairOf (text: string): SettingChanges {
+  if (text !== 'on' && text !== 'off') throw new UsageError('error : repair must be "on" or "off"')
+  return { repair: text === 'on' }
+}
+
+interface Row {
+  /** The setting whose reason is shown if this row is read-only. */
+  readonly setting: SettingName
+  readonly parse: (text: string) => SettingChanges
+  readonly format: (settings: Settings) => string
+}
+
+const rows: ReadonlyMap<string, Row> = new Map<string, Row>([
+  ['name', { setting: 'peername', parse: (peername) => ({ peername }), format: ({ values }) => values.peername }],
+  ['storage-limit', {
+    setting: 'storage_max',
+    parse: (text) => ({ storage_max: text }),
+    format: ({ values, storage_used: used, disk }) =>
+      humanBytes(values.storage_max)
+      + (used === undefined ? '' : `, of which ${humanBytes(used)} used`)
+      + (disk === undefined ? '' : `. The disk has ${humanBytes(disk.free)} free of ${humanBytes(disk.size)}`)
+  }],
+  ['copies', {
+    setting: 'replication_factor_min',
+    parse: copiesOf,
+    format: ({ values: { replication_factor_min: min, replication_factor_max: max } }) =>
+      min === -1 ? 'all' : min === max ? String(min) : `${min}-${max}`
+  }],
+  ['repair', { setting: 'repair', parse: repairOf, format: ({ values }) => values.repair ? 'on' : 'off' }],
+  ['webhook', {
+    setting: 'alert_webhook_url',
+    parse: (url) => ({ alert_webhook_url: url === 'off' ? '' : url }),
+    format: ({ values: { alert_webhook_url: url }, webhook: { pending, error } }) =>
+      (url === '' ? 'off' : url === '…' ? 'on' : url)
+      + (error === undefined ? '' : `. Undelivered events: ${pending}, because ${error}`)
+  }]
+])
+
+function formatSettings (value: Json): string {
+  const settings = value as Settings
+  const lines = [...rows].flatMap(([name, { setting, format }]) => {
+    const reason = settings.read_only[setting]
+    return [name.padEnd(15) + format(settings), ...reason === undefined ? [] : [`${''.padEnd(15)}Read-only: ${reason}`]]
+  })
+  const { needs_restart: waiting } = settings
+  return [...lines, ...waiting.length === 0 ? [] : ['', `Restart the peer to apply: ${waiting.join(', ')}`], '']
+    .join('\n')
+}
+
+const rights =
+  `Needs admin rights. "pinswarm" uses the admin.token in the peer's folder. For another peer, set CLUSTER_CREDENTIALS to that token, to a token with the scope admin, or to USER:PASSWORD.`
+
+export const show = command({
+  description: 'Shows the settings of the contacted peer, and which of them are read-only.',
+  examples: [['settings show', 'compare the storage limit with the disk']],
+  run: async ({ client, out, signal }) => {
+    await out.value<Json>(await settingsCalls(client, { signal }).get(), formatSettings)
+  }
+})
+
+export const set = command({
+  usage: '<NAME=VALUE>…',
+  minArguments: 1,
+  description:
+    `Saves settings in the service.json of the contacted peer, and applies them without a restart. If one is invalid, none is changed. Other peers are not affected.
+
+  name           the name under which other peers show this one
+  storage-limit  the most that the embedded store may use, such as 500GB
+  copies         the default for new pins: a number, a range such as 2-3, or all
+  repair         on or off. Set the same on every trusted server
+  webhook        the URL that receives alerts, or off`,
+  notes: rights,
+  examples: [
+    ['settings set storage-limit=2TB', 'raise the storage limit'],
+    ['settings set copies=2-3 repair=on', 'keep two or three copies of new pins, and replace lost ones']
+  ],
+  run: async ({ client, args, out, signal, err }) => {
+    const changes = args.reduce<SettingChanges>((all, argument) => {
+      const [, name = '', text = ''] = /^([^=]*)=(.*)$/s.exec(argument) ?? []
+      const row = rows.get(name)
+      if (row !== undefined) return { ...all, ...row.parse(text) }
+      throw new UsageError(`error : expected NAME=VALUE, where NAME is one of ${[...rows.keys()].join(', ')}`)
+    }, {})
+    await out.value<Json>(await settingsCalls(client, { signal }).change(changes), formatSettings)
+    if (changes.repair === true) {
+      err(
+        'Turn repair on for every trusted server. Go peers and pinswarm 0.2.0 need cluster.disable_repinning: true.\n'
+      )
+    }
+    if (changes.repair === false) err('The cluster keeps repairing as long as another trusted server has repair on.\n')
+  }
+})
+
+export const testWebhook = command({
+  description: 'Makes the contacted peer send a test message to its alert webhook.',
+  notes: rights,
+  examples: [['settings test-webhook', 'check that alerts arrive']],
+  run: async ({ client, signal, err }) => {
+    await settingsCalls(client, { signal }).testWebhook()
+    err('The webhook accepted the test message.\n')
+  }
+})
+
+export const link = command({
+  description:
+    `Prints a link that opens the dashboard with admin rights. Do not share it. It needs the peer's folder, so run it as "pinswarm settings link" on the peer's machine.
+If you reach the dashboard at another address, paste the link there when it asks for the admin token.`,
+  examples: [['settings link', 'change settings in the dashboard']],
+  run: async ({ local, out }) => {
+    const address = local?.host.split(',').find((each) => each.includes('/tcp/'))
+    if (local?.adminToken === undefined || address === undefined) {
+      throw new UsageError(
+        'error : found no admin.token of a running peer with a TCP listener. Run "pinswarm settings link" as the user of the peer, and name its folder with --config'
+      )
+    }
+    const [endpoint] = await parseHosts(address, local.https)
+    await out.value(`${urlOf(endpoint)}/webui/#admin=${local.adminToken}`, (text) => `${text}\n`)
+  }
+})

@@ -1,0 +1,25 @@
+/** Connects the alerting service to a server's peer, its configuration and the network. */
+import type { ClusterPeer } from '../../src/cluster/peer.ts'
+import type { Config } from '../../src/config/config.ts'
+import { Alerting } from '../../src/history/alerting.ts'
+import type { History } from '../../src/history/history.ts'
+import type { WebhookComponents } from '../../src/history/webhook.ts'
+import { proxiedFetch } from '../http/proxied-fetch.ts'
+
+/** Does not follow redirects, because that would turn the request into a GET, and lose the message. */
+const post: WebhookComponents['post'] = async (url, headers, body, { signal = null }) => {
+  const response = await proxiedFetch(url, { method: 'POST', headers, body, redirect: 'manual', signal })
+  await response.body?.cancel()
+  return response.status
+}
+
+export const serverAlerting = (peer: ClusterPeer, history: History, config: () => Config): Alerting =>
+  new Alerting({
+    ...peer.context,
+    history,
+    events: peer,
+    members: () => peer.members(),
+    report: async (isFresh) => await peer.replication?.report(isFresh),
+    url: () => config().cluster.alertWebhookUrl,
+    post
+  })

@@ -1,0 +1,107 @@
+/** Applies a changed configuration to the components of a running peer. */
+import { Mutex } from '../../src/async/mutex.ts'
+import { resolveOptions } from '../../src/cluster/components.ts'
+import type { ClusterPeer } from '../../src/cluster/peer.ts'
+import type { AbortOptions, Startable } from '../../src/component.ts'
+import { errorText } from '../../src/component.ts'
+import type { Config } from '../../src/config/config.ts'
+import { sizeKind } from '../../src/config/schema/value-types.ts'
+import type { History } from '../../src/history/history.ts'
+import { settingNames, valuesOf } from '../../src/settings/settings.ts'
+import type { SettingName, SettingValues } from '../../src/settings/types.ts'
+import { peerOptions } from '../component-options.ts'
+
+export interface LiveConfigComponents {
+  readonly peer: ClusterPeer
+  readonly history: History
+  /** Sets the storage limit of the embedded store. Undefined with kubo. */
+  readonly setStorageMax?: ((bytes: bigint) => void) | undefined
+  readonly createScrub: (interval: number) => Startable
+}
+
+function describe (name: SettingName, values: SettingValues): string {
+  const { replication_factor_min: min, replication_factor_max: max } = values
+  switch (name) {
+    case 'peername':
+      return `This peer is now called ${values.peername}`
+    case 'storage_max':
+      return `The storage limit is now ${sizeKind.encode(values.storage_max) as string}`
+    case 'replication_factor_min':
+    case 'replication_factor_max':
+      return `New pins now get ${
+        min === -1 ? 'a copy on every peer' : max === 1 ? '1 copy' : `${min === max ? '' : `${min} to `}${max} copies`
+      }`
+    case 'repair':
+      return `Automatic repair is now ${values.repair ? 'on' : 'off'}`
+    case 'alert_webhook_url':
+      return values.alert_webhook_url === '' ? 'Removed the alert webhook' : 'Set the alert webhook'
+  }
+}
+
+/** Also runs the scrub, because its interval can change. */
+export class LiveConfig implements Startable {
+  readonly #components: LiveConfigComponents
+  readonly #abort = new AbortController()
+  readonly #scrubbing = new Mutex()
+  #config: Config
+  #scrub: Startable | undefined
+  #followUps: Promise<unknown> = Promise.resolve()
+
+  constructor (components: LiveConfigComponents, config: Config) {
+    this.#components = components
+    this.#config = config
+  }
+
+  async start (): Promise<void> {
+    await this.#restartScrub()
+  }
+
+  async stop (): Promise<void> {
+    this.#abort.abort(new Error('the peer is stopping'))
+    await this.#followUps
+    await this.#restartScrub()
+  }
+
+  apply (config: Config): void {
+    const { peer, history, setStorageMax } = this.#components
+    const [before, after] = [valuesOf(this.#config), valuesOf(config)]
+    const hasNewScrub = config.cluster.replication.scrubInterval !== this.#config.cluster.replication.scrubInterval
+    this.#config = config
+    // The components of a peer share one options object, and read these options at each use.
+    const { peername, replicationFactorMin, replicationFactorMax, replicationRepair } = resolveOptions(
+      peerOptions(config)
+    )
+    Object.assign(peer.context.options, { peername, replicationFactorMin, replicationFactorMax, replicationRepair })
+    setStorageMax?.(BigInt(after.storage_max))
+
+    const changed = settingNames.filter((name) => before[name] !== after[name])
+    for (const text of new Set(changed.map((name) => describe(name, after)))) {
+      history.add({ kind: 'settings:changed', text })
+    }
+    if (hasNewScrub) this.#followUp(async () => await this.#restartScrub())
+    if (changed.length > 0) this.#followUp(async (options) => await peer.announce(options))
+    if (after.storage_max > before.storage_max) {
+      this.#followUp(async (options) => {
+        for await (const _ of peer.recoverAll({ ...options, local: true })) { /* Retries the pins that did not fit. */ }
+      })
+    }
+  }
+
+  #followUp (work: (options: AbortOptions) => Promise<void>): void {
+    const { signal } = this.#abort
+    const done = work({ signal }).catch((error: unknown) => {
+      if (!signal.aborted) this.#components.peer.context.log.warn('failed to apply a setting:', errorText(error))
+    })
+    this.#followUps = Promise.all([this.#followUps, done])
+  }
+
+  async #restartScrub (): Promise<void> {
+    await this.#scrubbing.run(async () => {
+      await this.#scrub?.stop()
+      const { scrubInterval } = this.#config.cluster.replication
+      const isOn = scrubInterval > 0 && !this.#abort.signal.aborted
+      this.#scrub = isOn ? this.#components.createScrub(scrubInterval) : undefined
+      await this.#scrub?.start()
+    })
+  }
+}

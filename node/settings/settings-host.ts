@@ -1,0 +1,98 @@
+/** The settings of a running server: its configuration file, its API tokens and its webhook. */
+import { statfs } from 'node:fs/promises'
+import { ApiError, orBadRequest } from '../../src/api/errors.ts'
+import type { SettingsHost } from '../../src/api/routes/settings.ts'
+import { within } from '../../src/async/signals.ts'
+import type { Cluster } from '../../src/cluster/cluster.ts'
+import { systemClock } from '../../src/component.ts'
+import type { Config } from '../../src/config/config.ts'
+import type { History } from '../../src/history/history.ts'
+import type { Webhook } from '../../src/history/webhook.ts'
+import { namesIn, settingKeys, settingNames, valuesOf, withSettings } from '../../src/settings/settings.ts'
+import type { SettingName, Settings } from '../../src/settings/types.ts'
+import type { Folder } from '../folder/folder.ts'
+import { changeTokens, readTokens } from '../folder/tokens.ts'
+import type { ConfigFile } from './config-file.ts'
+
+export interface SettingsComponents {
+  readonly cluster: Pick<Cluster, 'storage'>
+  readonly config: () => Config
+  readonly file: ConfigFile
+  readonly folder: Folder
+  readonly history: History
+  readonly webhook: Webhook
+}
+
+/** The settings must stay readable while kubo hangs. In ms. */
+const storageTimeout = 3_000
+
+/** Returns why a setting does not apply to this kind of peer. */
+function whyUnavailable ({ cluster, ipfsConnector }: Config, name: SettingName): string | undefined {
+  if (name === 'storage_max' && ipfsConnector.kind !== 'helia') {
+    return 'kubo has its own limit. Run "ipfs config Datastore.StorageMax 500GB", and restart kubo.'
+  }
+  return cluster.followerMode && (name === 'repair' || name.startsWith('replication_'))
+    ? 'This peer is a follower, so it does not add or repair pins.'
+    : undefined
+}
+
+async function diskOf (folder: Folder, { ipfsConnector: ipfs }: Config): Promise<Settings['disk']> {
+  const stats = ipfs.kind === 'helia' ? await statfs(folder.at(ipfs.helia.folder)).catch(() => undefined) : undefined
+  return stats && { size: stats.blocks * stats.bsize, free: stats.bavail * stats.bsize }
+}
+
+export const settingsHost = (
+  { cluster, config, file, folder, history, webhook }: SettingsComponents
+): SettingsHost => ({
+  read: async (options) => {
+    const [{ whyReadOnly, waiting }, disk, storage] = await Promise.all([
+      file.state(),
+      diskOf(folder, config()),
+      within(systemClock, storageTimeout, options, async (limited) => await cluster.storage(limited))
+        .catch(() => undefined)
+    ])
+    const values = valuesOf(config())
+    return {
+      values: { ...values, storage_max: values.storage_max || Number(storage?.storageMax ?? 0) },
+      read_only: Object.fromEntries(
+        settingNames.map((name) => [name, whyUnavailable(config(), name) ?? whyReadOnly(settingKeys[name])])
+      ),
+      needs_restart: waiting,
+      requires_login: config().api.restapi?.basicAuthCredentials !== null,
+      storage_used: storage && Number(storage.repoSize),
+      disk,
+      webhook: webhook.state()
+    }
+  },
+
+  change: async (changes) => {
+    const names = orBadRequest(() => namesIn(changes), (reason) => reason)
+    for (const name of names) {
+      const reason = whyUnavailable(config(), name)
+      if (reason !== undefined) throw new ApiError(409, `${settingKeys[name]}: ${reason}`)
+    }
+    await file.edit(
+      names.map((name) => settingKeys[name]),
+      (document) => orBadRequest(() => withSettings(document, changes), (reason) => reason)
+    )
+  },
+
+  testWebhook: async (options) => {
+    if (config().cluster.alertWebhookUrl === '') throw new Error('no webhook is set')
+    await webhook.test(options)
+  },
+
+  tokens: async () => await readTokens(folder),
+
+  addToken: async (record) => {
+    await changeTokens(folder, (tokens) => [...tokens, record])
+    history.add({ kind: 'settings:changed', text: 'Created an API token' })
+  },
+
+  revokeToken: async (id) => {
+    if (!(await readTokens(folder)).some((token) => token.id === id)) return false
+    await changeTokens(folder, (tokens) => tokens.filter((token) => token.id !== id))
+    history.add({ kind: 'settings:changed', text: 'Revoked an API token' })
+    return true
+  }
+})

@@ -1,0 +1,122 @@
+/** The forms for a server's name, storage limit, default number of copies and repair. */
+import type { JSX } from 'preact'
+import { useState } from 'preact/hooks'
+import { lacksUnit, readSize } from '../../../../src/input/size.ts'
+import { Checkbox, Choice, Field, formatBytes, Meter, Notice } from '../../ui/index.ts'
+import type { SectionProps } from './section.tsx'
+import { SettingForm } from './section.tsx'
+
+export function NameForm ({ settings: { values, read_only: readOnly }, save }: SectionProps): JSX.Element {
+  const [peername, setName] = useState(values.peername)
+  return (
+    <SettingForm
+      name="name"
+      readOnly={readOnly.peername}
+      isChanged={peername !== values.peername}
+      onSave={async () => await save({ peername })}
+    >
+      <Field label="Name" value={peername} onInput={setName} hint="Other peers show this machine under this name." />
+    </SettingForm>
+  )
+}
+
+/** Formats a size for editing, in a form that `readSize` accepts in every locale. */
+function sizeText (bytes: number): string {
+  const [unit, size] = bytes >= 1e12 ? ['TB', 1e12] : bytes >= 1e9 ? ['GB', 1e9] : ['MB', 1e6]
+  return `${Number((bytes / size).toFixed(2))} ${unit}`
+}
+
+export function StorageForm ({ settings, save }: SectionProps): JSX.Element {
+  const { values: { storage_max: limit }, read_only: readOnly, storage_used: used, disk } = settings
+  const [text, setText] = useState(sizeText(limit))
+  const isChanged = text !== sizeText(limit)
+  const wanted = !isChanged ? limit : lacksUnit(text) ? undefined : readSize(text)
+  const fitting = used === undefined || disk === undefined ? Infinity : used + disk.free
+  return (
+    <SettingForm
+      name="storage limit"
+      readOnly={readOnly.storage_max}
+      isChanged={isChanged}
+      onSave={async () => await save({ storage_max: text })}
+    >
+      <Field
+        label="Storage limit"
+        value={text}
+        onInput={setText}
+        hint="The most that this peer may store, such as 500 GB. It is a limit, not the size of the disk."
+      />
+      {used === undefined ? <Notice tone="warning">The content store is not responding.</Notice> : (
+        <div class="usage">
+          <span>Limit</span>
+          <Meter label="Share of the limit used" value={limit === 0 ? 0 : used / limit} />
+          <span class="num">{formatBytes(used)} of {formatBytes(limit)} used</span>
+          {disk !== undefined && (
+            <>
+              <span>Disk</span>
+              <Meter label="Share of the disk used" value={1 - disk.free / disk.size} />
+              <span class="num">{formatBytes(disk.free)} of {formatBytes(disk.size)} free</span>
+            </>
+          )}
+        </div>
+      )}
+      {wanted !== undefined && wanted > fitting && (
+        <Notice tone="warning">The disk fills up first, when this peer stores about {formatBytes(fitting)}.</Notice>
+      )}
+      {wanted !== undefined && used !== undefined && wanted < used && (
+        <Notice tone="warning">This peer already stores more. Nothing is deleted, but it accepts no new files.</Notice>
+      )}
+    </SettingForm>
+  )
+}
+
+export function CopiesForm ({ settings: { values, read_only: readOnly }, save }: SectionProps): JSX.Element {
+  const { replication_factor_min: oldMin, replication_factor_max: oldMax } = values
+  const [mode, setMode] = useState(oldMin === -1 ? 'all' : 'some')
+  const [min, setMin] = useState(oldMin === -1 ? '2' : String(oldMin))
+  const [max, setMax] = useState(oldMin === -1 ? '3' : String(oldMax))
+  const [newMin, newMax] = mode === 'all' ? [-1, -1] : [Number(min), Number(max)]
+  return (
+    <SettingForm
+      name="number of copies"
+      readOnly={readOnly.replication_factor_min ?? readOnly.replication_factor_max}
+      isChanged={newMin !== oldMin || newMax !== oldMax}
+      onSave={async () => await save({ replication_factor_min: newMin, replication_factor_max: newMax })}
+    >
+      <Choice
+        label="Copies of new files"
+        value={mode}
+        options={[['all', 'On every machine'], ['some', 'On some machines']]}
+        onChange={setMode}
+      />
+      {mode === 'some' && (
+        <div class="setting-row">
+          <Field label="At least" type="number" min={1} value={min} onInput={setMin} required />
+          <Field label="At most" type="number" min={Math.max(1, newMin)} value={max} onInput={setMax} required />
+        </div>
+      )}
+      <p class="field-note">
+        The default for files that are added through this peer. Existing files keep their number.
+        {mode === 'some' && ' Adding a file fails while fewer machines than the minimum can store it.'}
+      </p>
+    </SettingForm>
+  )
+}
+
+export function RepairForm ({ settings: { values, read_only: readOnly }, save }: SectionProps): JSX.Element {
+  const [repair, setRepair] = useState(values.repair)
+  return (
+    <SettingForm
+      name="repair setting"
+      readOnly={readOnly.repair}
+      isChanged={repair !== values.repair}
+      onSave={async () => await save({ repair })}
+    >
+      <Checkbox
+        label="Repair automatically"
+        checked={repair}
+        onChange={setRepair}
+        hint="Replaces the copies of a machine that stays offline. The cluster repairs as long as one trusted server has this on. Go peers and pinswarm 0.2.0 then need disable_repinning: true."
+      />
+    </SettingForm>
+  )
+}

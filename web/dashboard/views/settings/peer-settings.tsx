@@ -1,0 +1,81 @@
+/** The settings of the server that the dashboard is connected to. */
+import type { JSX } from 'preact'
+import { settingsCalls } from '../../../../src/api/client/settings-calls.ts'
+import type { SettingChanges } from '../../../../src/settings/types.ts'
+import { unlessNotFound } from '../../session/optional-route.ts'
+import type { Session } from '../../session/session.ts'
+import { asAdmin, loadSettings } from '../../ui/admin.tsx'
+import '../../styles/settings.css'
+import { Button, ErrorState, Loading, Notice, Panel, Tag, toast, toastError, useLoaded } from '../../ui/index.ts'
+import { CopiesForm, NameForm, RepairForm, StorageForm } from './forms.tsx'
+import { Tokens } from './tokens.tsx'
+import { WebhookForm } from './webhook.tsx'
+
+export function PeerSettings ({ session }: { readonly session: Session }): JSX.Element {
+  const [loaded, reload] = useLoaded(
+    session,
+    'settings',
+    async (signal) => await unlessNotFound(loadSettings(session, { signal }))
+  )
+  if (loaded.kind === 'loading') return <Loading />
+  if (loaded.kind === 'failed') {
+    return <ErrorState title="Could not load the settings" error={loaded.error} onRetry={reload} />
+  }
+  const access = loaded.value
+  if (access === undefined) {
+    return (
+      <Notice>
+        This peer runs Go IPFS Cluster or an older pinswarm, so its settings can only be changed in its service.json.
+      </Notice>
+    )
+  }
+  const { settings } = access
+  const { values, needs_restart: waiting } = settings
+  const save = async (changes: SettingChanges): Promise<boolean> => {
+    const saved = await asAdmin(session, async ({ json }) => await settingsCalls(json).change(changes)).finally(reload)
+    if (saved !== undefined) toast({ text: 'Saved and in effect' })
+    return saved !== undefined
+  }
+  const unlock = (): void => {
+    asAdmin(session, async () => reload()).catch((error: unknown) => toastError('Could not unlock', error))
+  }
+  const props = { settings, save }
+  const ownOnly = <Tag>This peer only</Tag>
+  // The keys reset a form when its saved value changes.
+  return (
+    <>
+      {!settings.is_admin && (
+        <Notice>
+          <div class="setting-current">
+            <span>Changing settings needs the admin token of this peer.</span>
+            <Button onClick={unlock}>Unlock</Button>
+          </div>
+        </Notice>
+      )}
+      {waiting.length > 0 && (
+        <Notice tone="warning">
+          Restart this peer to apply these changes in its service.json: {waiting.join(', ')}.
+        </Notice>
+      )}
+      <Panel title="This machine" aside={ownOnly}>
+        <NameForm key={`name ${values.peername}`} {...props} />
+        <StorageForm key={`limit ${values.storage_max}`} {...props} />
+      </Panel>
+      <Panel title="Copies and repair" aside={<Tag>Set the same on every server</Tag>}>
+        <CopiesForm key={`${values.replication_factor_min} ${values.replication_factor_max}`} {...props} />
+        <RepairForm key={String(values.repair)} {...props} />
+      </Panel>
+      <Panel title="Alerts" aside={ownOnly}>
+        <WebhookForm session={session} {...props} />
+      </Panel>
+      <Panel title="API tokens" aside={ownOnly}>
+        <p class="muted">A token lets a script or an app use this peer’s API with limited rights.</p>
+        {settings.is_admin ? <Tokens session={session} access={access} /> : (
+          <div class="view-actions">
+            <Button onClick={unlock}>Show tokens</Button>
+          </div>
+        )}
+      </Panel>
+    </>
+  )
+}

@@ -1,0 +1,125 @@
+/** Lists, creates and revokes the scoped API tokens of a server. */
+import type { JSX } from 'preact'
+import { useState } from 'preact/hooks'
+import { settingsCalls } from '../../../../src/api/client/settings-calls.ts'
+import type { TokenInfo } from '../../../../src/settings/types.ts'
+import type { Session } from '../../session/session.ts'
+import type { SettingsAccess } from '../../ui/admin.tsx'
+import { Select } from '../../ui/field.tsx'
+import { Button, confirm, CopyText, Dialog, Failure, Field, formatTime, Notice, useLoaded } from '../../ui/index.ts'
+import { useAction } from './section.tsx'
+
+type Calls = ReturnType<typeof settingsCalls>
+
+/** Lists of scopes, with their labels. */
+const rights = [
+  ['read', 'Read'],
+  ['read,pin', 'Read and add'],
+  ['read,pin,unpin', 'Read, add and remove'],
+  ['admin', 'Everything, including settings']
+] as const
+const lifetimes = [['720h', 'In 30 days'], ['8760h', 'In a year'], ['', 'Never']] as const
+
+function describe ({ scopes, name_prefix: prefix, max_pins: maxPins, expires_at: expiry }: TokenInfo): string {
+  const end = expiry === undefined ? undefined : Date.parse(expiry)
+  return [
+    rights.find(([list]) => list === scopes.join())?.[1] ?? scopes.join(', '),
+    ...prefix === undefined ? [] : [`names that start with “${prefix}”`],
+    ...maxPins === undefined ? [] : [`at most ${maxPins} pins`],
+    end === undefined ? 'never expires' : `${end > Date.now() ? 'expires' : 'expired'} ${formatTime(end)}`
+  ].join(' · ')
+}
+
+function CreateDialog ({ calls, onClose }: { readonly calls: Calls, readonly onClose: () => void }): JSX.Element {
+  const [owner, setOwner] = useState('')
+  const [scopes, setScopes] = useState<string>('read,pin')
+  const [expires, setExpires] = useState<string>('8760h')
+  const [token, setToken] = useState<string>()
+  const [isBusy, error, run] = useAction()
+  const submit = (event: Event): void => {
+    event.preventDefault()
+    const request = { owner, scopes: scopes.split(','), expires: expires || undefined }
+    run(async () => setToken((await calls.createToken(request)).token))
+  }
+  return (
+    <Dialog title="New API token" onClose={onClose}>
+      {token === undefined
+        ? (
+          <form class="dialog-content" onSubmit={submit}>
+            <Field
+              label="Token name"
+              value={owner}
+              onInput={setOwner}
+              hint="Letters, digits and . _ @ + -. It is recorded as the owner of the files added with the token."
+              autofocus
+              required
+            />
+            <Select label="Rights" value={scopes} options={rights} onChange={setScopes} />
+            <Select label="Expires" value={expires} options={lifetimes} onChange={setExpires} />
+            {error !== undefined && <Failure what="Could not create the token" error={error} />}
+            <div class="dialog-actions">
+              <Button onClick={onClose}>Cancel</Button>
+              <Button tone="primary" type="submit" busy={isBusy}>Create token</Button>
+            </div>
+          </form>
+        )
+        : (
+          <>
+            <p>Copy the token now. It is not shown again.</p>
+            <CopyText text={token} label="Copy the token" />
+            <div class="dialog-actions">
+              <Button tone="primary" onClick={onClose}>Done</Button>
+            </div>
+          </>
+        )}
+    </Dialog>
+  )
+}
+
+/** Requires an `access` with admin rights. */
+export function Tokens (
+  { session, access: { client, settings } }: { readonly session: Session, readonly access: SettingsAccess }
+): JSX.Element {
+  const calls = settingsCalls(client.json)
+  const [loaded, reload] = useLoaded(
+    session,
+    'tokens',
+    async (signal) => await settingsCalls(client.json, { signal }).tokens()
+  )
+  const [isCreating, setCreating] = useState(false)
+  const [, error, run] = useAction()
+  const revoke = async ({ id, owner }: TokenInfo): Promise<void> => {
+    const text = 'Programs that use this token lose access at once. Their files are kept.'
+    if (!await confirm({ title: `Revoke “${owner}”?`, text, action: 'Revoke', danger: true })) return
+    await calls.revokeToken(id).finally(reload)
+  }
+  const close = (): void => {
+    setCreating(false)
+    reload()
+  }
+  return (
+    <>
+      {!settings.requires_login && (
+        <Notice tone="warning">
+          This API requires no login, so anyone who can reach it can add and remove files without a token. To require
+          one, set <code>api.restapi.basic_auth_credentials</code> and restart the peer.
+        </Notice>
+      )}
+      {loaded.kind === 'failed' && <Failure what="Could not load the tokens" error={loaded.error} />}
+      {loaded.kind === 'loaded' && loaded.value.map((token) => (
+        <div key={token.id} class="setting-current">
+          <div>
+            <strong dir="auto">{token.owner}</strong>
+            <p class="field-note">{describe(token)}</p>
+          </div>
+          <Button label={`Revoke ${token.owner}`} onClick={() => run(async () => await revoke(token))}>Revoke</Button>
+        </div>
+      ))}
+      {error !== undefined && <Failure what="Could not revoke the token" error={error} />}
+      <div class="view-actions">
+        <Button onClick={() => setCreating(true)}>New token</Button>
+      </div>
+      {isCreating && <CreateDialog calls={calls} onClose={close} />}
+    </>
+  )
+}
