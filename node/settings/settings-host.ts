@@ -59,6 +59,7 @@ export const settingsHost = (
       ),
       needs_restart: waiting,
       requires_login: config().api.restapi?.basicAuthCredentials !== null,
+      store: config().ipfsConnector.kind === 'helia' ? 'helia' : 'kubo',
       storage_used: storage && Number(storage.repoSize),
       disk,
       webhook: webhook.state()

@@ -35,6 +35,8 @@ export type Settings = {
   readonly is_admin: boolean,
   /** Whether the REST API requires credentials. If it does not, API tokens restrict nobody. */
   readonly requires_login: boolean,
+  /** `helia` is the embedded store. */
+  readonly store: 'helia' | 'kubo',
   /** The bytes that the content store uses. Absent while the store does not respond. */
   readonly storage_used?: number | undefined,
   /** The disk of the embedded store. Absent with kubo. */

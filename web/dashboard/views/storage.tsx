@@ -5,7 +5,7 @@ import type { StorageState } from '../../../src/cluster/types.ts'
 import type { Session } from '../session/session.ts'
 import { Badge, Button, ErrorState, Facts, formatBytes, Loading, Meter, Panel, toast, useLoaded } from '../ui/index.ts'
 
-const kinds: Readonly<Record<StorageState['kind'], string>> = {
+export const storeLabels: Readonly<Record<StorageState['kind'], string>> = {
   tab: 'this browser',
   kubo: 'kubo (external IPFS daemon)',
   helia: 'embedded store'
@@ -58,7 +58,7 @@ export function StoragePanel ({ session }: { readonly session: Session }): JSX.E
       />
       <Facts
         items={[
-          ['Location', kinds[kind]],
+          ['Location', storeLabels[kind]],
           ['Free space', formatBytes(storageMax > repoSize ? storageMax - repoSize : 0n)]
         ]}
       />

@@ -21,6 +21,7 @@ const settings = object({
   needs_restart: listOf(text('a key that has changed in service.json, and takes effect after a restart')),
   is_admin: boolean('whether the credentials of this request may change settings'),
   requires_login: boolean('whether the REST API requires credentials'),
+  store: choice(['helia', 'kubo'], '`helia` is the embedded store'),
   storage_used: integer('in bytes'),
   disk: object({ size: integer('in bytes'), free: integer('in bytes') }),
   webhook: object({ pending: integer('events not delivered yet'), error: text('why the last delivery failed') }, [

@@ -6,7 +6,8 @@ import { unlessNotFound } from '../../session/optional-route.ts'
 import type { Session } from '../../session/session.ts'
 import { asAdmin, loadSettings } from '../../ui/admin.tsx'
 import '../../styles/settings.css'
-import { Button, ErrorState, Loading, Notice, Panel, Tag, toast, toastError, useLoaded } from '../../ui/index.ts'
+import { Button, ErrorState, Facts, Loading, Notice, Panel, Tag, toast, toastError, useLoaded } from '../../ui/index.ts'
+import { storeLabels } from '../storage.tsx'
 import { CopiesForm, NameForm, RepairForm, StorageForm } from './forms.tsx'
 import { Tokens } from './tokens.tsx'
 import { WebhookForm } from './webhook.tsx'
@@ -58,8 +59,11 @@ export function PeerSettings ({ session }: { readonly session: Session }): JSX.E
         </Notice>
       )}
       <Panel title="This machine" aside={ownOnly}>
-        <NameForm key={`name ${values.peername}`} {...props} />
-        <StorageForm key={`limit ${values.storage_max}`} {...props} />
+        <NameForm key={values.peername} {...props} />
+      </Panel>
+      <Panel title="Storage" aside={ownOnly}>
+        <StorageForm key={values.storage_max} {...props} />
+        <Facts items={[['Location', storeLabels[settings.store]]]} />
       </Panel>
       <Panel title="Copies and repair" aside={<Tag>Set the same on every server</Tag>}>
         <CopiesForm key={`${values.replication_factor_min} ${values.replication_factor_max}`} {...props} />
