@@ -21,15 +21,15 @@ async function scaled (image: Blob): Promise<string> {
   const media = mediaOf(new Uint8Array(await image.slice(0, 512).arrayBuffer()))
   if (media?.type === svgType && image.size <= maxSvgSize) return await dataUrlOf(image.slice(0, image.size, svgType))
   const bitmap = await createImageBitmap(image)
-  const canvas = new OffscreenCanvas(side, side)
+  const canvas = Object.assign(document.createElement('canvas'), { width: side, height: side })
   const context = canvas.getContext('2d')
   if (context === null) throw new Error('this browser cannot scale images')
   const crop = Math.min(bitmap.width, bitmap.height)
   context.imageSmoothingQuality = 'high'
   context.drawImage(bitmap, (bitmap.width - crop) / 2, (bitmap.height - crop) / 2, crop, crop, 0, 0, side, side)
   bitmap.close()
-  const type = media?.type === 'image/jpeg' ? media.type : 'image/webp'
-  return await dataUrlOf(await canvas.convertToBlob({ type, quality: 0.8 }))
+  // Not `toBlob`, which Chromium delays until the page is idle. WebP keeps transparency.
+  return canvas.toDataURL(media?.type === 'image/jpeg' ? media.type : 'image/webp', 0.8)
 }
 
 /** Returns the URL of a square thumbnail. Rejects if the browser cannot decode the image. */

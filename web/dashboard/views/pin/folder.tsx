@@ -20,6 +20,21 @@ export function siblingsOf ({ entries }: Folder, name: string): readonly Directo
   return entries.filter((entry) => entry.type !== 'directory' && isImage(entry) === amongImages)
 }
 
+const watched = new WeakMap<Element, (isVisible: boolean) => void>()
+/** Shared by all thumbnails, so that they are reported, and therefore loaded, in the order of the grid. */
+const observer = new IntersectionObserver((changes) => {
+  for (const { target, isIntersecting } of changes) watched.get(target)?.(isIntersecting)
+})
+
+function watchVisibility (element: Element, onChange: (isVisible: boolean) => void): () => void {
+  watched.set(element, onChange)
+  observer.observe(element)
+  return () => {
+    observer.unobserve(element)
+    watched.delete(element)
+  }
+}
+
 /** Loads its image while it is on screen, and cancels the download if it is scrolled away first. */
 function Thumbnail (
   { client, entry: { cid, size } }: { readonly client: ClusterClient, readonly entry: DirectoryEntry }
@@ -29,16 +44,15 @@ function Thumbnail (
   useEffect(() => {
     if (url !== undefined || size > maxThumbnailSource || frame.current === null) return undefined
     let abort: AbortController | undefined
-    const observer = new IntersectionObserver((changes) => {
+    const unwatch = watchVisibility(frame.current, (isVisible) => {
       abort?.abort()
-      if (changes.at(-1)?.isIntersecting !== true) return
+      if (!isVisible) return
       abort = new AbortController()
       // The icon stays if the image is unavailable or cannot be decoded. Opening the image shows the reason.
       thumbnailOf(client, cid, abort.signal).then(setUrl, () => {})
     })
-    observer.observe(frame.current)
     return () => {
-      observer.disconnect()
+      unwatch()
       abort?.abort()
     }
   }, [url])
