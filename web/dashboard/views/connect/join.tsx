@@ -2,11 +2,13 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { JoinLink } from '../../../../src/join/join-link.ts'
+import { defaultCopyMax } from '../../../ipfs/idle-replication.ts'
 import type { WebPeer } from '../../../web-peer.ts'
 import { problemText } from '../../problem.ts'
 import { rememberedTab } from '../../session/saved-settings.ts'
 import { missingFeatures, startTabPeer } from '../../session/tab.ts'
-import { Button, Checkbox, Facts, Field, MiddleText, Notice, Panel, plural } from '../../ui/index.ts'
+import { Button, Checkbox, Facts, Field, formatBytes, MiddleText, Notice, Panel, plural } from '../../ui/index.ts'
+import { deviceName } from './device-name.ts'
 import { ConnectFrame } from './frame.tsx'
 
 export const isSecret = (text: string): boolean => /^[0-9a-f]{64}$/i.test(text.trim())
@@ -19,9 +21,7 @@ export function MissingFeatures ({ missing }: { readonly missing: readonly strin
       <ul class="bullets">{missing.map((name) => <li key={name}>{name}</li>)}</ul>
       {!isSecureContext && (
         <p>
-          To serve this page over HTTPS, set <code>basic_auth_credentials</code>{' '}
-          on the peer, then add a certificate (<code>ssl_cert_file</code>,{' '}
-          <code>ssl_key_file</code>) or a reverse proxy. On the peer’s own machine, you can use{' '}
+          Ask for a link from <code>pinswarm invite --phone</code>. On the peer’s own machine, you can use{' '}
           <code>http://127.0.0.1</code>.
         </p>
       )}
@@ -47,12 +47,22 @@ function Trusted ({ link }: { readonly link: JoinLink }): JSX.Element {
   )
 }
 
+function storageText ({ allowLightPeers }: JoinLink): string {
+  const copies = `Up to ${
+    formatBytes(defaultCopyMax)
+  } of the cluster’s files, plus the list of files and what you add or open`
+  return allowLightPeers
+    ? `${copies}. The cluster may also assign files to this device, up to half of the space that the browser allows.`
+    : `${copies}.`
+}
+
 function LinkFacts ({ link }: { readonly link: JoinLink }): JSX.Element {
   return (
     <Panel title="Invitation details">
       <Facts
         items={[
           ['Cluster', link.clusterName],
+          ['Storage used', storageText(link)],
           ['Your role', roles[link.role]],
           ['Trusted peers', <Trusted key="trusted" link={link} />],
           ['Connects through', plural(link.addresses.length, 'address', 'addresses')],
@@ -66,6 +76,8 @@ function LinkFacts ({ link }: { readonly link: JoinLink }): JSX.Element {
   )
 }
 
+const maxNameLength = 64
+
 interface Props {
   readonly link: JoinLink
   readonly onJoined: (peer: WebPeer, keepSecret: boolean) => void
@@ -73,6 +85,7 @@ interface Props {
 }
 
 export function JoinPage ({ link, onJoined, onCancel }: Props): JSX.Element {
+  const [name, setName] = useState(deviceName)
   const [secret, setSecret] = useState('')
   const [keepSecret, setKeepSecret] = useState(true)
   const [busy, setBusy] = useState(false)
@@ -87,6 +100,7 @@ export function JoinPage ({ link, onJoined, onCancel }: Props): JSX.Element {
     try {
       const peer = await startTabPeer({
         join: link,
+        name: name.trim().slice(0, maxNameLength) || undefined,
         keepSecret,
         ...link.secret === undefined ? { secret: secret.trim().toLowerCase() } : {}
       })
@@ -126,6 +140,7 @@ export function JoinPage ({ link, onJoined, onCancel }: Props): JSX.Element {
                 is kept until you leave that cluster.
               </Notice>
             )}
+            <Field label="Name of this device" value={name} onInput={setName} hint="The other members see this name." />
             {link.secret === undefined && (
               <Field
                 label="Cluster secret"
