@@ -13,6 +13,12 @@ import { addressOfText, peerIdOfText } from '../encoding/parse-address.ts'
  */
 export type JoinRole = 'member' | 'reader'
 
+/**
+ * Returns the role that an invitation has by default. In a cluster with a rewards `payer`, storage owners are not
+ * trusted, so their pins would be ignored. A reader refuses pins instead of reporting success.
+ */
+export const defaultRole = (payer: string | undefined): JoinRole => payer === undefined ? 'member' : 'reader'
+
 export interface JoinLink {
   readonly clusterName: string
   /** The cluster secret as 64 hex characters. If absent, the joining user is prompted for it. */

@@ -373,6 +373,10 @@ const otherCases: readonly Case[] = [
   get('/invite?secret=false', 200, {
     options: { invitation: invitation('ab'.repeat(32)) },
     value: { has_secret: false, role: 'member', cluster_name: 'zoo' }
+  }),
+  get('/invite', 200, {
+    options: { invitation: () => ({ ...invitation('ab'.repeat(32))(), payer: beta.toString() }) },
+    value: { role: 'reader' }
   })
 ]
 

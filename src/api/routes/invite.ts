@@ -1,5 +1,5 @@
 /** `GET /invite`: creates a join link and decides whether it may include the cluster secret. */
-import { encodeJoinFragment, noTabsInRaft } from '../../join/join-link.ts'
+import { defaultRole, encodeJoinFragment, noTabsInRaft } from '../../join/join-link.ts'
 import { ApiError, badRequest } from '../errors.ts'
 import type { ApiResponse } from '../http/response.ts'
 import { json } from '../http/response.ts'
@@ -22,7 +22,7 @@ async function invite (context: RouteContext): Promise<ApiResponse> {
   if (context.invitation === undefined) throw new ApiError(404, 'this peer does not create join links')
   const { secret, ...link } = await context.invitation()
   const { query } = context
-  const role = query.get('role') ?? 'member'
+  const role = query.get('role') ?? defaultRole(link.payer)
   if (role !== 'member' && role !== 'reader') {
     throw badRequest(`role: ${JSON.stringify(role.slice(0, 32))} is invalid. Use member or reader`)
   }
