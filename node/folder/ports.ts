@@ -77,6 +77,14 @@ async function isInUse (address: Multiaddr): Promise<boolean> {
   }
 }
 
+/** Returns `preferred` if that TCP port is free, and otherwise another free one. */
+export async function freePort (preferred: number): Promise<number> {
+  const bind = async (port: number): Promise<BoundPort> => await bindPort({ host: '0.0.0.0', port, isUdp: false })
+  const { port, release } = await bind(preferred).catch(async () => await bind(0))
+  await release()
+  return port
+}
+
 const withPort = (address: Multiaddr, port: number): Multiaddr =>
   multiaddr(address.toString().replace(/\/(tcp|udp)\/\d+/, `/$1/${port}`))
 

@@ -34,6 +34,9 @@ export interface TlsOptions extends Certificate {
   readonly renewed?: (() => Promise<Certificate | undefined>) | undefined
 }
 
+/** Takes over the connection of a request with an `Upgrade` header. */
+export type UpgradeHandler = (request: IncomingMessage, socket: Duplex, head: Buffer) => void
+
 export interface HttpServerOptions {
   /** Multiaddrs to listen on: `/ip4/…/tcp/…`, `/ip6/…`, `/dns4/…`, `/unix/<path>`. */
   readonly listen: readonly string[]
@@ -59,6 +62,8 @@ export interface HttpServerOptions {
   readonly problem?: Problem | undefined
   /** Enables HTTPS. @default the server uses plain HTTP */
   readonly tls?: TlsOptions | undefined
+  /** Accepts WebSockets. Requires `tls`. @default an upgrade is handled as an ordinary request */
+  readonly upgrade?: UpgradeHandler | undefined
   /** How long `stop` waits for running requests before it cancels them, in ms. @default 5000 */
   readonly stopTimeout?: number | undefined
   /** Controls how streamed responses yield to short requests. */
@@ -212,6 +217,7 @@ class ApiHttpServer implements HttpServer {
       ...readHeaderTimeout === 0 ? {} : { handshakeTimeout: readHeaderTimeout },
       ALPNProtocols: ['http/1.1']
     })
+    if (this.#options.upgrade !== undefined) server.on('upgrade', this.#options.upgrade)
     return server.on('connection', (socket: Duplex) => {
       this.#secured.add(socket)
       socket.once('close', () => {

@@ -13,6 +13,7 @@ import type { Libp2pComponents } from '../../src/transport/libp2p/libp2p.ts'
 import type { DirectCertificate } from '../../src/transport/webrtc/webrtc.ts'
 import { lazyWebRtc } from './lazy-webrtc.ts'
 import { noiseCrypto } from './noise-crypto.ts'
+import type { WebSocketInlet } from './websocket-inlet.ts'
 
 export interface NodeTransportOptions extends FullServicesOptions {
   readonly listen: readonly Multiaddr[]
@@ -24,6 +25,8 @@ export interface NodeTransportOptions extends FullServicesOptions {
   readonly tls?: { readonly cert: string, readonly key: string } | undefined
   /** Certificate of the webrtc-direct listener. @default a new one is generated on each start */
   readonly certificate?: DirectCertificate | undefined
+  /** Receives the WebSockets of the join page. @default none */
+  readonly inlet?: WebSocketInlet | undefined
   /** @default nothing is logged */
   readonly logger?: ComponentLogger | undefined
 }
@@ -41,13 +44,15 @@ const listenOnly =
  * listens on loopback.
  */
 export function nodeTransports (
-  { listen, secret, tls, certificate, mdnsInterval = 10_000, logger = silentLogger, ...full }: NodeTransportOptions
+  { listen, secret, tls, certificate, inlet, mdnsInterval = 10_000, logger = silentLogger, ...full }:
+    NodeTransportOptions
 ): Pick<Libp2pComponents, 'transports' | 'peerDiscovery' | 'services' | 'noiseCrypto'> {
   const isExposed = listen.some((address) => !isLoopback(address) && !isRelayed(address) && !isWebRtc(address))
   const [webRtc, direct] = lazyWebRtc({ listen, certificate, log: logger.forComponent('cluster') })
+  const ws = webSockets(tls === undefined ? {} : { https: tls })
   return {
     // Never dial webrtc-direct: peers that listen on it also listen on TCP, which is faster.
-    transports: [tcp(), webSockets(tls === undefined ? {} : { https: tls }), webRtc, listenOnly(direct)],
+    transports: [tcp(), inlet?.attach(ws) ?? ws, webRtc, listenOnly(direct)],
     noiseCrypto,
     ...mdnsInterval > 0 && isExposed
       ? { peerDiscovery: [mdns({ serviceTag: '_ipfs-cluster-discovery._udp.local', interval: mdnsInterval })] }

@@ -8,6 +8,15 @@ import type {} from '../e2e/page/main.ts'
 import type { Host } from './host.ts'
 import type { Internet } from './internet.ts'
 
+/** Starts Chromium in the namespaces of a test host. */
+export async function launchBrowser (internet: Internet, host: Host): Promise<Browser> {
+  await internet.assertClosed()
+  const executablePath = join(internet.folder, `chromium-${host.name}`)
+  const command = [...host.prefix, `'${needBrowser({ prefersShell: true })}'`].join(' ')
+  await writeFile(executablePath, `#!/bin/sh\nexec ${command} "$@"\n`, { mode: 0o755 })
+  return await chromium.launch({ executablePath, args: ['--disable-gpu'] })
+}
+
 export class Tab {
   /** The directory of the built test page. Set it before opening a tab. */
   static pageFolder = ''
@@ -22,11 +31,7 @@ export class Tab {
   }
 
   static async open (internet: Internet, host: Host): Promise<Tab> {
-    await internet.assertClosed()
-    const executablePath = join(internet.folder, `chromium-${host.name}`)
-    const command = [...host.prefix, `'${needBrowser({ prefersShell: true })}'`].join(' ')
-    await writeFile(executablePath, `#!/bin/sh\nexec ${command} "$@"\n`, { mode: 0o755 })
-    const browser = await chromium.launch({ executablePath, args: ['--disable-gpu'] })
+    const browser = await launchBrowser(internet, host)
     const page = await browser.newPage()
     await page.route('https://app.example/**', async (route) => {
       await route.fulfill({ path: join(Tab.pageFolder, new URL(route.request().url()).pathname) })

@@ -109,7 +109,20 @@ export const clusterSchema = schema({
   noAnnounceMultiaddress: field(stringsOfMultiaddrs, []),
   /** Whether the peer relays connections between peers that cannot reach each other directly. */
   enableRelayHop: flag(true, { whenMissing: false }),
-  /** The PEM certificate file for `/tls/ws` and `/wss` addresses in `listen_multiaddress`, which require it. */
+  /**
+   * The TCP addresses of the HTTPS [join page](../dashboard.md#inviting-a-phone), such as `/ip4/0.0.0.0/tcp/9099`. Empty
+   * disables it. A running peer applies changes.
+   */
+  joinPageMultiaddress: field(stringsOfMultiaddrs, [], {
+    extension: true,
+    hide: 'when zero',
+    zeroIsDefault: true,
+    check: (addresses) =>
+      addresses.every((address) => /^\/ip[46]\/[^/]+\/tcp\/\d+$/.test(address.toString()))
+        ? undefined
+        : 'each must be /ip4/…/tcp/… or /ip6/…/tcp/…'
+  }),
+  /** The PEM certificate file for the join page, and for `/tls/ws` and `/wss` in `listen_multiaddress`, which require it. */
   tlsCertFile: text('', { extension: true, hide: 'when zero', zeroIsDefault: true }),
   /** The PEM private key file for `tls_cert_file`. Set both or neither. */
   tlsKeyFile: text('', { extension: true, hide: 'when zero', zeroIsDefault: true }),
