@@ -51,42 +51,46 @@ export class ProblemFinder {
     // A follower cannot fix other peers or the pinset, so it watches only itself.
     const servers = members().filter(({ id, kind }) => followerMode ? id.equals(self) : kind === 'server')
     const byId = new Map(servers.map((member) => [member.id.toString(), member]))
-    const ofPeers = [
-      ...(await Promise.all(servers.map(async (member) => await this.#ofServer(member, options)))).flat(),
-      ...this.#misconfigured(byId)
-    ]
-    const report = followerMode ? undefined : await this.#report(ofPeers)
+    const unchecked = new Set<string>()
+    const failures = (await Promise.all(servers.map(async (member) => {
+      const { problem, isChecked } = await this.#ofServer(member, options)
+      if (!isChecked) unchecked.add(member.id.toString())
+      return problem ?? []
+    }))).flat()
+    const report = followerMode ? undefined : await this.#report(failures)
     return {
-      problems: [...ofPeers, ...report === undefined ? [] : ofPins(report)],
+      problems: [...failures, ...this.#misconfigured(byId), ...report === undefined ? [] : ofPins(report, failures)],
       resolution: ({ name, peer }) => {
         if (peer === undefined) {
-          const isOver = name !== 'under_replicated' || (report?.counts.under_replicated ?? 0) === 0
-          return isOver && report?.caveats.includes('syncing') !== true ? resolutions[name]('') : undefined
+          const left = report?.counts[name === 'unavailable' ? name : 'under_replicated'] ?? 0
+          return left > 0 || report?.caveats.includes('syncing') === true ? undefined : resolutions[name]('')
         }
         const member = byId.get(peer)
-        if (member === undefined) return 'The peer is no longer in the cluster'
-        // The storage and the clock of a peer are unknown while it is offline.
-        const isKnown = member.state === 'present'
-          && !(name === 'storage_full' && ofPeers.some((each) => each.peer === peer && each.name === 'storage_failed'))
+        if (member === undefined) return `Peer …${peer.slice(-8)} is no longer in the cluster`
+        const isKnown = name.startsWith('storage_') ? !unchecked.has(peer) : member.state === 'present'
         return isKnown ? resolutions[name](nameOfPeer(member)) : undefined
       }
     }
   }
 
-  async #ofServer (member: Member, options: AbortOptions): Promise<readonly Problem[]> {
+  /** `isChecked` is false if the server's free space is unknown. */
+  async #ofServer (member: Member, options: AbortOptions): Promise<{ problem?: Problem, isChecked: boolean }> {
     const [peer, shown] = [member.id.toString(), nameOfPeer(member)]
-    if (member.state === 'silent') return [{ name: 'offline', peer, text: `${shown} is offline` }]
-    if (member.state !== 'present' || this.#announcesSpace(member.id)) return []
+    if (member.state === 'silent') {
+      return { problem: { name: 'offline', peer, text: `${shown} is offline` }, isChecked: false }
+    }
+    if (member.state !== 'present') return { isChecked: false }
+    if (this.#announcesSpace(member.id)) return { isChecked: true }
     try {
       const { repoSize, storageMax } = await timedCall(this.#sources, member.id, 'IPFSConnector.RepoStat', {}, options)
-      if (Number(storageMax - repoSize) > Math.min(minFree, Number(storageMax) / 20)) return []
+      if (Number(storageMax - repoSize) > Math.min(minFree, Number(storageMax) / 20)) return { isChecked: true }
       const text = `${shown} is full. Raise its storage limit, free disk space or remove pins`
-      return [{ name: 'storage_full', peer, text }]
+      return { problem: { name: 'storage_full', peer, text }, isChecked: true }
     } catch (error) {
       options.signal?.throwIfAborted()
-      if (isAuthorizationError(error) || !this.#hasStoppedAnnouncing(member.id)) return []
+      if (isAuthorizationError(error) || !this.#hasStoppedAnnouncing(member.id)) return { isChecked: false }
       const text = `The storage of ${shown} does not work: ${errorText(error).slice(0, 200)}`
-      return [{ name: 'storage_failed', peer, text }]
+      return { problem: { name: 'storage_failed', peer, text }, isChecked: false }
     }
   }
 
@@ -117,15 +121,18 @@ export class ProblemFinder {
     ]
   }
 
-  async #report (ofPeers: readonly Problem[]): Promise<ReplicationReport | undefined> {
-    const problems = ofPeers.map(({ name, peer = '' }) => name + peer).join()
+  async #report (failures: readonly Problem[]): Promise<ReplicationReport | undefined> {
+    const problems = failures.map(({ name, peer = '' }) => name + peer).join()
     this.#freshLeft = problems === this.#peerProblems ? Math.max(0, this.#freshLeft - 1) : freshReports
     this.#peerProblems = problems
     return await this.#sources.report(this.#freshLeft > 0)
   }
 }
 
-function ofPins ({ counts: { unavailable }, overdue, offline, reconciler }: ReplicationReport): readonly Problem[] {
+function ofPins (report: ReplicationReport, failures: readonly Problem[]): readonly Problem[] {
+  const { counts, overdue, offline, reconciler } = report
+  // The report also counts new pins that are still being fetched. Unless a server has failed, wait for the grace period.
+  const unavailable = failures.length > 0 ? counts.unavailable : Math.min(counts.unavailable, overdue)
   const names = offline.slice(0, 3).map(({ id, name }) => name.slice(0, 80) || `peer …${id.slice(-8)}`)
   const cause = names.length === 0 ? '' : `. Offline: ${names.join(', ')}`
   const remedy = reconciler === undefined ? '. No peer has automatic repair turned on' : ''

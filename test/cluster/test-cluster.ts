@@ -7,6 +7,7 @@ import type { PeerComponents, PeerOptions } from '../../src/cluster/components.t
 import { createPeer } from '../../src/cluster/create-peer.ts'
 import type { Peer } from '../../src/cluster/peer.ts'
 import { silentLogger } from '../../src/component.ts'
+import type { PinsetHooks } from '../../src/consensus/consensus.ts'
 import type { CrdtConsensusOptions } from '../../src/consensus/crdt/crdt-consensus.ts'
 import { createCrdtConsensus } from '../../src/consensus/crdt/crdt-consensus.ts'
 import { informers } from '../../src/informer/index.ts'
@@ -26,6 +27,8 @@ export interface MemberOptions extends Partial<PeerOptions> {
   readonly storageMax?: bigint | undefined
   readonly store?: Store | undefined
   readonly components?: Partial<PeerComponents> | undefined
+  /** Wraps the hooks that the consensus calls. */
+  readonly hooks?: ((inner: PinsetHooks) => PinsetHooks) | undefined
   /** Supplies the blocks that the peer's IPFS does not hold. */
   readonly fetch?: ((cid: CID) => Promise<Uint8Array | undefined>) | undefined
 }
@@ -57,7 +60,8 @@ export class TestCluster {
 
   /** Creates a peer without starting it. Its peer ID is derived from its position in `members`. */
   create (
-    { crdt, tags, storageMax, store = new MemoryStore(), components, fetch, ...options }: MemberOptions = {}
+    { crdt, tags, storageMax, store = new MemoryStore(), components, fetch, hooks: wrap, ...options }: MemberOptions =
+      {}
   ): Member {
     const number = this.members.length + 1
     const id = testPeer(number)
@@ -82,7 +86,7 @@ export class TestCluster {
             pubsub: transport.pubsub,
             monitor,
             peerId: id,
-            hooks,
+            hooks: wrap?.(hooks) ?? hooks,
             clock,
             logger: silentLogger,
             random: seeded(number),

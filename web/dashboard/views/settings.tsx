@@ -151,6 +151,7 @@ async function leave (session: Session): Promise<void> {
 
 export function SettingsView ({ session }: { readonly session: Session }): JSX.Element {
   const [theme, setTheme] = useTheme()
+  const [renames, setRenames] = useState(0)
   const isTab = session.mode === 'tab'
   return (
     <div class="view narrow">
@@ -165,7 +166,7 @@ export function SettingsView ({ session }: { readonly session: Session }): JSX.E
             <StoragePanel session={session} />
           </>
         )
-        : <PeerSettings session={session} />}
+        : <PeerSettings session={session} onRenamed={() => setRenames(renames + 1)} />}
       <Panel title="Appearance">
         <Choice
           label="Theme"
@@ -174,7 +175,7 @@ export function SettingsView ({ session }: { readonly session: Session }): JSX.E
           onChange={setTheme}
         />
       </Panel>
-      <ConnectionPanel session={session} />
+      <ConnectionPanel key={renames} session={session} />
       <Panel title={isTab ? 'Membership' : 'Session'}>
         <Notice>
           {isTab

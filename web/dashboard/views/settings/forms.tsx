@@ -54,7 +54,7 @@ export function StorageForm ({ settings, save }: SectionProps): JSX.Element {
             <>
               <span>Disk</span>
               <Meter label="Share of the disk used" value={1 - disk.free / disk.size} />
-              <span class="num">{formatBytes(disk.free)} of {formatBytes(disk.size)} free</span>
+              <span class="num">{formatBytes(disk.free)} free of {formatBytes(disk.size)}</span>
             </>
           )}
         </div>

@@ -12,7 +12,9 @@ import { CopiesForm, NameForm, RepairForm, StorageForm } from './forms.tsx'
 import { Tokens } from './tokens.tsx'
 import { WebhookForm } from './webhook.tsx'
 
-export function PeerSettings ({ session }: { readonly session: Session }): JSX.Element {
+export function PeerSettings (
+  { session, onRenamed }: { readonly session: Session, readonly onRenamed: () => void }
+): JSX.Element {
   const [loaded, reload] = useLoaded(
     session,
     'settings',
@@ -35,6 +37,7 @@ export function PeerSettings ({ session }: { readonly session: Session }): JSX.E
   const save = async (changes: SettingChanges): Promise<boolean> => {
     const saved = await asAdmin(session, async ({ json }) => await settingsCalls(json).change(changes)).finally(reload)
     if (saved !== undefined) toast({ text: 'Saved and in effect' })
+    if (changes.peername !== undefined) onRenamed()
     return saved !== undefined
   }
   const unlock = (): void => {

@@ -1,0 +1,159 @@
+/** Tests that problems of in-memory peers raise alerts, that the alerts end, and what the webhook receives. */
+import { expect, it, onTestFinished, vi } from 'vitest'
+import type { ClusterPeer } from '../../src/cluster/peer.ts'
+import { silentLogger } from '../../src/component.ts'
+import { Alerting } from '../../src/history/alerting.ts'
+import { Alerts } from '../../src/history/alerts.ts'
+import { History } from '../../src/history/history.ts'
+import { Webhook, type WebhookComponents } from '../../src/history/webhook.ts'
+import { MemoryStore } from '../../src/store/memory.ts'
+import { watched } from '../cluster/replication/watched.ts'
+import { TestCluster } from '../cluster/test-cluster.ts'
+import { ManualClock, testCid } from '../contract/values.ts'
+
+const minute = 60_000
+const log = silentLogger.forComponent('')
+
+interface Body {
+  readonly text: string
+  readonly events: ReadonlyArray<{ readonly status: string, readonly text: string }>
+}
+
+/** Runs a loop until the test ends, or until the returned function is called. */
+function running (loop: { readonly run: (signal: AbortSignal) => Promise<void> }): () => Promise<void> {
+  const abort = new AbortController()
+  const done = loop.run(abort.signal)
+  const stop = async (): Promise<void> => {
+    abort.abort()
+    await done
+  }
+  onTestFinished(stop)
+  return stop
+}
+
+/** Starts two peers. The first one watches, and the second one holds the only copy of a pin. */
+async function watching () {
+  const cluster = new TestCluster()
+  const [a, b] = [cluster.create(), cluster.create()]
+  await cluster.start()
+  await a.peer.pin(testCid(1), { replicationFactorMin: 1, replicationFactorMax: 1, userAllocations: [b.id] })
+  const [peer, replication, sent] = [a.peer as ClusterPeer, await watched(a), [] as string[]]
+  const alerting = new Alerting({
+    ...peer.context,
+    history: new History({ store: a.store, clock: cluster.clock }),
+    events: peer,
+    members: () => peer.members(),
+    report: async (isFresh) => await replication.report(isFresh),
+    url: () => 'https://hooks.invalid/secret',
+    post: async (_url, _headers, body) => {
+      sent.push(...(JSON.parse(body) as Body).events.map(({ status, text }) => `${status}: ${text}`))
+      return 200
+    }
+  })
+  await alerting.start()
+  onTestFinished(async () => await alerting.stop())
+  await cluster.clock.advance(minute)
+  const receives = async (...events: readonly string[]): Promise<void> => {
+    await cluster.until(() => expect(sent.toSorted()).toEqual(events), 10 * minute)
+    sent.length = 0
+  }
+  return { cluster, a, b, receives, active: () => alerting.alerts.active().map(({ name }) => name).toSorted() }
+}
+
+it('a dead server and its unreachable pin raise alerts, which end when it returns', async () => {
+  const { cluster, a, b, receives, active } = await watching()
+  cluster.network.partition([b.id])
+  await receives('firing: 1 pin has no reachable copy. Offline: peer-2', 'firing: peer-2 is offline')
+  expect(active()).toEqual(['offline', 'unavailable'])
+  cluster.network.heal()
+  await cluster.network.connectAll()
+  await receives('resolved: Every pin has a reachable copy again', 'resolved: peer-2 is online again')
+  expect(active()).toEqual([])
+  // The alert log that Go peers also have still lists the outage.
+  expect(a.peer.alerts().map(({ name }) => name)).toContain('ping')
+})
+
+it('a full disk and a dead disk raise alerts, and a disk that dies while full does not count as freed', async () => {
+  const { b, receives, active } = await watching()
+  const repoStat = vi.spyOn(b.connector, 'repoStat').mockResolvedValue({ repoSize: 10n ** 9n, storageMax: 10n ** 9n })
+  await receives('firing: peer-2 is full. Raise its storage limit, free disk space or remove pins')
+  repoStat.mockRejectedValue(new Error('EIO'))
+  await receives('firing: The storage of peer-2 does not work: EIO')
+  expect(active()).toEqual(['storage_failed', 'storage_full'])
+  repoStat.mockRestore()
+  await receives('resolved: The storage of peer-2 works again', 'resolved: peer-2 has free space again')
+})
+
+it('a short outage raises no alert, a flapping peer raises few, and a restart repeats none', async () => {
+  const [clock, store] = [new ManualClock(), new MemoryStore()]
+  let isDown = false
+  const start = async () => {
+    const history = new History({ store, clock })
+    await history.load()
+    const problem = { name: 'offline', peer: 'beta', text: 'down' } as const
+    const survey = async () => ({ problems: isDown ? [problem] : [], resolution: () => 'up' })
+    const alerts = new Alerts({ history, clock, log, survey }, 15_000)
+    return { history, alerts, stop: running(alerts), texts: () => history.entries().map(({ text }) => text).join(' ') }
+  }
+  const outage = async (down: number, up: number): Promise<void> => {
+    for (const time of [down, up]) {
+      isDown = !isDown
+      await clock.advance(time)
+    }
+  }
+  const first = await start()
+  await clock.advance(minute)
+  await outage(45_000, minute)
+  expect(first.texts()).toBe('')
+  for (let flaps = 0; flaps < 30; flaps++) await outage(2 * minute, 3 * minute)
+  expect([first.texts(), first.alerts.active()]).toEqual(['down up down up down', []])
+
+  isDown = true
+  await clock.advance(minute)
+  await first.stop()
+  await first.history.save()
+  const second = await start()
+  await clock.advance(5 * minute)
+  expect([second.texts(), second.alerts.active()]).toMatchObject(['down up down up down', [{ name: 'offline' }]])
+  isDown = false
+  await clock.advance(10 * minute)
+  expect(second.texts()).toBe('up down up down up down')
+})
+
+it('the webhook retries with backoff and after a restart, escapes names, and keeps its URL out of errors', async () => {
+  const [clock, store] = [new ManualClock(), new MemoryStore()]
+  const url = 'https://ana:p%40ss@hooks.invalid/secret'
+  const post = vi.fn<WebhookComponents['post']>().mockRejectedValue(new TypeError(`cannot reach ${url}`))
+  const warn = vi.fn()
+  const start = async () => {
+    const history = new History({ store, clock })
+    await history.load()
+    const sender = () => ({ id: 'id', peername: 'alpha' })
+    const webhook = new Webhook({ history, clock, log: { ...log, warn }, url: () => url, sender, post })
+    const stopLoop = running(webhook)
+    return { history, webhook, stop: async () => await stopLoop().then(async () => await history.save()) }
+  }
+  const first = await start()
+  first.history.add({ kind: 'alert:raised', text: '<!channel> is offline' })
+  first.history.add({ kind: 'pins:added', text: 'Added 1 pin' })
+  await clock.advance(2 * minute)
+  // The attempts are at 1, 6, 16, 36 and 76 s.
+  expect([post.mock.calls.length, warn.mock.calls.length]).toEqual([5, 1])
+  expect(first.webhook.state()).toEqual({ pending: 1, error: 'the webhook is unreachable (TypeError)' })
+  expect(JSON.stringify(warn.mock.calls)).not.toContain('secret')
+  first.history.add({ kind: 'alert:resolved', text: 'It is online again' })
+  await first.stop()
+
+  post.mockReset().mockResolvedValueOnce(302).mockResolvedValue(204)
+  const second = await start()
+  await clock.advance(minute)
+  await second.stop()
+  await start()
+  await clock.advance(minute)
+  expect(post).toHaveBeenCalledTimes(2)
+  const [address, headers, body = ''] = post.mock.lastCall ?? []
+  expect([address, headers?.['Authorization']]).toEqual(['https://hooks.invalid/secret', `Basic ${btoa('ana:p@ss')}`])
+  expect((JSON.parse(body) as Body).text).toBe(
+    'ALERT: &lt;!channel&gt; is offline\nRESOLVED: It is online again\nReported by the pinswarm peer alpha'
+  )
+})
