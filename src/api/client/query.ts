@@ -103,7 +103,7 @@ export const selectionQuery = (
 
 /** Options for creating a join link. */
 export interface InviteRequest {
-  /** @default 'member' */
+  /** @default 'member', or 'reader' in a cluster with rewards */
   readonly role?: JoinRole | undefined
   /** @default true */
   readonly secret?: boolean | undefined

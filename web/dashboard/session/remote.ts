@@ -5,7 +5,7 @@ import type { AbortOptions } from '../../../src/component.ts'
 import { httpStatus } from '../problem.ts'
 import { contentLinksAt } from './content-links.ts'
 import { LiveStream } from './event-stream.ts'
-import { forgetLogin, forgetPeer, type Login, rememberedToken } from './saved-settings.ts'
+import { forgetLogin, forgetPeer, type Login, rememberedAdminToken, rememberedToken } from './saved-settings.ts'
 import type { Session } from './session.ts'
 import { uploadTransport } from './xhr.ts'
 
@@ -59,7 +59,9 @@ export function remoteSession (options: RemoteOptions, { onLeft, onRefused }: Re
     live,
     close,
     inviter: () => {
-      const token = options.login === undefined ? rememberedToken(options.url) : undefined
+      const token = options.login === undefined
+        ? rememberedAdminToken(options.url) ?? rememberedToken(options.url)
+        : undefined
       return token === undefined
         ? client
         : tokenClient(options.url, token)

@@ -88,7 +88,7 @@ function MediaElement (
   if (kind === 'image') return <img class="preview-image" src={url} alt={title} onError={onError} />
   if (kind === 'pdf') {
     return navigator.pdfViewerEnabled
-      ? <iframe class="preview-pdf" src={url} title={title} />
+      ? <iframe class="preview-pdf" src={`${url}#navpanes=0`} title={title} />
       : <Unavailable reason="This browser does not show PDFs inside a page. Open or download the file." />
   }
   const player = { src: url, controls: true, preload: 'metadata', 'aria-label': title, onError } as const
