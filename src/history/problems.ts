@@ -1,5 +1,6 @@
 /** Finds the problems that exist in the cluster now, as far as this server can see them. */
 import type { PeerId } from '@libp2p/interface'
+import { raceSignal } from '../async/signals.ts'
 import type { PeerContext } from '../cluster/components.ts'
 import { isAuthorizationError } from '../cluster/errors.ts'
 import { wrongClocks } from '../cluster/members/clock-skew.ts'
@@ -57,7 +58,7 @@ export class ProblemFinder {
       if (!isChecked) unchecked.add(member.id.toString())
       return problem ?? []
     }))).flat()
-    const report = followerMode ? undefined : await this.#report(failures)
+    const report = followerMode ? undefined : await raceSignal(this.#report(failures), options.signal)
     return {
       problems: [...failures, ...this.#misconfigured(byId), ...report === undefined ? [] : ofPins(report, failures)],
       resolution: ({ name, peer }) => {

@@ -1,6 +1,7 @@
 /** Records changes of the pinset and of the members in the history, and measures the storage use of each day. */
 import type { CID } from 'multiformats/cid'
 import { backoffTime } from '../async/backoff.ts'
+import { raceSignal } from '../async/signals.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { Member } from '../cluster/types.ts'
 import type { AbortOptions, Clock, Logger, Startable } from '../component.ts'
@@ -183,7 +184,7 @@ export class Recorder implements Startable {
 
   async #measure (options: AbortOptions): Promise<void> {
     const { cluster, clock, clusterUsed } = this.#components
-    const { repoSize, storageMax } = await cluster().storage(options)
+    const { repoSize, storageMax } = await raceSignal(cluster().storage(options), options.signal)
     const total = await clusterUsed?.(options)
     const date = new Date(clock.now()).toISOString().slice(0, 10)
     const highest = this.history.days().find((day) => day.date === date)?.cluster_used ?? 0

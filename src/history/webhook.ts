@@ -63,7 +63,10 @@ export class Webhook {
 
   /** Runs until the signal aborts. */
   async run (signal: AbortSignal): Promise<void> {
-    const { clock, log } = this.#components
+    const { history, clock, log } = this.#components
+    // If the store has lost the newest entries, their IDs are used again.
+    const lastId = history.entries()[0]?.id ?? 0
+    if (Number(history.get(cursorKey)) > lastId) history.set(cursorKey, lastId)
     await every(clock, pollInterval, async (options) => await this.#deliver(options), {
       signal,
       onError: (error) => {
