@@ -44,7 +44,9 @@ export const nameOfPeer = ({ id, name }: Pick<Member, 'id' | 'name'>): string =>
   name.slice(0, 80) || `Peer …${id.toString().slice(-8)}`
 export const countOfPins = (count: number): string => count === 1 ? '1 pin' : `${count} pins`
 const noPins = (): Pins => ({ count: 0, names: [] })
-const isPart = (pin: Pin | undefined): boolean => pin?.type === 'shard-pin' || pin?.type === 'clusterdag-pin'
+/** Matches the parts of sharded content, and the self-referencing pin that makes Go peers announce their heads. */
+const isInternal = (pin: Pin | undefined): boolean =>
+  pin?.type === 'shard-pin' || pin?.type === 'clusterdag-pin' || pin?.reference?.equals(pin.cid) === true
 
 export class Recorder implements Startable {
   readonly history: History
@@ -76,12 +78,12 @@ export class Recorder implements Startable {
     }
     return {
       pinned: (pin) => {
-        if (!isPart(pin)) note(this.#pinned, pin.cid, pin)
+        if (!isInternal(pin)) note(this.#pinned, pin.cid, pin)
         inner.pinned(pin)
       },
       unpinned: (cid, pin) => {
         this.#expected--
-        if (!isPart(pin)) note(this.#removed, cid, pin)
+        if (!isInternal(pin)) note(this.#removed, cid, pin)
         inner.unpinned(cid, pin)
       }
     }
