@@ -99,7 +99,8 @@ export class ConfigFile {
     await writeAtomic(path, configText(document), 0o600)
     // A user may assign a file to its own groups. If that fails, the new group must not inherit the old one's access.
     const hasGroup = await chown(path, -1, gid).then(() => true, () => false)
-    await chmod(path, mode & (hasGroup ? 0o777 : 0o707))
+    // Not every file system supports modes, and the change is already saved.
+    await chmod(path, mode & (hasGroup ? 0o777 : 0o707)).catch(() => {})
   }
 }
 

@@ -41,7 +41,8 @@ export async function createToken (
   const { config: { api } } = await loadConfig(context)
   const sections = (['restapi', 'pinsvcapi'] as const).filter((section) => api[section] !== undefined)
   const open = sections.filter((section) => api[section]?.basicAuthCredentials === null)
-  if (open.length === sections.length) {
+  // The scope admin always has an effect, because changing the settings requires it.
+  if (open.length === sections.length && !scope.split(',').includes('admin')) {
     fail(
       `no API requires authentication (${
         open.map((section) => `api.${section}.basic_auth_credentials`).join(', ')

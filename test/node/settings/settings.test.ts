@@ -118,7 +118,7 @@ it('an API without authentication needs an admin token, and only an admin sees t
   const receiver = createServer((request, response) => {
     void text(request).then((body) => response.writeHead(bodies.push(body) === 1 ? 200 : 307, { Location: '/' }).end())
   }).listen(0, '127.0.0.1')
-  onTestFinished(() => void receiver.close().closeAllConnections())
+  onTestFinished(() => receiver.close().closeAllConnections())
   await once(receiver, 'listening')
   const origin = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}`
   expect((await admin.change({ alert_webhook_url: `${origin}/secret` })).values.alert_webhook_url).toBe(`${origin}/…`)
