@@ -1,6 +1,5 @@
 /** Runs requests with admin rights, and asks for the admin token if the session's own credentials have none. */
 import type { JSX } from 'preact'
-import { render } from 'preact'
 import { useState } from 'preact/hooks'
 import type { ClusterClient } from '../../../src/api/client.ts'
 import { settingsCalls } from '../../../src/api/client/settings-calls.ts'
@@ -11,7 +10,7 @@ import { isUnauthorized, tokenClient } from '../session/remote.ts'
 import { rememberAdminToken, rememberedAdminToken } from '../session/saved-settings.ts'
 import type { Session } from '../session/session.ts'
 import { Button } from './button.tsx'
-import { Dialog } from './dialog.tsx'
+import { Dialog, openDialog } from './dialog.tsx'
 import { Field } from './field.tsx'
 
 export interface SettingsAccess {
@@ -85,15 +84,8 @@ function TokenDialog (
   )
 }
 
-async function askForToken (url: string): Promise<ClusterClient | undefined> {
-  const host = document.body.appendChild(document.createElement('div'))
-  try {
-    return await new Promise((resolve) => render(<TokenDialog url={url} onEnd={resolve} />, host))
-  } finally {
-    render(null, host)
-    host.remove()
-  }
-}
+const askForToken = async (url: string): Promise<ClusterClient | undefined> =>
+  await openDialog<ClusterClient>((end) => <TokenDialog url={url} onEnd={end} />)
 
 /** Runs `work` with a client that has admin rights. Resolves to undefined if the user cancels the token dialog. */
 export async function asAdmin<T> (

@@ -64,62 +64,43 @@ export interface Confirmation {
   readonly danger?: boolean | undefined
 }
 
-let show: ((options: Confirmation, resolve: (isConfirmed: boolean) => void) => void) | undefined
+let show: ((dialog: JSX.Element | null) => void) | undefined
 
-/** Asks the user to confirm an irreversible action. */
-export const confirm = async (options: Confirmation): Promise<boolean> =>
+/** Shows the dialog that `create` returns until it calls `end`, and resolves to the value passed to `end`. */
+export const openDialog = async <T,>(create: (end: (result?: T) => void) => JSX.Element): Promise<T | undefined> =>
   await new Promise((resolve) => {
-    if (show === undefined) resolve(false)
-    else show(options, resolve)
+    if (show === undefined) return resolve(undefined)
+    show(create((result) => {
+      show?.(null)
+      resolve(result)
+    }))
   })
 
-/** Renders the dialogs opened by `confirm`. The `Shell` component renders this once. */
-export function ConfirmHost (): JSX.Element | null {
-  const [pending, setPending] = useState<
-    { readonly options: Confirmation, readonly resolve: (isConfirmed: boolean) => void }
-  >()
-  useEffect(() => {
-    show = (options, resolve) => {
-      setPending({ options, resolve })
-    }
-    return () => {
-      show = undefined
-    }
-  }, [])
-  if (pending === undefined) return null
-  const { title, text, action, danger } = pending.options
-  const end = (isConfirmed: boolean): void => {
-    setPending(undefined)
-    pending.resolve(isConfirmed)
-  }
-  return (
+/** Asks the user to confirm an irreversible action. */
+export const confirm = async ({ title, text, action, danger }: Confirmation): Promise<boolean> =>
+  await openDialog<true>((end) => (
     <Dialog
       title={title}
-      onClose={() => {
-        end(false)
-      }}
+      onClose={() => end()}
       actions={
         <>
-          <Button
-            onClick={() => {
-              end(false)
-            }}
-          >
-            Cancel
-          </Button>
-          <Button
-            tone={danger === true ? 'danger' : 'primary'}
-            autofocus
-            onClick={() => {
-              end(true)
-            }}
-          >
-            {action}
-          </Button>
+          <Button onClick={() => end()}>Cancel</Button>
+          <Button tone={danger === true ? 'danger' : 'primary'} autofocus onClick={() => end(true)}>{action}</Button>
         </>
       }
     >
       <p>{text}</p>
     </Dialog>
-  )
+  )) ?? false
+
+/** Renders the dialogs opened by `openDialog` and `confirm`. The `Shell` component renders this once. */
+export function ConfirmHost (): JSX.Element | null {
+  const [dialog, setDialog] = useState<JSX.Element | null>(null)
+  useEffect(() => {
+    show = setDialog
+    return () => {
+      show = undefined
+    }
+  }, [])
+  return dialog
 }
