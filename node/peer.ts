@@ -5,17 +5,15 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
 import type { Added, AddEntry, AddOptions } from '../src/adder/adder.ts'
 import type { Allocator } from '../src/allocator/allocator.ts'
-import { backoffTime } from '../src/async/backoff.ts'
-import { pauseFor, raceSignal } from '../src/async/signals.ts'
+import { raceSignal } from '../src/async/signals.ts'
 import type { Cluster, ClusterEvents } from '../src/cluster/cluster.ts'
 import type { Peer } from '../src/cluster/peer.ts'
 import type { LocalOptions } from '../src/cluster/types.ts'
 import type { AbortOptions, ComponentLogger, Logger, Startable } from '../src/component.ts'
-import { errorText, silentLogger, systemClock } from '../src/component.ts'
+import { silentLogger } from '../src/component.ts'
 import type { Config, Environment } from '../src/config/config.ts'
 import type { TakenOver } from '../src/config/take-over.ts'
 import { reloadConfig } from '../src/config/take-over.ts'
-import { InvalidValueError } from '../src/errors.ts'
 import type { InformerFactory } from '../src/informer/index.ts'
 import type { ContentNode } from '../src/ipfs/dag/content-reader.ts'
 import type { GlobalPinInfo } from '../src/pin/pin-info.ts'
@@ -30,6 +28,7 @@ import type { Identity } from './folder/identity.ts'
 import { exists, peerIdOf, setUpFolder } from './folder/setup.ts'
 import { LazyHelia } from './ipfs/lazy-helia.ts'
 import { ConfigFile } from './settings/config-file.ts'
+import { joinThrough } from './transport/join-through.ts'
 import { keepingSockets } from './transport/lasting-listener.ts'
 
 export interface NodePeerOptions {
@@ -213,10 +212,6 @@ async function* iterate<T> (items: Iterable<T> | AsyncIterable<T>): AsyncGenerat
   yield* items
 }
 
-/** Initial and maximum delay between attempts to join through a bootstrap peer, in ms. */
-const firstJoinDelay = 1_000
-const longestJoinDelay = 30_000
-
 class FullPeer implements NodePeer {
   readonly #components: Omit<Components, 'config'>
   readonly #log: Logger
@@ -311,30 +306,8 @@ class FullPeer implements NodePeer {
     await Promise.all(bootstrap.map(async (address) => {
       const id = peerIdOf(address)
       if (trustBootstrap && id !== undefined) this.#peer.consensus.trust.trust(id)
-      await this.#joinThrough(address)
+      await joinThrough(this.#peer, address, this.#log, this.#abort.signal)
     }))
-  }
-
-  /**
-   * Retries until the join succeeds or this peer stops. Joining through another address does not end the retries,
-   * because that peer may not have reached the cluster either.
-   */
-  async #joinThrough (address: Multiaddr): Promise<void> {
-    const { signal } = this.#abort
-    const failed = `bootstrap to ${address.toString()} failed`
-    let logged: string | undefined
-    for (let failures = 1; !signal.aborted; failures++) {
-      try {
-        return await this.#peer.join(address, { signal })
-      } catch (error) {
-        if (this.#abort.signal.aborted) return
-        const reason = errorText(error)
-        if (error instanceof InvalidValueError) return this.#log.error(`${failed}:`, reason)
-        this.#log[reason === logged ? 'debug' : 'error'](`${failed} and will be retried:`, reason)
-        logged = reason
-      }
-      await pauseFor(systemClock, backoffTime(failures, firstJoinDelay, longestJoinDelay), signal)
-    }
   }
 
   async stop (): Promise<void> {

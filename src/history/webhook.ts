@@ -66,7 +66,7 @@ export class Webhook {
     const { history, clock, log } = this.#components
     // If the store has lost the newest entries, their IDs are used again.
     const lastId = history.entries()[0]?.id ?? 0
-    if (Number(history.get(cursorKey)) > lastId) history.set(cursorKey, lastId)
+    if (this.#cursor() > lastId) history.set(cursorKey, lastId)
     await every(clock, pollInterval, async (options) => await this.#deliver(options), {
       signal,
       onError: (error) => {
@@ -86,10 +86,15 @@ export class Webhook {
     this.#failed = undefined
   }
 
+  #cursor (): number {
+    const stored = this.#components.history.get(cursorKey)
+    return typeof stored === 'number' ? stored : 0
+  }
+
   /** Returns the events that are not delivered yet, oldest first. */
   #pending (): readonly WebhookEvent[] {
     const { history } = this.#components
-    const cursor = Number(history.get(cursorKey)) || 0
+    const cursor = this.#cursor()
     return history.entries().flatMap(({ id, time, kind, text, alert, peer }) => {
       const status = statuses[kind]
       return status === undefined || id <= cursor ? [] : [{ id, time, status, alert, peer, text }]

@@ -1,4 +1,5 @@
 /** Tests that problems of in-memory peers raise alerts, that the alerts end, and what the webhook receives. */
+import fc from 'fast-check'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import type { ClusterPeer } from '../../src/cluster/peer.ts'
 import { silentLogger } from '../../src/component.ts'
@@ -155,5 +156,29 @@ it('the webhook retries with backoff and after a restart, escapes names, and kee
   expect([address, headers?.['Authorization']]).toEqual(['https://hooks.invalid/secret', `Basic ${btoa('ana:p@ss')}`])
   expect((JSON.parse(body) as Body).text).toBe(
     'ALERT: &lt;!channel&gt; is offline\nRESOLVED: It is online again\nReported by the pinswarm peer alpha'
+  )
+})
+
+it('whatever the stored records contain, the history opens, and a new alert reaches the webhook', async () => {
+  const keys = fc.constantFrom('entry/0000000000000001', 'day/2026-01-01', 'alerts', 'webhook')
+  const values = fc.oneof(fc.uint8Array(), fc.json().map((text) => new TextEncoder().encode(text)))
+  await fc.assert(
+    fc.asyncProperty(fc.array(fc.tuple(keys, values)), async (records) => {
+      const [clock, store] = [new ManualClock(), new MemoryStore()]
+      await store.batch(records.map(([key, value]) => ({ type: 'put', key: `/history/${key}`, value })))
+      const history = new History({ store, clock })
+      await history.load()
+      const post = vi.fn<WebhookComponents['post']>().mockResolvedValue(200)
+      const sender = () => ({ id: 'id', peername: 'alpha' })
+      const survey = async () => ({ problems: [{ name: 'unavailable', text: 'lost' } as const], resolution: () => '' })
+      const stops = [
+        running(new Alerts({ history, clock, log, survey }, 100)),
+        running(new Webhook({ history, clock, log, url: () => 'https://hooks.invalid/', sender, post }))
+      ]
+      await clock.advance(2_000)
+      for (const stop of stops) await stop()
+      expect([history.days(), post.mock.calls.length]).toEqual([[], 1])
+    }),
+    { seed: 29, numRuns: 50 }
   )
 })

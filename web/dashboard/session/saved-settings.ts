@@ -111,9 +111,10 @@ export function rememberedAdminToken (url: string): string | undefined {
   return typeof value?.['token'] === 'string' ? value['token'] : undefined
 }
 
-/** Undefined forgets the token. */
-export const rememberAdminToken = (url: string, token: string | undefined): void => {
-  write(session, adminKey(url), token && { token })
+/** Also makes that peer the one to show, so that its admin link does not open the settings of another peer. */
+export const rememberAdminToken = (url: string, token: string): void => {
+  write(session, adminKey(url), { token })
+  rememberPeer({ mode: 'remote', url })
 }
 
 /** Forgets the credentials and the tokens. */
