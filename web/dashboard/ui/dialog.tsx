@@ -45,12 +45,12 @@ export function Dialog ({ title, children, onClose, actions, wide = false }: Dia
       }}
     >
       <div class="dialog-body">
-        <header class="dialog-head">
+        <div class="dialog-head">
           <h2 id={heading}>{title}</h2>
           <Button tone="quiet" icon="close" label="Close" onClick={onClose} />
-        </header>
+        </div>
         <div class="dialog-content">{children}</div>
-        {actions !== undefined && <footer class="dialog-actions">{actions}</footer>}
+        {actions !== undefined && <div class="dialog-actions">{actions}</div>}
       </div>
     </dialog>
   )

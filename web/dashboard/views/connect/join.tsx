@@ -62,7 +62,7 @@ function LinkFacts ({ link }: { readonly link: JoinLink }): JSX.Element {
       <Facts
         items={[
           ['Cluster', link.clusterName],
-          ['Storage used', storageText(link)],
+          ['Will store', storageText(link)],
           ['Your role', roles[link.role]],
           ['Trusted peers', <Trusted key="trusted" link={link} />],
           ['Connects through', plural(link.addresses.length, 'address', 'addresses')],
