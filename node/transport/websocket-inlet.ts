@@ -1,16 +1,17 @@
 /** Lets an HTTP server of pinswarm pass WebSockets to libp2p, whose own listener cannot share its port with pages. */
 import type { Upgrader } from '@libp2p/interface'
+import type { IncomingMessage } from 'node:http'
 import type { Server } from 'node:net'
+import type { Duplex } from 'node:stream'
 import type { Libp2pComponents } from '../../src/transport/libp2p/libp2p.ts'
 import { needMembers } from '../../src/transport/private-members.ts'
-import type { UpgradeHandler } from '../http/server.ts'
 
 type TransportFactory = Libp2pComponents['transports'][number]
 
 /** The private members of the listener in @libp2p/websockets. */
 interface WebSocketListener {
   readonly server: Server
-  readonly onUpgrade: UpgradeHandler
+  readonly onUpgrade: (request: IncomingMessage, socket: Duplex, head: Buffer) => void
 }
 
 export class WebSocketInlet {
@@ -34,7 +35,7 @@ export class WebSocketInlet {
     }
   }
 
-  readonly upgrade: UpgradeHandler = (request, socket, head) => {
+  readonly upgrade: WebSocketListener['onUpgrade'] = (request, socket, head) => {
     if (this.#listener === undefined) socket.destroy()
     else this.#listener().onUpgrade(request, socket, head)
   }
