@@ -28,6 +28,7 @@ const portable = process.env['ALL_IN_CHROMIUM'] === '1' ? [] : [
   'pin/**',
   'public-api/**',
   'rpc/**',
+  'sharing/**',
   'api/{embedded-proxy,openapi,pinsvc,pinsvc-paging,proxy,query,rest-api,vectors}.test.ts',
   'api/auth/**',
   'chaos/**',

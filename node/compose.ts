@@ -1,5 +1,6 @@
 /** Assembles a Node.js peer: creates its components and starts them in order. */
 import type { Multiaddr } from '@multiformats/multiaddr'
+import type { CID } from 'multiformats/cid'
 import { createAdder } from '../src/adder/unixfs.ts'
 import type { Allocator } from '../src/allocator/allocator.ts'
 import { balancedAllocator } from '../src/allocator/balanced.ts'
@@ -11,6 +12,7 @@ import { replicationRoutes } from '../src/api/routes/replication.ts'
 import { rewardsRoutes } from '../src/api/routes/rewards.ts'
 import type { RestRoute } from '../src/api/routes/route.ts'
 import { settingsRoutes } from '../src/api/routes/settings.ts'
+import { sharingRoutes } from '../src/api/routes/sharing.ts'
 import { libp2pCrdt } from '../src/cluster/assembly/libp2p-crdt.ts'
 import { onStop, StopStack } from '../src/cluster/assembly/stop-stack.ts'
 import { pinEditor } from '../src/cluster/editing/pin-editor.ts'
@@ -68,6 +70,8 @@ import { prepareRaft } from './raft/prepare-raft.ts'
 import type { ConfigFile } from './settings/config-file.ts'
 import { LiveConfig, type LiveConfigComponents } from './settings/live-config.ts'
 import { settingsHost } from './settings/settings-host.ts'
+import { closedToGateway, publicListeners, sharingInfo } from './sharing/listeners.ts'
+import type { Sharing } from './sharing/open-sharing.ts'
 import { openLevelStore } from './store/level-store.ts'
 import { diskFree } from './system/disk-free.ts'
 import { directCertificate } from './transport/direct-certificate.ts'
@@ -142,8 +146,10 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
 
     // 4. Open the IPFS connector. Content pinned for a previous cluster is protected until the user keeps or drops
     // those pins.
+    let sharing: Sharing | undefined
+    const isPublic = async (cid: CID): Promise<boolean> => await sharing?.isPublic(cid) ?? false
     const { connector, services, setStorageMax } = await openConnector(
-      { folder, logger, measures, store, members, sources: () => ipfsSources(monitor, transport.peerId) },
+      { folder, logger, measures, store, members, isPublic, sources: () => ipfsSources(monitor, transport.peerId) },
       config.ipfsConnector
     )
     contentBlocks.add({ get: async (cid, abort) => await connector.blockGetLocal(cid, abort) })
@@ -222,11 +228,18 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
       rewards = openRewards({ ...options, peer, transport, store, exchange, served: stateBlocks }, config.rewards)
       await stack.start(rewards, abort)
     }
+    const listeners = publicListeners(options.hasApis ? config : { ...config, gateway: undefined })
+    if (listeners.gateway !== undefined || listeners.network !== undefined) {
+      const { openSharing } = await import('./sharing/open-sharing.ts')
+      sharing = openSharing({ ...options, peer, members, store }, listeners)
+      await stack.start(sharing, abort)
+    }
 
     // 7. The HTTP APIs. Stop them concurrently: each gives running requests a grace period, and consecutive grace
     // periods could exceed the `docker stop` timeout.
     const routes = [
       ...historyRoutes(recorder),
+      ...sharingRoutes((host) => sharingInfo(config, sharing?.addresses() ?? [], host)),
       ...alertRoutes(alerting.alerts),
       ...settingsRoutes(settingsHost({ ...options, cluster: peer, history, webhook: alerting.webhook }))
     ]
@@ -303,6 +316,7 @@ interface ConnectorComponents extends Pick<RunOptions, 'folder' | 'logger'> {
   readonly members: ContentExchange
   /** Returns the IPFS addresses that other peers announce. */
   readonly sources: () => readonly Multiaddr[]
+  readonly isPublic: (cid: CID) => Promise<boolean>
 }
 
 interface OpenedConnector extends Pick<LiveConfigComponents, 'setStorageMax'> {
@@ -312,12 +326,12 @@ interface OpenedConnector extends Pick<LiveConfigComponents, 'setStorageMax'> {
 
 /** Opens the embedded store or the connection to kubo. The peer must run the returned `services`. */
 async function openConnector (
-  { folder, logger, measures, store, members, sources }: ConnectorComponents,
+  { folder, logger, measures, store, members, sources, isPublic }: ConnectorComponents,
   ipfs: Config['ipfsConnector']
 ): Promise<OpenedConnector> {
   if (ipfs.kind === 'helia') {
     const { storageMax, network, pinTimeout, sync } = ipfs.helia
-    const options = { storageMax: BigInt(storageMax), network, pinTimeout, sync, sources }
+    const options = { storageMax: BigInt(storageMax), network, pinTimeout, sync, sources, isPublic }
     let limit = { storageMax: options.storageMax }
     const onOpen = (storage: typeof limit): void => void (limit = storage)
     const connector = await openHelia(folder.at(ipfs.helia.folder), { logger, measures, members, onOpen }, options)
@@ -366,7 +380,7 @@ async function openApis (
   return {
     rest: restapi && await openRestApi(
       peer,
-      restapi,
+      closedToGateway(restapi, config()),
       host,
       async () => await resolvedInvitation(config(), peer.peerId, transport.addresses()),
       [
@@ -377,7 +391,7 @@ async function openApis (
         ...routes
       ]
     ),
-    pinsvc: pinsvcapi && await openPinsvcApi(peer, pinsvcapi, host),
+    pinsvc: pinsvcapi && await openPinsvcApi(peer, closedToGateway(pinsvcapi, config()), host),
     proxy: ipfsproxy
       && openIpfsProxy({ cluster: peer, connector, isKubo: ipfsConnector.kind === 'ipfshttp' }, ipfsproxy, host)
   }

@@ -1,5 +1,6 @@
 /** The embedded IPFS node of a Node.js peer. Its blocks, pins and identity are stored in one folder. */
 import type { Multiaddr } from '@multiformats/multiaddr'
+import type { CID } from 'multiformats/cid'
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { ComponentLogger } from '../../src/component.ts'
@@ -32,6 +33,8 @@ export interface HeliaNodeOptions extends HeliaOptions {
    * @default 'private'
    */
   readonly network?: 'private' | 'public' | undefined
+  /** With `public`, returns true if anyone may fetch a block. @default no block is public */
+  readonly isPublic?: ((cid: CID) => Promise<boolean>) | undefined
   /** Returns the IPFS addresses that cluster peers announce. @default no addresses */
   readonly sources?: (() => readonly Multiaddr[]) | undefined
 }
@@ -55,7 +58,7 @@ export async function openHelia (
     onOpen?.(storage)
     const network = contentNode(
       { key, storage, logger },
-      { network: options.network ?? 'private', sources: options.sources }
+      { network: options.network ?? 'private', sources: options.sources, isPublic: options.isPublic }
     )
     return new HeliaConnector({ storage, store, network, members, measures, logger }, options)
   } catch (error) {

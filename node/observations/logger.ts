@@ -37,6 +37,7 @@ const clusterFacilities = new Set([
   'pinsvcapilog',
   'ipfsproxy',
   'ipfsproxylog',
+  'gateway',
   'ipfshttp',
   'helia',
   'monitor',

@@ -7,6 +7,7 @@ import { browserListen, clusterSchema } from './sections/cluster.ts'
 import { crdtSchema } from './sections/crdt.ts'
 import type { ReplacedEngine } from './sections/datastore.ts'
 import { leveldbSchema } from './sections/datastore.ts'
+import type { GatewayConfig } from './sections/gateway.ts'
 import type { HeliaConfig } from './sections/helia.ts'
 import { heliaSchema } from './sections/helia.ts'
 import type { IpfsHttpConfig } from './sections/ipfs-http.ts'
@@ -31,6 +32,7 @@ export interface Config {
   readonly informer: GroupValues<'informer'>
   readonly observations: GroupValues<'observations'>
   readonly datastore: GroupValues<'datastore'> & { readonly replaced?: ReplacedEngine }
+  readonly gateway?: GatewayConfig | undefined
   readonly rewards?: RewardsConfig | undefined
 }
 

@@ -13,10 +13,11 @@ import { readSection } from './schema/read-section.ts'
 import type { Fields, Values } from './schema/schema.ts'
 import { defaultsOf, keyOf, typeName } from './schema/schema.ts'
 import type { GroupName, GroupValues, Section } from './sections.ts'
-import { allGroups, groups, schemaOf, unsupported } from './sections.ts'
+import { allGroups, groups, optionalSections, schemaOf, unsupported } from './sections.ts'
 import type { ClusterConfig } from './sections/cluster.ts'
 import { clusterSchema } from './sections/cluster.ts'
 import { foreignEngines, leveldbSchema, replacedEngine } from './sections/datastore.ts'
+import { gatewaySchema } from './sections/gateway.ts'
 import { heliaSchema } from './sections/helia.ts'
 import { ipfsHttpSchema } from './sections/ipfs-http.ts'
 import { noRaftFollowers } from './sections/raft.ts'
@@ -70,6 +71,7 @@ function read (document: Json, peername: string, findings: Findings): Config {
   const of = (name: GroupName): Components => found.get(name) ?? new Map()
   const group = <G extends GroupName>(name: G): GroupValues<G> => readGroup(name, of(name), findings)
 
+  const gateway = lookUp(document, 'gateway')
   const config: Config = {
     cluster: readCluster(lookUp(document, 'cluster'), peername, findings),
     consensus: group('consensus'),
@@ -80,7 +82,8 @@ function read (document: Json, peername: string, findings: Findings): Config {
     allocator: group('allocator'),
     informer: group('informer'),
     observations: group('observations'),
-    datastore: readDatastore(of('datastore'), of('consensus'), findings)
+    datastore: readDatastore(of('datastore'), of('consensus'), findings),
+    ...gateway === undefined ? {} : { gateway: readSection(gatewaySchema, gateway, 'gateway', findings) }
   }
   checkConsensus(of('consensus'), config.cluster, findings)
   if (Object.values(config.informer).every((informer) => informer === undefined)) {
@@ -163,7 +166,10 @@ function readConnector (connectors: Components, findings: Findings): IpfsConnect
     findings.error('ipfs_connector', 'exactly one of ipfshttp and helia must be configured: remove the other section')
   }
   if (helia !== undefined) {
-    return { kind: 'helia', helia: readSection(heliaSchema, helia, 'ipfs_connector.helia', findings) }
+    const values = readSection(heliaSchema, helia, 'ipfs_connector.helia', findings)
+    // A public peer that was configured before `serve` existed keeps serving all pins.
+    const servesAll = values.network === 'public' && isObject(helia) && lookUp(helia, 'serve') === undefined
+    return { kind: 'helia', helia: servesAll ? { ...values, serve: 'all' } : values }
   }
   return {
     kind: 'ipfshttp',
@@ -200,7 +206,7 @@ function readDatastore (engines: Components, consensus: Components, findings: Fi
 function warnAboutUnknownSections (document: JsonObject, findings: Findings): void {
   for (const name of Object.keys(document)) {
     const key = name.toLowerCase()
-    if (['cluster', 'rewards', 'source', 'state'].includes(key)) continue
+    if (['cluster', 'source', 'state', ...optionalSections.map(([each]) => each)].includes(key)) continue
     const group = allGroups.find((each) => each.key === key)
     if (group === undefined) {
       findings.warn(name, ' is not a known section: ignored, and kept in the file')

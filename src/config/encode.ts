@@ -6,10 +6,9 @@ import type { Json, JsonObject } from './json.ts'
 import type { Fields, Values } from './schema/schema.ts'
 import { encodeSection } from './schema/write-section.ts'
 import type { GroupName } from './sections.ts'
-import { allGroups, isKnown } from './sections.ts'
+import { allGroups, isKnown, optionalSections } from './sections.ts'
 import { clusterSchema } from './sections/cluster.ts'
 import { foreignEngines } from './sections/datastore.ts'
-import { rewardsSchema } from './sections/rewards.ts'
 
 /** Returns the values of a group's enabled components, by name. */
 function enabledComponents (config: Config, name: GroupName): ReadonlyMap<string, Values<Fields>> {
@@ -46,8 +45,9 @@ export function encodeConfig (config: Config, original: JsonObject = {}): JsonOb
     })
     if (components.length > 0) written.push([key, Object.fromEntries(components)])
   }
-  if (config.rewards !== undefined) {
-    written.push(['rewards', encodeSection(rewardsSchema, config.rewards, lookUp(original, 'rewards'))])
+  for (const [key, schema] of optionalSections) {
+    const values = config[key]
+    if (values !== undefined) written.push([key, encodeSection(schema, values, lookUp(original, key))])
   }
   for (const [name, value] of Object.entries(original)) {
     const key = name.toLowerCase()

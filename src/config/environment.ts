@@ -4,21 +4,23 @@ import type { Environment } from './config.ts'
 import { componentsIn } from './document.ts'
 import type { Json, JsonObject } from './json.ts'
 import { Findings } from './schema/diagnostics.ts'
-import { defaultsOf } from './schema/schema.ts'
+import { defaultsOf, variableOf } from './schema/schema.ts'
 import { withEnvironment } from './schema/section-variables.ts'
 import { encodeSection } from './schema/write-section.ts'
 import type { Group } from './sections.ts'
-import { allGroups, prefixOf, schemaOf } from './sections.ts'
+import { allGroups, optionalSections, prefixOf, schemaOf } from './sections.ts'
 import { clusterSchema } from './sections/cluster.ts'
-import { rewardsSchema } from './sections/rewards.ts'
 
 /**
  * Adds a default section for each component that is configured by an environment variable but has no section in the
  * file. This applies only to components that can run without a section.
  */
 function withImplied (document: JsonObject, environment: Environment): JsonObject {
-  const hasRewards = ['CLUSTER_REWARDS_PAYER', 'CLUSTER_REWARDS_PAYTO'].some((name) => (environment[name] ?? '') !== '')
-  let complete = hasRewards && spellingOf(document, 'rewards') === undefined ? { ...document, rewards: {} } : document
+  let complete = document
+  for (const [key, { fields }] of optionalSections) {
+    const isSet = Object.keys(fields).some((name) => (environment[variableOf(prefixOf(key), name)] ?? '') !== '')
+    if (isSet && spellingOf(document, key) === undefined) complete = { ...complete, [key]: {} }
+  }
   for (const { key, sections } of allGroups) {
     for (const [component, { schema, absent }] of sections) {
       if (absent !== 'defaults') continue
@@ -70,8 +72,9 @@ export function withVariables (document: JsonObject, environment: Environment, f
       if (key === 'cluster') {
         return [name, withEnvironment(clusterSchema, value, key, 'CLUSTER', environment, findings)]
       }
-      if (key === 'rewards') {
-        return [name, withEnvironment(rewardsSchema, value, key, prefixOf(key), environment, findings)]
+      const [, optional] = optionalSections.find(([each]) => each === key) ?? []
+      if (optional !== undefined) {
+        return [name, withEnvironment(optional, value, key, prefixOf(key), environment, findings)]
       }
       const group = allGroups.find((each) => each.key === key)
       return [name, group === undefined || !isObject(value) ? value : inGroup(group, value)]

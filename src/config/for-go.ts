@@ -7,8 +7,7 @@ import type { Json, JsonObject } from './json.ts'
 import type { Fields, Schema } from './schema/schema.ts'
 import { isExtension, isSchema, keyOf } from './schema/schema.ts'
 import { durationKind } from './schema/value-types.ts'
-import { sections } from './sections.ts'
-import { rewardsSchema } from './sections/rewards.ts'
+import { optionalSections, sections } from './sections.ts'
 
 /**
  * Returns a copy of the object in which the section at `key` is replaced by the result of `replace`. If that result is
@@ -54,7 +53,7 @@ function sectionForGo (section: Schema<Fields>, value: JsonObject): JsonObject {
 
 /** Converts every section for a Go peer. A top-level section that has only pinswarm-only keys is removed. */
 const sectionsForGo = (document: JsonObject): JsonObject =>
-  [...sections, { path: ['rewards'], schema: rewardsSchema }].reduce(
+  [...sections, ...optionalSections.map(([key, schema]) => ({ path: [key], schema }))].reduce(
     (whole, { path: [group = '', component], schema }) => {
       if (component === undefined && isExtension(schema)) {
         return Object.fromEntries(Object.entries(whole).filter(([key]) => key.toLowerCase() !== group))

@@ -16,12 +16,14 @@ import {
 } from './sections/components.ts'
 import { crdtSchema } from './sections/crdt.ts'
 import { foreignEngines, foreignSchema, leveldbSchema } from './sections/datastore.ts'
+import { gatewaySchema } from './sections/gateway.ts'
 import { heliaSchema } from './sections/helia.ts'
 import { pinsvcApiSchema, restApiSchema } from './sections/http-api.ts'
 import { ipfsHttpSchema } from './sections/ipfs-http.ts'
 import { ipfsProxySchema } from './sections/ipfs-proxy.ts'
 import { metricsSchema, tracingSchema } from './sections/observations.ts'
 import { raftSchema } from './sections/raft.ts'
+import { rewardsSchema } from './sections/rewards.ts'
 
 export interface Section {
   readonly schema: Schema<Fields>
@@ -105,9 +107,15 @@ export const allGroups: readonly Group[] = Object.entries(groups).map(([name, se
   sections: new Map<string, Section>(Object.entries(sections))
 }))
 
-/** Returns true if `key` is `cluster`, `rewards` or the key of a group. */
+/** The top-level sections that are absent by default, by key. The Go implementation has none of them. */
+export const optionalSections: ReadonlyArray<readonly [key: 'gateway' | 'rewards', schema: Schema<Fields>]> = [
+  ['gateway', gatewaySchema],
+  ['rewards', rewardsSchema]
+]
+
+/** Returns true if `key` is `cluster`, an optional section or a group. */
 export const isKnown = (key: string): boolean =>
-  key === 'cluster' || key === 'rewards' || allGroups.some((group) => group.key === key)
+  key === 'cluster' || optionalSections.some(([name]) => name === key) || allGroups.some((group) => group.key === key)
 
 /** Returns the prefix of a component's environment variables. */
 export const prefixOf = (component: string): string => variableOf('CLUSTER', component)

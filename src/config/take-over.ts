@@ -63,7 +63,7 @@ const withStorageMax = (running: IpfsConnectorConfig, next: IpfsConnectorConfig)
     : running
 
 /**
- * Applies the keys that can change without a restart: those of `src/settings`, `consensus.crdt.trusted_peers` and each
+ * Applies the keys that can change without a restart: those of `src/settings`, `consensus.crdt.trusted_peers`, `gateway.sites` and each
  * API's `basic_auth_credentials`. Credentials are applied only if the API has some both before and after the change.
  */
 export function reloadConfig (running: Config, next: Config): TakenOver {
@@ -75,6 +75,7 @@ export function reloadConfig (running: Config, next: Config): TakenOver {
       ...running.consensus,
       crdt: { ...running.consensus.crdt, trustedPeers: next.consensus.crdt.trustedPeers }
     },
+    ...running.gateway && { gateway: { ...running.gateway, sites: next.gateway?.sites ?? {} } },
     api: {
       ...running.api,
       restapi: withCredentials(running.api.restapi, next.api.restapi),

@@ -50,9 +50,12 @@ export const isSupportedCodec = (cid: CID): boolean => mayHaveLinks(cid) || code
  * Returns the CIDs that a block links to, in order and without duplicates. The list is empty for an unsupported codec,
  * so a caller that needs a complete DAG must check `isSupportedCodec`.
  */
-export function linksOf (cid: CID, bytes: Uint8Array): readonly CID[] {
+export const linksOf = (cid: CID, bytes: Uint8Array): readonly CID[] => distinct(repeatedLinksOf(cid, bytes))
+
+/** Like `linksOf`, but keeps duplicates. */
+export function repeatedLinksOf (cid: CID, bytes: Uint8Array): readonly CID[] {
   try {
-    return distinct(linkDecoders.get(cid.code)?.(bytes) ?? [])
+    return linkDecoders.get(cid.code)?.(bytes) ?? []
   } catch (error) {
     throw new DecodeError(`failed to decode block ${cid}`, { cause: error })
   }

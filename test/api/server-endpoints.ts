@@ -7,6 +7,7 @@ import { raftRoutes } from '../../src/api/routes/raft.ts'
 import { replicationRoutes } from '../../src/api/routes/replication.ts'
 import { rewardsRoutes } from '../../src/api/routes/rewards.ts'
 import { settingsRoutes } from '../../src/api/routes/settings.ts'
+import { sharingRoutes } from '../../src/api/routes/sharing.ts'
 
 /**
  * The endpoints of every peer, plus the Raft, replication and rewards endpoints that only servers have. Their handlers are never
@@ -16,6 +17,7 @@ export const serverEndpoints = [
   ...endpoints,
   ...[
     ...editingRoutes,
+    ...sharingRoutes(undefined as never),
     ...raftRoutes(undefined as never),
     ...replicationRoutes({} as never),
     ...drainRoutes(undefined as never),

@@ -11,6 +11,8 @@ import { readTable as readLevelTable } from '../../node/store/level-table.ts'
 import { uncompress } from '../../node/store/snappy.ts'
 import { readCar } from '../../src/adder/car.ts'
 import { decodeTokens, encodeTokens } from '../../src/api/auth/tokens.ts'
+import { carRequest } from '../../src/api/gateway/car.ts'
+import { applyRedirects, parseRedirects } from '../../src/api/gateway/redirects.ts'
 import { parseRange } from '../../src/api/http/range.ts'
 import { encodeSentEvent, sentEvents } from '../../src/api/http/sse.ts'
 import { editFromJson, removedFromJson, restoreResultFromJson } from '../../src/api/json/editing.ts'
@@ -642,6 +644,18 @@ const texts: readonly Decoder[] = [
     seeds: () => pins.map(({ hex }) => encodeRemoval({ pin: decodePin(fromHex(hex)), removedAt: 1 })),
     decode: (bytes) => decodeRemoval('/AFKQAAA', bytes)
   },
+  {
+    name: 'redirects',
+    errors: decodeError,
+    seeds: () => [encoder.encode('# a\n/a/:b /c/:b?d=:b 302\n/e/* https://example.com/:splat\n/* /index.html 200\n')],
+    decode: (bytes) => applyRedirects(parseRedirects(bytes), ['a', 'b'])
+  },
+  ofText(
+    'car-request',
+    ['ApiError'],
+    ['dag-scope=entity&entity-bytes=-5:*&car-dups=y'],
+    (text) => carRequest(new URLSearchParams(text), new URLSearchParams())
+  ),
   ofText('range', [], ['bytes=0-5', 'bytes=-7', 'bytes=3-'], (text) => parseRange(text, 100n)),
   ofText(
     'pin-json',

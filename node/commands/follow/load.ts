@@ -50,8 +50,8 @@ function withLocalSettings (given: JsonObject, { ipfs, maxStorage }: FollowSetti
 }
 
 /**
- * Enforces settings that the remote source cannot override: a follower exports no metrics or traces and never changes
- * the pinset. Also limits the embedded store to the follower's storage budget.
+ * Enforces settings that the remote source cannot override: a follower runs no gateway, exports no metrics or traces,
+ * and never changes the pinset. Also limits the embedded store to the follower's storage budget.
  */
 function forced (config: Config, maxStorage: number): Config {
   const { ipfsConnector: ipfs, pinTracker: { stateless }, observations } = config
@@ -59,6 +59,7 @@ function forced (config: Config, maxStorage: number): Config {
   return {
     ...config,
     cluster: { ...config.cluster, followerMode: true },
+    gateway: undefined,
     pinTracker: { stateless: { ...stateless, maxStorage: budget } },
     ipfsConnector: budget > 0 && ipfs.kind === 'helia'
       ? { kind: 'helia', helia: { ...ipfs.helia, storageMax: budget } }

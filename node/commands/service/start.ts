@@ -11,6 +11,7 @@ import { localToken } from '../../folder/local-tokens.ts'
 import { exists, parsePeers, setUpFolder } from '../../folder/setup.ts'
 import { loggerFromEnvironment, valueOf } from '../../observations/logger.ts'
 import type { NodePeer } from '../../peer.ts'
+import { publicListeners } from '../../sharing/listeners.ts'
 import type { Command, Program } from '../cli/command.ts'
 import type { Values } from '../cli/flags.ts'
 import { UsageError, versionFlag } from '../cli/flags.ts'
@@ -46,6 +47,8 @@ export const shownToken = async (
 ): Promise<string | undefined> =>
   outIsPrivate === true && restapi?.basicAuthCredentials === null ? await localToken(folder, 'invite') : undefined
 
+const pinsText = { shared: 'shared pins', all: 'all pins' }
+
 /** Formats the summary printed at startup: the peer's details and suggested next commands. */
 function readyBlock (peer: NodePeer, folder: string, isDefaultFolder: boolean, token: string | undefined): string {
   const { ipfsConnector: ipfs, consensus, api: { restapi } } = peer.config
@@ -61,8 +64,12 @@ function readyBlock (peer: NodePeer, folder: string, isDefaultFolder: boolean, t
     ]
     : [
       'embedded store, public: content is also exchanged over the public IPFS network.',
-      'Any CID can be pinned, and anyone can fetch the content of this peer.'
+      `Any CID can be pinned, and anyone can fetch ${pinsText[ipfs.helia.serve]} from this peer.`
     ]
+  const { gateway } = publicListeners(peer.config)
+  const gatewayLines = gateway?.listenMultiaddress.map((address) =>
+    `${urlOf(address.toString())}, serving ${pinsText[gateway.serve]}`
+  )
   const rows: ReadonlyArray<readonly [string, readonly string[]]> = [
     ['Peer', [`${peer.peerId.toString()} (${peer.name})`]],
     ['Cluster', [consensus.crdt.clusterName]],
@@ -73,6 +80,7 @@ function readyBlock (peer: NodePeer, folder: string, isDefaultFolder: boolean, t
     ],
     ['Dashboard', [dashboardRow(peer.restAddresses(), isTls, token)]],
     ['Settings', [`${pinswarm} settings link`]],
+    ['Gateway', gatewayLines ?? []],
     ['Content', content],
     ['Folder', [folder]],
     ['Add a file', [`${pinswarm} add FILE`]],

@@ -1,5 +1,5 @@
 /**
- * A view of the cluster restricted by a scoped token. Enforces the name prefix, owner and quota on every pin and unpin,
+ * A view of the cluster restricted by a scoped token. Enforces the name prefix, owner, quota and `share` scope on every pin and unpin,
  * for all APIs.
  */
 import type { CID } from 'multiformats/cid'
@@ -7,8 +7,9 @@ import type { Added } from '../../adder/adder.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { replacing } from '../../collections/override-methods.ts'
 import type { AbortOptions } from '../../component.ts'
-import type { EditOptions } from '../../pin/editing.ts'
+import type { EditOptions, PinEdit } from '../../pin/editing.ts'
 import type { Pin, PinOptions } from '../../pin/pin.ts'
+import { isShared, shareKey, unshared } from '../../pin/sharing.ts'
 import { ApiError } from '../errors.ts'
 import { quotaOf } from './quota.ts'
 import type { Grant } from './tokens.ts'
@@ -25,16 +26,21 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
       throw forbidden(`this token only allows pins whose name begins with ${JSON.stringify(namePrefix)}`)
     }
   }
-  const checkExisting = async (cid: CID, signal: AbortSignal | undefined): Promise<void> => {
-    if (namePrefix === undefined) return
-    let name: string
+  const existing = async (cid: CID, signal: AbortSignal | undefined): Promise<Pin | undefined> => {
     try {
-      ;({ name } = await cluster.pinGet(cid, { signal }))
+      return await cluster.pinGet(cid, { signal })
     } catch (error) {
-      if (error instanceof Error && error.name === 'PinNotFoundError') return
+      if (error instanceof Error && error.name === 'PinNotFoundError') return undefined
       throw error
     }
-    checkName(name)
+  }
+  const checkExisting = async (cid: CID, signal: AbortSignal | undefined): Promise<void> => {
+    const pin = namePrefix === undefined ? undefined : await existing(cid, signal)
+    if (pin !== undefined) checkName(pin.name)
+  }
+  const checkShare = ({ metadata }: Pick<PinEdit, 'metadata'>): void => {
+    const mayShare = grant.scopes.includes('share') || grant.scopes.includes('admin')
+    if (!mayShare && typeof metadata?.[shareKey] === 'string') throw forbidden('sharing a pin needs the scope share')
   }
   const assertPathsAllowed = (): void => {
     if (namePrefix !== undefined) {
@@ -63,7 +69,7 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
       replicationFactorMin,
       replicationFactorMax,
       mode,
-      metadata,
+      metadata: unshared(metadata),
       origins
     }
   }
@@ -82,6 +88,7 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
   }
   async function* add (...[entries, options]: Parameters<Cluster['add']>): AsyncGenerator<Added> {
     checkName(options.pin.name)
+    checkShare(options.pin)
     // Reserve quota for one pin now, so that the request fails before the upload if the quota is full. The actual
     // number of pins is known only after the upload.
     const reservation = maxPins === undefined || options.noPin === true
@@ -111,6 +118,7 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
   return replacing(cluster, {
     pinSet: pinSet && ((pins, edit, options = {}) => {
       if (edit.name !== undefined) checkName(edit.name)
+      checkShare(edit)
       if (!grant.scopes.includes('admin')) {
         if (edit.metadata?.[ownerKey] !== undefined) {
           throw forbidden('changing the owner of a pin needs the scope admin')
@@ -132,11 +140,15 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
       // copies.
       if (!isUpdate || name !== '') checkName(name)
       await checkExisting(cid, abort.signal)
+      // Any token may keep the mark of a pin that is already shared.
+      const before = isShared({ cid, metadata: options.metadata ?? null }) && await existing(cid, abort.signal)
+      if (!before || !isShared(before)) checkShare(options)
       const wanted = isUpdate ? await updating(options, abort) : options
       return await reserved(cid, async () => await cluster.pin(cid, owned(wanted), abort))
     },
     pinPath: async (path, options = {}, abort = {}) => {
       assertPathsAllowed()
+      checkShare(options)
       const wanted = await updating(options, abort)
       return await reserved(undefined, async () => await cluster.pinPath(path, owned(wanted), abort))
     },

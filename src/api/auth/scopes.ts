@@ -2,10 +2,10 @@
 import type { OperationName } from '../openapi/operations.ts'
 
 /**
- * The permissions that a token can have. `invite` allows creating join links that contain the cluster secret. `admin`
+ * The permissions that a token can have. `share` allows making pins public. `invite` allows creating join links that contain the cluster secret. `admin`
  * allows everything.
  */
-export const scopes = ['read', 'pin', 'unpin', 'invite', 'admin'] as const
+export const scopes = ['read', 'pin', 'unpin', 'share', 'invite', 'admin'] as const
 export type Scope = typeof scopes[number]
 export const isScope = (text: unknown): text is Scope => scopes.some((scope) => scope === text)
 
@@ -33,6 +33,7 @@ export const restScopes = {
   pinSet: ['read', 'pin'],
   removedPins: ['read'],
   pinRestore: ['read', 'pin'],
+  sharing: ['read'],
   add: ['pin'],
   content: ['read'],
   contentHead: ['read'],

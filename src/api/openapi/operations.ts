@@ -11,12 +11,14 @@ import { pinOperations } from './operations/pins.ts'
 import { raftOperations } from './operations/raft.ts'
 import { rewardsOperations } from './operations/rewards.ts'
 import { settingsOperations } from './operations/settings.ts'
+import { sharingOperations } from './operations/sharing.ts'
 import { statementOperations } from './operations/statements.ts'
 
 export const all = {
   ...peerOperations,
   ...pinOperations,
   ...editingOperations,
+  ...sharingOperations,
   ...healthOperations,
   ...contentOperations,
   ...raftOperations,

@@ -4,11 +4,11 @@ import type { Cluster } from '../../cluster/cluster.ts'
 import type { AbortOptions } from '../../component.ts'
 import { bytesOfName } from '../../encoding/file-names.ts'
 import { ApiError, badRequest } from '../errors.ts'
+import { disposition } from '../http/disposition.ts'
 import { ApiResponse } from '../http/response.ts'
 import { cidParameter } from '../query.ts'
 import type { ZipSource } from '../zip.ts'
 import { zipOf } from '../zip.ts'
-import { disposition } from './content.ts'
 import type { Handler, RestRoute } from './route.ts'
 
 const sourceOf = (cluster: Cluster, options: AbortOptions): ZipSource => ({

@@ -5,6 +5,7 @@ import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../component.ts'
 import { concat } from '../../encoding/bytes.ts'
 import { inlineBlock, linksOf } from '../../ipfs/block.ts'
+import { depthFirst, type Traversal } from '../../ipfs/dag/depth-first.ts'
 import type { BlockGet } from '../../ipfs/dag/resolve.ts'
 import { resolvePath } from '../../ipfs/dag/resolve.ts'
 import type { Block } from '../../ipfs/ipfs.ts'
@@ -27,26 +28,30 @@ export type Format = { readonly name: 'raw' } | CarFormat
  */
 const gatewayType = /^application\/(?:vnd\.ip(?:ld|fs)\.|x-(?=tar$))(.+)$/
 
-interface MediaRange {
+export interface MediaRange {
+  readonly type: string
   /** The name of the gateway format, or undefined for any other type. */
   readonly format: string | undefined
   readonly parameters: URLSearchParams
 }
 
 /** Parses an Accept header, most preferred first. */
-function mediaRanges (accept: string): readonly MediaRange[] {
+export function mediaRanges (accept: string): readonly MediaRange[] {
   const quality = ({ parameters }: MediaRange): number => Number(parameters.get('q') ?? 1)
   return accept.toLowerCase().replaceAll(/[\s"]/g, '').split(',').filter((range) => range !== '').map((range) => {
     const [type = '', ...parameters] = range.split(';')
-    return { format: gatewayType.exec(type)?.[1], parameters: new URLSearchParams(parameters.join('&')) }
+    return { type, format: gatewayType.exec(type)?.[1], parameters: new URLSearchParams(parameters.join('&')) }
   }).filter((range) => quality(range) > 0).toSorted((a, b) => quality(b) - quality(a))
 }
 
+/** Returns the value of an option, or null if it is absent. Throws ApiError if the value is not allowed. */
+export function choice<const T extends string> (name: string, value: string | null, allowed: readonly T[]): T | null {
+  const found = allowed.find((each) => each === value) ?? null
+  if (value === null || found !== null) return found
+  throw badRequest(`${name}=${value.slice(0, 64)} is not supported. Use ${allowed.join(' or ')}`)
+}
+
 function carFormat (query: URLSearchParams, accepted = new URLSearchParams()): CarFormat {
-  const choice = (name: string, value: string | null, allowed: readonly string[]): string | null => {
-    if (value === null || allowed.includes(value)) return value
-    throw badRequest(`${name}=${value.slice(0, 64)} is not supported. Use ${allowed.join(' or ')}`)
-  }
   if (query.has('entity-bytes')) throw badRequest('entity-bytes is not supported. Request the whole DAG')
   choice('version', query.get('car-version') ?? accepted.get('version'), ['1'])
   choice('order', query.get('car-order') ?? accepted.get('order'), ['dfs', 'unk'])
@@ -88,34 +93,12 @@ function section (...parts: readonly Uint8Array[]): Uint8Array {
   return concat([varint.encodeTo(length, new Uint8Array(varint.encodingLength(length))), ...parts])
 }
 
-/** Number of blocks to prefetch ahead of the one being sent. */
-const readAhead = 8
+export const carHeader = (root: CID): Uint8Array => section(dagCbor.encode({ version: 1, roots: [root] }))
+export const carBlock = ({ cid, bytes }: Block): Uint8Array => section(cid.bytes, bytes)
 
-/** Yields a block and the DAG below it, depth first and each block once. */
-async function* blocksBelow (
-  root: Block,
-  blockGet: BlockGet,
-  options: AbortOptions
-): AsyncGenerator<Block> {
-  const seen = new Set<string>()
-  const stack: Array<{ readonly cid: CID, bytes?: Promise<Uint8Array> }> = [{
-    cid: root.cid,
-    bytes: Promise.resolve(root.bytes)
-  }]
-  for (let step = stack.pop(); step !== undefined; step = stack.pop()) {
-    const { cid } = step
-    if (seen.has(cid.toString())) continue
-    seen.add(cid.toString())
-    const bytes = await (step.bytes ?? blockGet(cid, options))
-    yield { cid, bytes }
-    for (const link of linksOf(cid, bytes).toReversed()) stack.push({ cid: link })
-    for (const next of stack.slice(-readAhead)) {
-      if (next.bytes !== undefined || seen.has(next.cid.toString())) continue
-      next.bytes = blockGet(next.cid, options)
-      // Prevent an unhandled rejection. A prefetch error is still thrown later, when the block is awaited.
-      next.bytes.catch(() => {})
-    }
-  }
+const wholeDag: Traversal<{ readonly cid: CID }> = {
+  children: ({ cid }, bytes) => linksOf(cid, bytes).map((link) => ({ cid: link })),
+  key: ({ cid }) => cid.toString()
 }
 
 /**
@@ -136,11 +119,13 @@ export async function carOf (
   }, options)
   const root = { cid, bytes: await blockGet(cid, options) }
   const body = async function* (): AsyncGenerator<Uint8Array> {
-    yield section(dagCbor.encode({ version: 1, roots: [cid] }))
-    for (const blocks of [onPath, scope === 'all' ? blocksBelow(root, blockGet, options) : [root]]) {
+    yield carHeader(cid)
+    for (
+      const blocks of [onPath, scope === 'all' ? depthFirst({ cid }, root.bytes, wholeDag, blockGet, options) : [root]]
+    ) {
       // Skip identity CIDs. They contain their block inline, and the specification excludes them from CAR files.
       for await (const block of blocks) {
-        if (inlineBlock(block.cid) === undefined) yield section(block.cid.bytes, block.bytes)
+        if (inlineBlock(block.cid) === undefined) yield carBlock(block)
       }
     }
   }

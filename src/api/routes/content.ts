@@ -20,6 +20,7 @@ import type { ContentNode } from '../../ipfs/dag/content-reader.ts'
 import type { BlockGet } from '../../ipfs/dag/resolve.ts'
 import { resolvePath } from '../../ipfs/dag/resolve.ts'
 import { ApiError, badRequest } from '../errors.ts'
+import { disposition } from '../http/disposition.ts'
 import { carType, contentTypeOf, directoryType, rawType, symlinkType } from '../http/media-types.ts'
 import { parseRange } from '../http/range.ts'
 import type { ApiRequest, HeaderList } from '../http/response.ts'
@@ -59,12 +60,6 @@ const contentHeaders = ({ mode, mtime }: ContentNode, etag: string, type?: strin
   ...mode === undefined ? [] : [['X-Unixfs-Mode', mode.toString(8).padStart(4, '0')] as const],
   ...mtime === undefined ? [] : [['X-Unixfs-Mtime', String(mtime)] as const]
 ]
-
-/** Builds a Content-Disposition header with an ASCII fallback for old clients and the UTF-8 name (RFC 6266). */
-export const disposition = (kind: string, name: string): string =>
-  `${kind}; filename="${name.replaceAll(/[^ -~]|["%\\]/g, '_')}"; filename*=UTF-8''${
-    encodeURIComponent(name).replaceAll(/['()*]/g, (mark) => `%${mark.charCodeAt(0).toString(16)}`)
-  }`
 
 const etagOf = ({ cid }: ContentNode, suffix = ''): string => `"${cid.toString()}${suffix}"`
 

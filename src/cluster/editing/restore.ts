@@ -7,6 +7,7 @@ import type { ContentState, RemovedPin, RemovedSelection, RestoreOptions, Restor
 import type { Pin } from '../../pin/pin.ts'
 import { isEverywhere } from '../../pin/pin.ts'
 import { meets } from '../../pin/selection.ts'
+import { unshared } from '../../pin/sharing.ts'
 import type { PinEditorComponents } from '../components.ts'
 import { catchUp, distinct, failure, inChunks, partsOf, writeAll } from './bulk.ts'
 import type { RemovalLog } from './removal-log.ts'
@@ -135,6 +136,7 @@ class RestoreRequest {
   #restored (pin: Pin, copies: readonly Copy[]): Pin {
     return {
       ...pin,
+      metadata: unshared(pin.metadata),
       allocations: this.#allocations(pin, copies),
       expireAt: this.#hasExpired(pin) ? undefined : pin.expireAt
     }

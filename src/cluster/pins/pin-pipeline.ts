@@ -16,6 +16,7 @@ import {
 import { limitedLog } from '../../observations/rate-limited-log.ts'
 import type { Pin, PinOptions } from '../../pin/pin.ts'
 import { isEverywhere, pinWith } from '../../pin/pin.ts'
+import { unshared } from '../../pin/sharing.ts'
 import type { PeerContext } from '../components.ts'
 import { type AllocationComponents, noHolders, PinAllocation } from './allocation.ts'
 import { NoDestinationsError, requireCopies } from './copies.ts'
@@ -134,6 +135,7 @@ export class PinPipeline {
     const pin: Pin = {
       ...existing,
       cid: requested.cid,
+      metadata: unshared(existing.metadata),
       pinUpdate: from,
       timestamp: now,
       name: requested.name === '' ? existing.name : requested.name,

@@ -63,7 +63,7 @@ async function findEntry (
 /**
  * Follows `segments` inside the block until they reach a link. Returns the link's target and the remaining segments.
  */
-async function followLink (
+export async function followLink (
   cid: CID,
   segments: readonly string[],
   blockGet: BlockGet,

@@ -8,9 +8,8 @@ import { expect, test } from 'vitest'
 import type { Field, Fields, Schema } from '../../../src/config/schema/schema.ts'
 import { isSchema, keyOf, variableOf } from '../../../src/config/schema/schema.ts'
 import { anyKind } from '../../../src/config/schema/value-types.ts'
-import { allGroups, prefixOf, sections } from '../../../src/config/sections.ts'
+import { allGroups, optionalSections, prefixOf, sections } from '../../../src/config/sections.ts'
 import { foreignSchema } from '../../../src/config/sections/datastore.ts'
-import { rewardsSchema } from '../../../src/config/sections/rewards.ts'
 
 const folder = join(import.meta.dirname, '../../../src/config/sections')
 const page = join(import.meta.dirname, '../../../docs/reference/configuration.md')
@@ -61,7 +60,7 @@ test('the configuration reference is up to date and describes every key', async 
   let text = (await readFile(page, 'utf8')).replace(/(?<=-->\n).*/s, '')
   const others = [
     { path: ['datastore', 'pebble'], schema: foreignSchema, prefix: prefixOf('pebble') },
-    { path: ['rewards'], schema: rewardsSchema, prefix: prefixOf('rewards') }
+    ...optionalSections.map(([key, schema]) => ({ path: [key], schema, prefix: prefixOf(key) }))
   ]
   for (const { path, schema, prefix } of [...sections, ...others]) {
     const { description, source } = await sourceOf(schema)

@@ -2,6 +2,7 @@
 import { systemClock } from '../../../../src/component.ts'
 import { asObject, asText } from '../../../../src/encoding/go/json.ts'
 import { printable } from '../../../../src/encoding/printable.ts'
+import { unshared } from '../../../../src/pin/sharing.ts'
 import { proxiedFetch } from '../../../http/proxied-fetch.ts'
 import type { CommandContext, Flags } from '../command.ts'
 import { command, integer, text, toggle, UsageError } from '../command.ts'
@@ -65,7 +66,10 @@ be fetched. Existing pins are not changed, so you can interrupt the command and 
     let failure: PartlyFailedError | undefined
     try {
       await pinMissing(
-        pins.map(({ cid, name, metadata, origins }) => ({ cid, request: { ...request, name, metadata, origins } })),
+        pins.map(({ cid, name, metadata, origins }) => ({
+          cid,
+          request: { ...request, name, metadata: unshared(metadata), origins }
+        })),
         problems,
         context
       )

@@ -1,0 +1,91 @@
+/** Creates the services of a peer that has a public listener. Other peers never load this module. */
+import type { CID } from 'multiformats/cid'
+import { Gateway, gatewayProblem } from '../../src/api/gateway/gateway.ts'
+import type { ClusterEvents } from '../../src/cluster/cluster.ts'
+import type { ClusterPeer } from '../../src/cluster/peer.ts'
+import type { ComponentLogger, Startable } from '../../src/component.ts'
+import { startAll, stopAll, systemClock } from '../../src/component.ts'
+import type { Config } from '../../src/config/config.ts'
+import type { GatewayConfig } from '../../src/config/sections/gateway.ts'
+import type { MemberBlocks } from '../../src/ipfs/embedded/remote-blocks.ts'
+import { PublicContent } from '../../src/sharing/public-content.ts'
+import type { Store } from '../../src/store/store.ts'
+import type { HttpServer } from '../http/server.ts'
+import { createHttpServer } from '../http/server.ts'
+import type { PublicListeners } from './listeners.ts'
+import { servesAll } from './listeners.ts'
+
+export interface SharingComponents {
+  readonly peer: ClusterPeer
+  readonly members: MemberBlocks
+  readonly store: Store
+  readonly logger: ComponentLogger
+  readonly config: () => Config
+}
+
+export interface Sharing extends Startable {
+  /** Returns true if the embedded store may serve a block on the public IPFS network. */
+  readonly isPublic: (cid: CID) => Promise<boolean>
+  /** Returns the multiaddrs on which the gateway listens. */
+  readonly addresses: () => readonly string[]
+}
+
+function gatewayServer (
+  { peer, members, logger, config }: SharingComponents,
+  content: PublicContent,
+  initial: GatewayConfig
+): HttpServer {
+  const log = logger.forComponent('gateway')
+  const api = new Gateway(
+    { content, connector: peer.context.connector, members, clock: systemClock, log },
+    () => config().gateway ?? initial
+  )
+  return createHttpServer(
+    { api, logger },
+    {
+      listen: initial.listenMultiaddress.map(String),
+      listenKey: 'gateway.listen_multiaddress',
+      facility: 'gateway',
+      maxHeaderBytes: 16_384,
+      readTimeout: 30_000,
+      stopTimeout: 1000,
+      problem: gatewayProblem,
+      // The public must not be able to fill the log.
+      accessLog: (line) => log.debug(line)
+    }
+  )
+}
+
+export function openSharing (components: SharingComponents, listeners: PublicListeners): Sharing {
+  const { peer, store, logger } = components
+  const { self, connector, consensus: { log: { pinset } }, clock } = peer.context
+  const log = logger.forComponent('gateway')
+  const content = new PublicContent(
+    { self, pinset, connector, store, clock, log },
+    servesAll(listeners) ? 'all' : 'shared'
+  )
+  const gateway = listeners.gateway && gatewayServer(components, content, listeners.gateway)
+  const services = gateway === undefined ? [content] : [content, gateway]
+  const onPin = ({ detail }: ClusterEvents['pin:added']): void => content.changed(detail)
+  const onStatus = ({ detail }: ClusterEvents['status:changed']): void => {
+    if (detail.status === 'pinned') content.changed(detail)
+  }
+  return {
+    isPublic: async (cid) =>
+      listeners.network !== undefined && await content.access(cid, listeners.network) !== undefined,
+    addresses: () => gateway?.addresses() ?? [],
+    start: async (options) => {
+      peer.addEventListener('pin:added', onPin)
+      peer.addEventListener('status:changed', onStatus)
+      await startAll(services, options)
+      if (gateway === undefined) return
+      log.info(`gateway (serve: ${listeners.gateway?.serve}): ${gateway.addresses().join(', ')}`)
+      log.info('while the gateway is enabled, the APIs ignore wildcards in cors_allowed_origins')
+    },
+    stop: async () => {
+      peer.removeEventListener('pin:added', onPin)
+      peer.removeEventListener('status:changed', onStatus)
+      await stopAll(services)
+    }
+  }
+}

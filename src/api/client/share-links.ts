@@ -1,0 +1,33 @@
+/** Share links, and the notes about them that the command line and the dashboard show. */
+import type { AbortOptions } from '../../component.ts'
+import type { SharingInfo } from '../routes/sharing.ts'
+import type { JsonClient } from './json-client.ts'
+
+/** Calls `GET /sharing`. Go peers and browser tabs respond with 404. */
+export const sharingInfo = async (client: JsonClient, options: AbortOptions = {}): Promise<SharingInfo> =>
+  await client.request('GET', '/sharing', options) as SharingInfo
+
+/** Returns true if sharing a pin on this peer gives the public a way to get it. */
+export const canShare = ({ url, public_network }: SharingInfo): boolean => url !== '' || public_network
+
+/** Returns the link to a pin. If its name looks like a file name, the link sets the name and type of the download. */
+export function shareLink ({ url }: SharingInfo, cid: string, name: string): string {
+  if (url === '') return `ipfs://${cid}`
+  const file = name.slice(name.lastIndexOf('/') + 1).toWellFormed()
+  const isFileName = /\.[a-z][a-z\d]{1,4}$/i.test(file)
+  return `${url}/ipfs/${cid}${isFileName ? `?filename=${encodeURIComponent(file)}` : ''}`
+}
+
+/** Returns the reasons why content on this peer can be public without being shared. */
+export const exposureNotes = ({ serves_all, kubo }: SharingInfo): readonly string[] => [
+  ...serves_all ? ['This peer is configured with serve: "all", so it serves every pin, shared or not.'] : [],
+  ...kubo ? ['This peer uses kubo, which publishes everything that it stores on its own network, shared or not.'] : []
+]
+
+/** Returns the notes that accompany a new link. */
+export const linkNotes = (info: SharingInfo): readonly string[] => [
+  .../^http:\/\/(?:localhost|127(?:\.\d+){3}|\[::1\]):/.test(info.url)
+    ? ['The link works only on the machine of the peer. For others, set gateway.url to the public address.']
+    : [],
+  ...exposureNotes(info)
+]

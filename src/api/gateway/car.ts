@@ -1,0 +1,92 @@
+/** Builds the CAR files of the trustless gateway specification. */
+import type { CID } from 'multiformats/cid'
+import { inlineBlock, repeatedLinksOf } from '../../ipfs/block.ts'
+import { depthFirst } from '../../ipfs/dag/depth-first.ts'
+import type { ByteSpan } from '../../ipfs/dag/file-content.ts'
+import type { UnixFsNode } from '../../ipfs/dag/unixfs-node.ts'
+import { unixFsNode } from '../../ipfs/dag/unixfs-node.ts'
+import { badRequest } from '../errors.ts'
+import { carBlock, carHeader, choice } from '../routes/content-formats.ts'
+import type { Read, Target } from './target.ts'
+
+export interface CarRequest {
+  /**
+   * The blocks after the path. `block`: only the last one. `entity`: those needed to read a file or list a directory.
+   * `all`: the whole DAG.
+   */
+  readonly scope: 'all' | 'entity' | 'block'
+  /** The first and last byte of a file. Negative values count from its end. */
+  readonly range: readonly [from: bigint, to: bigint] | undefined
+  /** Whether a block is repeated for each link to it. */
+  readonly hasDuplicates: boolean
+}
+
+/** Reads the options of a CAR file from the query and from the parameters of the Accept header. Throws ApiError. */
+export function carRequest (query: URLSearchParams, accepted: URLSearchParams): CarRequest {
+  choice('version', query.get('car-version') ?? accepted.get('version'), ['1'])
+  choice('order', query.get('car-order') ?? accepted.get('order'), ['dfs', 'unk'])
+  const hasDuplicates = choice('dups', query.get('car-dups') ?? accepted.get('dups'), ['y', 'n']) === 'y'
+  const scope = choice('dag-scope', query.get('dag-scope'), ['all', 'entity', 'block'])
+  const bytes = query.get('entity-bytes')
+  if (bytes === null) return { scope: scope ?? 'all', range: undefined, hasDuplicates }
+  const [, from, to] = /^(-?\d{1,18}):(-?\d{1,18}|\*)$/.exec(bytes) ?? []
+  if (from === undefined || to === undefined) throw badRequest('entity-bytes must be from:to, such as 0:1023 or -100:*')
+  return { scope: scope ?? 'entity', range: [BigInt(from), to === '*' ? -1n : BigInt(to)], hasDuplicates }
+}
+
+interface Step {
+  readonly cid: CID
+  /** The wanted bytes of a file part, counted from its start. Undefined if all are wanted. */
+  readonly span?: ByteSpan | undefined
+}
+
+/** Returns the links that belong to the same file or directory as their parent. */
+function entityLinks (node: UnixFsNode, span: ByteSpan | undefined): readonly Step[] {
+  if (node.kind === 'shard') return node.links.filter(({ name }) => name.length === node.prefixLength)
+  if (node.kind !== 'file') return []
+  if (span === undefined) return node.parts
+  let next = BigInt(node.bytes.length)
+  return node.parts.flatMap(({ cid, size }) => {
+    const [start, end] = [span.start - next, span.end - next]
+    next += size
+    if (start >= size || end <= 0n || start >= end) return []
+    return { cid, span: start <= 0n && end >= size ? undefined : { start, end } }
+  })
+}
+
+function spanOf ({ cid, bytes }: Target, { scope, range }: CarRequest): ByteSpan | undefined {
+  if (scope !== 'entity' || range === undefined) return undefined
+  const node = unixFsNode(cid, bytes)
+  if (node.kind !== 'file') return undefined
+  const offset = (value: bigint): bigint => value < 0n ? node.size + value : value
+  return { start: offset(range[0]), end: offset(range[1]) + 1n }
+}
+
+/** Yields a CAR file (version 1) with the blocks on the path, followed by the requested blocks in depth-first order. */
+export async function* carFile (target: Target, request: CarRequest, read: Read): AsyncGenerator<Uint8Array> {
+  const { scope, hasDuplicates } = request
+  const root: Step = { cid: target.cid, span: spanOf(target, request) }
+  const below = depthFirst(
+    root,
+    target.bytes,
+    {
+      children: ({ cid, span }, bytes): readonly Step[] => {
+        if (scope === 'entity') return entityLinks(unixFsNode(cid, bytes), span)
+        return scope === 'all' ? repeatedLinksOf(cid, bytes).map((link) => ({ cid: link })) : []
+      },
+      key: ({ cid, span }) => hasDuplicates || span !== undefined ? undefined : cid.toString()
+    },
+    read,
+    {}
+  )
+  // With a range, the traversal can visit a block twice, for different bytes.
+  const sent = root.span === undefined || hasDuplicates ? undefined : new Set<string>()
+  yield carHeader(target.cid)
+  for (const blocks of [target.onPath, below]) {
+    for await (const block of blocks) {
+      if (inlineBlock(block.cid) !== undefined || sent?.has(block.cid.toString()) === true) continue
+      sent?.add(block.cid.toString())
+      yield carBlock(block)
+    }
+  }
+}

@@ -1,0 +1,61 @@
+/** The HTML pages that the gateway generates: directory listings, and previews of dag-cbor and dag-json blocks. */
+import * as dagJson from '@ipld/dag-json'
+import type { ContentNode } from '../../ipfs/dag/content-reader.ts'
+import type { Block } from '../../ipfs/ipfs.ts'
+import { decodeIpld, urlPath } from './target.ts'
+
+/** Part of the ETag of generated pages. Raise it when their HTML changes. */
+export const pagesVersion = 1
+
+const encoder = new TextEncoder()
+const escaped = (text: string): string => text.replaceAll(/[&<>"']/g, (mark) => `&#${mark.charCodeAt(0)};`)
+const link = (href: string, text: string): string => `<a href="${escaped(href)}">${escaped(text)}</a>`
+
+const style = `:root{color-scheme:light dark}
+body{font:16px/1.5 system-ui,sans-serif;max-width:56rem;margin:2rem auto;padding:0 1rem;overflow-wrap:anywhere}
+h1{font-size:1rem}a{text-decoration:none}a:hover{text-decoration:underline}pre{white-space:pre-wrap}
+table{width:100%;border-collapse:collapse}td{padding:.5rem 0;border-top:1px solid #8884}
+td+td{padding-left:1rem;text-align:right;white-space:nowrap}`
+
+const opening = (
+  title: string
+): string => `<!doctype html>\n<html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width">
+<title>${escaped(title)}</title><style>${style}</style>\n`
+
+function sizeText (size: bigint): string {
+  const units = ['B', 'kB', 'MB', 'GB', 'TB']
+  const power = Math.min(units.length - 1, Math.floor((size.toString().length - 1) / 3))
+  return `${(Number(size) / 1000 ** power).toFixed(power === 0 ? 0 : 1)} ${units[power] ?? ''}`
+}
+
+/**
+ * Yields the listing of a directory. `segments` are those of its URL path, and the first `rootLength` of them name the
+ * root directory.
+ */
+export async function* directoryPage (
+  directory: Extract<ContentNode, { readonly kind: 'directory' }>,
+  segments: readonly string[],
+  rootLength: number
+): AsyncGenerator<Uint8Array> {
+  const trail = segments.map((name, at) => at + 1 < rootLength ? name : link(urlPath(segments.slice(0, at + 1)), name))
+  const row = (path: readonly string[], name: string, size: string): string =>
+    `<tr><td>${link(urlPath([...segments, ...path]), name)}<td>${size}\n`
+  yield encoder.encode(
+    `${opening(`/${segments.join('/')}`)}<h1>Index of /${trail.join('/')}</h1>
+<p>${link('?format=tar', 'Download as a TAR archive')}</p><table>\n${
+  segments.length > rootLength ? row(['..'], '..', '') : ''
+}`
+  )
+  for await (const { name, kind, size } of directory.entries()) {
+    yield encoder.encode(kind === 'directory' ? row([name, ''], name, 'folder') : row([name], name, sizeText(size)))
+  }
+  yield encoder.encode('</table></html>\n')
+}
+
+/** Returns a page that shows a dag-cbor or dag-json block as JSON. */
+export const blockPage = (
+  block: Block
+): string => `${opening(block.cid.toString())}<h1>${block.cid.toString()}</h1><p>${
+  link('?format=raw', 'Download the block')
+}</p>
+<pre>${escaped(dagJson.stringify(decodeIpld(block)))}</pre></html>\n`

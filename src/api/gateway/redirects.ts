@@ -1,0 +1,83 @@
+/** Parses and applies the `_redirects` file of a website (https://specs.ipfs.tech/http-gateways/web-redirects-file/). */
+import { percentDecode, percentEncode } from '../../encoding/file-names.ts'
+import { DecodeError } from '../../errors.ts'
+
+/** The size limit of the file in bytes, from the specification. */
+export const maxRedirectsSize = 65_536
+
+const statuses = [200, 301, 302, 303, 307, 308, 404, 410, 451]
+const isExternal = (to: string): boolean => /^(?:https?|ipfs|ipns):\/\//.test(to)
+
+export const isRedirect = (status: number): boolean => status >= 300 && status < 400
+
+export interface RedirectRule {
+  /** The segments to match. `:name` matches any one segment, and a final `*` matches the rest. */
+  readonly from: readonly string[]
+  /** A path or URL, which may contain the placeholders of `from`. `:splat` is the rest. */
+  readonly to: string
+  /** A 3xx status redirects the client. With any other status, the file at `to` is served. */
+  readonly status: number
+}
+
+/** Splits a URL path into decoded segments. Returns undefined if it has an invalid escape. */
+export function segmentsOf (path: string): readonly string[] | undefined {
+  const segments = path.split('/').filter((segment) => segment !== '').map(percentDecode)
+  return segments.every((segment) => segment !== undefined) ? segments : undefined
+}
+
+function parseRule (line: string, number: number): RedirectRule {
+  const invalid = (reason: string): DecodeError => new DecodeError(`_redirects, line ${number}: ${reason}`)
+  const [path = '', to = '', code = '301', ...rest] = line.split(/\s+/)
+  const [from, status] = [segmentsOf(path), Number(code)]
+  if (to === '' || rest.length > 0) throw invalid('expected "from to [status]"')
+  if (!statuses.includes(status)) throw invalid(`the status must be one of ${statuses.join(', ')}, without "!"`)
+  if (!path.startsWith('/') || from === undefined) throw invalid('"from" must be a path that begins with /')
+  if (path.includes('*') && (!path.endsWith('/*') || path.indexOf('*') < path.length - 1)) {
+    throw invalid('* must be the last segment')
+  }
+  const names = from.filter((segment) => segment.startsWith(':'))
+  if (new Set(names).size < names.length) throw invalid('a placeholder is repeated')
+  if (!to.startsWith('/') && !(isExternal(to) && isRedirect(status))) {
+    throw invalid('"to" must be a path that begins with /, or a URL with a 3xx status')
+  }
+  return { from, to, status }
+}
+
+/** Throws DecodeError with the number of the first invalid line. */
+export const parseRedirects = (bytes: Uint8Array): readonly RedirectRule[] =>
+  new TextDecoder().decode(bytes).split('\n').flatMap((text, at) => {
+    const line = text.trim()
+    return line === '' || line.startsWith('#') ? [] : parseRule(line, at + 1)
+  })
+
+/** Returns the percent-encoded values of the placeholders, or undefined if the path does not match. */
+function placeholders (from: readonly string[], segments: readonly string[]): ReadonlyMap<string, string> | undefined {
+  const values = new Map<string, string>()
+  for (const [at, pattern] of from.entries()) {
+    if (pattern === '*') return values.set(':splat', segments.slice(at).map(percentEncode).join('/'))
+    const segment = segments[at]
+    if (segment !== undefined && pattern.startsWith(':')) values.set(pattern, percentEncode(segment))
+    else if (segment !== pattern) return undefined
+  }
+  return from.length === segments.length ? values : undefined
+}
+
+/** Applies the first rule that matches a path. */
+export function applyRedirects (
+  rules: readonly RedirectRule[],
+  segments: readonly string[]
+): Omit<RedirectRule, 'from'> | undefined {
+  for (const { from, to, status } of rules) {
+    const values = placeholders(from, segments)
+    if (values !== undefined) return { to: to.replaceAll(/:\w+/g, (name) => values.get(name) ?? name), status }
+  }
+  return undefined
+}
+
+/** Adds the query of the request to the target of a redirect. Its parameters replace those of the rule. */
+export function withQuery (to: string, query: URLSearchParams): string {
+  if (query.size === 0) return to
+  const [, path = '', search = '', fragment = ''] = /^([^?#]*)([^#]*)(.*)$/.exec(to) ?? []
+  const kept = [...new URLSearchParams(search)].filter(([name]) => !query.has(name))
+  return `${path}?${new URLSearchParams([...kept, ...query]).toString()}${fragment}`
+}

@@ -1,0 +1,89 @@
+/** Writes a UnixFS file or directory as a TAR archive in the POSIX (pax) format. */
+import type { CID } from 'multiformats/cid'
+import { concat } from '../../encoding/bytes.ts'
+import { bytesOfName } from '../../encoding/file-names.ts'
+import type { ContentNode } from '../../ipfs/dag/content-reader.ts'
+import { readContent } from '../../ipfs/dag/content-reader.ts'
+import { ApiError } from '../errors.ts'
+import type { Read } from './target.ts'
+
+const recordSize = 512
+/** The largest number that fits the 11 octal digits of the size and time fields. */
+const maxNumber = 8 ** 11 - 1
+const maxPathLength = 4096
+const typeFlags = { file: '0', symlink: '2', directory: '5', extended: 'x' } as const
+
+interface Header {
+  readonly path: string
+  readonly kind: keyof typeof typeFlags
+  readonly size: number
+  readonly mode?: number
+  readonly mtime?: number
+  readonly target?: string
+}
+
+const padding = (size: number): Uint8Array => new Uint8Array((recordSize - size % recordSize) % recordSize)
+
+function ustarHeader ({ path, kind, size, mode = 0o644, mtime = 0, target = '' }: Header): Uint8Array {
+  const header = new Uint8Array(recordSize)
+  const text = (offset: number, value: string): void => header.set(bytesOfName(value).subarray(0, 100), offset)
+  const octal = (offset: number, digits: number, value: number): void =>
+    text(offset, Math.min(maxNumber, Math.max(0, Math.floor(value))).toString(8).padStart(digits, '0'))
+  text(0, path)
+  octal(100, 7, mode)
+  octal(108, 7, 0) // user
+  octal(116, 7, 0) // group
+  octal(124, 11, size)
+  octal(136, 11, mtime)
+  text(148, ' '.repeat(8)) // the checksum field counts as spaces
+  text(156, typeFlags[kind])
+  text(157, target)
+  text(257, 'ustar\u000000')
+  text(148, `${header.reduce((sum, byte) => sum + byte).toString(8).padStart(6, '0')}\0`)
+  return header
+}
+
+/** Encodes `<length> <key>=<value>\n`, in which the length includes its own digits. */
+function paxRecord (key: string, value: string): Uint8Array {
+  const rest = bytesOfName(` ${key}=${value}\n`)
+  const length = rest.length + String(rest.length + String(rest.length).length).length
+  return concat([bytesOfName(String(length)), rest])
+}
+
+/** Encodes a header. Values that do not fit its fields go into an extended header before it. */
+function headerOf (header: Header): Uint8Array {
+  const { path, target = '', size } = header
+  const records = concat([
+    ...Object.entries({ path, linkpath: target }).filter(([, value]) => bytesOfName(value).length > 100)
+      .map(([key, value]) => paxRecord(key, value)),
+    ...size > maxNumber ? [paxRecord('size', String(size))] : []
+  ])
+  if (records.length === 0) return ustarHeader(header)
+  const extended = ustarHeader({ path: 'PaxHeader', kind: 'extended', size: records.length })
+  return concat([extended, records, padding(records.length), ustarHeader(header)])
+}
+
+async function* entriesOf (node: ContentNode, path: string, read: Read): AsyncGenerator<Uint8Array> {
+  const { kind, mtime = 0 } = node
+  const size = kind === 'file' ? Number(node.size) : 0
+  // Drop setuid, setgid and sticky bits.
+  const mode = (node.mode ?? (kind === 'file' ? 0o644 : 0o755)) & 0o777
+  yield headerOf({ path, kind, size, mode, mtime, target: kind === 'symlink' ? node.target : '' })
+  if (kind === 'file') {
+    yield* node.content()
+    yield padding(size)
+  } else if (kind === 'directory') {
+    for await (const { name, cid } of node.entries()) {
+      if (/^\.{0,2}$|[/\0]/.test(name) || path.length > maxPathLength) {
+        throw new ApiError(500, `the name ${JSON.stringify(name)} cannot be extracted safely. Use format=car instead`)
+      }
+      yield* entriesOf(await readContent(cid.toString(), read), `${path}/${name}`, read)
+    }
+  }
+}
+
+/** Yields an archive with one top-level entry, which is named after the CID. */
+export async function* tarFile (cid: CID, read: Read): AsyncGenerator<Uint8Array> {
+  yield* entriesOf(await readContent(cid.toString(), read), cid.toString(), read)
+  yield new Uint8Array(2 * recordSize)
+}

@@ -1,0 +1,169 @@
+/**
+ * Decides which content the public listeners may serve. Every decision reads the current pinset, so a pin stops being
+ * public as soon as this peer applies its removal or the removal of its mark.
+ */
+import * as dagPb from '@ipld/dag-pb'
+import type { PeerId } from '@libp2p/interface'
+import { CID } from 'multiformats/cid'
+import { sha256 } from 'multiformats/hashes/sha2'
+import { Wakeable } from '../async/wakeable-sleep.ts'
+import type { AbortOptions, Clock, Logger, Startable } from '../component.ts'
+import { errorText, timeSince } from '../component.ts'
+import { blockKey, mayHaveLinks } from '../ipfs/block.ts'
+import type { IpfsConnector } from '../ipfs/ipfs.ts'
+import { limitedLog } from '../observations/rate-limited-log.ts'
+import type { Pin } from '../pin/pin.ts'
+import { isAllocatedTo } from '../pin/pin.ts'
+import { isShared } from '../pin/sharing.ts'
+import type { PinsetReader } from '../pinset/pinset.ts'
+import type { Store } from '../store/store.ts'
+import { BlockIndex } from './block-index.ts'
+
+/** The pins that a listener serves: the shared ones, or all. */
+export type Serve = 'shared' | 'all'
+
+/** The permission to serve a block. */
+export interface Access {
+  /** The public pin that contains the block. */
+  readonly pin: Pin
+  /** True if the blocks that it links to may be served too. */
+  readonly followsLinks: boolean
+}
+
+export interface PublicContentComponents {
+  readonly self: PeerId
+  readonly pinset: Pick<PinsetReader, 'get' | 'listed'>
+  readonly connector: Pick<IpfsConnector, 'blockGetLocal' | 'pinStatus'>
+  readonly store: Store
+  readonly clock: Clock
+  readonly log: Logger
+}
+
+/** Time between scans of the pinset, in ms. A scan indexes missed pins and removes outdated entries. */
+const scanInterval = 24 * 3_600_000
+/** Delay before a scan that follows a failure, in ms. */
+const retryInterval = 600_000
+/** Maximum number of pins that wait to be indexed. Beyond it, a scan finds them. */
+const maxQueued = 10_000
+
+/** The root of sharded content is public as a whole, although its pin has no depth. */
+const isRecursive = ({ type, maxDepth }: Pin): boolean => maxDepth < 0 || type === 'meta-pin'
+
+/** Returns the CID and, if there is one, the equivalent CID of the other version. */
+function versionsOf (cid: CID): readonly CID[] {
+  const { code, size } = cid.multihash
+  const hasV0 = cid.code === dagPb.code && code === sha256.code && size === 32
+  return hasV0 ? [cid.toV1(), cid.toV0()] : [cid]
+}
+
+export class PublicContent implements Startable {
+  readonly #components: PublicContentComponents
+  readonly #indexed: Serve
+  readonly #index: BlockIndex
+  readonly #log: Logger
+  readonly #queue = new Map<string, CID>()
+  readonly #idle: Wakeable
+  readonly #stopped = new AbortController()
+  #running = Promise.resolve()
+  #scannedAt = 0
+  /** Time from the last scan to the next, in ms. */
+  #scanAfter = 0
+
+  /** `indexed` must be `all` if any listener serves all pins. */
+  constructor (components: PublicContentComponents, indexed: Serve) {
+    this.#components = components
+    this.#indexed = indexed
+    this.#index = new BlockIndex(components.store, components.connector)
+    this.#log = limitedLog(components.log, components.clock.now)
+    this.#idle = new Wakeable(components.clock)
+  }
+
+  async start (): Promise<void> {
+    this.#running = this.#run(this.#stopped.signal)
+  }
+
+  async stop (): Promise<void> {
+    this.#stopped.abort(new Error('the peer is stopping'))
+    await this.#running
+  }
+
+  /**
+   * Returns the permission to serve a CID, or undefined if it is not public. A CID is public if it is the root of a
+   * public pin, or a block of a public pin that this peer holds.
+   */
+  async access (cid: CID, serve: Serve, options: AbortOptions = {}): Promise<Access | undefined> {
+    let found: Access | undefined
+    for (const version of versionsOf(cid)) {
+      const pin = await this.#publicPin(version, serve, options)
+      if (pin !== undefined) found = { pin, followsLinks: isRecursive(pin) }
+      if (found?.followsLinks === true) return found
+    }
+    for await (const entry of this.#index.entries(cid, options)) {
+      const pin = await this.#publicPin(entry.pin, serve, options)
+      // The CID may have been pinned again without its links since it was indexed.
+      if (pin === undefined || (pin.maxDepth === 0 && blockKey(pin.cid) !== blockKey(cid))) continue
+      // With another codec, the same bytes can link to blocks that are not part of the pin.
+      found = { pin, followsLinks: isRecursive(pin) && entry.codec === cid.code }
+      if (found.followsLinks || !mayHaveLinks(cid)) break
+    }
+    return found
+  }
+
+  /** Indexes a pin if necessary. Call it when a pin is added or changed, and when this peer has fetched its content. */
+  changed (pin: Pick<Pin, 'cid' | 'metadata'>): void {
+    if (this.#indexed === 'shared' && !isShared(pin)) return
+    if (this.#queue.size < maxQueued) this.#queue.set(pin.cid.toString(), pin.cid)
+    else this.#scanAfter = 0
+    this.#idle.wake()
+  }
+
+  async #publicPin (cid: CID, serve: Serve, { signal }: AbortOptions): Promise<Pin | undefined> {
+    const pin = await this.#components.pinset.get(cid, { signal })
+    // An expired pin stays in the pinset for some minutes.
+    if (pin === undefined || (pin.expireAt ?? Infinity) <= this.#components.clock.now()) return undefined
+    return serve === 'all' || isShared(pin) ? pin : undefined
+  }
+
+  async #run (signal: AbortSignal): Promise<void> {
+    const { clock } = this.#components
+    while (!signal.aborted) {
+      for (const [key, cid] of this.#queue) {
+        this.#queue.delete(key)
+        await this.#attempt(`index ${key}`, async () => await this.#add(cid, { signal }))
+      }
+      const wait = this.#scanAfter - timeSince(clock, this.#scannedAt)
+      if (wait > 0) await this.#idle.sleep(wait, signal)
+      else await this.#attempt('scan the pinset', async () => await this.#scan({ signal }))
+    }
+  }
+
+  async #attempt (task: string, work: () => Promise<void>): Promise<void> {
+    if (this.#stopped.signal.aborted) return
+    await work().catch((error: unknown) => {
+      if (this.#stopped.signal.aborted) return
+      this.#log.warn(`failed to ${task}, so some public blocks cannot be requested by their own CID:`, errorText(error))
+      this.#scanAfter = Math.min(this.#scanAfter, timeSince(this.#components.clock, this.#scannedAt) + retryInterval)
+    })
+  }
+
+  async #scan (options: AbortOptions): Promise<void> {
+    const { pinset, clock } = this.#components
+    this.#scannedAt = clock.now()
+    this.#scanAfter = scanInterval
+    for await (const pins of pinset.listed(options)) {
+      for (const { cid } of this.#indexed === 'all' ? pins : pins.filter(isShared)) {
+        await this.#attempt(`index ${cid}`, async () => await this.#add(CID.parse(cid), options))
+      }
+    }
+    await this.#index.prune(async (cid) => await this.#publicPin(cid, this.#indexed, options) !== undefined, options)
+  }
+
+  /** Indexes a pin if it is public and this peer holds it. */
+  async #add (cid: CID, options: AbortOptions): Promise<void> {
+    const { self, connector } = this.#components
+    const pin = await this.#publicPin(cid, this.#indexed, options)
+    if (pin === undefined || pin.type === 'meta-pin' || !isAllocatedTo(pin, self) || await this.#index.has(pin)) return
+    const status = await connector.pinStatus(pin, options)
+    if (status === 'recursive' || status === 'direct') await this.#index.add(pin, options)
+  }
+}

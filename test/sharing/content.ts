@@ -1,0 +1,119 @@
+/** A pinset, blocks and a gateway in memory, for the tests of public content. */
+import * as dagPb from '@ipld/dag-pb'
+import { UnixFS } from 'ipfs-unixfs'
+import { CID } from 'multiformats/cid'
+import * as raw from 'multiformats/codecs/raw'
+import { sha256 } from 'multiformats/hashes/sha2'
+import { expect, onTestFinished, vi } from 'vitest'
+import { Gateway } from '../../src/api/gateway/gateway.ts'
+import { silentLogger } from '../../src/component.ts'
+import { defaultsOf } from '../../src/config/schema/schema.ts'
+import type { GatewayConfig } from '../../src/config/sections/gateway.ts'
+import { gatewaySchema } from '../../src/config/sections/gateway.ts'
+import { blockKey } from '../../src/ipfs/block.ts'
+import { pinToJson } from '../../src/pin/pin-json.ts'
+import type { Pin, PinOptions } from '../../src/pin/pin.ts'
+import { pinWith } from '../../src/pin/pin.ts'
+import { shareKey } from '../../src/pin/sharing.ts'
+import { PublicContent } from '../../src/sharing/public-content.ts'
+import { MemoryStore } from '../../src/store/memory.ts'
+import { ManualClock, testPeer } from '../contract/values.ts'
+
+export interface Visit {
+  readonly method?: string
+  readonly headers?: Record<string, string>
+  readonly remoteAddress?: string
+  readonly signal?: AbortSignal
+}
+
+export class TestContent {
+  readonly clock = new ManualClock()
+  readonly store = new MemoryStore()
+  readonly pins = new Map<string, Pin>()
+  /** The blocks of this peer and of the other peers, by `blockKey`. */
+  readonly local = new Map<string, Uint8Array>()
+  readonly remote = new Map<string, Uint8Array>()
+  readonly content: PublicContent
+  readonly gateway: Gateway
+  config: GatewayConfig
+  reads = 0
+
+  constructor (config: Partial<GatewayConfig> = {}) {
+    this.config = { ...defaultsOf(gatewaySchema), ...config }
+    const { clock, store, pins } = this
+    const log = silentLogger.forComponent('gateway')
+    const connector = {
+      blockGetLocal: async (cid: CID) => {
+        this.reads++
+        return this.local.get(blockKey(cid))
+      },
+      pinStatus: async ({ cid }: Pin) => this.local.has(blockKey(cid)) ? 'recursive' as const : 'unpinned' as const
+    }
+    const pinset = {
+      get: async (cid: CID) => pins.get(cid.toString()),
+      async *listed () {
+        yield [...pins.values()].map(pinToJson)
+      }
+    }
+    this.content = new PublicContent({ self: testPeer(1), pinset, connector, store, clock, log }, this.config.serve)
+    const members = { fetchNow: async (cid: CID) => this.remote.get(blockKey(cid)) }
+    this.gateway = new Gateway({ content: this.content, connector, members, clock, log }, () => this.config)
+    void this.content.start()
+    onTestFinished(async () => await this.content.stop())
+  }
+
+  async block (content: string | Uint8Array, code: number = raw.code): Promise<CID> {
+    const bytes = typeof content === 'string' ? new TextEncoder().encode(content) : content
+    const cid = CID.createV1(code, await sha256.digest(bytes))
+    this.local.set(blockKey(cid), bytes)
+    return cid
+  }
+
+  /** Stores a file with one block for each ASCII string. */
+  async file (parts: readonly string[]): Promise<CID> {
+    const Data = new UnixFS({ type: 'file', blockSizes: parts.map(({ length }) => BigInt(length)) }).marshal()
+    const Links = await Promise.all(parts.map(async (part) => ({ Hash: await this.block(part) })))
+    return await this.block(dagPb.encode({ Data, Links }), dagPb.code)
+  }
+
+  async directory (entries: Readonly<Record<string, string | CID>>): Promise<CID> {
+    const Links = await Promise.all(
+      Object.entries(entries).map(async ([Name, value]) =>
+        typeof value === 'string' ? { Name, Hash: await this.block(value), Tsize: value.length } : { Name, Hash: value }
+      )
+    )
+    const Data = new UnixFS({ type: 'directory' }).marshal()
+    return await this.block(dagPb.encode(dagPb.prepare({ Data, Links })), dagPb.code)
+  }
+
+  pin (cid: CID, options: Partial<PinOptions> = {}): void {
+    const pin = pinWith(cid, { replicationFactorMin: -1, replicationFactorMax: -1, ...options })
+    this.pins.set(cid.toString(), pin)
+    this.content.changed(pin)
+  }
+
+  /** Pins a CID with the mark, and waits until it has been indexed. */
+  async share (cid: CID, options: Partial<PinOptions> = {}): Promise<CID> {
+    this.pin(cid, { ...options, metadata: { [shareKey]: cid.toString() } })
+    await this.indexed(cid)
+    return cid
+  }
+
+  async indexed (cid: CID): Promise<void> {
+    await vi.waitFor(async () => expect(await this.store.has(`/public/pin/${cid}`)).toBe(true), {
+      interval: 1,
+      timeout: 20_000
+    })
+  }
+
+  async get (path: string, { method = 'GET', headers, remoteAddress, signal }: Visit = {}): Promise<Response> {
+    const request = { method, url: `http://localhost${path}`, headers: new Headers(headers), body: null, remoteAddress }
+    return (await this.gateway.fetch({ ...request, signal: signal ?? new AbortController().signal })).response
+  }
+
+  /** Returns the status of a GET request, followed by its body. */
+  async text (path: string, visit?: Visit): Promise<string> {
+    const response = await this.get(path, visit)
+    return `${response.status} ${await response.text()}`
+  }
+}
