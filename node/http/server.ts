@@ -50,6 +50,8 @@ export interface HttpServerOptions {
   readonly readHeaderTimeout?: number | undefined
   /** Timeout from the end of the request headers to the end of the response, in ms. 0 disables it. @default 0 */
   readonly writeTimeout?: number | undefined
+  /** Closes a connection on which a response has made no progress for this long, in ms. @default no timeout */
+  readonly stallTimeout?: number | undefined
   /** How long an idle connection stays open, in ms. 0 disables the timeout. @default 120_000 */
   readonly idleTimeout?: number | undefined
   /**
@@ -191,6 +193,7 @@ class ApiHttpServer implements HttpServer {
       })
     }
     const server = tls === undefined ? createServer(options) : this.#createSecure(options, tls)
+    server.timeout = this.#options.stallTimeout ?? 0
     server.on('request', onRequest)
     server.on('clientError', (error, socket) => {
       this.#limits.onClientError(error, socket)

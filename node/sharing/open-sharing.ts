@@ -48,6 +48,7 @@ function gatewayServer (
       facility: 'gateway',
       maxHeaderBytes: 16_384,
       readTimeout: 30_000,
+      stallTimeout: 120_000,
       stopTimeout: 1000,
       problem: gatewayProblem,
       // The public must not be able to fill the log.

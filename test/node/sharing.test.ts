@@ -57,7 +57,7 @@ it('relays shared content from its holder without storing it, until it is unshar
   expect(await (await fetch(`${link}/${name}`)).text()).toBe('hello')
   const input = await (await fetch(`${link}?format=tar`)).bytes()
   expect(spawnSync('tar', ['-xO', `${root}/${name}`], { input, encoding: 'utf8' }).stdout).toBe('hello')
-  expect(await Array.fromAsync((await relay.helia()).blockstore.getAll())).toEqual([])
+  expect(await (await relay.helia()).blockstore.getAll().next()).toMatchObject({ done: true })
 
   const allowedOrigin = async (address = ''): Promise<string | null> => {
     const { port } = /(?<port>\d+)$/.exec(multiaddr(address).toString())?.groups ?? {}
