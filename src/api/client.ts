@@ -7,10 +7,19 @@ import type { Added } from '../adder/adder.ts'
 import type { RemoveOptions } from '../cluster/cluster.ts'
 import type { VerifyOptions, VerifyStep } from '../cluster/ipfs/verify.ts'
 import type { DrainStatus } from '../cluster/replication/drain-status.ts'
-import type { ConnectGraph, Lacking, Member, RepoGcOptions, StorageState, SyncState } from '../cluster/types.ts'
+import type {
+  ConnectGraph,
+  Lacking,
+  Member,
+  RepoGcOptions,
+  StatusOptions,
+  StorageState,
+  SyncState
+} from '../cluster/types.ts'
 import type { AbortOptions } from '../component.ts'
 import type { Json, JsonObject } from '../encoding/go/json.ts'
-import { asText, parseJson } from '../encoding/go/json.ts'
+import { asBigInt, asList, asObject, asText, parseJson } from '../encoding/go/json.ts'
+import type { RepoStat } from '../ipfs/ipfs.ts'
 import type { Alert, Metric } from '../monitor/metric.ts'
 import type { EditResult, PinEdit, RemovedPin, RestoreResult } from '../pin/editing.ts'
 import type { GlobalPinInfo } from '../pin/pin-info.ts'
@@ -71,6 +80,7 @@ export type {
 export type { PinReplication, ReplicationReport, ReplicationState } from '../replication/report.ts'
 export type { EditCallOptions, RemovedRequest, RestoreCallOptions } from './client/editing.ts'
 export type { ContentState, EditResult, PinEdit, RemovedPin, RestoreResult } from '../pin/editing.ts'
+export type { StatusOptions } from '../cluster/types.ts'
 export type { Invite } from './json/invite.ts'
 export type { ClientRequest, ClientResponse, Transport } from './client/transport.ts'
 export type * from './client/public-types.ts'
@@ -193,7 +203,7 @@ export class ClusterClient {
     )
   }
 
-  async status (cid: Identifier, options?: ScopeOptions): Promise<GlobalPinInfo> {
+  async status (cid: Identifier, options?: StatusOptions): Promise<GlobalPinInfo> {
     return globalPinInfoFromJson(await this.json.status(cid, options))
   }
   /**
@@ -337,6 +347,19 @@ export class ClusterClient {
   /** Returns the peer's storage backend, usage and capacity. */
   async storage (options?: AbortOptions): Promise<StorageState> {
     return storageFromJson(await this.json.storage(options))
+  }
+  /** Returns the storage of each server that responds within 5 s, by peer ID. pinswarm 0.2.0 returns none. */
+  async peerStorage (options?: AbortOptions): Promise<ReadonlyMap<string, RepoStat>> {
+    const { peers = [] } = asObject(await this.json.request('GET', '/storage?peers=true', options), 'storage')
+    return new Map(
+      asList(peers, 'peers').map((item) => {
+        const { peer, repo_size: used, storage_max: limit } = asObject(item, 'peers')
+        return [asText(peer, 'peer'), {
+          repoSize: asBigInt(used, 'repo_size'),
+          storageMax: asBigInt(limit, 'storage_max')
+        }]
+      })
+    )
   }
   /**
    * Creates a join link for a browser. The link contains the cluster secret only if this client is authorized to have

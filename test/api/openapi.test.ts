@@ -63,6 +63,7 @@ const calls: Readonly<Record<Exclude<keyof ClusterClient, 'json'>, (client: Clus
   metrics: (client) => client.metrics('ping'),
   sync: (client) => client.sync(),
   storage: (client) => client.storage(),
+  peerStorage: (client) => client.peerStorage(),
   invite: (client) => client.invite(),
   events: (client) => client.events(),
   token: (client) => client.token()

@@ -27,7 +27,7 @@ async function addFolder (node: PeerProcess, name: string, text: string): Promis
 
 test('opens and downloads a photo that was pinned as a single file, using the pin name as the file name', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
-  await page.goto(`${node.base}/webui/`)
+  await page.goto(`${node.base}/webui/#/pins`)
   await addFile(page, { name: 'Küste (2026)', mimeType: '', buffer: png })
   const popup = page.waitForEvent('popup')
   await page.getByRole('link', { name: 'Open' }).click()
@@ -43,7 +43,7 @@ test('opens and downloads a photo that was pinned as a single file, using the pi
 test('does not run a pinned script in the origin of the dashboard', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
   const folder = await addFolder(node, 'evil.js', "localStorage.setItem('ran', 'yes')")
-  await page.goto(`${node.base}/webui/`)
+  await page.goto(`${node.base}/webui/#/pins`)
   await isLive(page)
   for (const path of [`${folder}/evil.js`, `${folder}/evil.js?filename=evil.js`]) {
     const popup = page.waitForEvent('popup')
@@ -79,19 +79,24 @@ test('shows a notice for content that no peer has', async ({ page, cluster }) =>
 test("shows a warning in every view when this peer's disk or another peer's disk is full", async ({ page, cluster }) => {
   const node = await cluster.peer('node')
   const { addresses } = await idOf(node)
-  const small = await cluster.peer('small', { env: { CLUSTER_HELIA_STORAGEMAX: '1MB' } }, [
+  const bootstrap = [
     '--bootstrap',
     addresses.find((address) => address.includes('/tcp/') && !address.includes('/ws')) ?? ''
-  ])
+  ]
+  const small = await cluster.peer('small', {}, bootstrap)
+  await addFolder(small, 'large.txt', 'large'.repeat(100_000))
+  // A store without any free space publishes no `freespace` metric.
+  await small.stop()
+  small.env['CLUSTER_HELIA_STORAGEMAX'] = '400kB'
+  await small.start(bootstrap)
   for (const { base } of [node, small]) {
     await page.goto(`${base}/webui/`)
-    await isLive(page)
-    if (base === small.base) {
-      await addFile(page, { name: 'large.bin', mimeType: '', buffer: Buffer.alloc(980_000, 'large') })
-    }
-    for (const view of ['Pins', 'Add', 'Peers', 'Activity', 'Settings']) {
+    const task = page.getByRole('listitem').filter({ hasText: 'small is full' })
+    await expect(task).toContainText('It has no free space')
+    await expect(task.getByRole('link')).toHaveText(base === small.base ? 'Raise the limit' : 'Show its files')
+    for (const view of ['Files', 'Add', 'Settings']) {
       await goTo(page, view)
-      await expect(page.getByText(/^small has .*or add storage\.$/)).toBeVisible()
+      await expect(page.getByText('small is full, so new files will fail there')).toBeVisible()
     }
     await expectAccessible(page)
     await expectInside(page)
@@ -105,6 +110,9 @@ test('hides the actions that a reader is not allowed to use', async ({ page, clu
   await page.getByRole('button', { name: 'Join' }).click()
   await isLive(page)
   await expect(page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name: 'Add' })).toBeHidden()
+  await expect(page.getByRole('list', { name: 'Machines' })).toContainText('node')
+  await expect(page.getByRole('button', { name: 'Drain…' })).toBeHidden()
+  await goTo(page, 'Files')
   await rowOf(page, 'theirs').getByRole('link').click()
   await expect(page.getByRole('button', { name: 'Recover' })).toBeVisible()
   for (const name of ['Edit', 'Unpin']) await expect(page.getByRole('button', { name })).toBeHidden()

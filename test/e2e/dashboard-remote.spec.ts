@@ -8,7 +8,7 @@ import { ctl, expect, statusesOf, test } from './support/fixtures.ts'
 test('adds, previews and unpins a file, and can undo the unpin', async ({ page, cluster }) => {
   const errors = errorsOf(page)
   const node = await cluster.peer('node')
-  await page.goto(`${node.base}/webui/`)
+  await page.goto(`${node.base}/webui/#/pins`)
   await isLive(page)
   await expect(page.getByRole('heading', { name: 'Nothing is pinned yet' })).toBeVisible()
   await expectAccessible(page)
@@ -25,7 +25,7 @@ test('adds, previews and unpins a file, and can undo the unpin', async ({ page, 
   await page.getByRole('button', { name: 'Download' }).click()
   expect((await download).suggestedFilename()).toBe('notes.txt')
 
-  await goTo(page, 'Pins')
+  await goTo(page, 'Files')
   await expect(rowOf(page, 'notes.txt')).toContainText('1/1')
   await expectAccessible(page)
   await rowOf(page, 'notes.txt').getByRole('link').click()
@@ -40,7 +40,7 @@ test('adds, previews and unpins a file, and can undo the unpin', async ({ page, 
 
 test('shows pins from other clients live, with search, filters and keyboard navigation', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
-  await page.goto(`${node.base}/webui/`)
+  await page.goto(`${node.base}/webui/#/pins`)
   await isLive(page)
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-spec-'))
   try {
@@ -91,7 +91,7 @@ test('shows pins from other clients live, with search, filters and keyboard navi
 
 test('adds dropped files as one folder, and adds a folder from the file picker', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
-  await page.goto(`${node.base}/webui/`)
+  await page.goto(`${node.base}/webui/#/pins`)
   await isLive(page)
   await drop(page, [textFile('one.txt', 'one'), textFile('two.txt', 'two')])
   await expect(page.getByRole('list', { name: 'Files to upload' }).getByRole('listitem')).toHaveCount(2)
@@ -162,7 +162,7 @@ test('pins a CID with options, edits the options and undoes the edit', async ({ 
 
 test('shows a login form if the peer requires credentials', async ({ page, cluster }) => {
   const node = await cluster.peer('node', { env: { CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'ada:analytical' } })
-  await page.goto(`${node.base}/webui/`)
+  await page.goto(`${node.base}/webui/#/pins`)
   await expect(page.getByRole('heading', { name: 'Log in' })).toBeVisible()
   await expectAccessible(page)
   await page.getByLabel('Username').fill('ada')
@@ -189,9 +189,9 @@ test('shows a login form if the peer requires credentials', async ({ page, clust
 
 test('keeps the pin list while the peer is down and reconnects after it restarts', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
-  await page.goto(`${node.base}/webui/`)
+  await page.goto(`${node.base}/webui/#/pins`)
   await addFile(page, textFile('before.txt', 'before'))
-  await goTo(page, 'Pins')
+  await goTo(page, 'Files')
   await expect(rowOf(page, 'before.txt')).toBeVisible()
   await node.stop()
   await expect(page.getByText('The peer is not responding')).toBeVisible()
@@ -211,9 +211,9 @@ test('fits a small screen and stays accessible in dark mode', async ({ browser, 
   const node = await cluster.peer('node')
   const context = await browser.newContext({ viewport: { width: 360, height: 740 }, colorScheme: 'dark' })
   const page = await context.newPage()
-  await page.goto(`${node.base}/webui/`)
+  await page.goto(`${node.base}/webui/#/pins`)
   await addFile(page, textFile('small.txt', 'small'))
-  for (const view of ['Pins', 'Add', 'Peers', 'Activity', 'Settings']) {
+  for (const view of ['Overview', 'Files', 'Add', 'Settings']) {
     await goTo(page, view)
     await expect(page.getByRole('heading', { level: 1 })).toBeVisible()
     await expectAccessible(page)

@@ -1,15 +1,13 @@
-/** Browser tests of the Peers, Activity, Settings and Invite views, with a remote peer and with a peer in the tab. */
+/** Browser tests of the Overview, Settings and Invite views, with a remote peer and with a peer in the tab. */
 import type { Locator, Page } from '@playwright/test'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import decodeQR from 'qr/decode.js'
-import { addFile, errorsOf, expectAccessible, goTo, isLive, textFile } from './support/dashboard.ts'
+import { addFile, errorsOf, expectAccessible, goTo, isLive, machineOf, textFile } from './support/dashboard.ts'
 import { expect, idOf, test } from './support/fixtures.ts'
 
 const panel = (page: Page, title: string): Locator =>
   page.locator('section.panel').filter({ has: page.getByRole('heading', { level: 2, name: title, exact: true }) })
-const memberRow = (page: Page, text: string): Locator =>
-  page.getByRole('region', { name: 'Cluster peers' }).getByRole('row').filter({ hasText: text })
 /** Returns the value for `name` in a definition list. */
 const definitionOf = (within: Locator, name: string): Locator =>
   within.locator('dl.facts > div').filter({ has: within.page().getByText(name, { exact: true }) }).locator('dd')
@@ -35,8 +33,8 @@ test('invites a tab by link, lists it as a peer, and lets it leave the cluster',
   const node = await cluster.peer('node')
   await page.goto(`${node.base}/webui/`)
   await addFile(page, textFile('shared.txt', 'shared'))
-  await goTo(page, 'Peers')
-  await expect(page.getByRole('heading', { name: 'No other peers yet' })).toBeVisible()
+  await goTo(page, 'Overview')
+  await expect(page.getByRole('heading', { name: 'The cluster has only one server' })).toBeVisible()
 
   await page.getByRole('button', { name: 'Invite' }).click()
   const dialog = page.getByRole('dialog', { name: 'Invite to this cluster' })
@@ -52,9 +50,8 @@ test('invites a tab by link, lists it as a peer, and lets it leave the cluster',
   // The token URL that `npm start` prints works when pasted into an open page, and survives a reload.
   const token = (await readFile(join(node.folder, 'invite.token'), 'utf8')).trim()
   await page.goto(`${node.base}/webui/#token=${token}`)
-  await expect(page).toHaveURL(`${node.base}/webui/#/pins`)
+  await expect(page).toHaveURL(`${node.base}/webui/#/overview`)
   await page.reload()
-  await goTo(page, 'Peers')
   await page.getByRole('button', { name: 'Invite' }).click()
   await expect(dialog.getByText('Treat it like a password')).toBeVisible()
   await expect(dialog.getByText('only on the peer’s own machine')).toBeVisible()
@@ -77,25 +74,18 @@ test('invites a tab by link, lists it as a peer, and lets it leave the cluster',
   await tab.getByRole('button', { name: 'Join' }).click()
   await isLive(tab)
   for (const each of [page, tab]) {
-    await goTo(each, 'Peers')
-    await expect(each.getByText('1 peer and 1 browser tab')).toBeVisible()
+    await goTo(each, 'Overview')
+    await expect(each.getByRole('heading', { level: 1 })).toContainText('has only one copy')
+    await expect(machineOf(each, 'A browser tab')).toBeVisible()
+    await each.getByText('Technical details').click()
     await expect(each.getByRole('img', { name: '2 peers, 1 connection' })).toBeVisible()
     await expect(each.locator('.network-node.tab rect')).toHaveCount(1)
-    await expect(each.locator('.network-node.full circle')).toHaveCount(1)
+    await expect(definitionOf(panel(each, 'Pinset on this peer'), 'Pins')).toHaveText('1')
+    await expect(panel(each, 'Peers')).toContainText((await idOf(node)).id.slice(-8))
     await expectAccessible(each)
   }
-  await expect(memberRow(page, 'node')).toContainText('this peer')
-  await expect(memberRow(tab, 'node')).not.toContainText('this peer')
-  await memberRow(tab, 'node').getByRole('button').click()
-  await expect(tab.getByRole('dialog')).toContainText((await idOf(node)).id.slice(-8))
-  await expectAccessible(tab)
-  await tab.keyboard.press('Escape')
-
-  await goTo(tab, 'Activity')
-  await expect(panel(tab, 'Pinset').getByText('in sync')).toBeVisible()
-  await expect(definitionOf(panel(tab, 'Pinset'), 'Pins')).toHaveText('1')
-  await expect(definitionOf(panel(tab, 'Storage'), 'Location')).toHaveText('this browser')
-  await expectAccessible(tab)
+  await expect(machineOf(page, 'node')).toContainText('this peer')
+  await expect(machineOf(tab, 'node')).not.toContainText('this peer')
 
   // An invitation created in a tab contains the addresses that the tab used to join. It never contains the secret.
   await tab.getByRole('button', { name: 'Invite' }).click()
@@ -119,35 +109,6 @@ test('invites a tab by link, lists it as a peer, and lets it leave the cluster',
   expect(await tab.evaluate(async () => (await indexedDB.databases()).map(({ name }) => name))).toEqual([])
   await context.close()
   expect(errors).toEqual([])
-})
-
-test('the Activity view updates its counts with the pinset and shows an alert when a peer stops', async ({ page, cluster }) => {
-  const node = await cluster.peer('node')
-  const { addresses } = await idOf(node)
-  const other = await cluster.peer('other', {}, [
-    '--bootstrap',
-    addresses.find((address) => address.includes('/tcp/') && !address.includes('/ws')) ?? ''
-  ])
-  await page.goto(`${node.base}/webui/#/activity`)
-  await isLive(page)
-  await expect(definitionOf(panel(page, 'Pinset'), 'Pins')).toHaveText('0')
-  await addFile(page, textFile('counted.txt', 'counted'))
-  await goTo(page, 'Activity')
-  await expect(definitionOf(panel(page, 'Pinset'), 'Pins')).toHaveText('1')
-  await expect(panel(page, 'Pinset').getByText('1 of 1 change')).toBeVisible()
-  const events = page.getByRole('list', { name: 'Events, newest first' })
-  await expect(events.getByRole('link').filter({ hasText: 'was added to the pinset' }).first()).toBeVisible()
-  await goTo(page, 'Peers')
-  await expect(page.getByRole('img', { name: '2 peers, 1 connection' })).toBeVisible()
-
-  await other.stop()
-  await goTo(page, 'Activity')
-  await expect(panel(page, 'Alerts').getByText('other stopped responding')).toBeVisible()
-  await expectAccessible(page)
-  await panel(page, 'Alerts').getByRole('button', { name: 'Mark as seen' }).click()
-  await expect(panel(page, 'Alerts').getByText('No alerts. An alert is raised')).toBeVisible()
-  await page.getByRole('button', { name: 'Clear' }).click()
-  await expect(page.getByRole('heading', { name: 'No events yet' })).toBeVisible()
 })
 
 test('persists the theme and returns to the connect screen after logout', async ({ page, cluster }) => {

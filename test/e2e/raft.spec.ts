@@ -19,7 +19,8 @@ test('the dashboard shows the Raft voters, and a tab cannot join a Raft cluster'
   await expect(voters.getByRole('row', { name: /second/ })).toBeVisible()
   await second.stop('SIGKILL')
   await page.setViewportSize({ width: 390, height: 800 })
-  await expect(page.getByText('There is no leader, so nothing can be pinned or unpinned. 1 of 2 voters')).toBeVisible()
+  await expect(page.getByRole('listitem').filter({ hasText: 'Files cannot be added or removed' }))
+    .toContainText('There is no leader, so nothing can be pinned or unpinned. 1 of 2 voters')
   await expect(voters.getByRole('row', { name: /second unreachable/ })).toBeVisible()
   await expectInside(page)
 

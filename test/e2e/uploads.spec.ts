@@ -32,7 +32,7 @@ for (const [width, height] of [[390, 844], [1440, 900]] as const) {
     await uploadsOf(page).getByRole('link').click()
     await expect(page.getByText('1 of 1 durable copy')).toBeVisible()
     await expectInside(page)
-    for (const view of ['Pins', 'Peers', 'Activity', 'Settings']) {
+    for (const view of ['Overview', 'Files', 'Settings']) {
       await goTo(page, view)
       await expect(page.getByRole('heading', { level: 1 })).toBeVisible()
       await expectInside(page)
@@ -87,7 +87,7 @@ test('shows a running upload in every view and asks for confirmation before the 
   await page.getByLabel('Files to add').setInputFiles([textFile('slow.txt', 'slow')])
   await page.getByRole('button', { name: 'Add slow.txt' }).click()
   const mark = page.getByRole('navigation', { name: 'Main' }).getByText('uploading')
-  for (const view of ['Pins', 'Peers', 'Settings']) {
+  for (const view of ['Overview', 'Files', 'Settings']) {
     await goTo(page, view)
     await expect(mark).toBeAttached()
   }
@@ -113,7 +113,7 @@ test('shows a running upload in every view and asks for confirmation before the 
 
 test('pauses uploads while the peer restarts and then resumes them', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
-  await page.goto(`${node.base}/webui/`)
+  await page.goto(`${node.base}/webui/#/pins`)
   await addFile(page, textFile('before.txt', 'before'))
   await goTo(page, 'Add')
   const release = await holdUploads(page)
@@ -130,6 +130,6 @@ test('pauses uploads while the peer restarts and then resumes them', async ({ pa
   await node.start()
   await expect(uploadsOf(page).getByRole('link')).toHaveCount(3)
   await isLive(page)
-  await goTo(page, 'Pins')
+  await goTo(page, 'Files')
   for (const name of ['under-way.txt', 'waiting.txt']) await expect(rowOf(page, name)).toBeVisible()
 })

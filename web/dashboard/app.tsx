@@ -39,7 +39,7 @@ export function App ({ link }: { readonly link: TakenLink }): JSX.Element {
   }, [])
   const openTab = useCallback((peer: WebPeer, keepSecret: boolean) => {
     setState({ kind: 'session', session: tabSession(peer, { keepSecret }, showConnect) })
-    if (location.hash.startsWith('#/connect')) navigate('pins')
+    if (location.hash.startsWith('#/connect')) navigate('overview')
   }, [])
   const go = useCallback((next: Start) => {
     if (next.kind === 'remote') openRemote(next.options)
@@ -49,7 +49,7 @@ export function App ({ link }: { readonly link: TakenLink }): JSX.Element {
   const replace = useCallback(async (next: Start) => {
     // Ignores errors, because a session that fails to close cleanly is replaced anyway.
     if (state.kind === 'session') await state.session.close().catch(() => {})
-    navigate('pins')
+    navigate('overview')
     go(next)
   }, [state])
 

@@ -22,7 +22,7 @@ export function parseRoute (hash: string): Route {
   const [path = '', ...search] = hash.replace(/^#\/?/, '').split('?')
   const parts = path.split('/').filter((part) => part !== '').map(decoded)
   return {
-    parts: parts.length === 0 ? ['pins'] : parts,
+    parts: parts.length === 0 ? ['overview'] : parts,
     query: Object.fromEntries(new URLSearchParams(search.join('?')))
   }
 }

@@ -1,37 +1,38 @@
-/** The layout around every view: the header, the navigation and the offline banner. */
+/** The layout around every view: the header, the navigation and the banners. */
 import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { isBlockedByBrowser } from '../transport/webrtc-direct.ts'
 import type { Route } from './route.ts'
-import { hrefOf, useRoute } from './route.ts'
+import { hrefOf, redirect, useRoute } from './route.ts'
 import { noPeerReachable } from './session/event-stream.ts'
 import { mayChange } from './session/permissions.ts'
 import type { LiveState, Session } from './session/session.ts'
 import type { IconName, Tone } from './ui/index.ts'
 import { Badge, Button, ConfirmHost, Empty, Icon, LinkButton, Toasts, useLiveState } from './ui/index.ts'
 import { Mark } from './ui/mark.tsx'
-import { ActivityView } from './views/activity.tsx'
-import { recorderOf } from './views/activity/use-log.ts'
 import { AddView } from './views/add/add.tsx'
 import { AddDrop } from './views/add/drop.tsx'
 import { Uploading, useUploads } from './views/add/uploading.tsx'
-import { FullDisks } from './views/full-disks.tsx'
 import { InviteDialog } from './views/invite.tsx'
-import { PeersView } from './views/peers.tsx'
+import { OverviewView } from './views/overview.tsx'
+import type { Headline } from './views/overview/headline.ts'
+import { FullDisks, ShortSummary } from './views/overview/summary.tsx'
+import { type Health, useHealth } from './views/overview/use-health.ts'
 import { PinView } from './views/pin.tsx'
 import { PinsView } from './views/pins.tsx'
 import { RewardsView, useHasRewards } from './views/rewards.tsx'
 import { SettingsView } from './views/settings.tsx'
 
 const navItems: ReadonlyArray<readonly [string, string, IconName]> = [
-  ['pins', 'Pins', 'pin'],
+  ['overview', 'Overview', 'overview'],
+  ['pins', 'Files', 'folder'],
   ['add', 'Add', 'add'],
-  ['peers', 'Peers', 'peers'],
   ['rewards', 'Rewards', 'rewards'],
-  ['activity', 'Activity', 'activity'],
   ['settings', 'Settings', 'settings']
 ]
 const titles = new Map(navItems.map(([name, title]) => [name, title]))
+/** The views of earlier releases that are now part of the overview. */
+const movedViews = new Map([['peers', '#/overview?details=1'], ['activity', '#/overview']])
 
 /** `blocked`: the peer in this browser is offline because the browser cannot dial the addresses of its join link. */
 type ConnectionState = LiveState | 'blocked'
@@ -52,8 +53,13 @@ const liveLabels: Readonly<Record<ConnectionState, readonly [Tone, string]>> = {
   blocked: ['bad', 'Cannot connect']
 }
 
-function View ({ session, route }: { readonly session: Session, readonly route: Route }): JSX.Element {
-  const [view, cid] = route.parts
+function View (
+  { session, route, health }: { readonly session: Session, readonly route: Route, readonly health: Health }
+): JSX.Element {
+  const [view = '', cid] = route.parts
+  if (view === 'overview' || movedViews.has(view)) {
+    return <OverviewView session={session} health={health} showsDetails={route.query['details'] === '1'} />
+  }
   if (view === 'pins') {
     return cid === undefined ? <PinsView session={session} /> : <PinView key={cid} session={session} cid={cid} />
   }
@@ -63,26 +69,30 @@ function View ({ session, route }: { readonly session: Session, readonly route: 
       <Empty
         icon="add"
         title="You have read-only access"
-        action={<LinkButton href={hrefOf('pins')}>View pins</LinkButton>}
+        action={<LinkButton href={hrefOf('pins')}>Browse files</LinkButton>}
       >
         Readers cannot add content. Ask the person who invited you for a link with the Member role.
       </Empty>
     )
   }
-  if (view === 'peers') return <PeersView session={session} />
   if (view === 'rewards') return <RewardsView session={session} route={route} />
-  if (view === 'activity') return <ActivityView session={session} />
   if (view === 'settings') return <SettingsView session={session} />
   return (
     <Empty
       icon="search"
       title="Page not found"
-      action={<LinkButton href={hrefOf('pins')}>View pins</LinkButton>}
+      action={<LinkButton href={hrefOf('pins')}>Browse files</LinkButton>}
     />
   )
 }
 
-function Head ({ session, state }: { readonly session: Session, readonly state: ConnectionState }): JSX.Element {
+function Head (
+  { session, state, headline }: {
+    readonly session: Session,
+    readonly state: ConnectionState,
+    readonly headline: Headline | undefined
+  }
+): JSX.Element {
   const [inviting, setInviting] = useState(false)
   const [tone, label] = liveLabels[state]
   return (
@@ -100,6 +110,7 @@ function Head ({ session, state }: { readonly session: Session, readonly state: 
         <Icon name={session.mode === 'tab' ? 'tab' : 'server'} />
         <span>{session.mode === 'tab' ? 'Peer in this browser' : 'Remote peer'}</span>
       </a>
+      {headline !== undefined && <ShortSummary headline={headline} />}
       <div class="top-end">
         <span role="status" aria-live="polite">
           <Badge tone={tone}>{label}</Badge>
@@ -162,17 +173,18 @@ function BlockedBanner (): JSX.Element {
 export function Shell ({ session }: { readonly session: Session }): JSX.Element {
   const route = useRoute()
   const main = useRef<HTMLElement>(null)
-  const view = route.parts[0] ?? 'pins'
+  const view = route.parts[0] ?? 'overview'
   const address = route.parts.join('/')
   const state = useConnectionState(session)
   const isAvailable: Readonly<Record<string, boolean>> = { add: mayChange(session), rewards: useHasRewards(session) }
   const isFirst = useRef(true)
-  // Starts recording events immediately, regardless of the current view.
+  const health = useHealth(session)
   useEffect(() => {
-    recorderOf(session)
-  }, [session])
+    const moved = movedViews.get(view)
+    if (moved !== undefined) redirect(moved)
+  }, [view])
   useEffect(() => {
-    document.title = `${titles.get(view) ?? 'Pin'} · ${session.title} · pinswarm`
+    document.title = `${titles.get(view) ?? 'Page not found'} · ${session.title} · pinswarm`
     // Moves the focus to the start of a new view, unless the view has focused an element itself. The initial view keeps
     // the browser's default focus.
     if (!isFirst.current && main.current?.contains(document.activeElement) !== true) main.current?.focus()
@@ -190,11 +202,11 @@ export function Shell ({ session }: { readonly session: Session }): JSX.Element 
       >
         Skip to content
       </a>
-      <Head session={session} state={state} />
+      <Head session={session} state={state} headline={view === 'overview' ? undefined : health.headline} />
       <div class="banners">
         {state === 'blocked' && <BlockedBanner />}
         {state === 'offline' && <Banner session={session} />}
-        {(state === 'live' || state === 'connecting') && <FullDisks session={session} />}
+        {view !== 'overview' && <FullDisks machines={health.machines} />}
       </div>
       <nav class="nav" aria-label="Main">
         <ul>
@@ -210,7 +222,7 @@ export function Shell ({ session }: { readonly session: Session }): JSX.Element 
         </ul>
       </nav>
       <main class="main" id="main" ref={main} tabIndex={-1}>
-        <View session={session} route={route} />
+        <View session={session} route={route} health={health} />
       </main>
       {mayChange(session) && <AddDrop />}
       <ConfirmHost />

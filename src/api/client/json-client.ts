@@ -5,6 +5,7 @@
 import type { RemoveOptions } from '../../cluster/cluster.ts'
 import type { VerifyOptions } from '../../cluster/ipfs/verify.ts'
 import type { RepoGcOptions } from '../../cluster/types.ts'
+import type { StatusOptions } from '../../cluster/types.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import { basicAuthHeader } from '../../encoding/basic-auth.ts'
@@ -273,10 +274,10 @@ export class JsonClient {
     return this.#stream('GET', '/allocations', { signal, selection, query: new URLSearchParams({ filter }) })
   }
 
-  async status (cid: Identifier, { local = false, ...options }: ScopeOptions = {}): Promise<JsonObject> {
+  async status (cid: Identifier, { local = false, timeout, ...options }: StatusOptions = {}): Promise<JsonObject> {
     return await this.#value('GET', `/pins/${encodeURIComponent(cid.toString())}`, {
       ...options,
-      query: new URLSearchParams({ local: String(local) })
+      query: new URLSearchParams({ local: String(local), ...timeout === undefined ? {} : { timeout: `${timeout}ms` } })
     })
   }
   /**

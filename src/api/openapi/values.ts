@@ -301,8 +301,9 @@ const peers = {
     kind: choice(['helia', 'kubo', 'tab']),
     repo_size: int64(),
     storage_max: int64(),
-    persisted: boolean()
-  }, ['persisted']),
+    persisted: boolean(),
+    peers: listOf(object({ peer: peerId, repo_size: int64(), storage_max: int64() }))
+  }, ['persisted', 'peers']),
   Invite: object({
     fragment: text('the URL fragment of the join link, after the #'),
     has_secret: boolean(),

@@ -46,6 +46,16 @@ const release: Handler = async ({ cluster, request, param }) => {
   return noContent()
 }
 
+const storage: Handler = async ({ cluster, request, query }) => {
+  const [own, stats] = await Promise.all([
+    cluster.storage(request),
+    query.get('peers') === 'true' ? cluster.peerStorage?.(request) : undefined
+  ])
+  const peers = stats
+    && [...stats].map(([peer, stat]) => ({ peer, repo_size: stat.repoSize, storage_max: stat.storageMax }))
+  return json({ ...storageToJson(own), peers })
+}
+
 export const healthRoutes: readonly RestRoute[] = [
   ['GET', '/health', () => noContent(), 'health'],
   ['GET', '/health/ready', ({ cluster }) => {
@@ -58,7 +68,7 @@ export const healthRoutes: readonly RestRoute[] = [
   ['GET', '/health/retained', retained, 'retained'],
   ['DELETE', '/health/retained/:cid', release, 'release'],
   ['GET', '/sync', ({ cluster }) => json(syncToJson(cluster.sync())), 'sync'],
-  ['GET', '/storage', async ({ cluster, request }) => json(storageToJson(await cluster.storage(request))), 'storage'],
+  ['GET', '/storage', storage, 'storage'],
   ['GET', '/monitor/metrics', ({ cluster }) => json(cluster.metricNames()), 'metricNames'],
   [
     'GET',

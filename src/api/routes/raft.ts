@@ -8,7 +8,8 @@ import type { RestRoute } from './route.ts'
 const noRaft = (): ApiError => new ApiError(404, 'this peer uses CRDT consensus, not Raft')
 
 export const raftRoutes = (consensus: Consensus): readonly RestRoute[] => [
-  ['GET', '/raft', async ({ cluster, request }) => {
+  ['GET', '/raft', async ({ cluster, request, query }) => {
+    if (consensus.raftStatus === undefined && query.get('optional') === 'true') return noContent()
     if (consensus.raftStatus === undefined) throw noRaft()
     const names = new Map(cluster.members?.().map(({ id, name }) => [id.toString(), name]))
     return json(raftToJson(await consensus.raftStatus(request), names))

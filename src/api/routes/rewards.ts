@@ -7,7 +7,7 @@ import type { Rewards } from '../../rewards/rewards.ts'
 import { asSentence } from '../../rewards/schemas.ts'
 import { fileFormats } from '../../rewards/views.ts'
 import { ApiError, badRequest, orBadRequest } from '../errors.ts'
-import { json } from '../http/response.ts'
+import { json, noContent } from '../http/response.ts'
 import type { Handler, RestRoute, RouteContext } from './route.ts'
 import { statementRoutes } from './statements.ts'
 
@@ -72,7 +72,12 @@ export function rewardsRoutes (running: Rewards | undefined): readonly RestRoute
     return await rewards.reader.file(await epochOf(rewards, param('epoch')), format)
   })
   return [
-    ['GET', '/rewards', overview, 'rewards'],
+    [
+      'GET',
+      '/rewards',
+      (context) => running === undefined && context.query.get('optional') === 'true' ? noContent() : overview(context),
+      'rewards'
+    ],
     ['POST', '/rewards/resume', route(async (rewards) => rewards.resume()), 'rewardsResume'],
     ['GET', '/rewards/summary', summary, 'rewardsSummary'],
     ['GET', '/rewards/peers/:peer', peer, 'rewardsPeer'],

@@ -100,7 +100,7 @@ export async function benchScroll (
 ): Promise<void> {
   const browser = await stage.browser()
   const begin = performance.now()
-  const page = await openTab(browser, `${base}/webui/`)
+  const page = await openTab(browser, `${base}/webui/#/pins`)
   await page.setViewportSize({ width: 1440, height: 900 })
   await page.locator(`[role=grid][aria-rowcount="${pins + 1}"]`).waitFor({ timeout: 60_000 })
   const label = `${pins.toLocaleString('en')} pins`

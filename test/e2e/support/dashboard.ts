@@ -48,6 +48,10 @@ export function errorsOf (page: Page): readonly string[] {
 export const rowOf = (page: Page, text: string): Locator =>
   page.getByRole('grid', { name: 'Pins' }).getByRole('row').filter({ hasText: text })
 
+/** Locates a machine's card in the overview. */
+export const machineOf = (page: Page, text: string): Locator =>
+  page.getByRole('list', { name: 'Machines' }).locator('> li').filter({ hasText: text })
+
 export const isLive = async (page: Page): Promise<void> => {
   await expect(page.getByRole('banner').getByText('Live')).toBeVisible()
 }

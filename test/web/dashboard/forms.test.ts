@@ -94,7 +94,7 @@ describe('address parsing', () => {
   })
 
   it('parses any URL fragment into a route', () => {
-    expect(parseRoute('').parts).toEqual(['pins'])
+    expect(parseRoute('').parts).toEqual(['overview'])
     expect(parseRoute('#/pins/bafy?x=1').parts).toEqual(['pins', 'bafy'])
     const query = { path: 'a b/ü?&=#%+', q: 'x' }
     expect(parseRoute(hrefWith(['pins'], { ...query, empty: '', unset: undefined }))).toEqual({

@@ -35,7 +35,7 @@ export interface TakenLink {
  * Removes a fragment of the form `#name=…` from the address bar and history, and returns it. `%3D` is accepted in place
  * of `=`, because mail and chat programs may percent-encode it.
  */
-function takeFragment (name: string, next = '#/pins'): string | undefined {
+function takeFragment (name: string, next = '#/overview'): string | undefined {
   const { hash } = location
   if (!new RegExp(`^#${name}(=|%3D)`, 'i').test(hash)) return undefined
   history.replaceState(null, '', `${location.pathname}${location.search}${next}`)

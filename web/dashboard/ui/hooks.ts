@@ -32,10 +32,26 @@ export function useMembers (session: Session): Members {
   return members
 }
 
+/** Calls `callback` every `interval` ms while the page is visible. Does nothing if `interval` is undefined. */
+export function useInterval (callback: () => void, interval: number | undefined): void {
+  useEffect(() => {
+    if (interval === undefined) return undefined
+    const timer = setInterval(() => {
+      if (!document.hidden) callback()
+    }, interval)
+    return () => {
+      clearInterval(timer)
+    }
+  }, [callback, interval])
+}
+
 export type Loaded<T> =
   | { readonly kind: 'loading' }
   | { readonly kind: 'failed', readonly error: unknown }
   | { readonly kind: 'loaded', readonly value: T }
+
+/** Returns the loaded value, or undefined while it is loading or if it failed. */
+export const valueOf = <T>(loaded: Loaded<T>): T | undefined => loaded.kind === 'loaded' ? loaded.value : undefined
 
 /**
  * A hook that runs `call` and returns its result together with a reload function. `key` identifies the data being

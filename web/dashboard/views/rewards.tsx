@@ -1,10 +1,9 @@
 /** The Rewards view: payments and applicants, this peer's earnings, the community totals and the terms. */
 import type { JSX } from 'preact'
 import '../styles/rewards.css'
-import { rewardsCalls } from '../../../src/api/client/rewards-calls.ts'
 import { type OverviewJson, termsText, whatAnAuditShows } from '../../../src/rewards/views.ts'
 import type { Route } from '../route.ts'
-import { unlessNotFound } from '../session/optional-route.ts'
+import { optionalFeature } from '../session/optional-route.ts'
 import type { Session } from '../session/session.ts'
 import { Empty, formatBytes, formatTime, Notice, Panel, useLoaded, ViewHead } from '../ui/index.ts'
 import { Applicants } from './rewards/applicants.tsx'
@@ -14,8 +13,8 @@ import { Owner } from './rewards/owner.tsx'
 import { nameIn, Pending, type RewardsProps, Sentences, usePolled } from './rewards/parts.tsx'
 import { Balance, NextStatement } from './rewards/payments.tsx'
 
-const overviewOf = async ({ mode, client }: Session, signal: AbortSignal): Promise<OverviewJson | undefined> =>
-  mode === 'tab' ? undefined : await unlessNotFound(rewardsCalls(client.json, { signal }).overview())
+const overviewOf = async (session: Session, signal: AbortSignal): Promise<OverviewJson | undefined> =>
+  await optionalFeature<OverviewJson>(session, '/rewards', signal)
 
 export function useHasRewards (session: Session): boolean {
   const [loaded] = useLoaded(session, 'rewards', async (signal) => await overviewOf(session, signal))

@@ -75,6 +75,9 @@ export const healthOperations = {
   sync: { summary: 'Get the pinset sync progress', answers: value('SyncState', 'the sync counters'), failures: {} },
   storage: {
     summary: 'Get the storage backend, usage and capacity',
+    parameters: [
+      inQuery('peers', '`true`: also list every server that responds within 5 s, including full ones', text())
+    ],
     answers: value('StorageState', 'the storage state'),
     failures: { 500: 'IPFS does not respond' }
   },

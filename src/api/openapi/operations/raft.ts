@@ -1,6 +1,7 @@
 /** OpenAPI operations for Raft. */
 import type { Operation } from '../operation.ts'
 import { emptyResponse, jsonResponse } from '../operation.ts'
+import { optional } from '../parameters.ts'
 import { choice, integer, listOf, object, orNull, text } from '../schema.ts'
 import { ref } from '../values.ts'
 
@@ -9,7 +10,9 @@ const noRaft = 'this peer uses CRDT consensus'
 export const raftOperations = {
   raft: {
     summary: 'Get the Raft leader, term and log position of each voter',
+    parameters: [optional],
     answers: {
+      ...emptyResponse('this peer uses CRDT consensus, and `optional` is set'),
       200: jsonResponse(
         'the Raft state as seen by this peer; the fields of an unreachable voter are null',
         object({

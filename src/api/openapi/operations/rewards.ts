@@ -1,6 +1,7 @@
 /** OpenAPI operations for rewards. */
 import { adapterNames, fileFormats, ownerStates, verdicts } from '../../../rewards/views.ts'
-import { inQuery, jsonResponse, type Operation } from '../operation.ts'
+import { emptyResponse, inQuery, jsonResponse, type Operation } from '../operation.ts'
+import { optional } from '../parameters.ts'
 import { boolean, choice, integer, listOf, object, orNull, type Schema, text } from '../schema.ts'
 import { ref } from '../values.ts'
 
@@ -73,7 +74,9 @@ const ofEpoch = { failures, path: { epoch: { description: 'the epoch number, or 
 export const rewardsOperations = {
   rewards: {
     summary: 'Get the reward terms, the peer owners and the last 30 epochs',
+    parameters: [optional],
     answers: {
+      ...emptyResponse('rewards are not enabled, and `optional` is set'),
       200: jsonResponse(
         'the rewards overview; the `now` field is null until this peer has received the reward policy',
         overview

@@ -23,7 +23,7 @@ test('removes the join link from the URL, even if the equals sign is percent-enc
   for (const hash of [fragment, fragment.replace('=', '%3D'), fragment.replace('=', '%3d')]) {
     history.replaceState(null, '', `#${hash}`)
     expect(takeJoinLink().link?.clusterName).toBe('zoo')
-    expect(location.hash).toBe('#/pins')
+    expect(location.hash).toBe('#/overview')
   }
   expect(takeJoinLink()).toEqual({})
 })

@@ -27,14 +27,21 @@ export interface PinDetails {
  */
 const pollDelays = [700, 1_500, 3_000, 6_000, 12_000] as const
 
+/** How long the first request waits for other peers, in ms, so that a hung one does not hide the rest. */
+const firstTimeout = 3_000
+
 /**
- * Returns true if a peer is still working on the pin, or reports `unpinned` because it has not received the pin yet.
+ * Returns true if a peer is still working on the pin, has not responded, or reports `unpinned` because it has not
+ * received the pin yet.
  */
 const isUnsettled = (statuses: Statuses): boolean =>
-  [...statuses.values()].some(({ status }) => toneOf(status) === 'busy' || status === 'unpinned')
+  [...statuses.values()].some(({ status }) =>
+    toneOf(status) === 'busy' || status === 'unpinned' || status === 'cluster_error'
+  )
 
 export function usePinDetails (session: Session, cid: string): PinDetails {
   const { client, live } = session
+  const [round, setRound] = useState(0)
   const [isGone, setIsGone] = useState(false)
   const [pin, reloadPin] = useLoaded(session, cid, async (signal) => {
     try {
@@ -51,11 +58,11 @@ export function usePinDetails (session: Session, cid: string): PinDetails {
   const [statuses, reloadStatuses] = useLoaded(
     session,
     cid,
-    async (signal): Promise<Statuses> => (await client.status(cid, { signal })).peerMap
+    async (signal): Promise<Statuses> =>
+      (await client.status(cid, { signal, timeout: round === 0 ? firstTimeout : undefined })).peerMap
   )
   const [progress, setProgress] = useState<PinProgress>()
   const [changed, setChanged] = useState<Statuses>(new Map())
-  const [round, setRound] = useState(0)
   useEffect(() => live.subscribe(['pin:added', 'pin:removed', 'status:changed', 'pin:progressed'], (event) => {
     switch (event.type) {
       case 'pin:added':

@@ -2,28 +2,28 @@
 import type { JSX } from 'preact'
 import { useMemo } from 'preact/hooks'
 import type { ConnectGraph } from '../../../../src/cluster/types.ts'
-import { plural, shorten } from '../../ui/index.ts'
-import type { Network, NetworkNode } from './layout.ts'
-import { networkOf, place } from './layout.ts'
-import type { PeerRow } from './peer-rows.ts'
+import { plural } from '../../ui/index.ts'
+import type { Network, NetworkNode } from './graph-layout.ts'
+import { networkOf, place } from './graph-layout.ts'
+import type { Machine } from './machines.ts'
 
-type Rows = ReadonlyMap<string, PeerRow>
+type Machines = ReadonlyMap<string, Machine>
 
 const frame = { width: 720, height: 340 } as const
 
-const labelOf = ({ id, name }: NetworkNode): string =>
-  name === '' ? shorten(id, 0, 8) : name.length > 16 ? `${name.slice(0, 15)}…` : name
+const labelOf = ({ name }: NetworkNode): string => name.length > 16 ? `${name.slice(0, 15)}…` : name
 
 /** Describes a node's connections as text. */
-function describeNode (node: NetworkNode, { nodes, links }: Network, rows: Rows): string {
+function describeNode (node: NetworkNode, { nodes, links }: Network, machines: Machines): string {
   const names = links.flatMap(({ from, to }) => from === node.id ? [to] : to === node.id ? [from] : [])
     .map((id) => {
       const found = nodes.find((other) => other.id === id)
       return found === undefined ? id : labelOf(found)
     })
   const tags = [
-    rows.get(node.id)?.isTab === true ? 'browser tab' : undefined,
-    rows.get(node.id)?.isSelf === true ? 'this peer' : undefined
+    machines.get(node.id)?.isTab === true ? 'browser tab' : undefined,
+    machines.get(node.id)?.isSelf === true ? 'this peer' : undefined,
+    machines.get(node.id)?.state === 'offline' ? 'offline' : undefined
   ].filter((part) => part !== undefined)
   return `${labelOf(node)}${tags.length === 0 ? '' : ` (${tags.join(', ')})`}: ${
     names.length === 0 ? 'no known connections' : `connected to ${names.join(', ')}`
@@ -31,16 +31,16 @@ function describeNode (node: NetworkNode, { nodes, links }: Network, rows: Rows)
 }
 
 export function NetworkGraph (
-  { graph, rows }: {
-    readonly graph: Pick<ConnectGraph, 'clusterLinks' | 'idToPeerName'>,
-    readonly rows: readonly PeerRow[]
+  { graph, machines }: {
+    readonly graph: Pick<ConnectGraph, 'clusterLinks'>,
+    readonly machines: readonly Machine[]
   }
 ): JSX.Element {
-  const network = useMemo(() => networkOf(graph), [graph])
+  const network = networkOf(machines, graph)
   // Recomputes the layout only when the graph's content changes. The graph is polled every few seconds but rarely
   // changes.
   const placed = useMemo(() => place(network, frame), [JSON.stringify(network)])
-  const byId: Rows = new Map(rows.map((row) => [row.id, row]))
+  const byId: Machines = new Map(machines.map((machine) => [machine.id, machine]))
   const at = new Map(placed.map((node) => [node.id, node]))
   return (
     <figure class="network">
@@ -65,13 +65,13 @@ export function NetworkGraph (
             )
         })}
         {placed.map((node) => {
-          const row = byId.get(node.id)
-          const isTab = row?.isTab === true
-          const isSilent = row?.state === 'silent' || (row?.error ?? '') !== ''
+          const machine = byId.get(node.id)
+          const isTab = machine?.isTab === true
+          const isSilent = machine?.state === 'offline'
           return (
             <g
               key={node.id}
-              class={`network-node ${isTab ? 'tab' : 'full'} ${row?.isSelf === true ? 'self' : ''} ${
+              class={`network-node ${isTab ? 'tab' : 'full'} ${machine?.isSelf === true ? 'self' : ''} ${
                 isSilent ? 'silent' : ''
               }`}
               transform={`translate(${node.x} ${node.y})`}
@@ -92,6 +92,9 @@ export function NetworkGraph (
         </span>
         <span>
           <i class="key self" aria-hidden="true" />this peer
+        </span>
+        <span>
+          <i class="key silent" aria-hidden="true" />offline
         </span>
         <span>
           <i class="key line" aria-hidden="true" />connection reported by one side only

@@ -23,15 +23,16 @@ export interface Placed extends NetworkNode {
   readonly y: number
 }
 
-/** Returns the deduplicated peers and connections of a connect graph. */
+/** Returns the peers with their deduplicated connections. The connect graph alone omits the peers that are offline. */
 export function networkOf (
-  { clusterLinks, idToPeerName }: Pick<ConnectGraph, 'clusterLinks' | 'idToPeerName'>
+  peers: readonly NetworkNode[],
+  { clusterLinks }: Pick<ConnectGraph, 'clusterLinks'>
 ): Network {
-  const ids = new Set([...clusterLinks.keys(), ...idToPeerName.keys()])
+  const ids = new Set(peers.map(({ id }) => id))
   const seen = new Map<string, NetworkLink>()
   for (const [from, peers] of clusterLinks) {
     for (const to of peers.map(String)) {
-      if (from === to || !ids.has(to)) continue
+      if (from === to || !ids.has(from) || !ids.has(to)) continue
       const key = [from, to].toSorted().join(' ')
       const known = seen.get(key)
       if (known === undefined) seen.set(key, { from, to, both: false })
@@ -39,7 +40,7 @@ export function networkOf (
     }
   }
   return {
-    nodes: [...ids].toSorted().map((id) => ({ id, name: idToPeerName.get(id) ?? '' })),
+    nodes: peers.map(({ id, name }) => ({ id, name })).toSorted((one, other) => one.id.localeCompare(other.id)),
     links: [...seen.values()]
   }
 }

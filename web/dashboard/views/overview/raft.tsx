@@ -1,11 +1,21 @@
 /** Shows the Raft leader, the term and each voter's log position. Not shown if the cluster does not use Raft. */
 import type { JSX } from 'preact'
-import { useEffect } from 'preact/hooks'
 import { type RaftJson, raftSummary, type RaftVoterJson } from '../../../../src/api/json/raft.ts'
-import { unlessNotFound } from '../../session/optional-route.ts'
+import { optionalFeature } from '../../session/optional-route.ts'
 import type { Session } from '../../session/session.ts'
 import type { Column } from '../../ui/index.ts'
-import { Badge, formatCount, Notice, Panel, shorten, Table, useLiveState, useLoaded } from '../../ui/index.ts'
+import {
+  Badge,
+  formatCount,
+  Notice,
+  Panel,
+  shorten,
+  Table,
+  useInterval,
+  useLiveState,
+  useLoaded,
+  valueOf
+} from '../../ui/index.ts'
 
 /** Polling interval in ms. Polling is needed because changes of log position emit no events. */
 const interval = 2000
@@ -15,14 +25,10 @@ export function useRaft (session: Session): RaftJson | undefined {
   const [loaded, reload] = useLoaded(
     session,
     'raft',
-    async (signal) => await unlessNotFound(session.client.json.raft({ signal }))
+    async (signal) => await optionalFeature<RaftJson>(session, '/raft', signal)
   )
-  const raft = loaded.kind === 'loaded' ? loaded.value : undefined
-  const isWatched = raft !== undefined || loaded.kind === 'failed'
-  useEffect(() => {
-    const timer = isWatched ? setInterval(reload, interval) : undefined
-    return () => clearInterval(timer)
-  }, [isWatched])
+  const raft = valueOf(loaded)
+  useInterval(reload, raft !== undefined || loaded.kind === 'failed' ? interval : undefined)
   return useLiveState(session.live) === 'offline' ? undefined : raft
 }
 

@@ -1,0 +1,135 @@
+/** Tests what the overview concludes from an inventory: the headline, the machines, the tasks and the graph. */
+import { describe, expect, it } from 'vitest'
+import { ApiError } from '../../../src/api/client.ts'
+import type { FileState, Inventory, InventoryPeer } from '../../../src/replication/inventory/report.ts'
+import type { ReplicationReport } from '../../../src/replication/report.ts'
+import type { Member } from '../../../web/dashboard/session/members.ts'
+import { networkOf, place } from '../../../web/dashboard/views/overview/graph-layout.ts'
+import { headlineOf, type Knowledge } from '../../../web/dashboard/views/overview/headline.ts'
+import { isFull, machinesOf, type Space } from '../../../web/dashboard/views/overview/machines.ts'
+import { tasksOf } from '../../../web/dashboard/views/overview/tasks.ts'
+import { alpha, beta } from '../../api/memory-cluster.ts'
+
+const total = (files = 0) => ({ files, bytes: files * 1e6 })
+
+const peer = (id: string, more: Partial<InventoryPeer> = {}): InventoryPeer => ({
+  ...{ id, peername: id, problem: null, last_seen: null, fetching: 0, failed: 0 },
+  ...{ ...total(10), only_copy: total(), unavailable: total(), at_risk: total() },
+  ...more
+})
+
+function inventoryOf (counts: Partial<Record<FileState, number>>, more: Partial<Inventory> = {}): Inventory {
+  const { unavailable, at_risk: atRisk, unknown, pending, safe } = counts
+  return {
+    ...{ source: 'a', version: 1, scanned_at: '', caveats: [], unsized: 0, measuring: false, single_copy: 0 },
+    ...total(Object.values(counts).reduce((sum, count) => sum + count, 0)),
+    states: {
+      ...{ unavailable: total(unavailable), at_risk: total(atRisk), unknown: total(unknown) },
+      ...{ pending: total(pending), safe: total(safe) }
+    },
+    peers: [peer('a'), peer('b')],
+    ...more
+  }
+}
+
+const loaded = (...given: Parameters<typeof inventoryOf>): Knowledge => ({
+  kind: 'loaded',
+  inventory: inventoryOf(...given)
+})
+const member = (id: string, more: Partial<Member> = {}): Member => ({
+  id,
+  name: id,
+  isTab: false,
+  state: 'present',
+  ...more
+})
+const dead = peer('b', { problem: 'offline', last_seen: '2020-03-04T12:00:00Z', unavailable: total(4) })
+
+describe('the headline', () => {
+  it.each<[string, Knowledge]>([
+    ['10 files (10.0 MB) are safe on 2 machines', loaded({ safe: 10 })],
+    [
+      '7 files (7.0 MB) are safe on 2 machines',
+      loaded({ safe: 10 }, { single_copy: 3, peers: [peer('a', { only_copy: total(3) }), peer('b')] })
+    ],
+    [
+      '4 files have no reachable copy: b has been offline since Mar 4, 2020',
+      loaded({ unavailable: 4, at_risk: 1, safe: 5 }, { peers: [peer('a'), dead] })
+    ],
+    [
+      '1 file has too few copies: b is not responding',
+      loaded({ at_risk: 1, unknown: 2 }, { peers: [peer('b', { problem: 'unresponsive', at_risk: total(1) })] })
+    ]
+  ])('says "%s"', (text, knowledge) => {
+    const { sentence, cause } = headlineOf(knowledge)
+    expect(`${sentence}: ${cause}`).toContain(text)
+  })
+
+  it.each<[string, Knowledge]>([
+    ['before the first response', { kind: 'loading' }],
+    ['on a peer without an inventory', { kind: 'unsupported' }],
+    ['when the peer stops responding', { kind: 'outdated' }],
+    ['after a failed request', { kind: 'failed', error: new ApiError(503, 'no server') }],
+    ['while the pinset is incomplete', loaded({ safe: 10 }, { caveats: ['syncing'] })],
+    ['if one file could not be checked', loaded({ safe: 9, unknown: 1 })],
+    ['while one file is being copied', loaded({ safe: 9, pending: 1 })],
+    ['if one file is at risk', loaded({ safe: 9, at_risk: 1 })],
+    ['if every file has one copy', loaded({ safe: 10 }, { single_copy: 10 })],
+    ['without files', loaded({})]
+  ])('does not say "safe" %s', (_, knowledge) => {
+    const headline = headlineOf(knowledge)
+    expect(JSON.stringify(headline)).not.toMatch(/safe|good/)
+  })
+})
+
+describe('machines', () => {
+  const machineWith = (space: Space, state: Member['state'] = 'present') =>
+    machinesOf({ self: '', members: [member('a', { state })], inventory: undefined, spaces: new Map([['a', space]]) })
+
+  it('count as full with little free space, relative to a small limit', () => {
+    const spaces = [
+      { free: 0, limit: 0 },
+      { free: 12e6 },
+      { free: 1e4, limit: 1e6 },
+      { free: 5e5, limit: 1e6 },
+      { free: 2e8, limit: 1e12 }
+    ]
+    expect(spaces.flatMap((space) => machineWith(space).map(isFull))).toEqual([true, true, true, false, false])
+    expect(machineWith({ free: 0 }, 'silent').map(isFull)).toEqual([false])
+  })
+
+  it('include a removed peer that files depend on, and get one task per problem', () => {
+    const inventory = inventoryOf({ unavailable: 4, safe: 16 }, { peers: [peer('a'), dead, peer('c', { failed: 2 })] })
+    const members = [member('phone', { isTab: true }), member('c'), member('a')]
+    const machines = machinesOf({ self: 'a', members, inventory, spaces: new Map([['a', { free: 0 }]]) })
+    expect(machines.map(({ name, state }) => `${name} ${state}`))
+      .toEqual(['a online', 'b offline', 'c online', 'phone online'])
+    const remedies = (more: Partial<ReplicationReport>) => {
+      const report = { repair: 'off', offline: [], blocked: {}, counts: {}, ...more } as ReplicationReport
+      return tasksOf({ machines, inventory, report, alerts: [] }).map(({ remedy }) => remedy?.kind)
+    }
+    expect(remedies({})).toEqual(['replace', 'raise-limit', 'retry', 'enable-repair'])
+    expect(remedies({ reconciler: { id: 'c', name: 'c' } })).not.toContain('enable-repair')
+  })
+})
+
+describe('the network graph', () => {
+  it('has each connection once, and includes a peer that no other peer reports', () => {
+    const peers = [alpha.toString(), beta.toString(), 'dead'].map((id) => ({ id, name: id }))
+    const oneWay = new Map([[alpha.toString(), [beta, alpha]]])
+    const { nodes, links } = networkOf(peers, { clusterLinks: new Map([...oneWay, [beta.toString(), [alpha]]]) })
+    expect(nodes).toHaveLength(3)
+    expect(links).toEqual([{ from: alpha.toString(), to: beta.toString(), both: true }])
+    expect(networkOf(peers, { clusterLinks: oneWay }).links.map(({ both }) => both)).toEqual([false])
+  })
+
+  it('lays out peers deterministically, inside the frame and without overlap', () => {
+    const nodes = Array.from({ length: 24 }, (_, index) => ({ id: `peer ${index}`, name: '' }))
+    const links = nodes.slice(1).map(({ id }) => ({ from: 'peer 0', to: id, both: true }))
+    const frame = { width: 720, height: 340 }
+    const placed = place({ nodes, links }, frame)
+    expect(place({ nodes, links }, frame)).toEqual(placed)
+    for (const { x, y } of placed) expect([x > 0 && x < 720, y > 0 && y < 340]).toEqual([true, true])
+    expect(new Set(placed.map(({ x, y }) => `${Math.round(x)} ${Math.round(y)}`)).size).toBeGreaterThan(20)
+  })
+})

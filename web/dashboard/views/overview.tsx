@@ -1,0 +1,98 @@
+/** The start page: whether the files are safe, what needs a person, the machines and the history. */
+import type { JSX } from 'preact'
+import { useState } from 'preact/hooks'
+import '../styles/overview.css'
+import { historyCalls } from '../../../src/api/client/history-calls.ts'
+import { raftSummary } from '../../../src/api/json/raft.ts'
+import { setQuery } from '../route.ts'
+import { unlessNotFound } from '../session/optional-route.ts'
+import { mayChange } from '../session/permissions.ts'
+import type { Session } from '../session/session.ts'
+import { useInterval, useLoaded, valueOf } from '../ui/index.ts'
+import { Attention } from './overview/attention.tsx'
+import { Details } from './overview/details.tsx'
+import { History, StoragePerDay } from './overview/history.tsx'
+import { MachineCards } from './overview/machine-cards.tsx'
+import { AddMachineDialog, MachineDialog } from './overview/machine-dialogs.tsx'
+import { RaftPanel, useRaft } from './overview/raft.tsx'
+import { Repairs } from './overview/repairs.tsx'
+import { Summary } from './overview/summary.tsx'
+import { type Task, tasksOf } from './overview/tasks.ts'
+import type { Health } from './overview/use-health.ts'
+
+/** The polling interval in ms for the work of the reconciler and for alerts, which emit no events. */
+const pollInterval = 10_000
+
+/** Loads what only servers know. */
+async function loadServerState ({ mode, client }: Session, signal: AbortSignal) {
+  if (mode === 'tab') return undefined
+  const [report, alerts = []] = await Promise.all([
+    unlessNotFound(client.replication({ signal })),
+    unlessNotFound(historyCalls(client.json, { signal }).activeAlerts())
+  ])
+  return { report, alerts }
+}
+
+export function OverviewView (
+  { session, health: { headline, inventory, machines }, showsDetails }: {
+    readonly session: Session,
+    readonly health: Health,
+    readonly showsDetails: boolean
+  }
+): JSX.Element {
+  const [loaded, reload] = useLoaded(session, 'server', async (signal) => await loadServerState(session, signal), [
+    'member:changed'
+  ])
+  useInterval(reload, pollInterval)
+  const { report, alerts = [] } = valueOf(loaded) ?? {}
+  const raft = useRaft(session)
+  const [dialog, setDialog] = useState<{ readonly machine: string | undefined }>()
+  const open = (machine?: string): void => setDialog({ machine })
+  const close = (): void => setDialog(undefined)
+  const chosen = machines.find(({ id }) => id === dialog?.machine)
+  const noLeader: readonly Task[] = raft?.leader === ''
+    ? [{ tone: 'bad', title: 'Files cannot be added or removed', text: raftSummary(raft) }]
+    : []
+  const tasks = [...noLeader, ...tasksOf({ machines, inventory, report, alerts })]
+  return (
+    <div class="view overview">
+      <Summary headline={headline} isEmpty={inventory?.files === 0 && mayChange(session)} />
+      <Attention session={session} tasks={tasks} onOpen={open} onChanged={reload} />
+      {inventory !== undefined && <Repairs inventory={inventory} report={report} />}
+      {machines.length > 0 && (
+        <MachineCards
+          machines={machines}
+          draining={new Set(report?.draining.map(({ id }) => id))}
+          onOpen={mayChange(session) ? open : undefined}
+        />
+      )}
+      <div class="overview-columns">
+        <StoragePerDay session={session} machines={machines} />
+        <History session={session} />
+      </div>
+      <details
+        class="more"
+        open={showsDetails}
+        onToggle={({ currentTarget }) => setQuery({ details: currentTarget.open ? '1' : '' }, { replace: true })}
+      >
+        <summary>Technical details</summary>
+        {showsDetails && (
+          <div class="overview-details">
+            {raft !== undefined && <RaftPanel raft={raft} />}
+            <Details session={session} machines={machines} />
+          </div>
+        )}
+      </details>
+      {dialog !== undefined && dialog.machine === undefined && <AddMachineDialog onClose={close} />}
+      {chosen !== undefined && (
+        <MachineDialog
+          session={session}
+          machine={chosen}
+          repairs={report && report.reconciler !== undefined}
+          onChanged={reload}
+          onClose={close}
+        />
+      )}
+    </div>
+  )
+}

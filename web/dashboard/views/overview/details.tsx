@@ -1,0 +1,154 @@
+/** The technical details: the connections, the peers' versions and addresses, and the state of the pinset. */
+import type { JSX } from 'preact'
+import { useState } from 'preact/hooks'
+import { isSynchronized } from '../../../../src/records/progress.ts'
+import type { PeerInfo } from '../../../../src/rpc/methods.ts'
+import { explainError } from '../../problem.ts'
+import type { Session } from '../../session/session.ts'
+import type { Column } from '../../ui/index.ts'
+import {
+  Badge,
+  CopyButton,
+  ErrorState,
+  Facts,
+  formatCount,
+  Loading,
+  Panel,
+  plural,
+  shorten,
+  Table,
+  useInterval,
+  useLoaded
+} from '../../ui/index.ts'
+import { NetworkGraph } from './graph.tsx'
+import { type Machine, machineName } from './machines.ts'
+
+interface Props {
+  readonly session: Session
+  readonly machines: readonly Machine[]
+}
+
+const pollInterval = 15_000
+
+function Network ({ session, machines }: Props): JSX.Element {
+  const [loaded, reload] = useLoaded(session, 'graph', async (signal) => await session.client.graph({ signal }), [
+    'member:changed',
+    'peer:connected',
+    'peer:disconnected'
+  ])
+  useInterval(reload, pollInterval)
+  return (
+    <Panel title="Network">
+      {loaded.kind === 'loading' && <Loading text="Loading connections…" />}
+      {loaded.kind === 'failed' && (
+        <ErrorState title="Could not load connections" error={loaded.error} onRetry={reload} />
+      )}
+      {loaded.kind === 'loaded' && <NetworkGraph graph={loaded.value} machines={machines} />}
+    </Panel>
+  )
+}
+
+function Pinset ({ session }: Props): JSX.Element {
+  const [loaded, reload] = useLoaded(session, 'sync', async (signal) => await session.client.sync({ signal }))
+  useInterval(reload, 2_000)
+  if (loaded.kind !== 'loaded') {
+    return (
+      <Panel title="Pinset on this peer">
+        {loaded.kind === 'loading'
+          ? <Loading />
+          : <ErrorState title="Could not load the pinset" error={loaded.error} />}
+      </Panel>
+    )
+  }
+  const { synced, known, heads, height, pins, pinQueued, pinning, pinError } = loaded.value
+  return (
+    <Panel title="Pinset on this peer" aside={!isSynchronized(loaded.value) && <Badge tone="busy">syncing</Badge>}>
+      <Facts
+        items={[
+          ['Pins', formatCount(pins)],
+          ['Received', `${formatCount(synced)} of ${plural(known, 'known change')}`],
+          ['Heads', formatCount(heads)],
+          ['Height', formatCount(height)],
+          [
+            'Queue',
+            `${formatCount(pinQueued)} queued, ${formatCount(pinning)} pinning, ${formatCount(pinError)} failed`
+          ]
+        ]}
+      />
+    </Panel>
+  )
+}
+
+const copyable = (shown: string, text: string, label: string): JSX.Element => (
+  <span class="copy-text">
+    {shown}
+    <CopyButton text={text} label={label} />
+  </span>
+)
+
+const columns = (machines: readonly Machine[]): ReadonlyArray<Column<PeerInfo>> => [
+  {
+    key: 'name',
+    title: 'Peer',
+    cell: ({ id, peerName }) =>
+      machines.find((machine) => machine.id === id.toString())?.name ?? machineName(id.toString(), peerName)
+  },
+  {
+    key: 'version',
+    title: 'Version',
+    cell: ({ version, error, ipfs }) => {
+      const problem = error === '' ? ipfs?.error ?? '' : error
+      return problem === '' ? version : <Badge tone="bad" title={problem}>{explainError(problem)}</Badge>
+    }
+  },
+  {
+    key: 'id',
+    title: 'Peer ID',
+    cell: ({ id }) => copyable(shorten(id.toString(), 0, 8), id.toString(), 'Copy the peer ID')
+  },
+  {
+    key: 'addresses',
+    title: 'Addresses',
+    wideOnly: true,
+    cell: ({ addresses }) =>
+      addresses.length === 0 ? '–' : copyable(formatCount(addresses.length), addresses.join('\n'), 'Copy the addresses')
+  }
+]
+
+function Peers ({ session, machines }: Props): JSX.Element {
+  const [infos, setInfos] = useState<readonly PeerInfo[]>([])
+  const [loaded, reload] = useLoaded(session, 'peers', async (signal) => {
+    const received: PeerInfo[] = []
+    // Shows each response as it arrives, so that a hung peer does not delay the others.
+    for await (const info of session.client.peers({ signal })) {
+      received.push(info)
+      setInfos((last) => received.length > last.length ? [...received] : last)
+    }
+    setInfos(received)
+  }, ['member:changed'])
+  useInterval(reload, pollInterval)
+  const rows = infos.toSorted((one, other) => one.peerName.localeCompare(other.peerName))
+  return (
+    <Panel title="Peers">
+      {loaded.kind === 'failed'
+        ? <ErrorState title="Could not load peers" error={loaded.error} onRetry={reload} />
+        : (
+          <div class="peer-table">
+            <Table caption="Cluster peers" columns={columns(machines)} rows={rows} keyOf={({ id }) => id.toString()} />
+          </div>
+        )}
+    </Panel>
+  )
+}
+
+export function Details (props: Props): JSX.Element {
+  return (
+    <>
+      <div class="overview-columns">
+        <Pinset {...props} />
+        <Network {...props} />
+      </div>
+      <Peers {...props} />
+    </>
+  )
+}

@@ -1,0 +1,136 @@
+/** Answers "are my files safe?" in one sentence. Only a current inventory without doubts may say "safe". */
+import type { Inventory, InventoryPeer } from '../../../../src/replication/inventory/report.ts'
+import { formatCount, plural } from '../../format.ts'
+import { httpStatus, problemText } from '../../problem.ts'
+import type { InventoryState } from '../../session/inventory.ts'
+import type { Tone } from '../../ui/index.ts'
+import { machineName } from './machines.ts'
+import { files, filesWithSize, machinesAre, offlineText } from './phrases.ts'
+
+export interface Headline {
+  readonly tone: Tone
+  readonly sentence: string
+  /** The clause that follows the sentence after a colon. */
+  readonly cause?: string | undefined
+  /** The form for the header of the other pages. */
+  readonly short: string
+  readonly notes: readonly string[]
+  /** The filter of the file list that shows the files in question. */
+  readonly filter?: 'at-risk' | 'unavailable' | 'unknown' | 'pending' | undefined
+}
+
+/** `outdated`: the peer has not responded recently, so the last inventory proves nothing. */
+export type Knowledge = InventoryState | { readonly kind: 'outdated' }
+
+const unknown = (note: string): Headline => ({
+  tone: 'idle',
+  sentence: 'The state of your files is unknown',
+  short: 'State of files unknown',
+  notes: [note]
+})
+
+/** Returns a clause such as `a has been offline since 18:49` about the peers that lack copies. */
+function causeOf (peers: readonly InventoryPeer[]): string | undefined {
+  const namesOf = (some: readonly InventoryPeer[]): string =>
+    machinesAre(some.map(({ id, peername }) => machineName(id, peername)))
+  const offline = peers.filter(({ problem }) => problem === 'offline')
+  const [first] = offline
+  if (first !== undefined && offline.length === 1) {
+    const lastSeen = first.last_seen === null ? undefined : Date.parse(first.last_seen)
+    return offlineText({ name: machineName(first.id, first.peername), lastSeen })
+  }
+  if (offline.length > 0) return `${namesOf(offline)} offline`
+  const unresponsive = peers.filter(({ problem }) => problem === 'unresponsive')
+  if (unresponsive.length > 0) return `${namesOf(unresponsive)} not responding`
+  const failing = peers.filter(({ failed }) => failed > 0)
+  return failing.length > 0 ? `${namesOf(failing)} failing to store files` : undefined
+}
+
+function dangerOf ({ states, peers, caveats }: Inventory): Headline | undefined {
+  const [unavailable, atRisk] = [states.unavailable.files, states.at_risk.files]
+  const notes = caveats.includes('isolated') ? ['No other server is reachable, so this one may be cut off.'] : []
+  if (unavailable > 0) {
+    const short = `${files(unavailable, 'has', 'have')} no reachable copy`
+    return {
+      tone: 'bad',
+      sentence: short,
+      cause: causeOf(peers.filter((peer) => peer.unavailable.files > 0)),
+      short,
+      notes: [...atRisk > 0 ? [`Another ${files(atRisk, 'has', 'have')} too few copies.`] : [], ...notes],
+      filter: 'unavailable'
+    }
+  }
+  if (atRisk === 0) return undefined
+  const short = `${files(atRisk, 'has', 'have')} too few copies`
+  const cause = causeOf(peers.filter((peer) => peer.at_risk.files > 0))
+  return {
+    tone: 'busy',
+    sentence: short,
+    cause,
+    short,
+    notes: ['Each still has a reachable copy.', ...notes],
+    filter: 'at-risk'
+  }
+}
+
+function doubtOf ({ states, peers, caveats }: Inventory): Headline | undefined {
+  if (caveats.includes('syncing')) {
+    const note = 'Their state is unknown until the list is complete.'
+    return { tone: 'idle', sentence: 'Receiving the list of files…', short: 'Syncing…', notes: [note] }
+  }
+  if (states.unknown.files > 0) {
+    const short = `${plural(states.unknown.files, 'file')} could not be checked`
+    const names = peers.filter(({ problem }) => problem === 'unverified').map((peer) =>
+      machineName(peer.id, peer.peername)
+    )
+    const notes = names.length === 0 ? [] : [`${machinesAre(names)} not reporting to this peer.`]
+    return { tone: 'idle', sentence: short, short, notes, filter: 'unknown' }
+  }
+  if (states.pending.files === 0) return undefined
+  const short = `${files(states.pending.files, 'is', 'are')} being copied`
+  const notes = states.safe.files > 0 ? [`The other ${files(states.safe.files, 'has', 'have')} enough copies.`] : []
+  return { tone: 'busy', sentence: short, short, notes, filter: 'pending' }
+}
+
+/** Describes an inventory in which every file has its minimum. A file with one copy is not called safe. */
+function safetyOf ({ files: count, bytes, single_copy: single, unsized, peers }: Inventory): Headline {
+  if (count === 0) return { tone: 'idle', sentence: 'No files yet', short: 'No files yet', notes: [] }
+  const notes = unsized > 0 && bytes > 0 ? [`The size of ${files(unsized, 'is', 'are')} unknown.`] : []
+  if (single === count) {
+    return {
+      tone: 'busy',
+      sentence: `${filesWithSize({ files: count, bytes })} ${count === 1 ? 'has' : 'have'} only one copy`,
+      short: `${files(count, 'has', 'have')} one copy`,
+      notes: ['A file with one copy is lost if its disk fails.', ...notes]
+    }
+  }
+  const safe = { files: count - single, bytes: peers.reduce((left, peer) => left - peer.only_copy.bytes, bytes) }
+  const machines = peers.filter(({ problem, files }) => problem === null && files > 0).length
+  return {
+    tone: 'good',
+    sentence: `${filesWithSize(safe)} ${safe.files === 1 ? 'is' : 'are'} safe on ${plural(machines, 'machine')}`,
+    short: single === 0
+      ? `${files(count, 'is', 'are')} safe`
+      : `${formatCount(safe.files)} of ${plural(count, 'file')} safe`,
+    notes: [...single > 0 ? [`Another ${files(single, 'is', 'are')} set to keep only one copy.`] : [], ...notes]
+  }
+}
+
+export function headlineOf (knowledge: Knowledge): Headline {
+  switch (knowledge.kind) {
+    case 'loading':
+      return { tone: 'idle', sentence: 'Checking your files…', short: 'Checking files…', notes: [] }
+    case 'unsupported':
+      return unknown('This peer cannot count copies. Open the dashboard of a newer pinswarm server.')
+    case 'outdated':
+      return unknown('No server has responded recently.')
+    case 'failed':
+      return unknown(
+        httpStatus(knowledge.error) === 503
+          ? 'No pinswarm server that can count copies is reachable.'
+          : `The check failed: ${problemText(knowledge.error)}.`
+      )
+    case 'loaded':
+      return dangerOf(knowledge.inventory) ?? doubtOf(knowledge.inventory) ?? safetyOf(knowledge.inventory)
+  }
+}

@@ -1,0 +1,95 @@
+/** Shows each machine as a card, with its state, its storage and the files that depend on it. */
+import type { JSX } from 'preact'
+import { useState } from 'preact/hooks'
+import { hrefWith } from '../../route.ts'
+import { Badge, Button, formatBytes, formatTime, Icon, Meter, plural, Tag } from '../../ui/index.ts'
+import { isFull, type Machine } from './machines.ts'
+import { filesWithSize, moment } from './phrases.ts'
+
+interface Props {
+  /** The IDs of the machines that are being drained. */
+  readonly draining: ReadonlySet<string>
+  /** Opens the dialog of a machine, or without an ID the one that adds a machine. Undefined for a reader. */
+  readonly onOpen: ((machine?: string) => void) | undefined
+}
+
+function State ({ machine, isDraining }: { readonly machine: Machine, readonly isDraining: boolean }): JSX.Element {
+  const { state, lastSeen } = machine
+  if (state === 'offline') return <Badge tone="bad" title={formatTime(lastSeen)}>Offline</Badge>
+  if (state === 'awaited') return <Badge tone="idle">Not seen yet</Badge>
+  if (state === 'unresponsive') return <Badge tone="bad">Not responding</Badge>
+  if (isDraining) return <Badge tone="busy">Draining</Badge>
+  return isFull(machine) ? <Badge tone="busy">Full</Badge> : <Badge tone="good">Online</Badge>
+}
+
+/** kubo without `StorageMax` reports a limit of 2^64 - 1 bytes. */
+const noLimit = 2 ** 63
+
+function Storage ({ machine: { name, isTab, state, lastSeen, space } }: { readonly machine: Machine }): JSX.Element {
+  if (isTab) return <p class="muted">A browser tab can close at any time, so its copies are extra.</p>
+  if (state === 'offline' || state === 'awaited') {
+    return <p class="muted">{lastSeen === undefined ? 'Never seen by this peer' : `Last seen ${moment(lastSeen)}`}</p>
+  }
+  if (space === undefined) return <p class="muted">Storage not reported</p>
+  const { used, limit, free } = space
+  if (used === undefined || limit === undefined) return <p class="muted">{formatBytes(free)} free</p>
+  if (limit >= noLimit) return <p class="muted">{formatBytes(used)} used, no limit</p>
+  const text = `${formatBytes(used)} of ${formatBytes(limit)}`
+  return <Meter label={`Storage used on ${name}`} value={limit === 0 ? 1 : used / limit} text={text} />
+}
+
+function Holdings ({ machine: { id, holdings } }: { readonly machine: Machine }): JSX.Element | null {
+  if (holdings === undefined) return null
+  const { only_copy: only, unavailable } = holdings
+  return (
+    <ul>
+      <li>
+        <a href={hrefWith(['pins'], { peer: id })}>{filesWithSize(holdings)}</a>
+      </li>
+      {unavailable.files > 0 && <li class="lost">{plural(unavailable.files, 'file')} with no other reachable copy</li>}
+      {only.files > 0 && <li class="muted">The only reachable copy of {plural(only.files, 'file')}</li>}
+    </ul>
+  )
+}
+
+function Card ({ machine, draining, onOpen }: Props & { readonly machine: Machine }): JSX.Element {
+  const { id, name, isTab, isSelf, state } = machine
+  return (
+    <li class={`panel machine ${state}`}>
+      <div class="machine-head">
+        <Icon name={isTab ? 'tab' : 'server'} size={20} />
+        <h3 dir="auto" title={name}>{name}</h3>
+        {isSelf && <Tag>this peer</Tag>}
+        <State machine={machine} isDraining={draining.has(id)} />
+      </div>
+      <Storage machine={machine} />
+      <div class="machine-foot">
+        <Holdings machine={machine} />
+        {!isTab && onOpen !== undefined && (
+          <Button onClick={() => onOpen(id)}>{state === 'offline' ? 'Replace…' : 'Drain…'}</Button>
+        )}
+      </div>
+    </li>
+  )
+}
+
+const firstShown = 12
+
+export function MachineCards ({ machines, ...props }: Props & { readonly machines: readonly Machine[] }): JSX.Element {
+  const [limit, setLimit] = useState(firstShown)
+  const { onOpen } = props
+  return (
+    <section class="machines">
+      <header class="panel-head">
+        <h2>Machines</h2>
+        {onOpen !== undefined && <Button tone="quiet" icon="add" onClick={() => onOpen()}>Add a machine</Button>}
+      </header>
+      <ul class="machine-grid" aria-label="Machines">
+        {machines.slice(0, limit).map((machine) => <Card key={machine.id} machine={machine} {...props} />)}
+      </ul>
+      {machines.length > limit && (
+        <Button onClick={() => setLimit(Infinity)}>Show all {plural(machines.length, 'machine')}</Button>
+      )}
+    </section>
+  )
+}

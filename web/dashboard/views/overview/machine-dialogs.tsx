@@ -1,0 +1,168 @@
+/** The dialogs that add, drain and replace a machine. */
+import type { JSX } from 'preact'
+import { useState } from 'preact/hooks'
+import type { DrainStatus } from '../../../../src/api/client.ts'
+import { unlessNotFound } from '../../session/optional-route.ts'
+import type { Session } from '../../session/session.ts'
+import {
+  Button,
+  CopyText,
+  Dialog,
+  Failure,
+  Notice,
+  plural,
+  toast,
+  useInterval,
+  useLoaded,
+  valueOf
+} from '../../ui/index.ts'
+import type { Machine } from './machines.ts'
+import { files } from './phrases.ts'
+
+const JoinSteps = (): JSX.Element => (
+  <ol class="steps">
+    <li>
+      On a server of this cluster, run <code>pinswarm invite</code>.
+    </li>
+    <li>
+      Install pinswarm on the new machine, and run the <code>pinswarm join</code> command that was printed.
+    </li>
+  </ol>
+)
+
+export function AddMachineDialog ({ onClose }: { readonly onClose: () => void }): JSX.Element {
+  return (
+    <Dialog title="Add a machine" onClose={onClose} actions={<Button onClick={onClose}>Close</Button>}>
+      <JoinSteps />
+      <p class="muted">The machine appears here within a minute. To add a phone or a browser, use Invite.</p>
+    </Dialog>
+  )
+}
+
+interface Props {
+  readonly session: Session
+  readonly machine: Machine
+  /** Whether a peer repairs pins. Undefined if that is unknown, as in a tab. */
+  readonly repairs: boolean | undefined
+  readonly onChanged: () => void
+  readonly onClose: () => void
+}
+
+function Replacing ({ machine: { holdings }, repairs }: Props): JSX.Element {
+  const unavailable = holdings?.unavailable.files ?? 0
+  return (
+    <>
+      {unavailable > 0 && (
+        <Notice tone="error">
+          {files(unavailable, 'has', 'have')}{' '}
+          no copy on any reachable machine, and a replacement cannot restore that content. If the disk is readable, move
+          it to another machine instead.
+        </Notice>
+      )}
+      <p>If the other machines lack space, add a new one first:</p>
+      <JoinSteps />
+      <p>
+        Then remove this one. {repairs === false
+          ? 'Automatic repair is off, so its copies are replaced only after you enable it.'
+          : 'Automatic repair then replaces its copies without waiting for it to return.'}
+      </p>
+    </>
+  )
+}
+
+function drainText ({ draining, complete, allocated, unconfirmed = 0, reconciler }: DrainStatus): string {
+  if (complete) return 'The drain is complete. Remove the machine, and then stop it.'
+  if (reconciler === undefined) return 'Draining needs automatic repair, which no server is running. See Settings.'
+  return draining
+    ? `${files(allocated + unconfirmed, 'has', 'have')} yet to move. The drain continues if you close this page.`
+    : 'Draining moves all files of this machine to the others, without lowering their number of copies. It can then be removed.'
+}
+
+function Draining ({ status }: { readonly status: DrainStatus }): JSX.Element {
+  const { draining, blocked, blockedPins, unprotected } = status
+  return (
+    <>
+      <p role="status">{drainText(status)}</p>
+      {draining && blocked > 0 && (
+        <Notice tone="warning">
+          {plural(blocked, 'file')} cannot move now:{' '}
+          {[...new Set(blockedPins.map(({ reason }) => reason))].join(', ')}. Add a machine, or lower the number of
+          copies.
+        </Notice>
+      )}
+      {unprotected > 0 && (
+        <Notice tone="warning">
+          {files(unprotected, 'is', 'are')} held only by Go or older peers. Do not add them again during the drain.
+        </Notice>
+      )}
+    </>
+  )
+}
+
+/** The interval in ms at which the progress of a drain is polled. Each request scans the pinset. */
+const drainInterval = 5_000
+
+/** Drains a machine that is online, or replaces one that is offline. */
+export function MachineDialog (props: Props): JSX.Element {
+  const { session, machine: { id, name, state, isSelf }, onChanged, onClose } = props
+  const { client } = session
+  const isOffline = state === 'offline'
+  const [loaded, reload] = useLoaded(
+    session,
+    `drain ${id} ${state}`,
+    async (signal) => isOffline ? undefined : await unlessNotFound(client.peerDrainStatus(id, { signal }))
+  )
+  const status = valueOf(loaded)
+  useInterval(reload, status?.draining === true ? drainInterval : undefined)
+  const [running, setRunning] = useState<string>()
+  const [failure, setFailure] = useState<{ readonly what: string, readonly error: unknown }>()
+  const action = (verb: string, call: () => Promise<void>): { busy: boolean, onClick: () => void } => ({
+    busy: running === verb,
+    onClick: () => {
+      setRunning(verb)
+      setFailure(undefined)
+      void call().catch((error: unknown) => setFailure({ what: `Could not ${verb} ${name}`, error })).finally(() => {
+        setRunning(undefined)
+        reload()
+        onChanged()
+      })
+    }
+  })
+  const remove = action('remove', async () => {
+    await client.peerRemove(id)
+    toast({ text: isOffline ? `Removed ${name}` : `Removed ${name}. If it is still running, stop it.` })
+    onClose()
+  })
+  const drain = action('drain', async () => await client.peerDrain(id))
+  const cancel = action('stop draining', async () => await client.peerDrainCancel(id))
+  const canDrain = status?.reconciler !== undefined
+  // The peer refuses to remove a running machine that holds the last copy of a file.
+  const canRemove = !isSelf && (isOffline || session.mode === 'remote') && loaded.kind === 'loaded'
+    && (!canDrain || status.complete)
+  return (
+    <Dialog
+      title={`${isOffline ? 'Replace' : 'Drain'} ${name}`}
+      onClose={onClose}
+      actions={
+        <>
+          <Button onClick={onClose}>Close</Button>
+          {status?.draining === true && <Button {...cancel}>Stop draining</Button>}
+          {canDrain && !status.draining && <Button tone="primary" {...drain}>Start draining</Button>}
+          {canRemove && <Button tone="danger" icon="trash" {...remove}>Remove from the cluster</Button>}
+        </>
+      }
+    >
+      {isOffline && <Replacing {...props} />}
+      {status !== undefined && <Draining status={status} />}
+      {!isOffline && loaded.kind === 'loading' && <p role="status">Checking the files of {name}…</p>}
+      {!isOffline && loaded.kind === 'loaded' && status === undefined && (
+        <p>This peer cannot drain machines. Open the dashboard of a pinswarm server.</p>
+      )}
+      {loaded.kind === 'failed' && <Failure what="Could not check the machine" error={loaded.error} />}
+      {failure !== undefined && <Failure {...failure} />}
+      <p class="muted">
+        <CopyText text={id} label="Copy the peer ID" />
+      </p>
+    </Dialog>
+  )
+}

@@ -1,0 +1,75 @@
+/** Combines what the member list, the inventory and the storage reports say about each machine. */
+import type { Inventory, InventoryPeer } from '../../../../src/replication/inventory/report.ts'
+import type { Member } from '../../session/members.ts'
+
+/** In bytes. `used` and `limit` are unknown if the server refuses the request, and only its metric is available. */
+export interface Space {
+  readonly free: number
+  readonly used?: number | undefined
+  readonly limit?: number | undefined
+}
+
+export interface Machine {
+  readonly id: string
+  /** The peer name, or the end of the peer ID. */
+  readonly name: string
+  readonly isTab: boolean
+  readonly isSelf: boolean
+  /** An `unresponsive` server sends pings, but it or its IPFS node does not respond to requests. */
+  readonly state: 'online' | 'awaited' | 'unresponsive' | 'offline'
+  /** Unix time in ms. It is kept up to date only while the machine is offline. */
+  readonly lastSeen: number | undefined
+  readonly space: Space | undefined
+  /** Undefined without an inventory, or if the machine should hold no files. */
+  readonly holdings: InventoryPeer | undefined
+}
+
+export interface MachineSources {
+  readonly self: string
+  readonly members: readonly Member[]
+  readonly inventory: Inventory | undefined
+  readonly spaces: ReadonlyMap<string, Space>
+}
+
+export const machineName = (id: string, name: string): string => name === '' ? `Peer …${id.slice(-8)}` : name
+
+/** A server with fewer free bytes than this counts as full, because a typical file no longer fits. */
+const minFree = 100e6
+
+/** Returns true if new files will fail on a server. A small store counts as full only when 95% of it is used. */
+export const isFull = ({ state, space }: Machine): boolean =>
+  state !== 'offline' && space !== undefined && space.free <= Math.min(minFree, (space.limit ?? Infinity) / 20)
+
+const needsAttention = (machine: Machine): boolean =>
+  machine.state === 'offline' || machine.state === 'unresponsive' || isFull(machine)
+
+function stateOf ({ state }: Member, holdings: InventoryPeer | undefined): Machine['state'] {
+  if (state === 'silent' || (state === 'awaited' && holdings?.problem === 'offline')) return 'offline'
+  if (state === 'awaited') return 'awaited'
+  return holdings?.problem === 'unresponsive' ? 'unresponsive' : 'online'
+}
+
+/** Lists the machines, those with a problem first and tabs last. A removed peer is listed while files depend on it. */
+export function machinesOf ({ self, members, inventory, spaces }: MachineSources): readonly Machine[] {
+  const holders = new Map(inventory?.peers.map((peer) => [peer.id, peer]))
+  const known = new Set(members.map(({ id }) => id))
+  const unlisted = [...holders.values()].filter(({ id, problem }) => !known.has(id) && problem === 'offline')
+    .map(({ id }): Member => ({ id, name: '', isTab: false, state: 'silent' }))
+  return [...members, ...unlisted].map((member): Machine => {
+    const { id, name, isTab, lastSeen } = member
+    const holdings = holders.get(id)
+    return {
+      id,
+      name: machineName(id, name === '' ? holdings?.peername ?? '' : name),
+      isTab,
+      isSelf: id === self,
+      state: stateOf(member, holdings),
+      lastSeen: typeof holdings?.last_seen === 'string' ? Date.parse(holdings.last_seen) : lastSeen,
+      space: isTab ? undefined : spaces.get(id),
+      holdings
+    }
+  }).toSorted((one, other) =>
+    Number(one.isTab) - Number(other.isTab) || Number(needsAttention(other)) - Number(needsAttention(one))
+    || Number(other.isSelf) - Number(one.isSelf) || one.name.localeCompare(other.name) || one.id.localeCompare(other.id)
+  )
+}

@@ -1,0 +1,28 @@
+/** Phrases that several parts of the overview share. */
+import { formatBytes, plural } from '../../format.ts'
+import type { Machine } from './machines.ts'
+
+/** Returns a phrase such as `1 file has` or `2 files have`. */
+export const files = (count: number, one: string, many: string): string =>
+  `${plural(count, 'file')} ${count === 1 ? one : many}`
+
+/** Returns a phrase such as `2 files (1.2 MB)`. */
+export const filesWithSize = (total: { readonly files: number, readonly bytes: number }): string =>
+  `${plural(total.files, 'file')}${total.bytes > 0 ? ` (${formatBytes(total.bytes)})` : ''}`
+
+/** Formats a time of today as `18:49`, and an earlier one with its date. */
+export function moment (time: number): string {
+  const date = new Date(time)
+  const isToday = date.toDateString() === new Date().toDateString()
+  return date.toLocaleString(undefined, { timeStyle: 'short', dateStyle: isToday ? undefined : 'medium' })
+}
+
+export const offlineText = ({ name, lastSeen }: Pick<Machine, 'name' | 'lastSeen'>): string =>
+  lastSeen === undefined ? `${name} is offline` : `${name} has been offline since ${moment(lastSeen)}`
+
+/** Returns a phrase such as `a is`, `a and b are` or `a and 2 others are`. */
+export function machinesAre (names: readonly string[]): string {
+  const [first = '', second] = names
+  if (second === undefined) return `${first} is`
+  return `${first} and ${names.length === 2 ? second : plural(names.length - 1, 'other')} are`
+}

@@ -1,0 +1,68 @@
+/** Shows the headline: in full on the overview, and in short on the other pages. */
+import type { JSX } from 'preact'
+import { hrefOf, hrefWith } from '../../route.ts'
+import type { IconName, Tone } from '../../ui/index.ts'
+import { Icon, LinkButton } from '../../ui/index.ts'
+import type { Headline } from './headline.ts'
+import { isFull, type Machine } from './machines.ts'
+import { machinesAre } from './phrases.ts'
+
+const icons: Readonly<Record<Tone, IconName>> = { good: 'safe', busy: 'warning', bad: 'warning', idle: 'unknown' }
+
+const iconOf = ({ tone, filter }: Headline): IconName => filter === 'pending' ? 'recover' : icons[tone]
+
+/** `isEmpty`: the cluster has no files, and the user may add some. */
+export function Summary (
+  { headline, isEmpty }: { readonly headline: Headline, readonly isEmpty: boolean }
+): JSX.Element {
+  const { tone, sentence, cause, notes, filter } = headline
+  return (
+    <header class={`summary ${tone}`}>
+      <span class="summary-icon">
+        <Icon name={isEmpty ? 'folder' : iconOf(headline)} size={30} />
+      </span>
+      <div class="summary-text" aria-live="polite">
+        <h1>
+          {sentence}
+          {cause !== undefined && (
+            <>
+              : <span>{cause}</span>
+            </>
+          )}
+        </h1>
+        {notes.length > 0 && <p>{notes.join(' ')}</p>}
+      </div>
+      {isEmpty
+        ? <LinkButton tone="primary" icon="add" href={hrefOf('add')}>Add content</LinkButton>
+        : (
+          <LinkButton tone={tone === 'bad' ? 'primary' : 'plain'} href={hrefWith(['pins'], { filter })}>
+            {filter === undefined ? 'Browse files' : 'Show these files'}
+          </LinkButton>
+        )}
+    </header>
+  )
+}
+
+export function ShortSummary ({ headline }: { readonly headline: Headline }): JSX.Element {
+  const { tone, cause, short, filter } = headline
+  const href = filter === undefined ? hrefOf('overview') : hrefWith(['pins'], { filter })
+  return (
+    <a class={`short-summary ${tone}`} href={href} title={cause}>
+      <Icon name={iconOf(headline)} />
+      <span>{short}</span>
+    </a>
+  )
+}
+
+export function FullDisks ({ machines }: { readonly machines: readonly Machine[] }): JSX.Element | null {
+  const names = machines.filter(isFull).map(({ name }) => name)
+  if (names.length === 0) return null
+  return (
+    <div class="banner" role="status">
+      <Icon name="warning" />
+      <p>
+        {machinesAre(names)} full, so new files will fail there. <a href={hrefOf('overview')}>See what to do</a>
+      </p>
+    </div>
+  )
+}

@@ -1,0 +1,107 @@
+/** Lists the problems that need a person, each with the action that fixes it. */
+import type { ActiveAlert } from '../../../../src/history/types.ts'
+import type { Inventory } from '../../../../src/replication/inventory/report.ts'
+import type { ReplicationReport } from '../../../../src/replication/report.ts'
+import { formatBytes, plural } from '../../format.ts'
+import { isFull, type Machine } from './machines.ts'
+import { files, offlineText } from './phrases.ts'
+
+export type Remedy =
+  | { readonly kind: 'replace' | 'show-files', readonly machine: Machine }
+  | { readonly kind: 'enable-repair' | 'raise-limit' | 'retry' | 'add-machine' }
+
+export interface Task {
+  readonly tone: 'bad' | 'busy'
+  readonly title: string
+  readonly text: string
+  /** Undefined if the problem has to be fixed on the machine itself. */
+  readonly remedy?: Remedy | undefined
+}
+
+export interface TaskSources {
+  readonly machines: readonly Machine[]
+  readonly inventory: Inventory | undefined
+  /** Undefined in a tab. */
+  readonly report: ReplicationReport | undefined
+  readonly alerts: readonly ActiveAlert[]
+}
+
+function offlineTask (machine: Machine): Task {
+  const unavailable = machine.holdings?.unavailable.files ?? 0
+  return {
+    tone: unavailable > 0 ? 'bad' : 'busy',
+    title: offlineText(machine),
+    text: unavailable > 0
+      ? `Start it again, because ${files(unavailable, 'has', 'have')} no copy on any reachable machine.`
+      : 'Start it again, or replace it if it is gone for good.',
+    remedy: { kind: 'replace', machine }
+  }
+}
+
+function fullTask (machine: Machine): Task {
+  const { name, isSelf, space: { free = 0 } = {} } = machine
+  const left = free === 0 ? 'It has no free space.' : `It has only ${formatBytes(free)} left.`
+  return {
+    tone: 'busy',
+    title: `${name} is full`,
+    text: `${left} Raise its storage limit${isSelf ? '' : ' in its own dashboard'}, free disk space, or remove files.`,
+    remedy: isSelf ? { kind: 'raise-limit' } : { kind: 'show-files', machine }
+  }
+}
+
+function machineTask (machine: Machine): Task | undefined {
+  const { name, state, holdings } = machine
+  if (state === 'offline') return offlineTask(machine)
+  if (state === 'unresponsive') {
+    const text = 'It is connected, but does not report its copies. Check its disk and its IPFS daemon.'
+    return { tone: 'bad', title: `${name} is not responding`, text, remedy: { kind: 'show-files', machine } }
+  }
+  if (isFull(machine)) return fullTask(machine)
+  if (holdings === undefined || holdings.failed === 0) return undefined
+  const title = `${name} failed to store ${plural(holdings.failed, 'file')}`
+  return { tone: 'busy', title, text: 'The page of each file shows the error.', remedy: { kind: 'retry' } }
+}
+
+function* clusterTasks ({ machines, inventory, report }: TaskSources): Generator<Task> {
+  if (inventory === undefined || inventory.files === 0) return
+  if (machines.filter(({ isTab }) => !isTab).length === 1) {
+    const text = 'A second machine protects your files against a disk failure.'
+    yield { tone: 'busy', title: 'The cluster has only one server', text, remedy: { kind: 'add-machine' } }
+    return
+  }
+  if (report === undefined) return
+  // Files that every server holds need no repair.
+  const hasAllocations = report.offline.some(({ pins }) => pins > 0)
+    || inventory.peers.some((peer) => peer.files < inventory.files)
+    || inventory.peers.length < machines.filter(({ isTab }) => !isTab).length
+  if (report.repair === 'off' && report.reconciler === undefined && hasAllocations) {
+    const text = 'If a machine fails, its copies are not replaced.'
+    yield { tone: 'busy', title: 'Automatic repair is off', text, remedy: { kind: 'enable-repair' } }
+  }
+  const homeless = report.blocked['no eligible peer']
+  if (homeless > 0) {
+    const title = `${plural(homeless, 'file')} cannot get another copy`
+    yield { tone: 'busy', title, text: 'No other machine is online with free space.', remedy: { kind: 'add-machine' } }
+  }
+  if (report.counts.reappeared > 0) {
+    const title = `${plural(report.counts.reappeared, 'removed file')} reappeared`
+    yield { tone: 'busy', title, text: 'To list them, run “pinswarm health replication --list reappeared”.' }
+  }
+}
+
+/** The alerts that no other task covers, with their remedies. */
+const alertRemedies: Partial<Record<ActiveAlert['name'], string>> = {
+  clock: 'Turn on time synchronization on that machine.',
+  identity: 'A copied configuration folder causes this. Join the second machine as a new peer.'
+}
+
+/** Returns the tasks, the most urgent first. */
+export const tasksOf = (sources: TaskSources): readonly Task[] =>
+  [
+    ...sources.machines.flatMap((machine) => machine.isTab ? [] : machineTask(machine) ?? []),
+    ...clusterTasks(sources),
+    ...sources.alerts.flatMap(({ name, text: title }): readonly Task[] => {
+      const text = alertRemedies[name]
+      return text === undefined ? [] : [{ tone: 'busy', title, text }]
+    })
+  ].toSorted((one, other) => Number(other.tone === 'bad') - Number(one.tone === 'bad'))

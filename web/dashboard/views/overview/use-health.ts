@@ -1,0 +1,84 @@
+/** Loads the state of files and machines, which every page shows in short and the overview in full. */
+import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
+import type { Inventory } from '../../../../src/replication/inventory/report.ts'
+import { inventoryOf } from '../../session/inventory.ts'
+import type { Session } from '../../session/session.ts'
+import { useInterval, useLiveState, useLoaded, useMembers, valueOf } from '../../ui/index.ts'
+import { type Headline, headlineOf, type Knowledge } from './headline.ts'
+import { type Machine, machinesOf, type Space } from './machines.ts'
+
+export interface Health {
+  readonly headline: Headline
+  /** Undefined unless it is current. */
+  readonly inventory: Inventory | undefined
+  /** Empty while the dashboard is offline, because their state is then unknown. */
+  readonly machines: readonly Machine[]
+}
+
+/** The time in ms after which an inventory is outdated. A hung peer keeps its event stream open, so nothing else tells. */
+const maxAge = 40_000
+const tick = 3_000
+/** The interval in ms at which the free space is polled while no pin changes. */
+const spaceInterval = 30_000
+
+function useKnowledge (session: Session): Knowledge {
+  const watch = inventoryOf(session)
+  const [knowledge, setKnowledge] = useState<Knowledge>(watch.state)
+  const updatedAt = useRef(Date.now())
+  useEffect(() =>
+    watch.onChange(() => {
+      updatedAt.current = Date.now()
+      setKnowledge(watch.state)
+    }), [watch])
+  const expire = useCallback(() => {
+    if (watch.state.kind === 'loaded' && Date.now() - updatedAt.current > maxAge) setKnowledge({ kind: 'outdated' })
+  }, [watch])
+  useInterval(expire, tick)
+  return knowledge
+}
+
+async function loadSpaces ({ client }: Session, signal: AbortSignal): Promise<ReadonlyMap<string, Space>> {
+  const [metrics, stats] = await Promise.all([
+    client.metrics('freespace', { signal }),
+    // The request fails while this peer's own IPFS node is down. The metrics then still show the free space of others.
+    client.peerStorage({ signal }).catch(() => undefined)
+  ])
+  const spaces = new Map<string, Space>()
+  for (const { peer, value } of metrics) if (/^\d+$/.test(value)) spaces.set(peer.toString(), { free: Number(value) })
+  for (const [id, { repoSize, storageMax }] of stats ?? []) {
+    const [used, limit] = [Number(repoSize), Number(storageMax)]
+    spaces.set(id, { used, limit, free: Math.max(0, limit - used) })
+  }
+  return spaces
+}
+
+/** Free space emits no events, so it is polled: slowly, and at the next tick after a pin has changed. */
+function useSpaces (session: Session): ReadonlyMap<string, Space> {
+  const [loaded, reload] = useLoaded(session, 'spaces', async (signal) => await loadSpaces(session, signal), [
+    'member:changed'
+  ])
+  const hasChanged = useRef(false)
+  useEffect(() =>
+    session.live.subscribe(['pin:added', 'pin:removed', 'status:changed'], () => {
+      hasChanged.current = true
+    }), [session])
+  const reloadIfChanged = useCallback(() => {
+    if (hasChanged.current) reload()
+    hasChanged.current = false
+  }, [reload])
+  useInterval(reloadIfChanged, tick)
+  useInterval(reload, spaceInterval)
+  return valueOf(loaded) ?? new Map()
+}
+
+export function useHealth (session: Session): Health {
+  const [known, spaces, { self, all: members }] = [useKnowledge(session), useSpaces(session), useMembers(session)]
+  const isOffline = useLiveState(session.live) === 'offline'
+  const knowledge: Knowledge = isOffline ? { kind: 'outdated' } : known
+  const inventory = knowledge.kind === 'loaded' ? knowledge.inventory : undefined
+  return {
+    headline: headlineOf(knowledge),
+    inventory,
+    machines: knowledge.kind === 'outdated' ? [] : machinesOf({ self, members, inventory, spaces })
+  }
+}
