@@ -65,6 +65,8 @@ import { readStateReset } from './folder/state-reset.ts'
 import type { HttpServer } from './http/server.ts'
 import { openHelia } from './ipfs/helia-node.ts'
 import { nodeKuboPost } from './ipfs/kubo-post.ts'
+import { JoinPage } from './join-page/join-page.ts'
+import { joinPageRoutes } from './join-page/routes.ts'
 import { serverAlerting } from './observations/alerting.ts'
 import { prepareRaft } from './raft/prepare-raft.ts'
 import type { ConfigFile } from './settings/config-file.ts'
@@ -78,6 +80,7 @@ import { directCertificate } from './transport/direct-certificate.ts'
 import { nodeTransports } from './transport/node-transports.ts'
 import { readPeerstore } from './transport/peerstore-file.ts'
 import { keepPeerstore } from './transport/peerstore-keeper.ts'
+import { WebSocketInlet } from './transport/websocket-inlet.ts'
 
 export interface RunOptions {
   readonly folder: Folder
@@ -137,7 +140,8 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
 
     // 3. Set up the network. `members` transfers pinned content between peers. `exchange` transfers the blocks of the
     // CRDT and the rewards ledger.
-    const transport = await openTransport(options, config)
+    const inlet = new WebSocketInlet()
+    const transport = await openTransport(options, config, inlet)
     const monitor = pubsubMonitor({ transport, logger }, { checkInterval: config.monitor.pubsubmon.checkInterval })
     const contentBlocks = new ServedBlocks()
     const members = new ContentExchange({ transport, logger, blocks: contentBlocks })
@@ -218,9 +222,10 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     const { history } = recorder
     const ready = async (): Promise<void> => await peer.ready()
     const createScrub = (interval: number): Scrub => new Scrub({ ...peer.context, store, measures, ready }, interval)
-    const live = new LiveConfig({ peer, history, setStorageMax, createScrub }, config)
+    const joinPage = new JoinPage({ ...options, peerId: peer.peerId, upgrade: inlet.upgrade })
+    const live = new LiveConfig({ peer, history, setStorageMax, createScrub, joinPage }, config)
     const alerting = serverAlerting(peer, history, options.config)
-    for (const service of [recorder, live, alerting]) await stack.start(service, abort)
+    for (const service of [recorder, joinPage, live, alerting]) await stack.start(service, abort)
     if (former !== undefined) await stack.start(former.settling(peer), abort)
     const { replication } = peer
     if (config.rewards !== undefined) {
@@ -239,12 +244,13 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     // periods could exceed the `docker stop` timeout.
     const routes = [
       ...historyRoutes(recorder),
+      ...joinPageRoutes(joinPage, options.file, options.config),
       ...sharingRoutes((host) => sharingInfo(config, sharing?.addresses() ?? [], host)),
       ...alertRoutes(alerting.alerts),
       ...settingsRoutes(settingsHost({ ...options, cluster: peer, history, webhook: alerting.webhook }))
     ]
     const apis = options.hasApis
-      ? await openApis({ peer, transport, connector, tracing, replication, rewards, routes }, options)
+      ? await openApis({ peer, transport, connector, tracing, replication, rewards, joinPage, routes }, options)
       : {}
     stack.defer(async () => {
       await Promise.all(Object.values(apis).map(async (api) => await api?.stop()))
@@ -301,11 +307,24 @@ async function openPeerTracing (
   return peerTracing(tracer)
 }
 
-async function openTransport ({ identity, folder, logger }: RunOptions, config: Config): Promise<Libp2pTransport> {
+async function openTransport (
+  { identity, folder, logger }: RunOptions,
+  config: Config,
+  inlet: WebSocketInlet
+): Promise<Libp2pTransport> {
   const { listenMultiaddress: listen, secret, mdnsInterval, enableRelayHop, tlsCertFile, tlsKeyFile } = config.cluster
   const tls = await readCertificate(folder, 'cluster.tls', tlsCertFile, tlsKeyFile)
   const certificate = listen.some(isWebRtcDirect) ? await directCertificate(folder.at('webrtc-direct.pem')) : undefined
-  const network = nodeTransports({ logger, listen, tls, certificate, secret, mdnsInterval, relayHop: enableRelayHop })
+  const network = nodeTransports({
+    logger,
+    listen,
+    tls,
+    certificate,
+    inlet,
+    secret,
+    mdnsInterval,
+    relayHop: enableRelayHop
+  })
   return await createLibp2pTransport({ privateKey: identity.privateKey, logger, ...network }, transportOptions(config))
 }
 
@@ -362,12 +381,13 @@ interface ServedComponents extends Pick<RunningPeer, 'peer' | 'transport'> {
   readonly replication: Replication | undefined
   readonly rewards: Rewards | undefined
   readonly tracing: PeerTracing | undefined
+  readonly joinPage: JoinPage
   readonly routes: readonly RestRoute[]
 }
 
 /** Creates the configured API servers without starting them. */
 async function openApis (
-  { peer, transport, connector, tracing, replication, rewards, routes }: ServedComponents,
+  { peer, transport, connector, tracing, replication, rewards, joinPage, routes }: ServedComponents,
   { config, folder, logger }: RunOptions
 ): Promise<Pick<RunningPeer, 'rest' | 'pinsvc' | 'proxy'>> {
   const { api: { restapi, pinsvcapi, ipfsproxy }, ipfsConnector } = config()
@@ -382,7 +402,7 @@ async function openApis (
       peer,
       closedToGateway(restapi, config()),
       host,
-      async () => await resolvedInvitation(config(), peer.peerId, transport.addresses()),
+      async () => joinPage.complete(await resolvedInvitation(config(), peer.peerId, transport.addresses())),
       [
         ...editingRoutes,
         ...raftRoutes(peer.consensus),

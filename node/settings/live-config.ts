@@ -10,6 +10,7 @@ import type { History } from '../../src/history/history.ts'
 import { settingNames, valuesOf } from '../../src/settings/settings.ts'
 import type { SettingName, SettingValues } from '../../src/settings/types.ts'
 import { peerOptions } from '../component-options.ts'
+import type { JoinPage } from '../join-page/join-page.ts'
 
 export interface LiveConfigComponents {
   readonly peer: ClusterPeer
@@ -17,6 +18,7 @@ export interface LiveConfigComponents {
   /** Sets the storage limit of the embedded store. Undefined with kubo. */
   readonly setStorageMax?: ((bytes: bigint) => void) | undefined
   readonly createScrub: (interval: number) => Startable
+  readonly joinPage: Pick<JoinPage, 'update'>
 }
 
 function describe (name: SettingName, values: SettingValues): string {
@@ -78,6 +80,7 @@ export class LiveConfig implements Startable {
     for (const text of new Set(changed.map((name) => describe(name, after)))) {
       history.add({ kind: 'settings:changed', text })
     }
+    this.#followUp(async () => await this.#components.joinPage.update())
     if (hasNewScrub) this.#followUp(async () => await this.#restartScrub())
     if (changed.length > 0) this.#followUp(async (options) => await peer.announce(options))
     if (after.storage_max > before.storage_max) {

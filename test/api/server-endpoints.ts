@@ -30,5 +30,8 @@ export const serverEndpoints = [
     endpointOf
   ),
   // The handlers of these endpoints need Node.js.
-  ['GET', '/tickets/:cid', 'ticket'] as const
+  ['GET', '/tickets/:cid', 'ticket'] as const,
+  ['GET', '/join-page', 'joinPage'] as const,
+  ['POST', '/join-page', 'joinPageEnable'] as const,
+  ['DELETE', '/join-page', 'joinPageDisable'] as const
 ]

@@ -16,20 +16,20 @@ role is not enforced: only \`consensus.crdt.trusted_peers\` of the other peers d
   flags: {
     role: optional('member|reader', 'role of the invited browsers and peers (default: member; with rewards, reader)'),
     noSecret: toggle('omit the cluster secret; the new member is asked for it'),
+    phone: toggle('turn on the join page, and print a link and QR code for a phone or another computer'),
     url: optional('url', "address of a dashboard that is deployed elsewhere (default: this peer's dashboard)")
   },
   examples: [
     ['invite', 'print an invitation that includes the cluster secret'],
+    ['invite --phone', 'invite a phone on the same network'],
     ['invite --role reader --no-secret', 'invite readers, and send them the secret separately'],
     ['invite --url https://dash.example/', 'link to another dashboard']
   ],
-  notes: `A page can be a member only on HTTPS or localhost. For a phone or another device, choose one of these:
-
-- Serve the dashboard's static files (dist/webui) from an HTTPS site, and pass its address as --url. The API stays
-  on 127.0.0.1.
-- Set \`basic_auth_credentials\` in \`api.restapi\` first: without them, anyone who reaches the API can unpin everything.
-  Then set \`ssl_cert_file\`, \`ssl_key_file\` and a network address in \`http_listen_multiaddress\`. Joining needs no
-  password.`,
+  notes:
+    `A page can be a member only on HTTPS or localhost. --phone makes the running peer serve a join page over HTTPS, on port
+9099 if that is free, and saves this as \`cluster.join_page_multiaddress\`. The port serves only the dashboard's files and
+the private cluster connection, not the API. Unless \`cluster.tls_cert_file\` is set, the peer generates a certificate,
+which the browser warns about. To close the port, remove the key or use Invite in the dashboard.`,
   run: async (context) => await (await import('./invite.ts')).invite(context, context.flags)
 })
 

@@ -6,7 +6,7 @@ import type { Config } from '../../../../src/config/config.ts'
 import { replicationMode } from '../../../../src/config/replication.ts'
 import { noRaftFollowers } from '../../../../src/config/sections/raft.ts'
 import { reachRank } from '../../../../src/join/browser-addresses.ts'
-import { noTabsInRaft } from '../../../../src/join/join-link.ts'
+import { defaultRole, noTabsInRaft } from '../../../../src/join/join-link.ts'
 import { isLocal as isPrivate } from '../../../../src/transport/addresses.ts'
 import { invitationOf } from '../../../apis/invitation.ts'
 import { invocation, quoted } from '../../invocation.ts'
@@ -15,11 +15,13 @@ import { CommandError } from '../context.ts'
 import { loadConfig } from '../folder-access.ts'
 import { invitationText } from './invitation-text.ts'
 import type { Interfaces, JoinLinks, LinkOptions } from './join-links.ts'
-import { configuredAddresses, expand, joinLinks, runningAddresses } from './join-links.ts'
+import { configuredAddresses, expand, joinLinks } from './join-links.ts'
+import { enableJoinPage, queryRunningPeer } from './running-peer.ts'
 
 export interface InviteFlags {
   readonly role?: string | undefined
   readonly noSecret: boolean
+  readonly phone: boolean
   readonly url?: string | undefined
 }
 
@@ -160,11 +162,42 @@ function forPeers (
   ]
 }
 
+/** Explains the browser's warning about a generated certificate. */
+const certificateNote = (fingerprint: string | undefined): readonly string[] =>
+  fingerprint === undefined ? [] : [
+    '',
+    'The browser will warn that the connection is not private, because this peer made its own certificate. Choose',
+    'Advanced, then Proceed. On a network that you do not trust, first compare the SHA-256 fingerprint:',
+    `  ${fingerprint}`
+  ]
+
+/** Returns the instructions for `--phone`: one link with its QR code, and the links for other networks. */
+function forPhones (
+  { urls: [first = '', ...others], fingerprint }: JoinLinks,
+  { withSecret }: LinkOptions,
+  qrCode: (text: string) => string | undefined
+): readonly string[] {
+  return [
+    'The join page is on. It serves only the dashboard files and the private cluster connection, not the API.',
+    withSecret
+      ? 'This link contains the cluster secret. Share it like a password.'
+      : 'This link has no cluster secret. Send the secret separately.',
+    '',
+    `  ${first}`,
+    '',
+    qrCode(first)?.trimEnd() ?? 'No QR code: the link lists too many trusted peers.',
+    ...certificateNote(fingerprint),
+    '',
+    `If the page does not load, check that the phone can reach ${new URL(first).host} through any firewall.`,
+    ...others.length === 0 ? [] : ['Links for the other addresses of this peer:', ...others.map((url) => `  ${url}`)]
+  ]
+}
+
 /**
  * Returns the instructions for joining from a browser. `qrCode` returns undefined if the text is too long to encode.
  */
 function forBrowsers (
-  { urls, short, isLocal }: JoinLinks,
+  { urls, short, isLocal, fingerprint }: JoinLinks,
   { role }: LinkOptions,
   isRunning: boolean,
   qrCode: (text: string) => string | undefined
@@ -173,7 +206,8 @@ function forBrowsers (
     return [
       '',
       'No join link for browsers. It requires a browser listener, such as /ip4/0.0.0.0/tcp/9098/ws in cluster.listen_multiaddress,',
-      'and a dashboard on localhost or HTTPS. For the dashboard, serve api.restapi on a TCP port, or pass another dashboard as --url.'
+      'and a dashboard on localhost or HTTPS. For the dashboard, serve api.restapi on a TCP port, or pass another dashboard as --url.',
+      'Or use --phone, which sets up both.'
     ]
   }
   return [
@@ -182,10 +216,11 @@ function forBrowsers (
     ...(short.length > maxCopied ? urls.slice(0, 1) : urls).map((each) => `  ${each}`),
     '',
     qrCode(short)?.trimEnd() ?? 'No QR code: the link lists too many trusted peers.',
+    ...certificateNote(fingerprint),
     ...isLocal
       ? [
         '',
-        'These links work only on this machine: browsers require localhost or HTTPS, and a reachable peer address. For other devices, see --help.'
+        'These links work only on this machine: browsers require localhost or HTTPS, and a reachable peer address. For other devices, use --phone.'
       ]
       : [],
     ...role === 'reader'
@@ -244,7 +279,7 @@ function commandSummary (
  * `forBrowsers`. Includes a QR code only if a phone can open the link.
  */
 function linkSummary (
-  { short, isLocal }: JoinLinks,
+  { short, isLocal, fingerprint }: JoinLinks,
   isRunning: boolean,
   qrCode: (text: string) => string | undefined
 ): readonly string[] {
@@ -257,9 +292,10 @@ function linkSummary (
     '',
     `  ${short}`,
     ...code === undefined ? [] : ['', code.trimEnd()],
+    ...certificateNote(fingerprint),
     ...isLocal ? [''] : [],
     ...port === undefined ? [] : [`From your own computer, first run: ssh -L ${port}:127.0.0.1:${port} USER@THIS-HOST`],
-    ...isLocal ? ['For a phone, see invite --help.'] : []
+    ...isLocal ? ['For a phone, run invite --phone.'] : []
   ]
 }
 
@@ -270,36 +306,36 @@ export async function invite (context: ServiceContext, flags: InviteFlags): Prom
   if (flags.url !== undefined && !/^https?:\/\/[^\s]+$/.test(flags.url)) {
     throw inviteError(`--url ${JSON.stringify(flags.url)} is not an HTTP(S) URL`)
   }
+  if (flags.phone && flags.url !== undefined) throw inviteError('use either --phone or --url')
   const { config, identity } = await loadConfig(context)
   if (config.cluster.secret === '') {
     throw inviteError('cluster.secret is empty, so anyone can join this peer. Set a secret first')
   }
-  // Owners are not trusted, so the cluster ignores their pins. A follower refuses them instead of reporting success.
-  const role = flags.role ?? (config.rewards === undefined ? 'member' : 'reader')
+  const role = flags.role ?? defaultRole(config.rewards?.payer)
   const isRaft = config.consensus.raft !== undefined
   if (isRaft && role === 'reader') throw inviteError(noRaftFollowers)
   const options: LinkOptions = { role, withSecret: !flags.noSecret, url: flags.url }
   const interfaces = networkInterfaces()
   const isBrief = context.outIsTerminal === true
-  const peers = (isBrief ? commandSummary : forPeers)(
-    config,
-    peerInvitation(config, identity.peerId, interfaces, options),
-    options
-  )
-  if (isRaft) return context.out([...peers, ''].join('\n'))
-  const running = await runningAddresses(context, config, identity.peerId)
+  const peers = (): readonly string[] =>
+    (isBrief ? commandSummary : forPeers)(config, peerInvitation(config, identity.peerId, interfaces, options), options)
+  if (isRaft && flags.phone) throw inviteError(noTabsInRaft)
+  if (isRaft) return context.out([...peers(), ''].join('\n'))
+  const enabled = flags.phone ? await enableJoinPage(context, config) : undefined
+  const running = await queryRunningPeer(context, config, identity.peerId)
   const links = joinLinks(
     config,
     identity.peerId,
-    running ?? await configuredAddresses(config, identity.peerId, interfaces),
+    running?.addresses ?? await configuredAddresses(config, identity.peerId, interfaces),
     interfaces,
-    options
+    { ...options, joinPage: enabled ?? running?.joinPage }
   )
   const { default: encodeQR } = await import('qr')
   const qrCode = (text: string): string | undefined =>
     text.length > maxCode ? undefined : encodeQR(text, 'ascii', { ecc: 'low', border: 2 })
+  if (flags.phone) return context.out([...forPhones(links, options, qrCode), ''].join('\n'))
   const browsers = isBrief && links.short !== undefined
     ? linkSummary(links, running !== undefined, qrCode)
     : forBrowsers(links, options, running !== undefined, qrCode)
-  context.out([...peers, ...browsers, ''].join('\n'))
+  context.out([...peers(), ...browsers, ''].join('\n'))
 }

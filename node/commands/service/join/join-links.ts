@@ -6,11 +6,11 @@ import type { networkInterfaces } from 'node:os'
 import type { Config } from '../../../../src/config/config.ts'
 import type { JoinRole } from '../../../../src/join/join-link.ts'
 import { encodeJoinFragment } from '../../../../src/join/join-link.ts'
+import type { JoinPageState } from '../../../../src/join/join-page.ts'
+import { joinPageLink } from '../../../../src/join/join-page.ts'
 import { isLoopback } from '../../../../src/transport/addresses.ts'
 import type { NameResolver } from '../../../../src/transport/dial/dns-addresses.ts'
 import { invitationOf, resolvedInvitation } from '../../../apis/invitation.ts'
-import { localApi } from '../../../apis/local-api.ts'
-import type { ServiceContext } from '../context.ts'
 import { urlOf } from '../urls.ts'
 
 export type Interfaces = ReturnType<typeof networkInterfaces>
@@ -20,6 +20,8 @@ export interface LinkOptions {
   readonly withSecret: boolean
   /** URL of a separately hosted dashboard. Defaults to the dashboard that this peer serves. */
   readonly url?: string | undefined
+  /** The join page of the running peer. Its links are preferred, unless `url` is set. */
+  readonly joinPage?: JoinPageState | undefined
 }
 
 /** Expands `0.0.0.0` or `::` to this machine's addresses, with loopback last. */
@@ -34,41 +36,6 @@ export function expand (address: Multiaddr, interfaces: Interfaces): readonly Mu
   return own.toSorted((a, b) => Number(a.internal) - Number(b.internal)).map((item) =>
     multiaddr(text.replace(unspecified[0], `/${family === 'IPv4' ? 'ip4' : 'ip6'}/${item.address}/`))
   )
-}
-
-/** Timeout for querying the running peer's addresses, in ms. */
-const queryTimeout = 2000
-
-/**
- * Queries the running peer for the addresses that browsers can dial. These include the webrtc-direct address, whose
- * certificate only a running peer knows. Returns undefined if this folder's peer is not running.
- */
-export async function runningAddresses (
-  { folder, logger }: ServiceContext,
-  config: Config,
-  self: PeerId
-): Promise<readonly Multiaddr[] | undefined> {
-  const api = await localApi(folder, config.api)
-  if (api === undefined) return undefined
-  const [{ ClusterClient }, { nodeTransport }, { parseHosts }] = await Promise.all([
-    import('../../../../src/api/client.ts'),
-    import('../../../http/client-transport.ts'),
-    import('../../ctl/endpoints.ts')
-  ])
-  try {
-    const endpoints = await parseHosts(api.host, api.https)
-    const client = new ClusterClient({
-      credentials: api.credentials,
-      transport: nodeTransport({ endpoints, timeout: queryTimeout, checkCertificate: false })
-    })
-    const { addresses } = await client.invite({ secret: false })
-    return addresses.length > 0 && addresses.every((address) => address.toString().endsWith(`/p2p/${self.toString()}`))
-      ? addresses
-      : undefined
-  } catch (error) {
-    logger.forComponent('service').debug('failed to get the addresses of the running peer:', error)
-    return undefined
-  }
 }
 
 /**
@@ -111,6 +78,8 @@ export interface JoinLinks {
   readonly short?: string | undefined
   /** True if the links only work on this machine. */
   readonly isLocal: boolean
+  /** Set if the links open a page with a generated certificate. */
+  readonly fingerprint?: string | undefined
 }
 
 /** Builds the join links. Returns none if there is no browser-dialable address or no dashboard. */
@@ -119,12 +88,16 @@ export function joinLinks (
   self: PeerId,
   addresses: readonly Multiaddr[],
   interfaces: Interfaces,
-  { role, withSecret, url }: LinkOptions
+  { role, withSecret, url, joinPage }: LinkOptions
 ): JoinLinks {
   const { secret, ...link } = invitationOf(config, self, addresses)
+  const invited = { ...link, role, secret: withSecret ? secret : undefined }
+  if (url === undefined && joinPage !== undefined && joinPage.sites.length > 0) {
+    const urls = joinPage.sites.map((site) => joinPageLink(site, invited))
+    return { urls, short: urls[0], isLocal: false, fingerprint: joinPage.fingerprint }
+  }
   if (link.addresses.length === 0) return { urls: [], isLocal: false }
-  const withAddresses = (some: readonly Multiaddr[]): string =>
-    encodeJoinFragment({ ...link, addresses: some, role, secret: withSecret ? secret : undefined })
+  const withAddresses = (some: readonly Multiaddr[]): string => encodeJoinFragment({ ...invited, addresses: some })
   const isDirect = (address: Multiaddr): boolean => address.toString().includes('/webrtc-direct/')
   const few = [link.addresses.find((address) => !isDirect(address)), link.addresses.find(isDirect)].flatMap((address) =>
     address ?? []

@@ -2,10 +2,27 @@
 import type { Operation } from '../operation.ts'
 import { emptyResponse, inQuery, jsonOf, jsonResponse, listing, value } from '../operation.ts'
 import { goBoolean } from '../parameters.ts'
-import { choice, listOf, object } from '../schema.ts'
+import { boolean, choice, listOf, object, text } from '../schema.ts'
 import { ref } from '../values.ts'
 
 const drained = { peer: { description: 'the ID of the peer', schema: ref('PeerId') } }
+
+const joinPageState = {
+  200: jsonResponse(
+    'the state of the join page',
+    object({
+      enabled: boolean(),
+      sites: listOf(object({
+        url: text('the URL of the page'),
+        address: text('the multiaddr of the WebSocket on the same port'),
+        is_private: boolean('whether only the local network can reach the host')
+      })),
+      problem: text('why no other device can open the page'),
+      fingerprint: text('the SHA-256 fingerprint of the certificate, if the peer generated it')
+    }, ['problem', 'fingerprint'])
+  )
+}
+const needsAdmin = { 403: 'the caller has no admin rights' }
 
 export const peerOperations = {
   id: {
@@ -79,7 +96,11 @@ export const peerOperations = {
     description:
       'The link includes the cluster secret only for authorized requests. A request is authorized if it is authenticated, carries a token with the `invite` scope, or carries the token from the `invite.token` file of the peer.',
     parameters: [
-      inQuery('role', 'the role of the joining peer', choice(['member', 'reader'])),
+      inQuery(
+        'role',
+        'the role of the joining peer. The default is `member`, or `reader` with rewards',
+        choice(['member', 'reader'])
+      ),
       inQuery('secret', '`false` omits the cluster secret', choice(['true', 'false']))
     ],
     answers: value('Invite', 'the join link'),
@@ -88,5 +109,16 @@ export const peerOperations = {
       404: 'this peer does not create join links',
       409: 'browsers cannot join: the cluster has no secret, or this peer has no address that browsers can reach'
     }
+  },
+  joinPage: { summary: 'Get the state of the join page for phones', answers: joinPageState, failures: {} },
+  joinPageEnable: {
+    summary: 'Turn on the join page, and save this in service.json',
+    answers: joinPageState,
+    failures: { ...needsAdmin, 409: 'browsers cannot join this cluster, or the setting is read-only' }
+  },
+  joinPageDisable: {
+    summary: 'Turn off the join page, and save this in service.json',
+    answers: joinPageState,
+    failures: { ...needsAdmin, 409: 'the setting is read-only' }
   }
 } satisfies Record<string, Operation>

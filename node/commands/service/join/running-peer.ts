@@ -1,0 +1,74 @@
+/** Queries the folder's running peer for the parts of a join link that only it knows. */
+import type { PeerId } from '@libp2p/interface'
+import type { Multiaddr } from '@multiformats/multiaddr'
+import type { ClusterClient } from '../../../../src/api/client.ts'
+import { joinPageCalls } from '../../../../src/api/client/join-page-calls.ts'
+import { errorText } from '../../../../src/component.ts'
+import type { Config } from '../../../../src/config/config.ts'
+import type { JoinPageState } from '../../../../src/join/join-page.ts'
+import { localApi } from '../../../apis/local-api.ts'
+import { readLocalToken } from '../../../folder/local-tokens.ts'
+import type { ServiceContext } from '../context.ts'
+import { CommandError } from '../context.ts'
+
+/** Timeouts in ms. Enabling the join page writes two files and generates a certificate. */
+const queryTimeout = 2000
+const enableTimeout = 30_000
+
+/** Returns undefined if the folder's peer is not running. */
+async function localClient (
+  { folder }: ServiceContext,
+  config: Config,
+  timeout: number,
+  token?: string
+): Promise<ClusterClient | undefined> {
+  const api = await localApi(folder, config.api)
+  if (api === undefined) return undefined
+  const [{ ClusterClient }, { nodeTransport }, { parseHosts }] = await Promise.all([
+    import('../../../../src/api/client.ts'),
+    import('../../../http/client-transport.ts'),
+    import('../../ctl/endpoints.ts')
+  ])
+  const endpoints = await parseHosts(api.host, api.https)
+  return new ClusterClient({
+    credentials: token === undefined ? api.credentials : { token },
+    transport: nodeTransport({ endpoints, timeout, checkCertificate: false })
+  })
+}
+
+export interface RunningPeer {
+  /** The addresses that browsers can dial, including the webrtc-direct address with its certificate hash. */
+  readonly addresses: readonly Multiaddr[]
+  readonly joinPage: JoinPageState | undefined
+}
+
+/** Returns undefined if the folder's peer is not running, or if browsers cannot reach it. */
+export async function queryRunningPeer (
+  context: ServiceContext,
+  config: Config,
+  self: PeerId
+): Promise<RunningPeer | undefined> {
+  try {
+    const client = await localClient(context, config, queryTimeout)
+    if (client === undefined) return undefined
+    const { addresses } = await client.invite({ secret: false })
+    if (!addresses.every((address) => address.toString().endsWith(`/p2p/${self.toString()}`))) return undefined
+    // A peer of an earlier release has no join page.
+    return { addresses, joinPage: await joinPageCalls(client.json).get().catch(() => undefined) }
+  } catch (error) {
+    context.logger.forComponent('service').debug('failed to get the addresses of the running peer:', error)
+    return undefined
+  }
+}
+
+/** Enables the join page of the running peer. Throws CommandError unless another device can then open it. */
+export async function enableJoinPage (context: ServiceContext, config: Config): Promise<JoinPageState> {
+  const failure = (reason: string): CommandError => new CommandError('enabling the join page', reason)
+  const client = await localClient(context, config, enableTimeout, await readLocalToken(context.folder, 'admin'))
+  if (client === undefined) throw failure('this peer is not running, or has no REST API. Start it first')
+  const state = await joinPageCalls(client.json).enable().catch((error: unknown) => {
+    throw failure(errorText(error))
+  })
+  if (state.problem !== undefined) throw failure(state.problem)
+  return state
+}
