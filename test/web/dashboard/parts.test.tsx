@@ -10,7 +10,7 @@ import { Button, Dialog, Failure } from '../../../web/dashboard/ui/index.ts'
 import { AddDrop } from '../../../web/dashboard/views/add/drop.tsx'
 import { PinForm } from '../../../web/dashboard/views/add/pin.tsx'
 import { ConnectPage } from '../../../web/dashboard/views/connect/connect.tsx'
-import { QrCode } from '../../../web/dashboard/views/invite.tsx'
+import { QrCode } from '../../../web/dashboard/views/invite/qr-code.tsx'
 import { TestSession } from './session.ts'
 
 function draw (node: ComponentChild): HTMLElement {

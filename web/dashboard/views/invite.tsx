@@ -1,167 +1,215 @@
-/** Shows a join link as text and as a QR code. */
+/** The Invite dialog: shows a join link that works, or the one step that is needed to get one. */
 import type { JSX } from 'preact'
-import { useMemo, useState } from 'preact/hooks'
-import encodeQR from 'qr'
+import { useState } from 'preact/hooks'
 import '../styles/invite.css'
-import type { JoinRole } from '../../../src/join/join-link.ts'
-import { encodeJoinFragment } from '../../../src/join/join-link.ts'
+import { joinPageCalls } from '../../../src/api/client/join-page-calls.ts'
+import type { JoinLink, JoinRole } from '../../../src/join/join-link.ts'
+import { decodeJoinLink } from '../../../src/join/join-link.ts'
+import type { JoinPageState } from '../../../src/join/join-page.ts'
+import { httpStatus } from '../problem.ts'
+import { asAdmin } from '../ui/admin.tsx'
 import type { Session } from '../session/session.ts'
 import {
+  Button,
   Checkbox,
   Choice,
   CopyButton,
   Dialog,
   ErrorState,
+  Failure,
   LinkButton,
   Loading,
   Notice,
   useLoaded
 } from '../ui/index.ts'
+import type { InviteLink } from './invite/links.ts'
+import { inviteLinks } from './invite/links.ts'
+import { QrCode } from './invite/qr-code.tsx'
 
-interface Invite {
-  readonly url: string
-  readonly hasSecret: boolean
-  /** True if only a browser on the same machine can reach the link's addresses. */
-  readonly isLocal: boolean
+interface Invitation {
+  /** Undefined if browsers cannot reach the peer until the join page is enabled. */
+  readonly link: JoinLink | undefined
+  /** Undefined if the peer cannot serve a join page. */
+  readonly joinPage: JoinPageState | undefined
 }
 
-const isLoopback = (address: string): boolean => /^\/(ip4\/127\.|ip6\/::1\/|dns[46]?\/localhost\/)/.test(address)
-/** Returns the page URL without its fragment, so that invitees open the same dashboard. */
-const pageUrl = (): string => location.href.replace(/#.*$/, '')
-
-async function createInvite (session: Session, role: JoinRole, secret: boolean, signal: AbortSignal): Promise<Invite> {
-  const of = (
-    fragment: string,
-    hasSecret: boolean,
-    addresses: readonly { readonly toString: () => string }[]
-  ): Invite => ({
-    url: `${pageUrl()}#${fragment}`,
-    hasSecret,
-    isLocal: addresses.length > 0 && addresses.every((address) => isLoopback(address.toString()))
-  })
+/** Without a `role`, the peer chooses it. */
+async function createInvitation (
+  session: Session,
+  role: JoinRole | undefined,
+  secret: boolean,
+  signal: AbortSignal
+): Promise<Invitation> {
   if (session.peer !== undefined) {
     // A browser peer invites others with the link that it used to join, but without the secret.
     const { joined } = session.peer
-    return of(encodeJoinFragment({ ...joined, role, secret: undefined }), false, joined.addresses)
+    return { link: { ...joined, role: role ?? joined.role, secret: undefined }, joinPage: undefined }
   }
-  const { fragment, hasSecret, addresses } = await (session.inviter?.() ?? session.client).invite({
-    role,
-    secret,
-    signal
-  })
-  return of(fragment, hasSecret, addresses)
-}
-
-/**
- * Returns the QR code matrix, or undefined if the text is too long. A link with many trusted peers can exceed the
- * limit.
- */
-function rowsOf (text: string): boolean[][] | undefined {
+  const client = session.inviter?.() ?? session.client
+  const joinPage = await joinPageCalls(client.json, { signal }).get().catch(() => undefined)
   try {
-    return encodeQR(text, 'raw', { ecc: 'low', border: 4 })
-  } catch {
-    return undefined
+    return { link: decodeJoinLink((await client.invite({ role, secret, signal })).fragment), joinPage }
+  } catch (error) {
+    if (joinPage === undefined || httpStatus(error) !== 409) throw error
+    return { link: undefined, joinPage }
   }
 }
 
-export function QrCode ({ text }: { readonly text: string }): JSX.Element {
-  const rows = useMemo(() => rowsOf(text), [text])
-  if (rows === undefined) return <p class="muted">This link is too long for a QR code.</p>
-  const path = rows.map((row, y) => row.map((dark, x) => dark ? `M${x} ${y}h1v1h-1z` : '').join('')).join('')
+const instructions: Readonly<Record<InviteLink['reach'], string>> = {
+  'this computer': 'This link works only on the peer’s own machine.',
+  'same network': 'Scan the code with a phone that is on the same network as the peer.',
+  anywhere: 'Scan the code with a phone, or send the link.'
+}
+
+function CertificateNote ({ fingerprint }: { readonly fingerprint: string }): JSX.Element {
   return (
-    <svg
-      class="qr"
-      viewBox={`0 0 ${rows.length} ${rows.length}`}
-      role="img"
-      aria-label="The join link as a QR code"
-      shape-rendering="crispEdges"
-    >
-      <rect width={rows.length} height={rows.length} fill="#fff" />
-      <path d={path} fill="#000" />
-    </svg>
+    <Notice>
+      <p>
+        <strong>The phone will warn that the connection is not private</strong>, because this peer made its own
+        certificate. Choose Advanced, then Proceed (Safari: Show Details, then visit this website).
+      </p>
+      <details>
+        <summary>Is that safe?</summary>
+        <p>
+          On a network that you trust, yes. Elsewhere, someone could pose as this peer and learn the secret, so first
+          check that the browser shows this SHA-256 fingerprint:{' '}
+          <span class="mono invite-fingerprint">{fingerprint}</span>
+        </p>
+      </details>
+    </Notice>
   )
 }
 
-function InviteView (
-  { invite: { url, hasSecret, isLocal }, isExplained }: { readonly invite: Invite, readonly isExplained: boolean }
-): JSX.Element {
-  const isPlain = url.startsWith('http://') && !/^http:\/\/(localhost|127\.|\[::1\])/.test(url)
-  return (
-    <div class="invite">
-      <QrCode text={url} />
-      <div class="invite-text">
-        <p class="invite-link mono" data-testid="join-link" role="region" aria-label="The join link" tabIndex={0}>
-          {url}
-        </p>
-        <div class="view-actions">
-          <CopyButton text={url} label="Copy the link" caption="Copy" />
-          <LinkButton href={url} icon="open" external>Open in a new tab</LinkButton>
-        </div>
-        <p class="muted">
-          Open the link in a browser to join the cluster, or pass it to <code>pinswarm join</code> on a server.
-        </p>
-        {hasSecret && <Notice tone="warning">This link contains the cluster secret. Treat it like a password.</Notice>}
-        {!hasSecret && !isExplained && (
-          <Notice>This link does not contain the secret. Recipients must enter it to join.</Notice>
-        )}
-        {isLocal && (
-          <Notice tone="warning">
-            This link works only on the peer’s own machine, because the peer accepts only local browser connections.
-          </Notice>
-        )}
-        {isPlain && (
-          <Notice tone="warning">
-            Browsers can join only over HTTPS or on localhost. To create an HTTPS link, see{' '}
-            <code>pinswarm invite --help</code>.
-          </Notice>
-        )}
-      </div>
-    </div>
+function Links ({ links }: { readonly links: readonly InviteLink[] }): JSX.Element | null {
+  const [host, setHost] = useState<string>()
+  const link = links.find((each) => each.host === host) ?? links[0]
+  if (link === undefined) return null
+  const { url, reach, fingerprint } = link
+  const options = links.map((each) =>
+    [each.host, each.reach === 'this computer' ? 'This computer' : each.host] as const
   )
+  return (
+    <>
+      {links.length > 1 && <Choice label="Address" value={link.host} options={options} onChange={setHost} />}
+      <div class="invite">
+        {reach !== 'this computer' && <QrCode text={url} />}
+        <div class="invite-text">
+          <p>{instructions[reach]}</p>
+          <p class="invite-link mono" data-testid="join-link" role="region" aria-label="The join link" tabIndex={0}>
+            {url}
+          </p>
+          <div class="view-actions">
+            <CopyButton text={url} label="Copy the link" caption="Copy" />
+            {reach === 'this computer' && <LinkButton href={url} icon="open" external>Open in a new tab</LinkButton>}
+          </div>
+          {fingerprint !== undefined && <CertificateNote fingerprint={fingerprint} />}
+        </div>
+      </div>
+    </>
+  )
+}
+
+function JoinPageSwitch (
+  { session, state: { enabled, problem }, onChange }: {
+    readonly session: Session,
+    readonly state: JoinPageState,
+    readonly onChange: () => void
+  }
+): JSX.Element {
+  const [isBusy, setBusy] = useState(false)
+  const [error, setError] = useState<unknown>()
+  const change = (action: 'enable' | 'disable'): void => {
+    setBusy(true)
+    setError(undefined)
+    asAdmin(session, async (client) => await joinPageCalls(client.json)[action]()).then(onChange, setError)
+      .finally(() => setBusy(false))
+  }
+  return (
+    <>
+      {problem !== undefined && <Notice tone="error">The join page does not work: {problem}</Notice>}
+      {enabled
+        ? (
+          <div class="invite-switch">
+            <p class="muted">Phones connect through the join page, so leave it on while they are members.</p>
+            <Button busy={isBusy} onClick={() => change('disable')}>Turn off</Button>
+          </div>
+        )
+        : (
+          <div class="invite-switch offer">
+            <p>
+              <strong>Invite a phone or another computer.</strong>{' '}
+              This opens one HTTPS port to your network, with only the join page and the cluster’s private connection.
+              The API stays closed.
+            </p>
+            <Button tone="primary" busy={isBusy} onClick={() => change('enable')}>Turn on the join page</Button>
+          </div>
+        )}
+      {error !== undefined && <Failure what="Could not change the join page" error={error} />}
+    </>
+  )
+}
+
+function roleText (role: JoinRole, hasRewards: boolean): string {
+  if (role === 'reader') {
+    return `Readers sync the pinset but cannot change it.${hasRewards ? ' Storage owners join as readers.' : ''}`
+  }
+  return 'Members can change the pinset if the other peers trust them.'
 }
 
 export function InviteDialog (
   { session, onClose }: { readonly session: Session, readonly onClose: () => void }
 ): JSX.Element {
-  const [role, setRole] = useState<JoinRole>('member')
+  const [chosenRole, setRole] = useState<JoinRole>()
   const [secret, setSecret] = useState(true)
-  const isTab = session.mode === 'tab'
-  /**
-   * True if the peer withheld the cluster secret. The peer shares the secret only with clients that have credentials or
-   * the invite token.
-   */
-  const [isRefused, setRefused] = useState(false)
-  const [loaded, reload] = useLoaded(session, `invite ${role} ${String(secret)}`, async (signal) => {
-    const invite = await createInvite(session, role, secret, signal)
-    setRefused(secret && !isTab && !invite.hasSecret)
-    return invite
+  // Keeps the last invitation while the next one loads, so that the controls keep their place and the focus.
+  const [last, setLast] = useState<Invitation & { readonly isSecretWithheld: boolean }>()
+  const [loaded, reload] = useLoaded(session, `invite ${chosenRole} ${secret}`, async (signal) => {
+    const invitation = await createInvitation(session, chosenRole, secret, signal)
+    setLast({ ...invitation, isSecretWithheld: secret && invitation.link?.secret === undefined })
   })
+  const { link, joinPage, isSecretWithheld } = last ?? {}
+  const links = link === undefined ? [] : inviteLinks(new URL(location.href), link, joinPage)
+  const isReachable = links.some(({ reach }) => reach !== 'this computer')
+  const role = chosenRole ?? link?.role ?? 'member'
+  const pageSwitch = joinPage && <JoinPageSwitch session={session} state={joinPage} onChange={reload} />
   return (
     <Dialog title="Invite to this cluster" wide onClose={onClose}>
-      <Choice label="Role" value={role} options={[['member', 'Member'], ['reader', 'Reader']]} onChange={setRole} />
-      <p class="muted">
-        {role === 'reader'
-          ? 'Readers sync the pinset but cannot change it. '
-          : 'Members can change the pinset if the other peers trust them. '}Roles are enforced only by trusted_peers in
-        the other peers’ configuration.
-      </p>
-      {isRefused && (
-        <Notice>
-          This link does not contain the secret. Recipients must enter it to join. For a link with the secret, run{' '}
-          <code>pinswarm invite</code> on the peer’s machine.
-        </Notice>
-      )}
-      {!isTab && !isRefused && (
-        <Checkbox
-          label="Include the secret in the link"
-          checked={secret}
-          onChange={setSecret}
-          hint="Otherwise, recipients must enter the secret to join."
-        />
+      {!isReachable && pageSwitch}
+      {links.length > 0 && (
+        <>
+          <Choice label="Role" value={role} options={[['member', 'Member'], ['reader', 'Reader']]} onChange={setRole} />
+          <p class="muted">
+            {roleText(role, link?.payer !== undefined)}{' '}
+            Only trusted_peers in the other peers’ configuration enforces roles.
+          </p>
+          {isSecretWithheld !== true && (
+            <Checkbox label="Include the secret in the link" checked={secret} onChange={setSecret} />
+          )}
+        </>
       )}
       {loaded.kind === 'loading' && <Loading text="Creating the link…" />}
       {loaded.kind === 'failed' && <ErrorState title="Could not create a link" error={loaded.error} onRetry={reload} />}
-      {loaded.kind === 'loaded' && <InviteView invite={loaded.value} isExplained={isRefused} />}
+      {loaded.kind === 'loaded' && links.length > 0 && (
+        <>
+          <Links links={links} />
+          {link?.secret === undefined
+            ? <Notice>This link does not contain the secret. Recipients must enter it to join.</Notice>
+            : <Notice tone="warning">This link contains the cluster secret. Treat it like a password.</Notice>}
+        </>
+      )}
+      {isReachable && joinPage?.enabled === true && pageSwitch}
+      {loaded.kind === 'loaded' && (
+        <p class="muted">
+          For a server{isSecretWithheld === true && ', or for a link with the secret'}, run <code>pinswarm invite</code>
+          {' '}
+          on a server of this cluster.{joinPage === undefined && !isReachable && (
+            <>
+              {' '}
+              For a phone, add <code>--phone</code>.
+            </>
+          )}
+        </p>
+      )}
     </Dialog>
   )
 }

@@ -1,0 +1,62 @@
+/** Invites a phone from the dashboard. The phone is a browser on another host of the peer's home network. */
+import { expect as expectPage } from '@playwright/test'
+import { devices } from 'playwright'
+import { describe, expect, it } from 'vitest'
+import { buildWebui } from '../../node/build/build-webui.ts'
+import { has, needs } from '../prerequisites.ts'
+import { Cluster } from './cluster.ts'
+import { Internet } from './internet.ts'
+import { eventually } from './schedule.ts'
+import { launchBrowser } from './tab.ts'
+
+/** The network tests share the processor. In ms. */
+const timeout = 180_000
+
+describe.runIf(has('network'))(`the join page${needs('network')}`, () => {
+  it('lets a phone join through one port that has no API, also after a restart', async ({ onTestFinished }) => {
+    await buildWebui()
+    const cluster = new Cluster(await Internet.create(), 'crdt')
+    onTestFinished(async () => await cluster.remove())
+    const lan = await cluster.internet.lan('router')
+    const [server, device] = [await lan.host('nas'), await lan.host('phone')]
+    // Like a peer with kubo, this one has no other listener for browsers.
+    const daemon = await cluster.startFirst(server, { CLUSTER_LISTENMULTIADDRESS: '/ip4/0.0.0.0/tcp/9096' })
+
+    await using desktop = await launchBrowser(cluster.internet, server)
+    const dashboard = await desktop.newPage()
+    dashboard.setDefaultTimeout(timeout)
+    await dashboard.goto('http://127.0.0.1:9094/webui/')
+    await dashboard.getByRole('button', { name: 'Invite', exact: true }).click()
+    const enable = dashboard.getByRole('button', { name: 'Turn on the join page' })
+    await enable.waitFor()
+    expect(await dashboard.getByTestId('join-link').count()).toBe(0)
+    await enable.click()
+    await dashboard.getByLabel('Admin link or token').fill(await daemon.file('admin.token'))
+    await dashboard.getByRole('button', { name: 'Unlock' }).click()
+    const link = await dashboard.getByTestId('join-link').textContent() ?? ''
+    expect(link).toMatch(/^https:\/\/192\.168\.1\.2:9099\/webui\/#join=/)
+    await desktop.close()
+
+    await using mobile = await launchBrowser(cluster.internet, device)
+    const phone = await mobile.newPage({ ...devices['Pixel 7'], ignoreHTTPSErrors: true })
+    phone.setDefaultTimeout(timeout)
+    await phone.goto(link)
+    await phone.getByText('Up to 50').waitFor()
+    await phone.getByRole('button', { name: 'Join' }).click()
+    await eventually(async () => expect(await daemon.peerNames()).toEqual(['Android phone', 'nas']))
+    const statuses = await phone.evaluate(async () =>
+      await Promise.all(['/id', '/pins', '/invite', '/join-page'].map(async (path) => (await fetch(path)).status))
+    )
+    expect(statuses).toEqual([404, 404, 404, 404])
+
+    const certificate = await daemon.file('join-page.pem')
+    await daemon.stop()
+    await daemon.start()
+    expect(await daemon.file('join-page.pem')).toBe(certificate)
+    expect(await daemon.service('invite', '--phone')).toContain(link)
+    const { cid } = await cluster.add(daemon, 0.1)
+    await phone.evaluate((hash) => void (location.hash = hash), `#/pins/${cid}`)
+    await expectPage(phone.getByRole('link', { name: 'large.bin' })).toBeVisible({ timeout })
+    await daemon.stop()
+  })
+})
