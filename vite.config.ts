@@ -14,6 +14,8 @@ export default defineConfig({
     emptyOutDir: true,
     target: 'es2024',
     assetsInlineLimit: 0,
+    // Views that load on demand share their styles with the others.
+    cssCodeSplit: false,
     chunkSizeWarningLimit: 1500
   },
   worker: { format: 'es' }

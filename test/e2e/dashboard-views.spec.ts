@@ -2,7 +2,6 @@
 import type { Locator, Page } from '@playwright/test'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import decodeQR from 'qr/decode.js'
 import { addFile, errorsOf, expectAccessible, goTo, isLive, machineOf, textFile } from './support/dashboard.ts'
 import { expect, idOf, test } from './support/fixtures.ts'
 
@@ -11,22 +10,6 @@ const panel = (page: Page, title: string): Locator =>
 /** Returns the value for `name` in a definition list. */
 const definitionOf = (within: Locator, name: string): Locator =>
   within.locator('dl.facts > div').filter({ has: within.page().getByText(name, { exact: true }) }).locator('dd')
-
-/** Decodes a rendered QR code from its pixels, as a camera would. */
-async function readCode (code: Locator): Promise<string> {
-  const modules = Number((await code.getAttribute('viewBox'))?.split(' ')[2])
-  const path = await code.locator('path').getAttribute('d') ?? ''
-  const scale = 4
-  const size = modules * scale
-  const data = new Uint8Array(size * size * 4).fill(255)
-  for (const [, x, y] of path.matchAll(/M(\d+) (\d+)/g)) {
-    for (let row = 0; row < scale; row++) {
-      const start = ((Number(y) * scale + row) * size + Number(x) * scale) * 4
-      for (let at = start; at < start + scale * 4; at += 4) data.fill(0, at, at + 3)
-    }
-  }
-  return decodeQR({ width: size, height: size, data })
-}
 
 test('invites a tab by link, lists it as a peer, and lets it leave the cluster', async ({ page, browser, cluster }) => {
   const errors = errorsOf(page)
@@ -58,7 +41,8 @@ test('invites a tab by link, lists it as a peer, and lets it leave the cluster',
   await expectAccessible(page)
   const link = await shown.textContent() ?? ''
   expect(link).toContain(`${node.base}/webui/#join=`)
-  expect(await readCode(dialog.getByRole('img', { name: 'The join link as a QR code' }))).toBe(link)
+  // No phone could open this link.
+  await expect(dialog.getByRole('img', { name: 'The join link as a QR code' })).toHaveCount(0)
   expect(Buffer.from(link.split('join=')[1] ?? '', 'base64url').toString()).toContain(cluster.secret)
   await dialog.getByLabel('Include the secret in the link').uncheck()
   await expect(dialog.getByText('does not contain the secret')).toBeVisible()

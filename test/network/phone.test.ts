@@ -1,6 +1,7 @@
 /** Invites a phone from the dashboard. The phone is a browser on another host of the peer's home network. */
 import { expect as expectPage } from '@playwright/test'
-import { devices } from 'playwright'
+import { devices, type Locator } from 'playwright'
+import decodeQR from 'qr/decode.js'
 import { describe, expect, it } from 'vitest'
 import { buildWebui } from '../../node/build/build-webui.ts'
 import { has, needs } from '../prerequisites.ts'
@@ -11,6 +12,22 @@ import { launchBrowser } from './tab.ts'
 
 /** The network tests share the processor. In ms. */
 const timeout = 180_000
+
+/** Decodes a rendered QR code from its pixels, as a camera would. */
+async function readCode (code: Locator): Promise<string> {
+  const modules = Number((await code.getAttribute('viewBox'))?.split(' ')[2])
+  const path = await code.locator('path').getAttribute('d') ?? ''
+  const scale = 4
+  const size = modules * scale
+  const data = new Uint8Array(size * size * 4).fill(255)
+  for (const [, x, y] of path.matchAll(/M(\d+) (\d+)/g)) {
+    for (let row = 0; row < scale; row++) {
+      const start = ((Number(y) * scale + row) * size + Number(x) * scale) * 4
+      for (let at = start; at < start + scale * 4; at += 4) data.fill(0, at, at + 3)
+    }
+  }
+  return decodeQR({ width: size, height: size, data })
+}
 
 describe.runIf(has('network'))(`the join page${needs('network')}`, () => {
   it('lets a phone join through one port that has no API, also after a restart', async ({ onTestFinished }) => {
@@ -35,6 +52,7 @@ describe.runIf(has('network'))(`the join page${needs('network')}`, () => {
     await dashboard.getByRole('button', { name: 'Unlock' }).click()
     const link = await dashboard.getByTestId('join-link').textContent() ?? ''
     expect(link).toMatch(/^https:\/\/192\.168\.1\.2:9099\/webui\/#join=/)
+    expect(await readCode(dashboard.getByRole('img', { name: 'The join link as a QR code' }))).toBe(link)
     await desktop.close()
 
     await using mobile = await launchBrowser(cluster.internet, device)

@@ -9,19 +9,21 @@ import { mayChange } from './session/permissions.ts'
 import type { LiveState, Session } from './session/session.ts'
 import type { IconName, Tone } from './ui/index.ts'
 import { Badge, Button, ConfirmHost, Empty, Icon, LinkButton, Toasts, useLiveState } from './ui/index.ts'
+import { lazy, preloadViews } from './ui/lazy.tsx'
 import { Mark } from './ui/mark.tsx'
-import { AddView } from './views/add/add.tsx'
 import { AddDrop } from './views/add/drop.tsx'
 import { Uploading, useUploads } from './views/add/uploading.tsx'
-import { InviteDialog } from './views/invite.tsx'
 import { OverviewView } from './views/overview.tsx'
 import type { Headline } from './views/overview/headline.ts'
 import { FullDisks, ShortSummary } from './views/overview/summary.tsx'
 import { type Health, useHealth } from './views/overview/use-health.ts'
-import { PinView } from './views/pin.tsx'
 import { PinsView } from './views/pins.tsx'
 import { RewardsView, useHasRewards } from './views/rewards.tsx'
-import { SettingsView } from './views/settings.tsx'
+
+const PinView = lazy(async () => (await import('./views/pin.tsx')).PinView)
+const AddView = lazy(async () => (await import('./views/add/add.tsx')).AddView)
+const SettingsView = lazy(async () => (await import('./views/settings.tsx')).SettingsView)
+const InviteDialog = lazy(async () => (await import('./views/invite.tsx')).InviteDialog)
 
 const navItems: ReadonlyArray<readonly [string, string, IconName]> = [
   ['overview', 'Overview', 'overview'],
@@ -178,6 +180,9 @@ export function Shell ({ session }: { readonly session: Session }): JSX.Element 
   const state = useConnectionState(session)
   const isAvailable: Readonly<Record<string, boolean>> = { add: mayChange(session), rewards: useHasRewards(session) }
   const isFirst = useRef(true)
+  useEffect(() => {
+    if (state === 'live') void preloadViews()
+  }, [state])
   const health = useHealth(session)
   useEffect(() => {
     const moved = movedViews.get(view)

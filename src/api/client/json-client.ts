@@ -377,11 +377,11 @@ export class JsonClient {
   }
   /** Creates a join link. `secret: false` omits the cluster secret. */
   async invite (
-    { role = 'member', secret = true, ...options }: InviteRequest & AbortOptions = {}
+    { role, secret = true, ...options }: InviteRequest & AbortOptions = {}
   ): Promise<JsonObject> {
     return await this.#value('GET', '/invite', {
       ...options,
-      query: new URLSearchParams({ role, secret: String(secret) })
+      query: new URLSearchParams({ ...role && { role }, secret: String(secret) })
     })
   }
   /** Yields server-sent events until the peer closes the stream. */

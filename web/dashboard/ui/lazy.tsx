@@ -3,6 +3,8 @@ import type { ComponentType, JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { ErrorState, Loading } from './states.tsx'
 
+const loaders: Array<() => Promise<void>> = []
+
 /**
  * Returns a component that renders the one that `load` resolves to. The code is also fetched when `preloadViews` runs,
  * so that the view still opens after the peer has gone offline or was upgraded.
@@ -25,8 +27,6 @@ export function lazy<Props extends object> (load: () => Promise<ComponentType<Pr
       : <ErrorState title="Could not load this page" error={result.error} onRetry={() => location.reload()} />
   }
 }
-
-const loaders: Array<() => Promise<void>> = []
 
 /** Fetches the code of all views, one at a time. A failure is reported when the view is opened. */
 export async function preloadViews (): Promise<void> {

@@ -7,8 +7,8 @@ import type { JoinLink, JoinRole } from '../../../src/join/join-link.ts'
 import { decodeJoinLink } from '../../../src/join/join-link.ts'
 import type { JoinPageState } from '../../../src/join/join-page.ts'
 import { httpStatus } from '../problem.ts'
-import { asAdmin } from '../ui/admin.tsx'
 import type { Session } from '../session/session.ts'
+import { asAdmin } from '../ui/admin.tsx'
 import {
   Button,
   Checkbox,

@@ -9,8 +9,8 @@ import { unlessNotFound } from '../session/optional-route.ts'
 import { mayChange } from '../session/permissions.ts'
 import type { Session } from '../session/session.ts'
 import { useInterval, useLoaded, valueOf } from '../ui/index.ts'
+import { lazy } from '../ui/lazy.tsx'
 import { Attention } from './overview/attention.tsx'
-import { Details } from './overview/details.tsx'
 import { History, StoragePerDay } from './overview/history.tsx'
 import { MachineCards } from './overview/machine-cards.tsx'
 import { AddMachineDialog, MachineDialog } from './overview/machine-dialogs.tsx'
@@ -19,6 +19,8 @@ import { Repairs } from './overview/repairs.tsx'
 import { Summary } from './overview/summary.tsx'
 import { type Task, tasksOf } from './overview/tasks.ts'
 import type { Health } from './overview/use-health.ts'
+
+const Details = lazy(async () => (await import('./overview/details.tsx')).Details)
 
 /** The polling interval in ms for the work of the reconciler and for alerts, which emit no events. */
 const pollInterval = 10_000
