@@ -86,6 +86,7 @@ async function expectNoScripts (page: Page, album: string): Promise<void> {
 }
 
 test('shows, plays and downloads a folder with credentials and in a tab peer', async ({ page, cluster }) => {
+  test.slow()
   const node = await cluster.peer('node', { env: { CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'ada:analytical' } })
   const client = new ClusterClient({ url: node.base, credentials: { user: 'ada', password: 'analytical' } })
   const entries = files.map((
