@@ -56,7 +56,7 @@ async function check (peer: PeerProcess, step: string, { cids }: Content, expect
   for (const deadline = Date.now() + 120_000;; await sleep(200)) {
     const served = [await servedByGateway(gateway, cids), await servedByBitswap(address, cids)]
     const line = `${step}: of ${cids.length} blocks, the gateway served ${served[0]} and Bitswap ${served[1]}`
-    if (served.join() === wanted.join()) return console.log(line)
+    if (served.join() === wanted.join()) return void process.stdout.write(`${line}\n`)
     if (served.some((count, at) => count > (wanted[at] ?? 0)) || Date.now() > deadline) throw new Error(line)
   }
 }
