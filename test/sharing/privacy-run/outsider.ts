@@ -46,11 +46,13 @@ export async function servedByBitswap (address: string, cids: readonly CID[]): P
         refused += dontHaves.length
       }
     })
-    const stream = await node.dialProtocol(multiaddr(address), bitswapProtocols[0])
     let sent = 0
     for (const chunk of chunksOf(cids, 500)) {
       const wants = chunk.map((cid) => ({ cid, want: 'block' as const, sendDontHave: true }))
+      // Helia closes idle streams, so each message gets its own.
+      const stream = await node.dialProtocol(multiaddr(address), bitswapProtocols[0])
       stream.send(frameMessage(encodeMessage({ ...emptyMessage, wants, full: true })))
+      await stream.close()
       sent += chunk.length
       const deadline = Date.now() + 120_000
       while (served + refused < sent) {

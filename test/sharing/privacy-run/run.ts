@@ -5,14 +5,14 @@
  * `--blocks N` sets the size of the content. `--previous FILE` names the ipfs-cluster-service of version 0.2.0, and adds
  * the upgrade from it.
  */
-import { CarCIDIterator } from '@ipld/car'
-import type { CID } from 'multiformats/cid'
+import { CID } from 'multiformats/cid'
+import * as raw from 'multiformats/codecs/raw'
+import { sha256 } from 'multiformats/hashes/sha2'
 import { spawnSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { networkInterfaces } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
-import { collect } from '../../contract/values.ts'
 import type { PeerProcess } from '../../processes.ts'
 import { createPeerProcess, editConfig } from '../../processes.ts'
 import { servedByBitswap, servedByGateway } from './outsider.ts'
@@ -40,12 +40,13 @@ async function ctl (peer: PeerProcess, ...args: string[]): Promise<void> {
 }
 
 async function add (peer: PeerProcess): Promise<Content> {
+  const leaves = Array.from({ length: Number(values.blocks) }, () => randomBytes(64))
   const body = new FormData()
-  body.append('file', new Blob([randomBytes(64 * Number(values.blocks))]), 'file')
+  body.append('file', new Blob([Buffer.concat(leaves)]), 'file')
   const added = await fetch(`${peer.base}/add?chunker=size-64&cid-version=1`, { method: 'POST', body })
   const { cid: root } = JSON.parse((await added.text()).trim().split('\n').at(-1) ?? '') as { cid: string }
-  const car = await (await fetch(`${peer.base}/ipfs/${root}?format=car`)).bytes()
-  return { root, cids: await collect(await CarCIDIterator.fromBytes(car)) }
+  const cids = await Promise.all(leaves.map(async (leaf) => CID.createV1(raw.code, await sha256.digest(leaf))))
+  return { root, cids: [CID.parse(root), ...cids] }
 }
 
 /** Checks that each listener serves all blocks or none. A leak fails at once, but indexing may take a while. */
