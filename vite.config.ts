@@ -16,6 +16,8 @@ export default defineConfig({
     assetsInlineLimit: 0,
     // Views that load on demand share their styles with the others.
     cssCodeSplit: false,
+    // The first page loads one script. Many small ones compress worse, and need more round trips.
+    rolldownOptions: { output: { codeSplitting: { groups: [{ name: 'start', tags: ['$initial'] }] } } },
     chunkSizeWarningLimit: 1500
   },
   worker: { format: 'es' }

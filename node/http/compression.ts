@@ -3,7 +3,7 @@
  * though Go's and Node's offer gzip: they usually run on the same machine, where compression only costs time.
  */
 import { promisify } from 'node:util'
-import { constants, createGzip, gzip } from 'node:zlib'
+import { brotliCompress, constants, createGzip, gzip } from 'node:zlib'
 import type { ApiRequest, HeaderList } from '../../src/api/http/response.ts'
 import { ApiResponse, isStream } from '../../src/api/http/response.ts'
 import { drained } from './request.ts'
@@ -15,9 +15,14 @@ const minSize = 1024
 const batchSize = 65_536
 const batchDelay = 20
 
-const isBrowserWithGzip = ({ headers }: ApiRequest): boolean =>
-  headers.get('user-agent')?.startsWith('Mozilla/') === true
-  && /(?:^|,)\s*gzip\s*(?:;\s*q=(?!0(?:\.0*)?\s*(?:,|$))|,|$)/i.test(headers.get('accept-encoding') ?? '')
+const offers = ({ headers }: ApiRequest, encoding: string): boolean =>
+  (headers.get('accept-encoding') ?? '').split(',').some((item) => {
+    const [name, quality = '1'] = item.replaceAll(' ', '').toLowerCase().split(';q=')
+    return name === encoding && Number(quality) > 0
+  })
+
+const isBrowserWithGzip = (request: ApiRequest): boolean =>
+  request.headers.get('user-agent')?.startsWith('Mozilla/') === true && offers(request, 'gzip')
 
 function isCompressible ({ status, headers }: ApiResponse): boolean {
   const valueOf = (name: string): string | undefined => headers.find(([known]) => known === name)?.[1]
@@ -60,21 +65,22 @@ async function* gzipped (body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8A
   }
 }
 
-/** Returns the response with a gzip body if it is worth compressing, and otherwise unchanged. */
+/** Returns the response with a compressed body if that is worthwhile, and otherwise unchanged. */
 export async function compressed (request: ApiRequest, response: ApiResponse): Promise<ApiResponse> {
   const { status, body, trailers } = response
   if (request.method !== 'GET' || body === undefined || !isBrowserWithGzip(request)) return response
   if (!isCompressible(response) || (!isStream(body) && body.length < minSize)) return response
+  // Browsers offer Brotli only over HTTPS and on localhost. Its highest qualities are too slow to run for each request.
+  const isBrotli = !isStream(body) && offers(request, 'br')
   const headers: HeaderList = [
     // A strong ETag would promise the same bytes as the uncompressed response.
     ...response.headers.map(([name, value]) => [name, /^etag$/i.test(name) ? `W/${value}` : value] as const),
-    ['Content-Encoding', 'gzip'],
+    ['Content-Encoding', isBrotli ? 'br' : 'gzip'],
     ['Vary', 'Accept-Encoding']
   ]
-  return new ApiResponse({
-    status,
-    headers,
-    trailers,
-    body: isStream(body) ? gzipped(body) : await promisify(gzip)(body)
-  })
+  if (isStream(body)) return new ApiResponse({ status, headers, trailers, body: gzipped(body) })
+  const bytes = isBrotli
+    ? promisify(brotliCompress)(body, { params: { [constants.BROTLI_PARAM_QUALITY]: 6 } })
+    : promisify(gzip)(body)
+  return new ApiResponse({ status, headers, body: await bytes })
 }

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http'
 import { get } from 'node:http'
 import { text } from 'node:stream/consumers'
-import { createGunzip } from 'node:zlib'
+import { createBrotliDecompress, createGunzip } from 'node:zlib'
 import { expect, test } from 'vitest'
 import type { ApiRequest } from '../../../src/api/http/response.ts'
 import { ApiResponse, jsonText } from '../../../src/api/http/response.ts'
@@ -27,6 +27,12 @@ test('compresses a response for a browser, and weakens its ETag', async () => {
   expect(response.headers).toMatchObject({ 'content-encoding': 'gzip', vary: 'Accept-Encoding', etag: 'W/"a"' })
   expect(Number(response.headers['content-length'])).toBeLessThan(100)
   expect(await text(response.pipe(createGunzip()))).toBe(`${long}\n`)
+})
+
+test('prefers Brotli for a body that is not streamed', async () => {
+  const response = await fetchFrom(() => jsonText(long), { ...browser, 'Accept-Encoding': 'gzip, br' })
+  expect(response.headers['content-encoding']).toBe('br')
+  expect(await text(response.pipe(createBrotliDecompress()))).toBe(`${long}\n`)
 })
 
 test.each(
