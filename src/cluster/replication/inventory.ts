@@ -146,7 +146,7 @@ export class InventoryService {
 
   #inputs (): string {
     const servers = this.#peers().filter(({ light }) => !light)
-    return this.#host.pinsetVersion() + JSON.stringify(servers)
+    return JSON.stringify([this.#host.pinsetVersion(), this.#components.caveats(), servers])
   }
 
   async #scan (table: FileTable): Promise<void> {
@@ -188,11 +188,12 @@ export class InventoryService {
 
   #tableHost (): TableHost {
     const { self, clock, monotonic, pins, pinsetVersion, audit, isAccepted } = this.#host
-    const { connector } = this.#components
+    const { connector, caveats } = this.#components
     return {
       ...{ self, clock, monotonic, pins, pinsetVersion, audit, isAccepted },
       ...inventoryRequests(this.#components),
       peers: () => this.#peers(),
+      isStarting: () => caveats().includes('starting'),
       shardsOf: async (clusterDag, options) => {
         const blockGet = async (cid: CID) => await connector.blockGetLocal(cid, options) ?? new Uint8Array()
         return (await shardsOf({ blockGet }, CID.parse(clusterDag), options).catch(() => [])).map(String)

@@ -14,7 +14,12 @@ export interface SurveyPeer extends PeerPresence {
   readonly partial: boolean
 }
 
-export type SurveyHost = ReportHost<SurveyPeer> & StatusRequests & Pick<ReconcilerHost, 'audit' | 'isAccepted'>
+export interface SurveyHost
+  extends ReportHost<SurveyPeer>, StatusRequests, Pick<ReconcilerHost, 'audit' | 'isAccepted'>
+{
+  /** Returns true while this peer has not run long enough to know all other peers. */
+  readonly isStarting: () => boolean
+}
 
 /** The number of pins per survey whose copies are checked individually. The others keep their known problems. */
 const maxChecks = 5000
@@ -96,7 +101,7 @@ export class CopySurvey {
   /** Returns the reason why no copy of a peer counts, or null if it responds. */
   problemOf (peer: string): InventoryPeer['problem'] {
     const view = this.#view
-    if (!view.isOnline(peer)) return view.peers.get(peer)?.awaited === true ? 'unverified' : 'offline'
+    if (!view.isOnline(peer)) return view.peers.get(peer)?.awaited ?? this.#host.isStarting() ? 'unverified' : 'offline'
     if (!view.isUp(peer)) return 'unresponsive'
     return view.statuses.failures.has(peer) || !this.#polled.has(peer) ? 'unverified' : null
   }

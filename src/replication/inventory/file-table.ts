@@ -55,8 +55,7 @@ export class FileTable {
     const unmeasured: Unmeasured[] = []
     const isNew = (pin: PinJson, peer: string): boolean => {
       if (!this.#isFilled) return (timeOfPinJson(pin) ?? 0) > now - propagationTime
-      const known = this.#entries.get(pin.cid)?.assessment
-      return known === undefined || (pin.replication_factor_min >= 0 && !known.holders.includes(peer))
+      return this.#entries.get(pin.cid)?.assessment.holders.includes(peer) !== true
     }
     this.#scans++
     await this.survey.begin(options)

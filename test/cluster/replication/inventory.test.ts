@@ -11,7 +11,7 @@ import { MemoryStore } from '../../../src/store/memory.ts'
 import { prefixRange } from '../../../src/store/store.ts'
 import { shareWithin } from '../../../src/tracker/share/share-keeper.ts'
 import { forwardedInventory } from '../../../web/forwarded-inventory.ts'
-import { collect, testCid } from '../../contract/values.ts'
+import { collect, testCid, testPeer } from '../../contract/values.ts'
 import { type Member, runningCluster, TestCluster } from '../test-cluster.ts'
 import { watched } from './watched.ts'
 
@@ -108,6 +108,15 @@ it('does not count a holder that has not received a new pin', async () => {
   await allocate(a, 1, [a.id, b.id])
   await cluster.clock.advance(1000)
   expect(await healthOf(client, 1)).toEqual(['pending 1 fetching'])
+})
+
+it('reports unknown for a holder that it has never seen, until its ping is overdue', async () => {
+  const cluster = await runningCluster(1)
+  const client = await clientOf(cluster.at(0))
+  await allocate(cluster.at(0), 1, [testPeer(9)])
+  expect(await healthOf(client, 1)).toEqual(['unknown 0 unverified'])
+  await cluster.clock.advance(minute)
+  expect(await healthOf(client, 1)).toEqual(['unavailable 0 offline'])
 })
 
 it('reports unknown for a holder that refuses requests, and ignores budgeted peers for factor -1', async () => {

@@ -1,0 +1,51 @@
+/** Tests that the inventory counts the copies of Go peers correctly. */
+import { expect, onTestFinished, test } from 'vitest'
+import { type AddCallOptions, ClusterClient } from '../../src/api/client.ts'
+import { collect } from '../contract/values.ts'
+import { has, needs } from '../prerequisites.ts'
+import { startMixed, wait } from './members.ts'
+
+const title = `a copy on a Go peer counts only while its kubo runs and has the pin${needs('go', 'kubo')}`
+
+test.runIf(has('go', 'kubo'))(title, { timeout: 300_000 }, async () => {
+  const cluster = await startMixed([
+    { name: 'ours', side: 'ours', ipfs: 'helia' },
+    { name: 'go', side: 'go', ipfs: 'kubo' }
+  ])
+  onTestFinished(cluster.close)
+  const go = cluster.member('go')
+  const client = new ClusterClient({ url: cluster.member('ours').base })
+  const add = async (size: number, options: AddCallOptions): Promise<string> => {
+    const content = new Blob([new Uint8Array(size).map((_, at) => at % 251)])
+    const added = await collect(client.add([{ kind: 'file', path: 'file', content }], options))
+    return String(added.findLast(({ name }) => name === 'file')?.cid)
+  }
+  const onGo = { replicationFactorMin: 1, replicationFactorMax: 1, userAllocations: [go.id] }
+  const everywhere = await add(1000, {})
+  const single = await add(2000, onGo)
+  const sharded = await add(900_000, {
+    replicationFactorMin: 2,
+    replicationFactorMax: 2,
+    shard: true,
+    shardSize: 600_000
+  })
+  const summary = async (): Promise<readonly string[]> => {
+    await client.inventory()
+    const files = await collect(client.inventoryFiles())
+    return [everywhere, single, sharded].map((cid) => {
+      const { state, copies, size, missing = {} } = files.find((file) => file.cid === cid) ?? {}
+      return [state, copies, String(size), ...Object.values(missing)].join(' ')
+    })
+  }
+  await expect.poll(summary, wait).toEqual(['safe 2 1000', 'safe 1 null', 'safe 2 900000'])
+
+  await go.kubo?.call(`pin/rm?arg=${single}`)
+  await expect.poll(summary, wait).toEqual(['safe 2 1000', 'unavailable 0 null error', 'safe 2 900000'])
+
+  await go.kubo?.stop()
+  await expect.poll(summary, wait).toEqual([
+    'at_risk 1 1000 unresponsive',
+    'unavailable 0 null unresponsive',
+    'at_risk 1 900000 unresponsive'
+  ])
+})
