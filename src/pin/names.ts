@@ -11,3 +11,7 @@ export const unaccented = (text: string): string =>
   plain.test(text) ? text : text.normalize('NFD').replaceAll(/\p{M}+/gu, '')
 /** Removes accents and converts to lowercase. */
 export const folded = (text: string): string => unaccented(text).toLowerCase()
+
+/** Returns the default name of a pin that holds these files, such as `a.jpg and 2 more`. */
+export const namesTogether = ([first = '', ...others]: readonly string[]): string =>
+  others.length === 0 ? first : `${first} and ${others.length} more`

@@ -153,7 +153,7 @@ test(
     expect([added.status, added.stderr]).toEqual([0, ''])
     const cid = added.stdout.trim()
     expect((await pinswarm(['cat', cid])).stdout).toBe(cert)
-    expect((await pinswarm(['pin', 'ls'])).stdout).toContain(cid)
+    expect((await pinswarm(['pin', 'ls'])).stdout).toContain(`${cid} | cert.pem |`)
     expect((await pinswarm(['--enc', 'json', 'status'])).stdout).toContain('"status": "pinned"')
 
     // If --host is given, the client verifies the certificate and does not send the credentials from the peer's folder.

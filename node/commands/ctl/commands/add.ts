@@ -3,6 +3,7 @@ import type { AddRequest } from '../../../../src/api/client/query.ts'
 import type { JsonObject } from '../../../../src/encoding/go/json.ts'
 import { asText } from '../../../../src/encoding/go/json.ts'
 import { listText } from '../../../../src/format-list.ts'
+import { namesTogether } from '../../../../src/pin/names.ts'
 import type { CommandContext, Values } from '../command.ts'
 import { command, integer, text, toggle, UsageError } from '../command.ts'
 import { prettyJson } from '../output.ts'
@@ -86,7 +87,9 @@ export const add = command({
     `Adds files and directories, and pins them. Blocks are sent to all allocated peers as they are read, so the content is
 replicated when the command returns.
 
-A path can be a file, a directory (with -r), an HTTP(S) URL, or \`-\` for stdin.`,
+A path can be a file, a directory (with -r), an HTTP(S) URL, or \`-\` for stdin.
+
+Without --name, \`pinswarm add\` names the pin after the path. The \`ctl\` program leaves it unnamed, as in Go.`,
   examples: [
     ['add report.pdf', 'add a file'],
     ['add -r --name photos ~/photos', 'add a directory, and name the pin'],
@@ -100,6 +103,9 @@ A path can be a file, a directory (with -r), an HTTP(S) URL, or \`-\` for stdin.
     if (args.length === 0) throw new UsageError('error : need at least one path')
     const request = requestOf(given, args)
     const sources = await sourcesOf(args, given.name === '' ? 'stdin' : given.name, given)
+    // `ipfs-cluster-ctl` leaves the pin without a name, as the Go program does.
+    const named = context.program === 'pinswarm' ? sources.filter(({ path }) => path !== '-') : []
+    const pinName = given.name === '' ? namesTogether(named.map((source) => source.name.toWellFormed())) : given.name
     const bar = isInteractive() && !given.quiet && !given.quieter
       ? progressBar(await sizeOf(sources, given), err)
       : undefined
@@ -109,7 +115,7 @@ A path can be a file, a directory (with -r), an HTTP(S) URL, or \`-\` for stdin.
     const entries = entriesOf(sources, given, signal, (path, what) => {
       modified.push(`${path.toWellFormed()} was ${what}`)
     })
-    for await (const one of client.add(entries, { ...request, signal, onUpload: bar?.update })) {
+    for await (const one of client.add(entries, { ...request, name: pinName, signal, onUpload: bar?.update })) {
       last = one
       bar?.clear()
       if (given.noStream && !given.quieter) added.push(one)

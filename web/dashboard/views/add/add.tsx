@@ -1,6 +1,7 @@
 /** The Add view: uploads files and folders, or pins existing content by CID. */
 import type { JSX } from 'preact'
 import { useRef, useState } from 'preact/hooks'
+import { namesTogether } from '../../../../src/pin/names.ts'
 import type { Session } from '../../session/session.ts'
 import { Button, Choice, formatBytes, formatCount, Icon, Panel, plural, ViewHead } from '../../ui/index.ts'
 import { clashIn } from '../../uploads/name-clashes.ts'
@@ -121,11 +122,8 @@ function FilesForm ({ session }: { readonly session: Session }): JSX.Element {
     const uploads = uploadsOf(session)
     const name = hasName ? parsed.request.name ?? '' : ''
     if (isFolder) {
-      uploads.add(together(items, name === '' ? `${items.length} items` : name), {
-        ...parsed.request,
-        name,
-        wrapWithDirectory: true
-      })
+      const title = name === '' ? namesTogether(items.map((item) => item.title)) : name
+      uploads.add(together(items, title), { ...parsed.request, name: title, wrapWithDirectory: true })
     } else for (const item of items) uploads.add(item, { ...parsed.request, name: name === '' ? item.title : name })
     stage([])
     setDraft(emptyOptions)
