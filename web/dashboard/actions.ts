@@ -67,6 +67,36 @@ const repin = async (session: Session, pins: readonly Pin[]): Promise<void> => {
   }
 }
 
+/** Restores removed pins from the peer's record. Asks for confirmation if there are several. */
+export async function restore (session: Session, pins: readonly Pin[]): Promise<void> {
+  const [first] = pins
+  const count = plural(pins.length, 'file')
+  const text = 'The peers will store them again, with their former options.'
+  if (first === undefined) return
+  if (pins.length > 1 && !await confirm({ title: `Restore ${count}?`, text, action: 'Restore' })) return
+  const requested = new Set(pins.map(({ cid }) => String(cid)))
+  const failures: unknown[] = []
+  let [restored, missing] = [0, 0]
+  try {
+    for await (const { cid, outcome, content, error } of session.client.pinRestore([...requested])) {
+      if (outcome === 'failed') failures.push(new Error(error))
+      if (outcome === 'restored' && requested.has(String(cid))) restored++
+      if (content === 'missing') missing++
+    }
+  } catch (error) {
+    failures.push(error)
+  }
+  reportFailures('Could not restore', { done: [], failures })
+  if (restored === 0) return
+  const done = `Restored ${pins.length === 1 ? titleOf(first) : plural(restored, 'file')}`
+  toast(
+    missing === 0 ? { text: done } : {
+      tone: 'error',
+      text: `${done}, but the content of ${plural(missing, 'pin')} has been deleted. Add that content again.`
+    }
+  )
+}
+
 /**
  * Unpins and shows a toast with an Undo button. Asks for confirmation if there are several CIDs. Returns true if
  * anything was unpinned.
@@ -110,8 +140,7 @@ export async function recover (session: Session, cids: readonly string[]): Promi
     })
   ) return
   const outcome = await forAll(cids, async (cid) => await session.client.recover(cid))
-  // Invalidates the cached statuses, because status changes on other peers emit no local events.
-  for (const cid of cids) pinListOf(session).feed.invalidate(cid)
+  pinListOf(session).refreshHealth()
   reportFailures('Could not recover', outcome)
   if (outcome.done.length > 0) {
     toast({ text: many ? `Recovering ${plural(outcome.done.length, 'pin')}` : 'Recovery started' })

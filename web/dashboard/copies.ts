@@ -5,7 +5,6 @@
 import type { PinInfoShort } from '../../src/pin/pin-info.ts'
 import type { TrackerStatus } from '../../src/pin/status.ts'
 import type { Members } from './session/members.ts'
-import type { Tone } from './ui/status.tsx'
 
 export interface Tally {
   /** Number of servers that hold the pin. */
@@ -70,12 +69,4 @@ export function tallyOf (
     ...tally,
     unreachable: tally.unreachable + Math.max(0, Math.min(silent, wantedOf(wanted, members) - reported))
   }
-}
-
-/** Returns the color and label that summarize a pin's status counts. */
-export function summaryOf ({ durable, tabs, busy, failed, unreachable }: Tally): readonly [Tone, string] {
-  if (failed > 0) return ['bad', failed === 1 ? 'error' : `${failed} errors`]
-  if (busy > 0) return ['busy', 'in progress']
-  if (unreachable > 0) return durable === 0 ? ['bad', 'unreachable'] : ['busy', `${unreachable} unreachable`]
-  return durable + tabs > 0 ? ['good', 'pinned'] : ['idle', 'no copies']
 }

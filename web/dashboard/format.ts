@@ -1,9 +1,12 @@
-/** Formats numbers, sizes and times for display. */
+/** Formats numbers, sizes and times for display, in the browser's locale. */
 import type { PinProgress } from '../../src/tracker/tracker.ts'
 
 const units = ['B', 'kB', 'MB', 'GB', 'TB', 'PB', 'EB'] as const
-const count = new Intl.NumberFormat('en', { maximumFractionDigits: 0 })
-const dateTime = new Intl.DateTimeFormat('en', { dateStyle: 'medium', timeStyle: 'short' })
+const count = new Intl.NumberFormat(undefined, { maximumFractionDigits: 0 })
+const tenths = new Intl.NumberFormat(undefined, { minimumFractionDigits: 1, maximumFractionDigits: 1 })
+const dateTime = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'short' })
+const dateOnly = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium' })
+const timeOnly = new Intl.DateTimeFormat(undefined, { timeStyle: 'short' })
 
 /** Formats a count, such as `1,234`. */
 export const formatCount = (value: number | bigint): string => count.format(value)
@@ -16,8 +19,7 @@ export function formatBytes (bytes: number | bigint): string {
     value /= 1000
     unit++
   }
-  const digits = unit === 0 || value >= 99.5 ? 0 : 1
-  return `${value.toFixed(digits)} ${units[unit] ?? ''}`
+  return `${(unit === 0 || value >= 99.5 ? count : tenths).format(value)} ${units[unit] ?? ''}`
 }
 
 /** Formats the amount of data fetched for a pin, such as `1.2 MB of 3.0 MB, 5 blocks`. */
@@ -47,6 +49,13 @@ export function formatDuration (ms: number): string {
 /** Formats a timestamp, such as `Nov 25, 2026, 6:12 AM`. */
 export const formatTime = (time: number | undefined): string =>
   time === undefined || time <= 0 ? '–' : dateTime.format(time)
+
+/** Formats a timestamp as the time of day if it is today, and otherwise as a date. */
+export function formatDay (time: number | undefined, now = Date.now()): string {
+  if (time === undefined || time <= 0) return '–'
+  const isToday = new Date(time).setHours(0, 0, 0, 0) === new Date(now).setHours(0, 0, 0, 0)
+  return (isToday ? timeOnly : dateOnly).format(time)
+}
 
 /** Shortens a long identifier to its start and end. */
 export const shorten = (text: string, head = 8, tail = 6): string =>

@@ -7,6 +7,7 @@ import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { join } from 'node:path'
 import { fillStore } from '../sync.ts'
 import type { Figures } from './figures.ts'
+import { benchList } from './list.ts'
 import { profiled } from './profile.ts'
 import { benchScroll } from './scroll.ts'
 import type { BrowserHarness } from './tabs.ts'
@@ -93,6 +94,7 @@ export async function benchPins (
       await browser.close()
     }
     if (scroll && pins === Math.max(...cases.map((each) => each.pins))) {
+      await benchList(stage, figures, peer.base, pins)
       await benchScroll(stage, figures, peer.base, pins, profile)
     }
     await peer.stop()

@@ -1,13 +1,10 @@
-/**
- * Tests the overall status that the dashboard shows for a pin. The pin's copies may be in browser tabs, on reachable
- * servers or on unreachable servers.
- */
+/** Tests how the dashboard counts the copies of a pin in browser tabs, and on reachable and unreachable servers. */
 import { expect, it } from 'vitest'
 import type { TrackerStatus } from '../../../src/pin/status.ts'
-import { summaryOf, tallyOf } from '../../../web/dashboard/copies.ts'
+import { tallyOf } from '../../../web/dashboard/copies.ts'
 
 /**
- * Returns the dashboard's summary of a pin with these statuses by peer name. Peers with uppercase names are servers,
+ * Returns the tally of a pin with these statuses by peer name. Peers with uppercase names are servers,
  * and peers with lowercase names are browser tabs.
  */
 function summary (
@@ -23,31 +20,30 @@ function summary (
     silentCount: silent.length
   }
   const tally = tallyOf(Object.entries(statuses).map(([peer, status]) => [peer, { status }]), wanted, members)
-  const [tone, label] = summaryOf(tally)
-  return `${tone} ${label} ${tally.durable}/${wanted < 0 ? servers.length : wanted}${
-    tally.tabs > 0 ? ` +${tally.tabs}` : ''
-  }`
+  return Object.entries(tally).filter(([, count]) => count > 0).map(([kind, count]) => `${count} ${kind}`).join(', ')
 }
 
-it("a pin's status in a browser tab never changes the color of its overall status", () => {
-  expect(summary('AB', '', { A: 'pinned', B: 'pinned', t: 'pinned' })).toBe('good pinned 2/2 +1')
+it('ignores failures in browser tabs', () => {
+  expect(summary('AB', '', { A: 'pinned', B: 'pinned', t: 'pinned' })).toBe('2 durable, 1 tabs')
   expect(summary('AB', '', { A: 'pinned', B: 'pinned', t: 'cluster_error', u: 'pin_error', v: 'pinning' })).toBe(
-    'good pinned 2/2'
+    '2 durable'
   )
 })
 
 it('counts a copy as unreachable if its server stopped sending pings, even if that server was not queried', () => {
-  expect(summary('ABC', '', { A: 'pinned', B: 'pinned', C: 'cluster_error' })).toBe('busy 1 unreachable 2/3')
-  expect(summary('ABC', 'C', { A: 'pinned', B: 'pinned', C: 'cluster_error' })).toBe('busy 1 unreachable 2/3')
-  expect(summary('ABC', 'C', { A: 'pinned', B: 'pinned' })).toBe('busy 1 unreachable 2/3')
+  expect(summary('ABC', '', { A: 'pinned', B: 'pinned', C: 'cluster_error' })).toBe('2 durable, 1 unreachable')
+  expect(summary('ABC', 'C', { A: 'pinned', B: 'pinned', C: 'cluster_error' })).toBe('2 durable, 1 unreachable')
+  expect(summary('ABC', 'C', { A: 'pinned', B: 'pinned' })).toBe('2 durable, 1 unreachable')
   // The pin is allocated to A and C, but not to B. C has stopped sending pings.
-  expect(summary('ABC', 'C', { A: 'pinned', B: 'remote' }, 2)).toBe('busy 1 unreachable 1/2')
-  expect(summary('ABC', 'C', { A: 'pinned', B: 'remote' }, 1)).toBe('good pinned 1/1')
-  expect(summary('ABC', 'C', { A: 'remote', B: 'remote', C: 'cluster_error' }, 1)).toBe('bad unreachable 0/1')
+  expect(summary('ABC', 'C', { A: 'pinned', B: 'remote' }, 2)).toBe('1 durable, 1 unreachable')
+  expect(summary('ABC', 'C', { A: 'pinned', B: 'remote' }, 1)).toBe('1 durable')
+  expect(summary('ABC', 'C', { A: 'remote', B: 'remote', C: 'cluster_error' }, 1)).toBe('1 unreachable')
 })
 
-it('shows "error" or "in progress" as the overall status if any server reports it', () => {
-  expect(summary('ABC', 'C', { A: 'pin_error', B: 'pinning', C: 'cluster_error' })).toBe('bad error 0/3')
-  expect(summary('ABC', '', { A: 'pinned', B: 'pinning', C: 'pinned' })).toBe('busy in progress 2/3')
-  expect(summary('A', '', { A: 'remote', t: 'pinned' }, 0)).toBe('good pinned 0/0 +1')
+it('counts failed and unfinished copies on servers', () => {
+  expect(summary('ABC', 'C', { A: 'pin_error', B: 'pinning', C: 'cluster_error' })).toBe(
+    '1 busy, 1 failed, 1 unreachable'
+  )
+  expect(summary('ABC', '', { A: 'pinned', B: 'pinning', C: 'pinned' })).toBe('2 durable, 1 busy')
+  expect(summary('A', '', { A: 'remote', t: 'pinned' }, 0)).toBe('1 tabs')
 })

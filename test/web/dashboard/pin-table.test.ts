@@ -6,37 +6,29 @@ import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { PinTable, rowOf } from '../../../web/dashboard/pin-list/pin-table.ts'
 
-const self = '12D3KooWSelf'
 const line = {
   cid: 'bafyone',
   name: 'one',
   type: 'pin',
   timestamp: '2026-11-25T06:00:00Z',
-  allocations: [self, '12D3KooWOther'],
+  allocations: ['12D3KooWOne', '12D3KooWOther'],
   replication_factor_min: 2,
   replication_factor_max: 3
 }
 
 describe('parsing pin listing lines', () => {
   it('extracts the fields that the list displays', () => {
-    expect(rowOf(line, self)).toEqual({
+    expect(rowOf({ ...line, metadata: { a: '1', b: '2' } })).toEqual({
       cid: 'bafyone',
       name: 'one',
+      metadata: 'a=1\nb=2',
       created: Date.UTC(2026, 10, 25, 6),
-      type: 1,
-      wanted: 2,
-      isMine: true
+      isPart: false,
+      minimum: 2,
+      holders: line.allocations
     })
-    expect(
-      rowOf({
-        ...line,
-        allocations: [],
-        replication_factor_min: -1,
-        replication_factor_max: -1,
-        timestamp: '0001-01-01T00:00:00Z'
-      }, self)
-    ).toMatchObject({ wanted: -1, isMine: true, created: 0 })
-    expect(rowOf({ ...line, allocations: ['12D3KooWOther'] }, self)).toMatchObject({ isMine: false })
+    expect(rowOf({ ...line, type: 'shard-pin', timestamp: '0001-01-01T00:00:00Z' }))
+      .toMatchObject({ isPart: true, created: 0 })
   })
 
   it('parses or skips arbitrary JSON without throwing', () => {
@@ -51,21 +43,14 @@ describe('parsing pin listing lines', () => {
             'allocations',
             'replication_factor_min',
             'replication_factor_max',
-            'else'
+            'metadata'
           ),
           fc.jsonValue()
         ),
         (value) => {
-          const row = rowOf(value, self)
+          const row = rowOf(value)
           if (row === undefined) expect(typeof value['cid'] !== 'string' || value['cid'] === '').toBe(true)
-          else {
-            expect([typeof row.name, Number.isFinite(row.created), row.type >= 0, row.wanted >= -1]).toEqual([
-              'string',
-              true,
-              true,
-              true
-            ])
-          }
+          else expect([new PinTable().put(row), Number.isFinite(row.created)]).toEqual([0, true])
         }
       )
     )
@@ -85,7 +70,7 @@ describe('PinTable', () => {
         const cid = `cid${number}`
         const row = table.row(cid)
         if (command === 'put') {
-          table.put({ cid, name: '', created: 0, type: 1, wanted: 1, isMine: false })
+          table.put({ cid, name: '', metadata: '', created: 0, isPart: false, minimum: 1, holders: [] })
           model.set(cid, model.get(cid) ?? false)
         } else if (command === 'remove') expect(table.remove(cid)).toBe(model.delete(cid))
         else if (row !== undefined) {

@@ -5,10 +5,10 @@ import { sha256 } from 'multiformats/hashes/sha2'
 import type { ComponentChild } from 'preact'
 import { render } from 'preact'
 import { expect, it, onTestFinished, vi } from 'vitest'
+import type { Inventory } from '../../../src/api/client.ts'
 import type { Pin } from '../../../src/pin/pin.ts'
 import type { PinList } from '../../../web/dashboard/pin-list/pin-list.ts'
 import { endPinList, pinListOf } from '../../../web/dashboard/pin-list/pin-list.ts'
-import { allPins } from '../../../web/dashboard/pin-list/pin-order.ts'
 import { PinView } from '../../../web/dashboard/views/pin.tsx'
 import { PinsView } from '../../../web/dashboard/views/pins.tsx'
 import '../../../web/dashboard/styles/index.css'
@@ -33,6 +33,12 @@ async function loaded (session: TestSession): Promise<PinList> {
   const list = pinListOf(session)
   await expect.poll(() => list.load.kind).toBe('loaded')
   return list
+}
+
+/** Mocks the summary of the inventory, with the fields that the list reads. */
+function serveInventory (session: TestSession, version: number, files = 0) {
+  const summary = { source: 'server', version, files, caveats: [], peers: [], states: { pending: { files: 0 } } }
+  return vi.spyOn(session.client, 'inventory').mockResolvedValue(summary as unknown as Inventory)
 }
 
 function draw (node: ComponentChild): HTMLElement {
@@ -78,48 +84,54 @@ it('loads the pin list without waiting for an unresponsive peer', async () => {
   expect((await loaded(session)).table.size).toBe(1)
 })
 
-it('refetches the visible statuses after the pinset is reloaded', async () => {
-  const { session, pins } = await sessionWith(1)
-  const cid = pins[0]?.cid.toString() ?? ''
+it('without an inventory, confirms the visible pins and repeats failed or interrupted requests', async () => {
+  const { session, pins } = await sessionWith(2)
+  const cid = String(pins[0]?.cid)
   const list = await loaded(session)
-  const knowledge = (): string => list.table.knowledge(list.table.row(cid) ?? -1)
-  list.feed.setVisible([cid])
-  await expect.poll(knowledge).toBe('queried')
-  const before = list.table
-  session.emit({ type: 'events:dropped', data: 0 })
-  await expect.poll(() => list.table === before).toBe(false)
-  await expect.poll(knowledge).toBe('queried')
-})
-
-it('repeats a failed status query of a visible pin without an event', async () => {
-  const { session, pins } = await sessionWith(1)
-  const cid = pins[0]?.cid.toString() ?? ''
-  const list = await loaded(session)
-  session.cluster.statusOfPins = 'cluster_error'
-  session.cluster.onStatus = () => {
-    session.cluster.statusOfPins = 'pinned'
-  }
-  list.feed.setVisible([cid])
-  await expect.poll(() => list.table.tally(list.table.row(cid) ?? -1).durable, { timeout: 20_000 }).toBe(2)
-})
-
-it('repeats pending status and peer list requests after the event stream is interrupted', async () => {
-  const { session, pins } = await sessionWith(1)
-  const cid = pins[0]?.cid.toString() ?? ''
-  const list = await loaded(session)
-  for (const path of ['/pins?', '/peers']) {
-    session.held = { path, until: new Promise(() => {}) }
-    const before = session.holding
-    list.feed.setVisible([cid])
-    if (path === '/peers') list.members.refresh()
-    await expect.poll(() => session.holding).toBeGreaterThan(before)
-  }
+  const stateOf = (row: number): string | undefined => list.healthOf(row)?.state
+  await expect.poll(() => stateOf(0)).toBe('unknown')
+  session.held = { path: '/pins?', until: new Promise(() => {}) }
+  list.setVisible([cid])
+  await expect.poll(() => session.holding).toBeGreaterThan(0)
   session.held = undefined
-  const onChange = vi.fn<() => void>()
-  list.members.onChange(onChange)
   session.emit({ type: 'events:dropped', data: 0 })
-  await expect.poll(() => onChange.mock.calls.length).toBeGreaterThan(0)
-  await expect.poll(() => list.table.knowledge(list.table.row(cid) ?? -1)).toBe('queried')
+  await expect.poll(() => [0, 1].map(stateOf).toSorted()).toEqual(['safe', 'unknown'])
+
+  // The listing of unfinished pins also covers the rows that are not visible.
+  session.cluster.statusOfPins = 'pin_error'
+  session.emit({ type: 'events:dropped', data: 0 })
+  await expect.poll(() => list.listing.counts.errors).toBe(2)
+})
+
+it('counts and filters all pins by the inventory, and loads only its changes', async () => {
+  const { session, pins } = await sessionWith(100)
+  const safe = { kind: 'file', size: 1000, state: 'safe', copies: 1, minimum: 1, missing: {} } as const
+  const lost = { ...safe, state: 'unavailable', copies: 0, missing: { dead: 'offline' } } as const
+  const summary = serveInventory(session, 1)
+  const files = vi.spyOn(session.client, 'inventoryFiles').mockImplementation(async function* (since) {
+    for (const { cid } of since === 0 ? pins : pins.slice(60)) yield { cid: String(cid), ...since === 0 ? safe : lost }
+  })
+  const root = draw(<PinsView session={session} />)
+  await expect.poll(() => root.textContent).toContain('100 files, 100 kB')
+  expect(root.textContent).toContain('At risk 0')
+  serveInventory(session, 2)
+  pinListOf(session).refreshHealth()
+  await expect.poll(() => root.textContent).toContain('At risk 40')
+  expect(files.mock.calls.map(([since]) => since)).toEqual([0, 1])
+
+  // An old result must not pass for a current one.
+  summary.mockRejectedValue(new Error('no response'))
+  session.held = { path: '/pins?', until: new Promise(() => {}) }
+  pinListOf(session).refreshHealth()
+  await expect.poll(() => root.textContent).toContain('Unknown 100')
+})
+
+it('does not claim that nothing is pinned while the pinset is still arriving', async () => {
+  const { session } = await sessionWith(0)
+  serveInventory(session, 1, 5)
+  vi.spyOn(session.client, 'inventoryFiles').mockImplementation(async function* () {})
+  const root = draw(<PinsView session={session} />)
+  await expect.poll(() => root.textContent).toContain('Receiving the list of files')
 })
 
 it('finishes sorting while new pins keep arriving', async () => {
@@ -128,14 +140,8 @@ it('finishes sorting while new pins keep arriving', async () => {
   const list = await loaded(session)
   await expect.poll(() => list.rows.length).toBe(1)
   for (let at = 0; at < 200_000; at++) {
-    list.table.put({
-      cid: `bafy${at}`,
-      name: `pin ${at * 7919 % 200_000}`,
-      created: at,
-      type: 0,
-      wanted: 1,
-      isMine: false
-    })
+    const name = `pin ${at * 7919 % 200_000}`
+    list.table.put({ cid: `bafy${at}`, name, metadata: '', created: at, isPart: false, minimum: 1, holders: [] })
   }
   const timer = setInterval(() => {
     session.emit({ type: 'pin:added', data: pin })
@@ -209,9 +215,9 @@ it('refetches failed statuses after Recover is clicked', async () => {
   const cid = pin?.cid.toString() ?? ''
   session.cluster.statusOfPins = 'pin_error'
   const list = await loaded(session)
-  list.feed.setVisible([cid])
-  const failed = (): number => list.table.tally(list.table.row(cid) ?? -1).failed
-  await expect.poll(failed).toBe(2)
+  list.setVisible([cid])
+  const failed = (): number => list.listing.counts.errors
+  await expect.poll(failed).toBe(1)
   const root = draw(<PinView session={session} cid={cid} />)
   await expect.poll(() => root.textContent).toContain('pin error')
   session.cluster.statusOfPins = 'pinned'
@@ -219,20 +225,6 @@ it('refetches failed statuses after Recover is clicked', async () => {
   button?.click()
   await expect.poll(() => root.textContent).not.toContain('pin error')
   await expect.poll(failed).toBe(0)
-})
-
-it('the status filter finds changes made on other peers since the pinset was loaded', async () => {
-  const { session, pins: [pin] } = await sessionWith(2)
-  const list = await loaded(session)
-  list.feed.setVisible([pin?.cid.toString() ?? ''])
-  await expect.poll(() => list.table.knowledge(0)).toBe('queried')
-  for (const [now, status] of [['pin_error', 'failed'], ['pinned', 'settled']] as const) {
-    session.cluster.statusOfPins = now
-    list.show({ ...allPins, status: 'busy' })
-    await expect.poll(() => list.rows.length).toBe(0)
-    list.show({ ...allPins, status })
-    await expect.poll(() => list.rows.length).toBe(2)
-  }
 })
 
 it('retries a failed pinset reload after the event stream is interrupted', async () => {

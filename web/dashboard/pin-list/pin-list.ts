@@ -1,16 +1,19 @@
 /** The model behind the pin list. Streams in the pinset, keeps it up to date and determines which rows are shown. */
 import type { ApiEvent } from '../../../src/api/events.ts'
 import { backoffTime } from '../../../src/async/backoff.ts'
-import type { Pin } from '../../../src/pin/pin.ts'
-import { isEverywhere, pinTypes } from '../../../src/pin/pin.ts'
-import { kindOf } from '../copies.ts'
+import { pinToJson } from '../../../src/pin/pin-json.ts'
+import type { PinProgress } from '../../../src/tracker/tracker.ts'
 import { subscribeTo } from '../listeners.ts'
+import { hrefWith } from '../route.ts'
 import type { Members } from '../session/members.ts'
 import { membersOf } from '../session/members.ts'
 import type { Session } from '../session/session.ts'
+import { allPins, type Criteria, queryOf } from './criteria.ts'
+import type { FileType } from './file-types.ts'
+import type { Health } from './health.ts'
+import { InventoryFeed } from './inventory-feed.ts'
 import { Pacer } from './pacer.ts'
-import type { Criteria } from './pin-order.ts'
-import { allPins, orderOf } from './pin-order.ts'
+import { emptyListing, type Listing, listingOf, type RowSource } from './pin-order.ts'
 import type { PinRow } from './pin-table.ts'
 import { PinTable, rowOf } from './pin-table.ts'
 import { StatusFeed } from './status-feed.ts'
@@ -25,16 +28,19 @@ const refreshEvery = 300
 const firstRetry = 1_000
 const longestRetry = 60_000
 
-export class PinList {
+export class PinList implements RowSource {
   readonly members: Members
-  readonly feed: StatusFeed
+  readonly inventory: InventoryFeed
   load: LoadState = { kind: 'loading' }
   table = new PinTable()
-  /** Row indexes into `table`, in display order. */
-  rows: Uint32Array = new Uint32Array(0)
+  listing: Listing = emptyListing
+  /** False until `listing` reflects the loaded pinset and the current criteria. */
+  isCurrent = false
+  /** False until `listing` reflects the health of the pins. */
+  isCounted = false
   criteria: Criteria = allPins
-  /** Pin sizes in bytes, if known from an add or a progress event. */
-  readonly sizes = new Map<string, number>()
+  /** The progress of the pins that the connected peer is fetching. */
+  readonly progress = new Map<string, PinProgress>()
   /** The scroll position, active row and keyboard focus, restored when the user returns to the list. */
   scrollTop = 0
   active = 0
@@ -42,6 +48,9 @@ export class PinList {
   readonly #session: Session
   readonly #listeners = new Set<() => void>()
   readonly #unsubscribe: Array<() => void> = []
+  /** Runs only while the inventory is unavailable. */
+  #statuses: StatusFeed | undefined
+  #visible: readonly string[] = []
   #loading = new AbortController()
   #retryTimer: ReturnType<typeof setTimeout> | undefined
   /** Number of consecutive load failures. */
@@ -59,26 +68,72 @@ export class PinList {
   constructor (session: Session) {
     this.#session = session
     this.members = membersOf(session)
-    this.feed = new StatusFeed(session, this.members, () => this.table, () => {
-      this.notify()
-    })
+    this.inventory = new InventoryFeed(session, () => this.#inventoryChanged())
     this.#unsubscribe.push(
       session.live.subscribe(['pin:added', 'pin:removed', 'status:changed', 'pin:progressed'], (event) => {
         this.#onEvent(event)
       }),
       session.live.subscribe(['events:dropped'], () => {
-        this.feed.interrupted()
+        this.inventory.interrupted()
+        this.#statuses?.interrupted()
         this.reload()
       }),
       this.members.onChange(() => {
-        this.feed.recount()
-        this.notify()
+        this.#healthChanged()
       })
     )
+    void this.members.known()
     this.reload()
   }
 
   readonly onChange = subscribeTo(this.#listeners)
+
+  /** Row indexes into `table`, in display order. */
+  get rows (): Uint32Array {
+    return this.listing.rows
+  }
+
+  /** Pin sizes in bytes, by CID. */
+  get sizes (): ReadonlyMap<string, number> {
+    return this.inventory.sizes
+  }
+
+  /** The link to the list with its current criteria. */
+  get href (): string {
+    return hrefWith(['pins'], queryOf(this.criteria))
+  }
+
+  /** Records the DAG size from an upload or a progress event, for pins whose size the inventory lacks. */
+  estimateSize (cid: string, bytes: number): void {
+    if (!this.sizes.has(cid)) this.inventory.sizes.set(cid, bytes)
+  }
+
+  typeOf (row: number): FileType {
+    return this.inventory.folders.has(this.table.cids[row] ?? '') ? 'folder' : this.table.types[row] ?? 'other'
+  }
+
+  sizeOf (row: number): number | undefined {
+    return this.sizes.get(this.table.cids[row] ?? '')
+  }
+
+  /** Returns undefined until the peer has reported on the pin. */
+  healthOf (row: number): Health | undefined {
+    const [cid = '', layout] = [this.table.cids[row], this.table.layouts[row]]
+    return this.#statuses === undefined
+      ? this.inventory.health.get(cid)
+      : layout && this.#statuses.healthOf(cid, layout)
+  }
+
+  setVisible (cids: readonly string[]): void {
+    this.#statuses?.setVisible(cids)
+    this.#visible = cids
+  }
+
+  /** Asks the peer for the health of the pins soon, because changes on other peers emit no local events. */
+  refreshHealth (): void {
+    this.inventory.watch.refresh()
+    this.#statuses?.refresh()
+  }
 
   /** Notifies listeners, at most once per frame. */
   notify (): void {
@@ -93,20 +148,12 @@ export class PinList {
   }
 
   show (criteria: Criteria): void {
-    const isNew = criteria.status !== this.criteria.status
+    if (hrefWith(['pins'], queryOf(criteria)) === this.href) return
     this.criteria = criteria
+    this.isCurrent = false
+    this.scrollTop = this.active = 0
     this.notify()
     this.#reorder(0)
-    // Fetches the failed and in-progress pins when the status filter changes, because status changes on other peers
-    // emit no local events.
-    if (isNew && criteria.status !== 'any') this.#listUnsettled()
-  }
-
-  #listUnsettled (): void {
-    // Ignores errors, because the previous counts stay visible until the next reload or filter change.
-    this.feed.listUnsettled().then(() => {
-      this.#reorder(0)
-    }, () => {})
   }
 
   /** Reloads the pinset. The current rows stay visible until the new listing is complete. */
@@ -142,7 +189,8 @@ export class PinList {
     this.#ordering.abort()
     clearTimeout(this.#orderTimer)
     clearTimeout(this.#retryTimer)
-    this.feed.stop()
+    this.inventory.stop()
+    this.#statuses?.stop()
     for (const unsubscribe of this.#unsubscribe) unsubscribe()
   }
 
@@ -151,17 +199,31 @@ export class PinList {
     this.#changesDuringLoad = undefined
     this.#reorder(0)
     this.notify()
-    this.feed.setVisible()
-    this.#listUnsettled()
+  }
+
+  #inventoryChanged (): void {
+    if (this.#loading.signal.aborted) return
+    if (!this.inventory.isUnavailable) {
+      this.#statuses?.stop()
+      this.#statuses = undefined
+    } else if (this.#statuses === undefined) {
+      this.#statuses = new StatusFeed(this.#session, this.members, () => this.#healthChanged())
+      this.#statuses.setVisible(this.#visible)
+    }
+    this.#healthChanged()
+  }
+
+  #healthChanged (): void {
+    this.notify()
+    this.#reorder(50)
   }
 
   async #load (signal: AbortSignal): Promise<void> {
-    await this.members.selfKnown()
     const isFirst = this.table.size === 0
     const table = isFirst ? this.table : new PinTable()
     const pacer = new Pacer()
     for await (const line of this.#session.client.json.allocations({ signal })) {
-      const pin = rowOf(line, this.members.self)
+      const pin = rowOf(line)
       if (pin !== undefined) table.put(pin)
       if (!pacer.isDue()) continue
       if (isFirst) {
@@ -178,76 +240,47 @@ export class PinList {
     if (!isFirst) this.#carryOver(table)
   }
 
-  /** Replaces the old table with the new one, carrying over the selection and the known statuses. */
+  /** Replaces the old table with the new one, carrying over the selection. */
   #carryOver (table: PinTable): void {
     const old = this.table
     for (let row = 0; row < old.length; row++) {
       const now = old.isGone(row) ? undefined : table.row(old.cids[row] ?? '')
-      if (now === undefined) continue
-      table.select(now, old.isSelected(row))
-      if (old.knowledge(row) === 'none') continue
-      table.setTally(now, old.tally(row), old.knowledge(row))
-      table.expire(now)
+      if (now !== undefined) table.select(now, old.isSelected(row))
     }
     this.table = table
     // Translate the displayed row numbers to the new table, so that the list keeps its rows until the next sort.
     // Clearing the rows would reset the scroll position.
-    this.rows = Uint32Array.from([...this.rows].flatMap((row) => table.row(old.cids[row] ?? '') ?? []))
+    const rows = Uint32Array.from([...this.rows].flatMap((row) => table.row(old.cids[row] ?? '') ?? []))
+    this.listing = { ...this.listing, rows }
   }
 
   #onEvent (event: ApiEvent): void {
     switch (event.type) {
       case 'pin:added':
-        return this.#added(event.data)
+        return this.#added(rowOf({ ...pinToJson(event.data) }))
       case 'pin:removed':
         return this.#removed(event.data)
       case 'pin:progressed':
-        this.feed.progress.set(event.data.cid.toString(), event.data)
-        if (event.data.totalBytes !== undefined) this.sizes.set(event.data.cid.toString(), event.data.totalBytes)
+        this.progress.set(event.data.cid.toString(), event.data)
+        if (event.data.totalBytes !== undefined) this.estimateSize(event.data.cid.toString(), event.data.totalBytes)
         return this.notify()
-      case 'status:changed': {
-        const { cid, peer, status } = event.data
-        const row = this.table.row(cid.toString())
-        if (row === undefined) return
-        const id = peer.toString()
-        const kind = kindOf(status, { isTab: this.members.isTab(id), isSilent: this.members.isSilent(id) })
-        const busy = kind === 'busy' ? 1 : 0
-        if (!this.members.isTab(id)) {
-          this.table.setTally(
-            row,
-            { ...this.table.tally(row), busy, failed: kind === 'failed' ? 1 : 0 },
-            this.table.knowledge(row)
-          )
-        }
-        this.feed.invalidate(cid.toString())
-        if (busy === 0) this.feed.progress.delete(cid.toString())
-        if (this.criteria.status !== 'any') this.#reorder(refreshEvery)
-        return this.notify()
-      }
+      case 'status:changed':
+        if (event.data.status !== 'pinning') this.progress.delete(event.data.cid.toString())
+        if (this.#visible.includes(event.data.cid.toString())) this.#statuses?.refresh()
     }
   }
 
-  #added (pin: Pin): void {
-    const everywhere = isEverywhere(pin)
-    const cid = pin.cid.toString()
-    const row: PinRow = {
-      cid,
-      name: pin.name,
-      created: pin.timestamp ?? Date.now(),
-      type: pinTypes.indexOf(pin.type),
-      wanted: everywhere ? -1 : pin.allocations.length,
-      isMine: everywhere || pin.allocations.some((peer) => peer.toString() === this.members.self)
-    }
-    this.table.put(row)
-    this.#changesDuringLoad?.set(cid, row)
-    this.feed.invalidate(cid)
+  #added (pin: PinRow | undefined): void {
+    if (pin === undefined) return
+    this.table.put(pin)
+    this.#changesDuringLoad?.set(pin.cid, pin)
     this.#reorder(50)
   }
 
   #removed (cid: string): void {
     if (this.table.remove(cid)) this.#reorder(50)
     this.#changesDuringLoad?.set(cid, undefined)
-    this.feed.progress.delete(cid)
+    this.progress.delete(cid)
   }
 
   /** Schedules filtering and sorting of the rows. Calls made before it runs are coalesced. */
@@ -261,12 +294,16 @@ export class PinList {
       this.#ordering.abort()
       this.#ordering = new AbortController()
       const { signal } = this.#ordering
-      const { table } = this
+      const { table, criteria } = this
       const begin = performance.now()
-      orderOf(table, this.criteria, { unsorted: this.load.kind === 'loading', signal }).then((rows) => {
+      const unsorted = this.load.kind === 'loading'
+      const isCounted = !unsorted && !this.inventory.isLoading
+      listingOf(this, criteria, { unsorted, signal }).then((listing) => {
         if (signal.aborted || table !== this.table) return
         this.#orderTook = performance.now() - begin
-        this.rows = rows
+        this.listing = listing
+        this.isCounted = isCounted
+        this.isCurrent = !unsorted && criteria === this.criteria
         this.notify()
       }, () => {
         // This sort was aborted by a newer one. Record how long it ran, because the delay between sorts is based on how

@@ -1,91 +1,115 @@
-/** Filters and sorts the pin list. */
+/** Filters, counts and sorts the pin list. */
 import { folded } from '../../../src/pin/names.ts'
-import { pinTypes } from '../../../src/pin/pin.ts'
+import type { Criteria } from './criteria.ts'
+import type { FileType } from './file-types.ts'
+import { type Health, type HealthFilter, healthFilterNames, healthFilters } from './health.ts'
 import { Pacer } from './pacer.ts'
 import type { PinTable } from './pin-table.ts'
 
-export type StatusChoice = 'any' | 'failed' | 'busy' | 'settled'
-export type TypeChoice = 'any' | 'pin' | 'meta-pin' | 'clusterdag-pin' | 'shard-pin'
-export type SortKey = 'name' | 'cid' | 'created'
-
-export interface Criteria {
-  /** A substring of the name or CID. */
-  readonly search: string
-  readonly status: StatusChoice
-  readonly type: TypeChoice
-  /** Shows only pins allocated to the connected peer. */
-  readonly mine: boolean
-  readonly sort: SortKey
-  readonly descending: boolean
+/** The pins, and what the peer reports about them. */
+export interface RowSource {
+  readonly table: PinTable
+  typeOf: (row: number) => FileType
+  sizeOf: (row: number) => number | undefined
+  healthOf: (row: number) => Health | undefined
 }
 
-export const allPins: Criteria = {
-  search: '',
-  status: 'any',
-  type: 'any',
-  mine: false,
-  sort: 'created',
-  descending: true
+export interface Listing {
+  /** The matching rows, in display order. */
+  readonly rows: Uint32Array
+  /** The sum of their known sizes. */
+  readonly bytes: number
+  /** The number of matching rows whose size is unknown. */
+  readonly unsized: number
+  /** The number of all pins, without shards and cluster DAGs. */
+  readonly files: number
+  /** The number of rows that each health filter would show, together with the other criteria. */
+  readonly counts: Readonly<Record<HealthFilter | '', number>>
 }
 
-export const isFiltered = ({ search, status, type, mine }: Criteria): boolean =>
-  search.trim() !== '' || status !== 'any' || type !== 'any' || mine
+const noCounts = { '': 0, 'at-risk': 0, unavailable: 0, errors: 0, pending: 0, unknown: 0 }
+export const emptyListing: Listing = { rows: new Uint32Array(0), bytes: 0, unsized: 0, files: 0, counts: noCounts }
 
-/** Returns a predicate that tests whether a row matches the criteria. */
-export function matcherOf (table: PinTable, { search, status, type, mine }: Criteria): (row: number) => boolean {
-  const wanted = folded(search.trim())
-  const typeIndex = type === 'any' ? -1 : pinTypes.indexOf(type)
-  const fits = (row: number): boolean => {
-    if (status === 'any') return true
-    const { failed, busy } = table.tally(row)
-    return status === 'failed' ? failed > 0 : status === 'busy' ? busy > 0 : failed === 0 && busy === 0
+/** Shorter words are not looked up in CIDs, because they would match many by chance. */
+const minCidSearch = 6
+
+/** Returns a predicate for all criteria except the health filter. */
+function matcherOf (source: RowSource, { search, type, peer }: Criteria): (row: number) => boolean {
+  const { searchTexts, cids, types, layouts } = source.table
+  const words = folded(search).split(/\s+/).filter((word) => word !== '')
+  const isHeld = (row: number): boolean => {
+    const { minimum = -1, holders = [] } = layouts[row] ?? {}
+    return minimum < 0 || holders.includes(peer)
   }
   return (row) =>
-    !table.isGone(row) && (typeIndex < 0 || table.types[row] === typeIndex) && (!mine || table.isMine(row)) && fits(row)
-    && (wanted === '' || folded(table.names[row] ?? '').includes(wanted)
-      || (table.cids[row] ?? '').toLowerCase().includes(wanted))
+    (type === '' ? types[row] !== 'part' : source.typeOf(row) === type) && (peer === '' || isHeld(row))
+    && words.every((word) =>
+      searchTexts[row]?.includes(word) === true
+      || (word.length >= minCidSearch && cids[row]?.toLowerCase().includes(word) === true)
+    )
 }
 
 type Compare = (a: number, b: number) => number
 
-function compareOf (table: PinTable, { sort, descending }: Criteria): Compare {
+/** Rows without a value, which is an empty string or NaN, come last in both directions. */
+function comparing (values: ArrayLike<string | number>, descending: boolean): Compare {
   const sign = descending ? -1 : 1
-  if (sort === 'created') return (a, b) => sign * ((table.created[a] ?? 0) - (table.created[b] ?? 0)) || a - b
-  const keys = sort === 'cid' ? table.cids : table.names.map((name) => name.toLowerCase())
   return (a, b) => {
-    const [x = '', y = ''] = [keys[a], keys[b]]
-    // Pins without a name come last in both directions.
-    if (x === y) return a - b
-    if (x === '' || y === '') return x === '' ? 1 : -1
-    return x < y ? -sign : sign
+    const x = values[a] ?? ''
+    const y = values[b] ?? ''
+    const lacksX = x === '' || Number.isNaN(x)
+    const lacksY = y === '' || Number.isNaN(y)
+    if (lacksX || lacksY) return Number(lacksX) - Number(lacksY) || a - b
+    return x === y ? a - b : x < y ? -sign : sign
   }
 }
 
-export interface OrderOptions {
-  /** Keeps the arrival order. Used while the listing is still loading. */
+export interface ListingOptions {
+  /** Keeps the arrival order. Used while the pinset is still loading. */
   readonly unsorted: boolean
   readonly signal: AbortSignal
 }
 
-/** Returns the matching rows in sorted order, working in time slices of a few ms. */
-export async function orderOf (
-  table: PinTable,
+/** Applies the criteria, working in time slices of a few ms. */
+export async function listingOf (
+  source: RowSource,
   criteria: Criteria,
-  { unsorted, signal }: OrderOptions
-): Promise<Uint32Array> {
+  { unsorted, signal }: ListingOptions
+): Promise<Listing> {
+  const { table } = source
+  const { filter, sort, descending } = criteria
   const pacer = new Pacer()
-  const matches = matcherOf(table, criteria)
+  const matches = matcherOf(source, criteria)
   const rows = new Uint32Array(table.length)
-  let found = 0
+  /** The sizes or copies to sort by. They are copied, because they may change during the sort. */
+  const numbers = new Float64Array(rows.length)
+  const filtersByHealth = new Map<Health | undefined, readonly HealthFilter[]>([[undefined, []]])
+  const counts = { ...noCounts }
+  let [found, files, bytes, unsized] = [0, 0, 0, 0]
   for (let row = 0; row < rows.length; row++) {
-    if (matches(row)) rows[found++] = row
     if (row % 512 === 0 && pacer.isDue()) {
       await pacer.pause()
       signal.throwIfAborted()
     }
+    if (table.isGone(row)) continue
+    if (table.types[row] !== 'part') files++
+    if (!matches(row)) continue
+    const health = source.healthOf(row)
+    const filters = filtersByHealth.get(health)
+      ?? healthFilterNames.filter((name) => health !== undefined && healthFilters[name](health))
+    filtersByHealth.set(health, filters)
+    counts['']++
+    for (const name of filters) counts[name]++
+    if (filter !== '' && !filters.includes(filter)) continue
+    const size = source.sizeOf(row)
+    if (size === undefined) unsized++
+    else bytes += size
+    numbers[row] = (sort === 'size' ? size : health?.state === 'unknown' ? undefined : health?.copies) ?? NaN
+    rows[found++] = row
   }
   const matched = rows.slice(0, found)
-  return unsorted ? matched : await sorted(matched, compareOf(table, criteria), pacer, signal)
+  const compare = comparing(sort === 'name' ? table.sortKeys : sort === 'added' ? table.created : numbers, descending)
+  return { rows: unsorted ? matched : await sorted(matched, compare, pacer, signal), bytes, unsized, files, counts }
 }
 
 const run = 1024

@@ -1,29 +1,25 @@
 /** Stores the pinset in columns, so that 100,000 pins take a few arrays instead of 100,000 objects. */
-import { pinTypes } from '../../../src/pin/pin.ts'
-import type { Tally } from '../copies.ts'
+import { folded } from '../../../src/pin/names.ts'
+import { type FileType, typeByName } from './file-types.ts'
 
-/** The fields of a listed pin that the table stores. */
-export interface PinRow {
-  readonly cid: string
-  readonly name: string
-  /** Unix time in ms, or 0 if the pin has no timestamp. */
-  readonly created: number
-  /** Index in `pinTypes`. */
-  readonly type: number
-  /** Number of allocated peers, or -1 for all peers. */
-  readonly wanted: number
-  /** True if the pin is allocated to the connected peer. */
-  readonly isMine: boolean
+/** Where a pin should be stored. */
+export interface Layout {
+  /** The minimum replication factor. -1 means all peers. */
+  readonly minimum: number
+  readonly holders: readonly string[]
 }
 
-/**
- * Describes how much is known about a pin's status counts (its `Tally`).
- * - `listed`: only the busy and failed counts are known.
- * - `queried`: all counts are known.
- * - `stale`: all counts are known but outdated.
- */
-export type Knowledge = 'none' | 'listed' | 'stale' | 'queried'
-const knowledges: readonly Knowledge[] = ['none', 'listed', 'stale', 'queried']
+/** The fields of a listed pin that the table stores. */
+export interface PinRow extends Layout {
+  readonly cid: string
+  readonly name: string
+  /** The metadata as `key=value` lines. */
+  readonly metadata: string
+  /** Unix time in ms, or 0 if the pin has no timestamp. */
+  readonly created: number
+  /** True for a shard or a cluster DAG. */
+  readonly isPart: boolean
+}
 
 const goZeroTime = '0001-'
 
@@ -31,39 +27,45 @@ const goZeroTime = '0001-'
  * Parses one line of a pin listing, or returns undefined if it is not a pin. Values are not fully decoded, because
  * 100,000 lines may arrive at once.
  */
-export function rowOf (line: Readonly<Record<string, unknown>>, self: string): PinRow | undefined {
-  const { cid, name, timestamp, type, allocations, replication_factor_min: min, replication_factor_max: max } = line
+export function rowOf (line: Readonly<Record<string, unknown>>): PinRow | undefined {
+  const { cid, name, metadata, timestamp, type, allocations, replication_factor_min: min } = line
   if (typeof cid !== 'string' || cid === '') return undefined
-  const holders = Array.isArray(allocations) ? allocations as readonly unknown[] : []
-  const isEverywhere = typeof min === 'number' && min < 0 && typeof max === 'number' && max < 0
+  const entries = typeof metadata === 'object' && metadata !== null ? Object.entries(metadata) : []
   return {
     cid,
     name: typeof name === 'string' ? name : '',
+    metadata: entries.map(([key, value]) => `${key}=${typeof value === 'string' ? value : ''}`).join('\n'),
     created: typeof timestamp === 'string' && !timestamp.startsWith(goZeroTime) ? Date.parse(timestamp) || 0 : 0,
-    type: Math.max(0, pinTypes.findIndex((known) => known === type)),
-    wanted: isEverywhere ? -1 : holders.length,
-    isMine: isEverywhere || holders.includes(self)
+    isPart: type === 'shard-pin' || type === 'clusterdag-pin',
+    minimum: typeof min === 'number' ? min : -1,
+    holders: Array.isArray(allocations) ? allocations.filter((peer) => typeof peer === 'string') : []
   }
 }
 
-const mineBit = 1
-const selectedBit = 2
-const goneBit = 4
+/**
+ * Returns a key that sorts `photo 9` before `photo 10`, ignoring case and accents. Each number is prefixed with its
+ * length. Comparing such keys is many times faster than `Intl.Collator`.
+ */
+const naturalKey = (name: string): string =>
+  folded(name).replaceAll(/0*(\d+)/g, (_, digits: string) => `0${String.fromCharCode(digits.length)}${digits}`)
+
+const selectedBit = 1
+const goneBit = 2
 
 /** Pin columns with an index by CID. Row numbers are stable; removed rows are only flagged. */
 export class PinTable {
   readonly cids: string[] = []
   readonly names: string[] = []
   readonly created: number[] = []
-  readonly types: number[] = []
-  readonly wanted: number[] = []
+  /** The type according to the pin alone, which does not say whether it is a folder. */
+  readonly types: FileType[] = []
+  /** Pins with equal layouts share one object. */
+  readonly layouts: Layout[] = []
+  /** The name and the metadata, without case and accents. */
+  readonly searchTexts: string[] = []
+  readonly sortKeys: string[] = []
   readonly #flags: number[] = []
-  readonly #known: number[] = []
-  readonly #durable: number[] = []
-  readonly #tabs: number[] = []
-  readonly #busy: number[] = []
-  readonly #failed: number[] = []
-  readonly #unreachable: number[] = []
+  readonly #layouts = new Map<string, Layout>()
   readonly #rows = new Map<string, number>()
   #selected = 0
   #size = 0
@@ -92,16 +94,16 @@ export class PinTable {
       this.#rows.set(pin.cid, row)
       this.cids.push(pin.cid)
       this.#flags.push(0)
-      for (const column of [this.#known, this.#durable, this.#tabs, this.#busy, this.#failed, this.#unreachable]) {
-        column.push(0)
-      }
       this.#size++
     }
     this.names[row] = pin.name
     this.created[row] = pin.created
-    this.types[row] = pin.type
-    this.wanted[row] = pin.wanted
-    this.#mark(row, mineBit, pin.isMine)
+    this.types[row] = pin.isPart ? 'part' : typeByName(pin.name)
+    this.searchTexts[row] = folded(pin.metadata === '' ? pin.name : `${pin.name}\n${pin.metadata}`)
+    this.sortKeys[row] = naturalKey(pin.name)
+    const key = `${pin.minimum} ${pin.holders.join()}`
+    const layout = this.#layouts.get(key) ?? { minimum: pin.minimum, holders: pin.holders }
+    this.#layouts.set(key, this.layouts[row] = layout)
     return row
   }
 
@@ -118,9 +120,6 @@ export class PinTable {
   isGone (row: number): boolean {
     return this.#has(row, goneBit)
   }
-  isMine (row: number): boolean {
-    return this.#has(row, mineBit)
-  }
   isSelected (row: number): boolean {
     return this.#has(row, selectedBit)
   }
@@ -133,34 +132,6 @@ export class PinTable {
 
   selectedCids (): readonly string[] {
     return this.cids.filter((_, row) => this.isSelected(row))
-  }
-
-  knowledge (row: number): Knowledge {
-    return knowledges[this.#known[row] ?? 0] ?? 'none'
-  }
-
-  /** Marks a row's status counts as stale. The old counts are shown until they are refetched. */
-  expire (row: number): void {
-    if (this.knowledge(row) === 'queried') this.#known[row] = knowledges.indexOf('stale')
-  }
-
-  tally (row: number): Tally {
-    return {
-      durable: this.#durable[row] ?? 0,
-      tabs: this.#tabs[row] ?? 0,
-      busy: this.#busy[row] ?? 0,
-      failed: this.#failed[row] ?? 0,
-      unreachable: this.#unreachable[row] ?? 0
-    }
-  }
-
-  setTally (row: number, tally: Tally, knowledge: Knowledge): void {
-    this.#durable[row] = tally.durable
-    this.#tabs[row] = tally.tabs
-    this.#busy[row] = tally.busy
-    this.#failed[row] = tally.failed
-    this.#unreachable[row] = tally.unreachable
-    this.#known[row] = knowledges.indexOf(knowledge)
   }
 
   #has (row: number, bit: number): boolean {

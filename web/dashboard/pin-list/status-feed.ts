@@ -1,194 +1,136 @@
 /**
- * Keeps pin statuses up to date. It lists all in-progress and failed pins, queries the status of the visible pins, and
- * follows events.
+ * Derives the health of rows from pin statuses, for a peer that has no inventory. The member list and one listing of the
+ * unfinished pins reveal the problems of all rows. Only the visible rows are confirmed, so the others stay unknown.
  */
+import type { MissingReason } from '../../../src/api/client.ts'
+import { pauseFor } from '../../../src/async/signals.ts'
+import { systemClock } from '../../../src/component.ts'
 import type { PinInfoShort } from '../../../src/pin/pin-info.ts'
-import { parseStatusFilter } from '../../../src/pin/status.ts'
-import type { PinProgress } from '../../../src/tracker/tracker.ts'
-import { tallyOf, wantedOf } from '../copies.ts'
+import { parseStatusFilter, type TrackerStatus } from '../../../src/pin/status.ts'
+import { assess } from '../../../src/replication/inventory/assessment.ts'
 import type { Members } from '../session/members.ts'
 import type { Session } from '../session/session.ts'
-import type { PinTable } from './pin-table.ts'
+import type { Health } from './health.ts'
+import type { Layout } from './pin-table.ts'
 
-const unsettled = parseStatusFilter('error,queued,pinning,unpinning,unexpectedly_unpinned')
-/**
- * Backoff delays in ms for polling the visible pins that lack a copy. Polling is needed because work on
- * other peers emits no local events.
- */
-const pollDelays: readonly number[] = [1_000, 2_000, 4_000, 8_000]
-const slowPoll = 15_000
+type Statuses = ReadonlyMap<string, Pick<PinInfoShort, 'status'>>
+
+const unfinished = parseStatusFilter('pin_error,pin_queued,pinning,unexpectedly_unpinned')
+/** Polling is needed, because changes on other peers emit no local events. The intervals are in ms. */
+const intervals = { afterChange: 120, visible: 3_000, listing: 30_000 }
+
+const reasons: Readonly<Partial<Record<TrackerStatus, MissingReason>>> = {
+  pinning: 'fetching',
+  pin_queued: 'fetching',
+  // A holder reports these two until it has received the pin.
+  unpinned: 'fetching',
+  remote: 'fetching',
+  pin_error: 'error',
+  unexpectedly_unpinned: 'error'
+}
 
 export class StatusFeed {
-  readonly progress = new Map<string, PinProgress>()
   readonly #session: Session
   readonly #members: Members
-  readonly #table: () => PinTable
-  readonly #changed: () => void
-  readonly #abort = new AbortController()
-  #calls = new AbortController()
+  readonly #onChange: () => void
+  readonly #stopped = new AbortController()
+  #round = new AbortController()
+  #pause = new AbortController()
   #visible: readonly string[] = []
-  #polling: Promise<void> | undefined
-  #timer: ReturnType<typeof setTimeout> | undefined
-  #round = 0
-  #listings = 0
+  #statuses = new Map<string, Statuses>()
+  #listedAt = -Infinity
+  /** The health of the pins whose statuses are not known. It depends only on their layout and the members. */
+  #byLayout = new WeakMap<Layout, Health>()
+  readonly #unsubscribe: () => void
 
-  constructor (session: Session, members: Members, table: () => PinTable, changed: () => void) {
+  constructor (session: Session, members: Members, onChange: () => void) {
     this.#session = session
     this.#members = members
-    this.#table = table
-    this.#changed = changed
+    this.#onChange = onChange
+    this.#unsubscribe = members.onChange(() => {
+      this.#byLayout = new WeakMap()
+      this.refresh()
+    })
+    void this.#run()
+  }
+
+  healthOf (cid: string, layout: Layout): Health {
+    const statuses = this.#statuses.get(cid)
+    if (statuses !== undefined) return this.#assess(layout, statuses)
+    const health = this.#byLayout.get(layout) ?? this.#assess(layout, new Map())
+    this.#byLayout.set(layout, health)
+    return health
+  }
+
+  setVisible (cids: readonly string[]): void {
+    this.#visible = cids
+    this.refresh()
+  }
+
+  /** Queries the visible pins soon. */
+  refresh (): void {
+    this.#pause.abort()
+  }
+
+  /** Starts over, because a pending request may never be answered after an interruption. */
+  interrupted (): void {
+    this.#listedAt = -Infinity
+    this.#round.abort()
+    this.refresh()
   }
 
   stop (): void {
-    this.#abort.abort()
+    this.#stopped.abort()
+    this.#unsubscribe()
     this.interrupted()
-    clearTimeout(this.#timer)
   }
 
-  /** Aborts pending requests, which may never be answered after an interruption. */
-  interrupted (): void {
-    this.#calls.abort()
-    this.#calls = new AbortController()
+  #assess ({ minimum, holders }: Layout, statuses: Statuses): Health {
+    const members = this.#members
+    const servers = members.all.filter(({ isTab }) => !isTab).map(({ id }) => id)
+    const health = assess(
+      minimum < 0 ? Math.min(2, servers.length) : minimum,
+      minimum < 0 ? servers : holders,
+      (peer) => {
+        const status = statuses.get(peer)?.status ?? 'undefined'
+        if (members.isSilent(peer)) return 'offline'
+        // A peer with a storage budget may skip a pin with factor -1 for good.
+        if (status === 'remote' && minimum < 0) return 'unverified'
+        return status === 'pinned' ? undefined : reasons[status] ?? 'unverified'
+      }
+    )
+    return minimum < 0 && servers.length === 0 ? { ...health, state: 'unknown' } : health
   }
 
-  /**
-   * Fetches the pins that are in progress or failed on some peer and updates their counts. Resets the busy and failed
-   * counts of all other pins.
-   */
-  async listUnsettled (): Promise<void> {
-    const { signal } = this.#calls
-    const listing = ++this.#listings
-    const before = new Set(this.#marked())
-    for await (const { cid, peerMap } of this.#session.client.statusAll({ filter: unsettled, signal })) {
-      before.delete(cid.toString())
-      this.#mark(cid.toString(), peerMap)
-    }
-    // Discards this result if a newer listing has started.
-    if (listing !== this.#listings) return
-    for (const cid of before) this.#mark(cid, new Map())
-  }
-
-  #marked (): readonly string[] {
-    const table = this.#table()
-    return table.cids.filter((_, row) => {
-      const { busy, failed } = table.tally(row)
-      return !table.isGone(row) && busy + failed > 0
-    })
-  }
-
-  #mark (cid: string, peerMap: ReadonlyMap<string, PinInfoShort>): void {
-    const table = this.#table()
-    const row = table.row(cid)
-    if (row === undefined) return
-    const { busy, failed } = table.tally(row)
-    this.#count(row, peerMap, 'listed')
-    const now = table.tally(row)
-    if (now.busy === busy && now.failed === failed) return
-    // The busy or failed count has changed, so the number of replicas has changed too. Invalidate the cached status.
-    this.invalidate(cid)
-    this.#changed()
-  }
-
-  /** Sets the visible rows and schedules a status query. Defaults to the previously visible rows. */
-  setVisible (cids: readonly string[] = this.#visible): void {
-    this.#visible = cids
-    this.#round = 0
-    this.#schedule(120)
-  }
-
-  /** Invalidates a pin's cached status, and refetches it if the pin is visible. */
-  invalidate (cid: string): void {
-    const table = this.#table()
-    const row = table.row(cid)
-    if (row === undefined) return
-    table.expire(row)
-    if (this.#visible.includes(cid)) {
-      this.#round = 0
-      this.#schedule(120)
+  async #run (): Promise<void> {
+    const { signal: stopped } = this.#stopped
+    while (!stopped.aborted) {
+      this.#pause = new AbortController()
+      this.#round = new AbortController()
+      // After a failure, the next round tries again.
+      if (!document.hidden) await this.#poll(this.#round.signal).catch(() => {})
+      await pauseFor(systemClock, intervals.visible, this.#pause.signal)
+      await pauseFor(systemClock, intervals.afterChange, stopped)
     }
   }
 
-  /**
-   * Invalidates the status counts of all pins. Called when peers join or leave, which changes which copies are counted.
-   */
-  recount (): void {
-    const table = this.#table()
-    for (let row = 0; row < table.length; row++) table.expire(row)
-    this.#round = 0
-    this.#schedule(0)
-  }
-
-  #schedule (wait: number): void {
-    clearTimeout(this.#timer)
-    if (!this.#abort.signal.aborted) {
-      this.#timer = setTimeout(() => {
-        this.#run()
-      }, wait)
-    }
-  }
-
-  #run (): void {
-    if (this.#polling !== undefined) return this.#schedule(100)
-    this.#polling = this.#poll().catch(() => {
-      this.#schedule(slowPoll)
-    }).finally(() => {
-      this.#polling = undefined
-    })
-  }
-
-  async #poll (): Promise<void> {
-    const table = this.#table()
-    const isOpen = (cid: string, row: number): boolean => {
-      return table.knowledge(row) !== 'queried' || this.progress.has(cid) || (this.#round > 0 && this.#isUnsettled(row))
-    }
-    const open = this.#visible.filter((cid) => {
-      const row = table.row(cid)
-      return row !== undefined && isOpen(cid, row)
-    })
-    if (open.length > 0 && this.#session.live.state !== 'offline') await this.#query(open)
-    const wait = document.hidden ? slowPoll : pollDelays[this.#round++] ?? slowPoll
-    const left = this.#visible.some((cid) => {
-      const row = table.row(cid)
-      return row !== undefined && (table.knowledge(row) !== 'queried' || this.#isUnsettled(row))
-    })
-    if (left) this.#schedule(wait)
-  }
-
-  /**
-   * Returns true if the status can change without an event. That applies to every missing copy, except those of offline
-   * servers, whose return is announced.
-   */
-  #isUnsettled (row: number): boolean {
-    const table = this.#table()
-    const { durable, busy, failed, unreachable } = table.tally(row)
-    return busy + failed > 0 || unreachable > this.#members.silentCount
-      || durable + unreachable < wantedOf(table.wanted[row] ?? 0, this.#members)
-  }
-
-  async #query (cids: readonly string[]): Promise<void> {
-    // Load the peer list first, because browser peers and servers are counted differently.
+  async #poll (signal: AbortSignal): Promise<void> {
+    const { client } = this.#session
     await this.#members.known()
-    for await (const { cid, peerMap } of this.#session.client.statusAll({ cids, signal: this.#calls.signal })) {
-      const row = this.#table().row(cid.toString())
-      if (row === undefined) continue
-      this.#count(row, peerMap, 'queried')
-      this.#changed()
+    const cids = this.#visible
+    if (cids.length > 0) {
+      for await (const { cid, peerMap } of client.statusAll({ cids, signal })) this.#statuses.set(String(cid), peerMap)
+      this.#onChange()
     }
-  }
-
-  #count (row: number, peerMap: ReadonlyMap<string, PinInfoShort>, knowledge: 'listed' | 'queried'): void {
-    const table = this.#table()
-    const tally = tallyOf(peerMap, table.wanted[row] ?? 0, this.#members)
-    if (knowledge === 'queried') table.setTally(row, tally, knowledge)
-    else {
-      // Updates only the busy and failed counts.
-      const known = table.knowledge(row)
-      table.setTally(
-        row,
-        { ...table.tally(row), busy: tally.busy, failed: tally.failed },
-        known === 'none' ? knowledge : known
-      )
+    if (performance.now() - this.#listedAt < intervals.listing) return
+    const listed = new Map<string, Statuses>()
+    for await (const { cid, peerMap } of client.statusAll({ filter: unfinished, signal })) {
+      listed.set(String(cid), peerMap)
     }
-    if (tally.busy === 0) this.progress.delete(table.cids[row] ?? '')
+    // The statuses of the visible pins are complete. All older statuses are dropped.
+    for (const cid of cids) listed.set(cid, this.#statuses.get(cid) ?? new Map())
+    this.#statuses = listed
+    this.#listedAt = performance.now()
+    this.#onChange()
   }
 }

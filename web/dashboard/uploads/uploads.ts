@@ -217,7 +217,7 @@ export class Uploads {
       size = added.size
       this.#set(id, { addedEntries: ++addedEntries })
     }
-    if (size !== undefined) pinListOf(this.#session).sizes.set(cid, size)
+    if (size !== undefined) pinListOf(this.#session).estimateSize(cid, size)
     return cid
   }
 

@@ -7,10 +7,10 @@ import { recover, requestOf, titleOf, unpin } from '../actions.ts'
 import { hrefOfPath, parsePath } from '../content/location.ts'
 import { pinListOf } from '../pin-list/pin-list.ts'
 import { httpStatus } from '../problem.ts'
-import { hrefOf, navigate, useRoute } from '../route.ts'
+import { hrefOf, useRoute } from '../route.ts'
 import { mayChange } from '../session/permissions.ts'
 import type { Session } from '../session/session.ts'
-import { Button, CopyText, Empty, ErrorState, LinkButton, Loading, toast, toastError } from '../ui/index.ts'
+import { Button, CopyText, Empty, ErrorState, LinkButton, Loading, toast, toastError, useChanges } from '../ui/index.ts'
 import { PinContent } from './pin/content.tsx'
 import type { PinDetails } from './pin/details.ts'
 import { usePinDetails } from './pin/details.ts'
@@ -18,6 +18,11 @@ import { PinHolders } from './pin/holders.tsx'
 import { usePageKeys } from './pin/navigation.tsx'
 import { EditDialog, PinFacts } from './pin/options.tsx'
 import '../styles/pin.css'
+
+/** Updates the size when the inventory arrives, without rendering the content again. */
+function SizedFacts ({ session, pin }: { readonly session: Session, readonly pin: Pin }): JSX.Element {
+  return <PinFacts pin={pin} size={useChanges(pinListOf(session)).sizes.get(pin.cid.toString())} />
+}
 
 function NotPinned (
   { session, cid, last }: { readonly session: Session, readonly cid: string, readonly last: Pin | undefined }
@@ -88,7 +93,7 @@ function Actions (
             onClick={() => {
               run(
                 unpin(session, [cid]).then((done) => {
-                  if (done) navigate('pins')
+                  if (done) location.hash = pinListOf(session).href
                 })
               )
             }}
@@ -126,7 +131,7 @@ function Body (
       <PinContent session={session} pin={pin.value} statuses={statuses} />
       <div class="pin-column">
         <PinHolders session={session} pin={pin.value} statuses={statuses} progress={progress} onRetry={reload} />
-        <PinFacts pin={pin.value} size={pinListOf(session).sizes.get(cid)} />
+        <SizedFacts session={session} pin={pin.value} />
       </div>
     </div>
   )
@@ -137,14 +142,16 @@ function PinPage ({ session, cid }: { readonly session: Session, readonly cid: s
   const pin = details.pin.kind === 'loaded' ? details.pin.value : undefined
   const path = parsePath(useRoute().query['path'])
   usePageKeys((key) => {
-    if (key === 'Escape') location.hash = path.length === 0 ? hrefOf('pins') : hrefOfPath(cid, path.slice(0, -1))
+    if (key === 'Escape') {
+      location.hash = path.length === 0 ? pinListOf(session).href : hrefOfPath(cid, path.slice(0, -1))
+    }
   })
   return (
     <div class="view">
       <header class="view-head">
         <div class="view-title">
           <nav aria-label="Breadcrumb">
-            <a class="back" href={hrefOf('pins')}>Files</a>
+            <a class="back" href={pinListOf(session).href}>Files</a>
           </nav>
           <h1 class="pin-title">
             <bdi>{pin === undefined || pin.name === '' ? 'Pin' : pin.name}</bdi>

@@ -1,25 +1,30 @@
-/** The Pins view: search, filters and a list that stays fast with 100,000 pins. */
+/** The Files view: search, filters and a list that stays fast with 100,000 pins. */
 import type { JSX } from 'preact'
-import { useEffect, useRef, useState } from 'preact/hooks'
+import { useLayoutEffect, useState } from 'preact/hooks'
 import { recover, unpin } from '../actions.ts'
+import { criteriaOf, isFiltered } from '../pin-list/criteria.ts'
 import type { PinList } from '../pin-list/pin-list.ts'
 import { pinListOf } from '../pin-list/pin-list.ts'
-import { allPins, isFiltered } from '../pin-list/pin-order.ts'
-import { hrefOf } from '../route.ts'
+import { hrefWith, parseRoute, useRoute } from '../route.ts'
 import { mayChange } from '../session/permissions.ts'
 import type { Session } from '../session/session.ts'
-import { Button, Empty, ErrorState, formatCount, LinkButton, Loading, plural, useChanges } from '../ui/index.ts'
-import { PinFilters } from './pins/filters.tsx'
+import { Button, ErrorState, formatBytes, formatCount, LinkButton, Loading, plural, useChanges } from '../ui/index.ts'
+import { NoMatches, NoPins } from './pins/empty.tsx'
+import { PinFilters, SearchBox } from './pins/filters.tsx'
 import { PinGrid } from './pins/grid.tsx'
+import { RemovedView } from './pins/removed.tsx'
 import '../styles/pins.css'
 
-/** Returns a label with the total and the filtered pin count. */
-function countText (list: PinList): string {
-  const total = plural(list.table.size, 'pin')
-  if (list.load.kind === 'loading') {
-    return list.table.size === 0 ? 'Loading pins…' : `Loading pins… ${formatCount(list.table.size)}`
-  }
-  return isFiltered(list.criteria) ? `${formatCount(list.rows.length)} of ${total}` : total
+/** Returns the number and the size of the listed files, such as `40 of 5,012 files, 1.2 GB`. */
+function totalsText (list: PinList): string {
+  const { load, table, criteria, listing: { rows, files, bytes, unsized }, inventory: { watch: { state } } } = list
+  if (load.kind === 'loading') return table.size === 0 ? '' : `Loading… ${formatCount(table.size)}`
+  // A tab may still be receiving the pinset. Removed rows count too, because the inventory lags behind removals.
+  const expected = state.kind === 'loaded' ? state.inventory.files : 0
+  if (expected > table.length) return `${formatCount(files)} of ${plural(expected, 'file')} received`
+  if (criteria.type === 'part') return plural(rows.length, 'part')
+  const count = isFiltered(criteria) ? `${formatCount(rows.length)} of ${plural(files, 'file')}` : plural(files, 'file')
+  return unsized === rows.length ? count : `${count}, ${unsized > 0 ? 'at least ' : ''}${formatBytes(bytes)}`
 }
 
 function SelectionBar ({ session, list }: { readonly session: Session, readonly list: PinList }): JSX.Element {
@@ -64,75 +69,48 @@ function SelectionBar ({ session, list }: { readonly session: Session, readonly 
 
 function Body ({ session, list }: { readonly session: Session, readonly list: PinList }): JSX.Element {
   if (list.load.kind === 'failed') {
-    return <ErrorState title="Could not load pins" error={list.load.error} onRetry={list.reload} />
-  }
-  if (list.table.size === 0 && list.load.kind === 'loading') return <Loading text="Loading pins…" />
-  if (list.table.size === 0 && !mayChange(session)) {
-    return <Empty icon="pin" title="Nothing is pinned yet">Pins added by other peers will appear here.</Empty>
+    return <ErrorState title="Could not load the files" error={list.load.error} onRetry={list.reload} />
   }
   if (list.table.size === 0) {
-    return (
-      <Empty
-        icon="pin"
-        title="Nothing is pinned yet"
-        action={<LinkButton tone="primary" icon="add" href={hrefOf('add')}>Add content</LinkButton>}
-      >
-        Drop files or folders anywhere on this page, or pin content by its CID. Pins are visible to all cluster peers.
-      </Empty>
-    )
+    return list.load.kind === 'loading' ? <Loading text="Loading files…" /> : <NoPins session={session} list={list} />
   }
   return (
     <>
       <PinGrid list={list} />
-      {list.rows.length === 0 && isFiltered(list.criteria) && (
+      {list.isCurrent && list.rows.length === 0 && isFiltered(list.criteria) && (
         <div class="grid-empty">
-          <Empty
-            icon="search"
-            title="No matching pins"
-            action={
-              <Button
-                onClick={() => {
-                  list.show({ ...allPins, sort: list.criteria.sort, descending: list.criteria.descending })
-                }}
-              >
-                Show all pins
-              </Button>
-            }
-          />
+          <NoMatches list={list} />
         </div>
       )}
     </>
   )
 }
 
-export function PinsView ({ session }: { readonly session: Session }): JSX.Element {
+function FilesView ({ session }: { readonly session: Session }): JSX.Element {
   const list = useChanges(pinListOf(session))
-  const search = useRef<HTMLInputElement>(null)
-  useEffect(() => {
-    const onKey = (event: KeyboardEvent): void => {
-      const isTyping = event.target instanceof HTMLElement
-        && event.target.closest('input, textarea, select, dialog') !== null
-      if (event.key !== '/' || isTyping || event.ctrlKey || event.metaKey || event.altKey) return
-      event.preventDefault()
-      search.current?.focus()
-      search.current?.select()
-    }
-    addEventListener('keydown', onKey)
-    return () => {
-      removeEventListener('keydown', onKey)
-    }
-  }, [])
-  const count = countText(list)
+  const route = useRoute()
+  // Reads the URL itself, because `route` can lag behind the text that is being typed.
+  useLayoutEffect(() => list.show(criteriaOf(parseRoute(location.hash).query)), [list, route])
+  const totals = totalsText(list)
   return (
     <div class="pins">
       <header class="pins-head">
         <div class="pins-title">
-          <h1>Pins</h1>
+          <h1>Files</h1>
           <p class="num muted" role="status" aria-live="polite">
-            {list.load.kind === 'loading' ? <span aria-hidden="true">{count}</span> : count}
+            {list.load.kind === 'loading' ? <span aria-hidden="true">{totals}</span> : totals}
           </p>
         </div>
-        <PinFilters list={list} searchRef={search} />
+        <SearchBox list={list} />
+        <LinkButton tone="quiet" icon="trash" href={hrefWith(['pins'], { view: 'removed' })}>
+          <span class="wide-label">Recently removed</span>
+        </LinkButton>
+        <PinFilters list={list} />
+        {list.inventory.isUnavailable && list.table.size > 0 && (
+          <p class="pins-note muted">
+            No pinswarm server is reporting sizes and copies here, so only the files on screen are fully checked.
+          </p>
+        )}
       </header>
       {list.table.selected > 0 && <SelectionBar session={session} list={list} />}
       <div class="pins-body">
@@ -140,4 +118,8 @@ export function PinsView ({ session }: { readonly session: Session }): JSX.Eleme
       </div>
     </div>
   )
+}
+
+export function PinsView ({ session }: { readonly session: Session }): JSX.Element {
+  return useRoute().query['view'] === 'removed' ? <RemovedView session={session} /> : <FilesView session={session} />
 }

@@ -1,10 +1,11 @@
 /** The pin grid's container, header and keyboard handling. `RowPool` renders the rows. */
 import type { JSX } from 'preact'
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks'
+import { type SortKey, startsDescending } from '../../pin-list/criteria.ts'
 import type { PinList } from '../../pin-list/pin-list.ts'
-import type { SortKey } from '../../pin-list/pin-order.ts'
 import { navigate } from '../../route.ts'
 import { Icon } from '../../ui/icons.tsx'
+import { changeCriteria } from './filters.tsx'
 import { RowPool } from './row-pool.ts'
 
 const prefix = 'pin'
@@ -21,7 +22,7 @@ function Head (
   if (sort === undefined) return <div role="columnheader" class={`c-${kind}`}>{title}</div>
   const isSorted = criteria.sort === sort
   const onSort = (): void => {
-    list.show({ ...criteria, sort, descending: isSorted ? !criteria.descending : sort === 'created' })
+    changeCriteria(list, { sort, descending: isSorted ? !criteria.descending : startsDescending(sort) })
   }
   return (
     <div
@@ -143,7 +144,7 @@ export function PinGrid ({ list }: { readonly list: PinList }): JSX.Element {
       list,
       prefix,
       onVisible: (cids) => {
-        list.feed.setVisible(cids)
+        list.setVisible(cids)
       }
     })
     const keys = new Keys(list, rowPool, scroller)
@@ -157,34 +158,29 @@ export function PinGrid ({ list }: { readonly list: PinList }): JSX.Element {
     scroller.addEventListener('focus', keys.announceActive)
     return () => {
       rowPool.stop()
+      list.setVisible([])
     }
   }, [list])
   useEffect(() => {
     pool.current?.paint()
   })
-  const { rows, table, criteria, sizes } = list
-  const key =
-    `${criteria.search}|${criteria.status}|${criteria.type}|${criteria.mine}|${criteria.sort}|${criteria.descending}`
-  const lastKey = useRef(key)
+  const { rows, table, criteria } = list
+  // Changing the criteria resets the list's scroll position.
   useEffect(() => {
-    // Scrolls back to the first row when the filter or sort order changes.
-    if (lastKey.current === key || grid.current === null) return
-    lastKey.current = key
-    grid.current.scrollTop = 0
-    if (pool.current !== undefined) pool.current.active = 0
-  }, [key])
+    if (grid.current !== null) grid.current.scrollTop = list.scrollTop
+  }, [criteria])
   const areAllSelected = rows.length > 0 && table.selected >= rows.length && rows.every((row) => table.isSelected(row))
   return (
     <div
-      class={sizes.size > 0 ? 'pin-grid with-size' : 'pin-grid'}
+      class="pin-grid"
       role="grid"
       ref={grid}
       tabIndex={0}
       data-pin-grid
-      aria-label="Pins"
+      aria-label="Files"
       aria-multiselectable="true"
       aria-rowcount={rows.length + 1}
-      aria-colcount={sizes.size > 0 ? 8 : 7}
+      aria-colcount={7}
     >
       <div role="rowgroup" class="pin-head">
         <div role="row" class="pin-row" aria-rowindex={1}>
@@ -192,7 +188,7 @@ export function PinGrid ({ list }: { readonly list: PinList }): JSX.Element {
             <button
               type="button"
               class="tick-all"
-              aria-label={areAllSelected ? 'Deselect all pins' : 'Select all listed pins'}
+              aria-label={areAllSelected ? 'Deselect all files' : 'Select all listed files'}
               onClick={() => {
                 selectRange(list, 0, rows.length - 1, !areAllSelected)
               }}
@@ -201,12 +197,11 @@ export function PinGrid ({ list }: { readonly list: PinList }): JSX.Element {
             </button>
           </div>
           <Head list={list} title="Name" sort="name" kind="name" />
-          <Head list={list} title="CID" sort="cid" kind="cid" />
           <Head list={list} title="Status" kind="status" />
-          <Head list={list} title="Copies" kind="copies num" />
-          <Head list={list} title="Tabs" kind="tabs num" />
-          <Head list={list} title="Size" kind="size num" />
-          <Head list={list} title="Age" sort="created" kind="age num" />
+          <Head list={list} title="Copies" sort="copies" kind="copies num" />
+          <Head list={list} title="Size" sort="size" kind="size num" />
+          <Head list={list} title="Added" sort="added" kind="added num" />
+          <Head list={list} title="CID" kind="cid" />
         </div>
       </div>
       <div role="rowgroup" class="pin-rows" ref={body} />

@@ -31,7 +31,6 @@ export class RowPool {
   #headHeight = 0
   #bodyHeight = -1
   #scrollTop = 0
-  #cidLength = 20
   #paintedTop = 0
   #isFast = false
   #frame: number | undefined
@@ -91,7 +90,7 @@ export class RowPool {
         continue
       }
       slot.place(index, index * this.#rowHeight)
-      slot.fill(rowText(list, list.rows[index] ?? 0, this.#cidLength, now), index === this.active, this.#isFast)
+      slot.fill(rowText(list, list.rows[index] ?? 0, now), index === this.active, this.#isFast)
     }
     this.#paintedTop = this.#scrollTop
     clearTimeout(this.#settleTimer)
@@ -135,7 +134,6 @@ export class RowPool {
     this.#viewport = scroller.clientHeight
     this.#headHeight = body.offsetTop
     this.#scrollTop = scroller.scrollTop
-    this.#cidLength = cidCharactersIn(body)
     for (const slot of this.#slots) slot.index = -1
     this.#frame ??= requestAnimationFrame(this.paint)
   }
@@ -151,7 +149,7 @@ export class RowPool {
 
   /**
    * Updates the links and ARIA indexes of the visible rows once scrolling has stopped. Also passes their CIDs to
-   * `onVisible`, so that their statuses can be queried.
+   * `onVisible`, for peers that report the health of single pins only.
    */
   readonly settle = (): void => {
     if (this.#isFast) this.paint()
@@ -165,19 +163,4 @@ export class RowPool {
     this.#visibleKey = key
     onVisible(cids)
   }
-}
-
-/** Returns how many characters of a CID fit in its column, which uses a monospace font. */
-function cidCharactersIn (body: HTMLElement): number {
-  const probe = new RowSlot()
-  probe.element.style.visibility = 'hidden'
-  body.append(probe.element)
-  const cid = probe.element.querySelector<HTMLElement>('.c-cid')
-  const ruler = document.createElement('span')
-  ruler.textContent = '0'.repeat(50)
-  cid?.append(ruler)
-  const letter = ruler.getBoundingClientRect().width / 50
-  const available = cid === null ? 0 : cid.clientWidth - Number.parseFloat(getComputedStyle(cid).paddingRight)
-  probe.element.remove()
-  return letter > 0 ? Math.max(8, Math.floor(available / letter)) : 20
 }

@@ -1,5 +1,6 @@
 /** A reusable row element of the virtual list. It is created once and updated only where values differ. */
 import type { RowText } from './row-text.ts'
+import { typeIcons } from './type-icons.ts'
 
 const child = (parent: HTMLElement, tag: string, name: string): HTMLElement => {
   const element = document.createElement(tag)
@@ -13,9 +14,11 @@ const cell = (row: HTMLElement, name: string): HTMLElement => {
 }
 const text = (parent: HTMLElement): Text => parent.appendChild(document.createTextNode(''))
 
+const svg = 'http://www.w3.org/2000/svg'
+
 /** Number of columns that are filled during fast scrolling. The remaining columns stay blank. */
 const quickColumns = 1
-const columns = ['name', 'shortCid', 'status', 'copies', 'tabs', 'size', 'age'] as const
+const columns = ['name', 'status', 'reason', 'copies', 'size', 'added', 'shortCid'] as const
 
 export class RowSlot {
   readonly element = document.createElement('div')
@@ -24,6 +27,8 @@ export class RowSlot {
   cid = ''
   readonly #tick: HTMLElement
   readonly #name: HTMLAnchorElement
+  readonly #icon: HTMLElement
+  readonly #iconPath = document.createElementNS(svg, 'path')
   readonly #badge: HTMLElement
   readonly #texts: ReadonlyArray<readonly [typeof columns[number], Text]>
   readonly #values: string[] = []
@@ -36,17 +41,23 @@ export class RowSlot {
     element.setAttribute('role', 'row')
     element.className = 'pin-row'
     this.#tick = child(cell(element, 'tick'), 'span', 'tick')
-    this.#name = document.createElement('a')
+    const name = cell(element, 'name')
+    this.#icon = child(name, 'span', 'type-icon')
+    const picture = this.#icon.appendChild(document.createElementNS(svg, 'svg'))
+    picture.setAttribute('viewBox', '0 0 20 20')
+    picture.setAttribute('aria-hidden', 'true')
+    picture.append(this.#iconPath)
+    this.#name = name.appendChild(document.createElement('a'))
     this.#name.tabIndex = -1
-    cell(element, 'name').append(this.#name)
-    const cid = cell(element, 'cid mono')
-    this.#badge = child(cell(element, 'status'), 'span', 'badge')
+    this.#name.dir = 'auto'
+    const status = cell(element, 'status')
+    this.#badge = child(status, 'span', 'badge')
     child(this.#badge, 'i', 'dot').setAttribute('aria-hidden', 'true')
     const parents = [
       this.#name,
-      cid,
       this.#badge,
-      ...['copies', 'tabs', 'size', 'age'].map((name) => cell(element, `${name} num`))
+      child(status, 'span', 'reason'),
+      ...['copies num', 'size num', 'added num', 'cid mono'].map((kind) => cell(element, kind))
     ]
     this.#texts = columns.flatMap((column, at) => {
       const parent = parents[at]
@@ -78,6 +89,10 @@ export class RowSlot {
       this.element.ariaSelected = String(next.isSelected)
       this.#tick.classList.toggle('on', next.isSelected)
     }
+    if (shown?.type !== next.type) {
+      this.#icon.className = `type-icon ${next.type}`
+      this.#iconPath.setAttribute('d', typeIcons[next.type])
+    }
     if (shown?.isNamed !== next.isNamed) this.#name.classList.toggle('unnamed', !next.isNamed)
     if (shown?.tone !== next.tone) this.#badge.className = `badge ${next.tone}`
     this.#shown = next
@@ -94,7 +109,7 @@ export class RowSlot {
   /** Sets the link and the ARIA row index, which matter only once scrolling has stopped. */
   settle (prefix: string): void {
     if (this.index < 0) return
-    const linked = `${this.index} ${this.cid}`
+    const linked = `${this.index} ${this.cid} ${this.#shown?.name ?? ''}`
     if (this.#linked === linked) return
     this.#linked = linked
     this.element.id = `${prefix}-${this.index}`

@@ -1,7 +1,9 @@
 /** Computes the display text of a pin row. */
-import type { Tally } from '../../copies.ts'
-import { summaryOf, wantedOf } from '../../copies.ts'
-import { formatAge, formatBytes, shorten } from '../../format.ts'
+import type { FileState, MissingReason } from '../../../../src/api/client.ts'
+import { missingReasons } from '../../../../src/replication/inventory/report.ts'
+import { formatBytes, formatDay, shorten } from '../../format.ts'
+import type { FileType } from '../../pin-list/file-types.ts'
+import type { Health } from '../../pin-list/health.ts'
 import type { PinList } from '../../pin-list/pin-list.ts'
 import type { Tone } from '../../ui/status.tsx'
 
@@ -9,48 +11,71 @@ export interface RowText {
   readonly cid: string
   /** The CID, truncated in the middle. */
   readonly shortCid: string
+  /** The name, or else the start and the end of the CID. */
   readonly name: string
   readonly isNamed: boolean
+  readonly type: FileType
   readonly tone: Tone
   readonly status: string
+  /** Why copies are missing. */
+  readonly reason: string
   readonly copies: string
-  readonly tabs: string
   readonly size: string
-  readonly age: string
+  readonly added: string
   readonly isSelected: boolean
 }
 
-function statusOf (tally: Tally, isQueried: boolean, percent: string): readonly [Tone, string] {
-  const [tone, label] = summaryOf(tally)
-  if (tone === 'busy' && tally.busy > 0) return [tone, percent === '' ? label : percent]
-  return isQueried || tally.failed > 0 ? [tone, label] : ['idle', '…']
+const labels: Readonly<Record<FileState, readonly [Tone, string]>> = {
+  unavailable: ['bad', 'No copy'],
+  at_risk: ['busy', 'At risk'],
+  unknown: ['idle', 'Unknown'],
+  pending: ['idle', 'Pinning'],
+  safe: ['good', 'Safe']
 }
 
-/** Returns the display text for a table row, with the CID shortened to `letters` characters. */
-export function rowText (list: PinList, row: number, letters: number, now: number): RowText {
-  const { table, feed, members } = list
+const reasonTexts: Readonly<Record<MissingReason, (peers: string) => string>> = {
+  offline: (peers) => `${peers} offline`,
+  unresponsive: (peers) => `${peers} not responding`,
+  full: (peers) => `${peers} full`,
+  error: (peers) => `error on ${peers}`,
+  unverified: (peers) => `${peers} not checked`,
+  fetching: (peers) => `copying to ${peers}`
+}
+
+/** Describes the most serious reason for missing copies. */
+function reasonOf ({ state, missing }: Health, { members }: PinList): string {
+  const reason = missingReasons.find((each) => Object.values(missing).includes(each))
+  if (reason === undefined) return state === 'at_risk' || state === 'unavailable' ? 'too few holders' : ''
+  const [peer = '', ...others] = Object.keys(missing).filter((id) => missing[id] === reason)
+  return reasonTexts[reason](
+    others.length > 0 ? `${others.length + 1} machines` : members.nameOf(peer) || shorten(peer, 0, 6)
+  )
+}
+
+/** Formats the reachable copies and the expected ones, such as `2/3`. */
+const copiesOf = ({ state, copies, minimum, missing }: Health): string =>
+  `${state === 'unknown' ? '?' : copies}/${Math.max(minimum, copies + Object.keys(missing).length)}`
+
+export function rowText (list: PinList, row: number, now: number): RowText {
+  const { table } = list
   const cid = table.cids[row] ?? ''
   const name = table.names[row] ?? ''
-  const tally = table.tally(row)
-  const isQueried = ['queried', 'stale'].includes(table.knowledge(row))
-  const progress = feed.progress.get(cid)
-  const percent = progress?.bytes !== undefined && progress.totalBytes !== undefined && progress.totalBytes > 0
-    ? `${Math.min(99, Math.floor(100 * progress.bytes / progress.totalBytes))} %`
-    : ''
-  const [tone, status] = statusOf(tally, isQueried, percent)
-  const all = wantedOf(table.wanted[row] ?? 0, members)
-  const size = list.sizes.get(cid)
+  const health = list.healthOf(row)
+  const size = list.sizeOf(row)
+  const [tone, status] = health === undefined ? ['idle', 'Checking…'] as const : labels[health.state]
+  const { bytes = 0, totalBytes = 0 } = health?.state === 'pending' ? list.progress.get(cid) ?? {} : {}
   return {
     cid,
-    shortCid: shorten(cid, letters - 7, 6),
-    name: name === '' ? 'unnamed' : name,
+    shortCid: shorten(cid, 4, 6),
+    name: name === '' ? shorten(cid, 12, 8) : name,
     isNamed: name !== '',
+    type: list.typeOf(row),
     tone,
-    status,
-    copies: isQueried ? `${tally.durable}/${all}` : `–/${all}`,
-    tabs: isQueried && tally.tabs > 0 ? `+${tally.tabs}` : '',
-    size: size === undefined ? '' : formatBytes(size),
-    age: formatAge(table.created[row], now),
+    status: totalBytes > 0 ? `${status} ${Math.min(99, Math.floor(100 * bytes / totalBytes))} %` : status,
+    reason: health === undefined ? '' : reasonOf(health, list),
+    copies: health === undefined ? '' : copiesOf(health),
+    size: size === undefined ? '–' : formatBytes(size),
+    added: formatDay(table.created[row], now),
     isSelected: table.isSelected(row)
   }
 }

@@ -1,0 +1,93 @@
+/** Follows the peer's inventory: loads the size and health of every pin once, and then only the changes. */
+import type { Inventory } from '../../../src/api/client.ts'
+import { inventoryOf, type InventoryWatch } from '../session/inventory.ts'
+import type { Session } from '../session/session.ts'
+import type { Health } from './health.ts'
+import { Pacer } from './pacer.ts'
+
+export class InventoryFeed {
+  /** Sizes in bytes. */
+  readonly sizes = new Map<string, number>()
+  readonly folders = new Set<string>()
+  readonly health = new Map<string, Health>()
+  readonly watch: InventoryWatch
+  readonly #session: Session
+  readonly #onChange: () => void
+  readonly #unsubscribe: () => void
+  #loaded: Pick<Inventory, 'source' | 'version'> | undefined
+  #loading: AbortController | undefined
+  #hasFailed = false
+  #wasUnavailable = false
+
+  constructor (session: Session, onChange: () => void) {
+    this.#session = session
+    this.#onChange = onChange
+    this.watch = inventoryOf(session)
+    this.#unsubscribe = this.watch.onChange(this.#update)
+    queueMicrotask(this.#update)
+  }
+
+  /** True if the peer has no inventory, or the last request for it failed. `health` is then outdated. */
+  get isUnavailable (): boolean {
+    return this.#hasFailed || this.watch.state.kind === 'failed' || this.watch.state.kind === 'unsupported'
+  }
+
+  /** True until the first listing is complete or has failed. */
+  get isLoading (): boolean {
+    return this.#loaded === undefined && !this.isUnavailable
+  }
+
+  /** Aborts a pending request, which may never be answered after an interruption. */
+  interrupted (): void {
+    this.#loading?.abort()
+  }
+
+  stop (): void {
+    this.#unsubscribe()
+    this.interrupted()
+  }
+
+  /** After a failure, the next update of the summary tries again. */
+  readonly #update = (): void => {
+    const { state } = this.watch
+    if (state.kind !== 'loaded') return this.#report(false)
+    const { source, version } = state.inventory
+    const known = this.#loaded?.source === source && this.#loaded.version <= version ? this.#loaded.version : 0
+    if (this.#loading !== undefined) return
+    if (known === version && !this.#hasFailed) return this.#report(false)
+    const { signal } = this.#loading = new AbortController()
+    this.#load(known, signal).then(() => {
+      this.#loaded = { source, version }
+      this.#hasFailed = false
+      this.#loading = undefined
+      this.#report(true)
+      this.#update()
+    }, () => {
+      this.#hasFailed ||= !signal.aborted
+      this.#loading = undefined
+      this.#report(false)
+    })
+  }
+
+  #report (hasNewEntries: boolean): void {
+    const hasChanged = hasNewEntries || this.#wasUnavailable !== this.isUnavailable
+    this.#wasUnavailable = this.isUnavailable
+    if (hasChanged) this.#onChange()
+  }
+
+  async #load (since: number, signal: AbortSignal): Promise<void> {
+    const pacer = new Pacer()
+    // Most pins have the same health, so they share one object.
+    const shared = new Map<string, Health>()
+    for await (const file of this.#session.client.inventoryFiles(since, { signal })) {
+      const { cid, kind, size, state, copies, minimum, missing } = file
+      const key = `${state} ${copies} ${minimum} ${Object.entries(missing).join()}`
+      const health = shared.get(key) ?? { state, copies, minimum, missing }
+      shared.set(key, health)
+      this.health.set(cid, health)
+      if (size !== null) this.sizes.set(cid, size)
+      if (kind === 'folder') this.folders.add(cid)
+      if (pacer.isDue()) await pacer.pause()
+    }
+  }
+}

@@ -1,0 +1,113 @@
+/** The pins that were removed in the last 30 days, with buttons to restore them. */
+import type { JSX } from 'preact'
+import { useState } from 'preact/hooks'
+import type { RemovedPin } from '../../../../src/api/client.ts'
+import { restore } from '../../actions.ts'
+import { pinListOf } from '../../pin-list/pin-list.ts'
+import { unlessNotFound } from '../../session/optional-route.ts'
+import { mayChange } from '../../session/permissions.ts'
+import type { Session } from '../../session/session.ts'
+import type { Column } from '../../ui/index.ts'
+import { Button, Empty, ErrorState, formatCount, formatTime, LinkButton, Loading } from '../../ui/index.ts'
+import { Notice, Panel, shorten, Table, useLoaded, ViewHead } from '../../ui/index.ts'
+
+const limit = 500
+
+interface Removals {
+  readonly files: readonly RemovedPin[]
+  readonly isTruncated: boolean
+}
+
+/** Leaves out shards and cluster DAGs, which are restored with their file. */
+async function latestRemovals (session: Session, signal: AbortSignal): Promise<Removals> {
+  const files: RemovedPin[] = []
+  for await (const removed of session.client.removedPins({ signal })) {
+    if (removed.pin.type !== 'pin' && removed.pin.type !== 'meta-pin') continue
+    if (files.length === limit) return { files, isTruncated: true }
+    files.push(removed)
+  }
+  return { files, isTruncated: false }
+}
+
+function RemovedTable ({ session, files, isTruncated }: Removals & { readonly session: Session }): JSX.Element {
+  const [restoring, setRestoring] = useState<readonly RemovedPin[]>([])
+  const run = (chosen: readonly RemovedPin[]): void => {
+    setRestoring(chosen)
+    void restore(session, chosen.map(({ pin }) => pin)).finally(() => setRestoring([]))
+  }
+  const nameOf = ({ pin }: RemovedPin): string => pin.name === '' ? shorten(String(pin.cid), 12, 8) : pin.name
+  const action: Column<RemovedPin> = {
+    key: 'restore',
+    title: 'Action',
+    numeric: true,
+    cell: (file) => (
+      <Button icon="recover" busy={restoring.includes(file)} onClick={() => run([file])}>
+        Restore<span class="sr-only">{` ${nameOf(file)}`}</span>
+      </Button>
+    )
+  }
+  const columns: ReadonlyArray<Column<RemovedPin>> = [
+    { key: 'name', title: 'Name', cell: (file) => <bdi class="removed-name">{nameOf(file)}</bdi> },
+    { key: 'removed', title: 'Removed', cell: ({ removedAt }) => formatTime(removedAt) },
+    {
+      key: 'cid',
+      title: 'CID',
+      wideOnly: true,
+      cell: ({ pin }) => <span class="mono muted">{shorten(String(pin.cid))}</span>
+    },
+    ...mayChange(session) ? [action] : []
+  ]
+  const restoreAll = mayChange(session) && files.length > 1 && (
+    <Button busy={restoring.length > 1} onClick={() => run(files)}>Restore these {formatCount(files.length)}</Button>
+  )
+  return (
+    <>
+      {isTruncated && (
+        <Notice>
+          These are the latest {formatCount(limit)} removals. Restore earlier ones with{' '}
+          <code>pinswarm pin restore</code>.
+        </Notice>
+      )}
+      <Panel title="Last 30 days" aside={restoreAll}>
+        <Table caption="Removed files" columns={columns} rows={files} keyOf={({ pin }) => String(pin.cid)} />
+      </Panel>
+    </>
+  )
+}
+
+function Body ({ session }: { readonly session: Session }): JSX.Element {
+  const [removals, reload] = useLoaded(
+    session,
+    'removed',
+    // A tab keeps no record of removals.
+    async (signal) => session.mode === 'tab' ? undefined : await unlessNotFound(latestRemovals(session, signal)),
+    ['pin:added', 'pin:removed']
+  )
+  if (removals.kind === 'loading') return <Loading />
+  if (removals.kind === 'failed') {
+    return <ErrorState title="Could not load the removed files" error={removals.error} onRetry={reload} />
+  }
+  if (removals.value === undefined) {
+    return (
+      <Empty icon="trash" title="This peer keeps no record of removals">
+        Browser tabs, Go peers and older versions do not. Open the dashboard of a pinswarm server to restore files.
+      </Empty>
+    )
+  }
+  if (removals.value.files.length === 0) return <Empty icon="trash" title="Nothing was removed in the last 30 days" />
+  return <RemovedTable session={session} {...removals.value} />
+}
+
+export function RemovedView ({ session }: { readonly session: Session }): JSX.Element {
+  return (
+    <div class="view">
+      <ViewHead
+        title="Recently removed"
+        note="A restored file gets its name and options back. Its content is still there unless garbage collection has deleted it."
+      >
+        <LinkButton icon="back" href={pinListOf(session).href}>Files</LinkButton>
+      </ViewHead>
+      <Body session={session} />
+    </div>
+  )
+}
