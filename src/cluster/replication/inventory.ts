@@ -190,7 +190,13 @@ export class InventoryService {
     const { self, clock, monotonic, pins, pinsetVersion, audit, isAccepted } = this.#host
     const { connector, caveats } = this.#components
     return {
-      ...{ self, clock, monotonic, pins, pinsetVersion, audit, isAccepted },
+      self,
+      clock,
+      monotonic,
+      pins,
+      pinsetVersion,
+      audit,
+      isAccepted,
       ...inventoryRequests(this.#components),
       peers: () => this.#peers(),
       isStarting: () => caveats().includes('starting'),

@@ -95,7 +95,7 @@ it('without an inventory, confirms the visible pins and repeats failed or interr
   await expect.poll(() => session.holding).toBeGreaterThan(0)
   session.held = undefined
   session.emit({ type: 'events:dropped', data: 0 })
-  await expect.poll(() => [0, 1].map(stateOf).toSorted()).toEqual(['safe', 'unknown'])
+  await expect.poll(() => new Set([0, 1].map(stateOf))).toEqual(new Set(['safe', 'unknown']))
 
   // The listing of unfinished pins also covers the rows that are not visible.
   session.cluster.statusOfPins = 'pin_error'
