@@ -109,6 +109,7 @@ export type { ReplicaStats } from './replica/replica.ts'
 export type { DagSyncOptions } from './replica/sync/dag-sync.ts'
 export type { BatchingOptions } from './replica/writer.ts'
 export type { PinElement } from './replication/host.ts'
+export type { fileKinds, fileStates, missingReasons } from './replication/inventory/report.ts'
 export type {
   BlockedReason,
   blockedReasons,

@@ -1,6 +1,6 @@
 /** Tests that the inventory counts the copies of Go peers correctly. */
 import { expect, onTestFinished, test } from 'vitest'
-import { type AddCallOptions, ClusterClient } from '../../src/api/client.ts'
+import { ClusterClient } from '../../src/api/client.ts'
 import { collect } from '../contract/values.ts'
 import { has, needs } from '../prerequisites.ts'
 import { startMixed, wait } from './members.ts'
@@ -14,21 +14,20 @@ test.runIf(has('go', 'kubo'))(title, { timeout: 300_000 }, async () => {
   ])
   onTestFinished(cluster.close)
   const go = cluster.member('go')
-  const client = new ClusterClient({ url: cluster.member('ours').base })
-  const add = async (size: number, options: AddCallOptions): Promise<string> => {
-    const content = new Blob([new Uint8Array(size).map((_, at) => at % 251)])
-    const added = await collect(client.add([{ kind: 'file', path: 'file', content }], options))
-    return String(added.findLast(({ name }) => name === 'file')?.cid)
+  const { base } = cluster.member('ours')
+  const client = new ClusterClient({ url: base })
+  // Uses `fetch`, because the client has no option for sharding.
+  const add = async (size: number, query: string): Promise<string> => {
+    const body = new FormData()
+    body.append('file', new Blob([new Uint8Array(size).map((_, at) => at % 251)]), 'file')
+    const response = await fetch(`${base}/add?stream-channels=false&${query}`, { method: 'POST', body })
+    const added = await response.json() as ReadonlyArray<{ readonly name: string, readonly cid: string }>
+    return String(added.find(({ name }) => name === 'file')?.cid)
   }
-  const onGo = { replicationFactorMin: 1, replicationFactorMax: 1, userAllocations: [go.id] }
-  const everywhere = await add(1000, {})
-  const single = await add(2000, onGo)
-  const sharded = await add(900_000, {
-    replicationFactorMin: 2,
-    replicationFactorMax: 2,
-    shard: true,
-    shardSize: 600_000
-  })
+  const everywhere = await add(1000, '')
+  const single = await add(2000, `replication=1&user-allocations=${go.id}`)
+  const sharded = await add(900_000, 'replication=2&shard=true&shard-size=600000')
+  expect(await client.pinGet(sharded)).toMatchObject({ type: 'meta-pin' })
   const summary = async (): Promise<readonly string[]> => {
     await client.inventory()
     const files = await collect(client.inventoryFiles())
