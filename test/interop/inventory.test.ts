@@ -21,8 +21,12 @@ test.runIf(has('go', 'kubo'))(title, { timeout: 300_000 }, async () => {
     const body = new FormData()
     body.append('file', new Blob([new Uint8Array(size).map((_, at) => at % 251)]), 'file')
     const response = await fetch(`${base}/add?stream-channels=false&${query}`, { method: 'POST', body })
+    if (!response.ok) throw new Error(await response.text())
     const added = await response.json() as ReadonlyArray<{ readonly name: string, readonly cid: string }>
     return String(added.find(({ name }) => name === 'file')?.cid)
+  }
+  for (const name of ['freespace', 'tag:group']) {
+    await expect.poll(async () => await client.metrics(name), wait).toHaveLength(2)
   }
   const everywhere = await add(1000, '')
   const single = await add(2000, `replication=1&user-allocations=${go.id}`)
