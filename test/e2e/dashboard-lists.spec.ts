@@ -54,7 +54,7 @@ test('pins a pasted or uploaded CID list with its names and shows the rejected l
   await page.goto(`${node.base}/webui/#/pins`)
   // Search for the pin, because its row may not be on screen. The table renders only visible rows, and pins created in
   // the same second can appear in any order.
-  await page.getByLabel('Search pins by name or CID').fill('photo 299')
+  await page.getByLabel('Search by name, metadata or CID').fill('photo 299')
   await expect(page.getByText('photo 299').first()).toBeVisible()
   expect(errors).toEqual([])
 })

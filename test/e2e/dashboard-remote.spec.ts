@@ -51,7 +51,7 @@ test('shows pins from other clients live, with search, filters and keyboard navi
   } finally {
     await rm(folder, { recursive: true, force: true })
   }
-  const grid = page.getByRole('grid', { name: 'Pins' })
+  const grid = page.getByRole('grid', { name: 'Files' })
   await expect(grid).toHaveAttribute('aria-rowcount', '4')
 
   await page.keyboard.press('/')
@@ -69,9 +69,12 @@ test('shows pins from other clients live, with search, filters and keyboard navi
   await page.getByRole('searchbox').press('Escape')
   await expect(grid).toHaveAttribute('aria-rowcount', '4')
 
-  await page.getByLabel('Status', { exact: true }).selectOption('With errors')
-  await expect(page.getByRole('heading', { name: 'No matching pins' })).toBeVisible()
-  await page.getByRole('button', { name: 'Show all pins' }).click()
+  await page.getByRole('button', { name: 'At risk' }).click()
+  await expect(page.getByRole('heading', { name: 'No matching files' })).toBeVisible()
+  await page.goBack()
+  await expect(grid).toHaveAttribute('aria-rowcount', '4')
+  await page.goForward()
+  await page.getByRole('button', { name: 'Show all files' }).click()
   await expect(grid).toHaveAttribute('aria-rowcount', '4')
 
   await grid.focus()
@@ -85,8 +88,12 @@ test('shows pins from other clients live, with search, filters and keyboard navi
   await expectAccessible(page)
   await page.getByRole('dialog').getByRole('button', { name: 'Unpin' }).click()
   await expect(page.getByRole('heading', { name: 'Nothing is pinned yet' })).toBeVisible()
-  await page.getByRole('button', { name: 'Undo' }).click()
-  await expect(grid).toHaveAttribute('aria-rowcount', '4')
+  await page.getByRole('link', { name: 'Recently removed' }).click()
+  await page.getByRole('button', { name: 'Restore beta' }).click()
+  await expect(page.getByRole('button', { name: 'Restore these 2' })).toBeVisible()
+  await expectAccessible(page)
+  await page.goBack()
+  await expect(rowOf(page, 'beta')).toContainText('4 B')
 })
 
 test('adds dropped files as one folder, and adds a folder from the file picker', async ({ page, cluster }) => {

@@ -83,7 +83,7 @@ test('replica counts ignore guest tabs, drop when a server fails and recover whe
     await fresh.close()
   }
   const healthy: Expected = {
-    row: ['pinned', '2/2'],
+    row: ['Safe', '2/2'],
     holders: '2 of 2 durable copies',
     other: 'Online',
     headline: /^1 file .*is safe on 2 machines$/,
@@ -97,7 +97,7 @@ test('replica counts ignore guest tabs, drop when a server fails and recover whe
   await expectInBothPages(healthy)
 
   const degraded: Expected = {
-    row: ['1 unreachable', '1/2'],
+    row: ['At risk', '1/2'],
     holders: '1 of 2 durable copies, 1 unreachable',
     other: /Offline.*Last seen.*1 file with no other reachable copy/,
     headline: /^1 file has no reachable copy: other has been offline since /,
@@ -145,7 +145,7 @@ test('a newly joined tab shows the same replica counts as a server', async ({ br
   await phone.getByRole('button', { name: 'Join' }).click()
   await isLive(phone)
   const healthy: Expected = {
-    row: ['pinned', '2/2'],
+    row: ['Safe', '2/2'],
     holders: '2 of 2 durable copies',
     other: 'Online',
     headline: /^1 file .*is safe on 2 machines$/,
@@ -162,7 +162,7 @@ test('a newly joined tab shows the same replica counts as a server', async ({ br
   const atRisk = { headline: /^1 file has too few copies: other has been offline/, short: /1 file has too few copies/ }
   await expectViews(phone, cid, {
     ...atRisk,
-    row: ['1 unreachable', '1/2'],
+    row: ['At risk', '1/2'],
     holders: '1 of 2 durable copies, 1 unreachable',
     other: /Offline.*Last seen/
   })
@@ -170,7 +170,7 @@ test('a newly joined tab shows the same replica counts as a server', async ({ br
   // Expects "waiting for ping" after the reload, because a peer that has just started waits three ping intervals before
   // it reports another peer as offline.
   await expectViews(phone, cid, {
-    row: ['pinned', '1/2'],
+    row: ['At risk', '1/2'],
     holders: '1 of 2 durable copies',
     other: 'Offline',
     ...atRisk

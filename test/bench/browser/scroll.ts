@@ -76,7 +76,7 @@ export function workPerFrame (events: readonly TraceEvent[]): readonly number[] 
 
 /** Scrolls one step per frame: at reading pace, then fast, then through the whole list. */
 async function scroll (page: Page): Promise<void> {
-  await page.getByRole('grid', { name: 'Pins' }).evaluate(async (grid) => {
+  await page.getByRole('grid', { name: 'Files' }).evaluate(async (grid) => {
     const frames = 240
     for (const step of [120, 300, (grid.scrollHeight - grid.clientHeight) / frames]) {
       grid.scrollTop = 0

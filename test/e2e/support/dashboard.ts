@@ -46,7 +46,7 @@ export function errorsOf (page: Page): readonly string[] {
 
 /** Locates a pin's row in the pin list. */
 export const rowOf = (page: Page, text: string): Locator =>
-  page.getByRole('grid', { name: 'Pins' }).getByRole('row').filter({ hasText: text })
+  page.getByRole('grid', { name: 'Files' }).getByRole('row').filter({ hasText: text })
 
 /** Locates a machine's card in the overview. */
 export const machineOf = (page: Page, text: string): Locator =>
