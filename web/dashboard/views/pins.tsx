@@ -89,8 +89,12 @@ function Body ({ session, list }: { readonly session: Session, readonly list: Pi
 function FilesView ({ session }: { readonly session: Session }): JSX.Element {
   const list = useChanges(pinListOf(session))
   const route = useRoute()
-  // Reads the URL itself, because `route` can lag behind the text that is being typed.
-  useLayoutEffect(() => list.show(criteriaOf(parseRoute(location.hash).query)), [list, route])
+  useLayoutEffect(() => {
+    // Reads the URL itself, because `route` can lag behind the text that is being typed.
+    const { parts, query } = parseRoute(location.hash)
+    // The URL of the next view can arrive before this one closes. The criteria must survive that.
+    if (parts.join('/') === 'pins') list.show(criteriaOf(query))
+  }, [list, route])
   const totals = totalsText(list)
   return (
     <div class="pins">
