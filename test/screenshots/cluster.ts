@@ -84,8 +84,8 @@ export async function addContent (
     const added = await server.ctl('add', '-r', '--cid-version', '1', '--name', name, join(folder ?? '', name))
     if (added.code !== 0) throw new Error(`failed to add ${name}: ${added.stderr}`)
   }
-  await until('all replicas', async () => {
-    const { counts, caveats } = await client.replication()
-    return counts.under_replicated === 0 && caveats.length === 0
+  await until('all replicas and sizes', async () => {
+    const { files, states, unsized, caveats } = await client.inventory()
+    return states.safe.files === files && unsized === 0 && caveats.length === 0
   })
 }

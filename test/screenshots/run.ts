@@ -77,9 +77,11 @@ async function selectedViews (client: ClusterClient): Promise<readonly View[]> {
   })
 }
 
+const print = (line: string): void => void process.stdout.write(`${line}\n`)
+
 function report (finding: string): void {
   process.exitCode = 1
-  console.error(finding)
+  process.stderr.write(`${finding}\n`)
 }
 
 /** Waits until no loading indicator is left, and then for images and transitions. */
@@ -110,7 +112,7 @@ async function capture (page: Page, state: string, { name, route, button }: View
       )
       await page.setViewportSize({ width, height: height + Math.min(hidden, 3000) })
       await page.screenshot({ path: join(options.out, file) })
-      console.log(join(options.out, file))
+      print(join(options.out, file))
       for (const { id, nodes } of (await new AxeBuilder({ page }).analyze()).violations) {
         report(`${file}: ${id}: ${nodes.map(({ html }) => html).join('\n')}`)
       }
@@ -142,7 +144,8 @@ async function main (): Promise<void> {
   if (first === undefined || fragile === undefined) return
   await using cleanup = new AsyncDisposableStack()
   for (const server of servers) {
-    cleanup.defer(async () => await server.stop('SIGKILL').finally(server.remove))
+    cleanup.defer(server.remove)
+    cleanup.defer(async () => await server.stop('SIGKILL'))
   }
   for (const signal of ['SIGINT', 'SIGTERM']) {
     process.once(signal, () => void cleanup.disposeAsync().finally(() => process.exit(1)))
@@ -150,7 +153,7 @@ async function main (): Promise<void> {
   await startServers(first, servers.slice(1))
   await addContent(first, fragile, { count: Number(options.pins), folder })
   if (options.serve) {
-    for (const { env, base, pid } of servers) console.log(`${env['CLUSTER_PEERNAME']}: ${base}/ (process ${pid()})`)
+    for (const { env, base, pid } of servers) print(`${env['CLUSTER_PEERNAME']}: ${base}/ (process ${pid()})`)
     await once(process, 'exit')
   }
   const client = new ClusterClient({ url: first.base })
@@ -169,5 +172,5 @@ async function main (): Promise<void> {
   }
 }
 
-if (options.help) console.log(usage)
+if (options.help) print(usage)
 else await main()

@@ -13,19 +13,36 @@ import { alpha, beta } from '../../api/memory-cluster.ts'
 const total = (files = 0) => ({ files, bytes: files * 1e6 })
 
 const peer = (id: string, more: Partial<InventoryPeer> = {}): InventoryPeer => ({
-  ...{ id, peername: id, problem: null, last_seen: null, fetching: 0, failed: 0 },
-  ...{ ...total(10), only_copy: total(), unavailable: total(), at_risk: total() },
+  id,
+  peername: id,
+  problem: null,
+  last_seen: null,
+  fetching: 0,
+  failed: 0,
+  ...total(10),
+  only_copy: total(),
+  unavailable: total(),
+  at_risk: total(),
   ...more
 })
 
 function inventoryOf (counts: Partial<Record<FileState, number>>, more: Partial<Inventory> = {}): Inventory {
   const { unavailable, at_risk: atRisk, unknown, pending, safe } = counts
   return {
-    ...{ source: 'a', version: 1, scanned_at: '', caveats: [], unsized: 0, measuring: false, single_copy: 0 },
+    source: 'a',
+    version: 1,
+    scanned_at: '',
+    caveats: [],
+    unsized: 0,
+    measuring: false,
+    single_copy: 0,
     ...total(Object.values(counts).reduce((sum, count) => sum + count, 0)),
     states: {
-      ...{ unavailable: total(unavailable), at_risk: total(atRisk), unknown: total(unknown) },
-      ...{ pending: total(pending), safe: total(safe) }
+      unavailable: total(unavailable),
+      at_risk: total(atRisk),
+      unknown: total(unknown),
+      pending: total(pending),
+      safe: total(safe)
     },
     peers: [peer('a'), peer('b')],
     ...more

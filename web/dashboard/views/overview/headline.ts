@@ -95,7 +95,7 @@ function doubtOf ({ states, peers, caveats }: Inventory): Headline | undefined {
 /** Describes an inventory in which every file has its minimum. A file with one copy is not called safe. */
 function safetyOf ({ files: count, bytes, single_copy: single, unsized, peers }: Inventory): Headline {
   if (count === 0) return { tone: 'idle', sentence: 'No files yet', short: 'No files yet', notes: [] }
-  const notes = unsized > 0 && bytes > 0 ? [`The size of ${files(unsized, 'is', 'are')} unknown.`] : []
+  const notes = unsized > 0 && bytes > 0 ? [`The size of ${plural(unsized, 'file')} is unknown.`] : []
   if (single === count) {
     return {
       tone: 'busy',
