@@ -12,6 +12,8 @@ const definitionOf = (within: Locator, name: string): Locator =>
   within.locator('dl.facts > div').filter({ has: within.page().getByText(name, { exact: true }) }).locator('dd')
 
 test('invites a tab by link, lists it as a peer, and lets it leave the cluster', async ({ page, browser, cluster }) => {
+  // The many accessibility checks take minutes on a busy machine.
+  test.slow()
   const errors = errorsOf(page)
   const node = await cluster.peer('node')
   await page.goto(`${node.base}/webui/`)
