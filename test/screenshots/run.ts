@@ -143,10 +143,9 @@ async function main (): Promise<void> {
   const [first, fragile] = [servers[0], servers.at(-1)]
   if (first === undefined || fragile === undefined) return
   await using cleanup = new AsyncDisposableStack()
-  for (const server of servers) {
-    cleanup.defer(server.remove)
-    cleanup.defer(async () => await server.stop('SIGKILL'))
-  }
+  for (const server of servers) cleanup.defer(server.remove)
+  // Kills all servers at once, because an interrupted run can exit before the cleanup has finished.
+  cleanup.defer(async () => void await Promise.all(servers.map(async (server) => await server.stop('SIGKILL'))))
   for (const signal of ['SIGINT', 'SIGTERM']) {
     process.once(signal, () => void cleanup.disposeAsync().finally(() => process.exit(1)))
   }
