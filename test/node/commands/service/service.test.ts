@@ -262,7 +262,7 @@ describe('invite', () => {
     )
     expect((await service(['invite', '--url', 'dash'])).stderr).toMatch(/^error creating the invitation: --url "dash"/)
     const help = (await service(['invite', '--help'])).stdout
-    for (const word of ['reader', 'consensus.crdt.trusted_peers', 'https', 'ssl_cert_file', 'Examples']) {
+    for (const word of ['reader', 'consensus.crdt.trusted_peers', '--phone', 'cluster.join_page_multiaddress']) {
       expect(help).toContain(word)
     }
   })
