@@ -10,7 +10,6 @@ import type { History } from '../../src/history/history.ts'
 import { settingNames, valuesOf } from '../../src/settings/settings.ts'
 import type { SettingName, SettingValues } from '../../src/settings/types.ts'
 import { peerOptions } from '../component-options.ts'
-import type { JoinPage } from '../join-page/join-page.ts'
 
 export interface LiveConfigComponents {
   readonly peer: ClusterPeer
@@ -18,7 +17,7 @@ export interface LiveConfigComponents {
   /** Sets the storage limit of the embedded store. Undefined with kubo. */
   readonly setStorageMax?: ((bytes: bigint) => void) | undefined
   readonly createScrub: (interval: number) => Startable
-  readonly joinPage: Pick<JoinPage, 'update'>
+  readonly joinPage: { readonly update: () => Promise<void> }
 }
 
 function describe (name: SettingName, values: SettingValues): string {
