@@ -34,7 +34,11 @@ test('a website has its styles and scripts, and cannot use the API', async ({ pa
     ]
     expect(await page.evaluate(read, peer.base)).toEqual([origin, 'blocked'])
   }
-  await visit((await ctl(peer, 'share', cid)).trim(), 'null')
+  await page.goto(`${peer.base}/webui/#/pins/${cid}`)
+  await page.getByRole('button', { name: 'Share', exact: true }).click()
+  await page.getByRole('button', { name: 'Create link' }).click()
+  const link = await page.getByRole('dialog').getByRole('link').innerText()
+  await visit(link, 'null')
 
   await editConfig(peer, 'gateway', { sites: { 'blog.localhost': cid } })
   await expect.poll(peer.log).toContain('gateway.sites')

@@ -2,6 +2,7 @@
 import type { PinRequest } from '../../src/api/client.ts'
 import { mapConcurrently } from '../../src/async/concurrently.ts'
 import type { Pin } from '../../src/pin/pin.ts'
+import { unshared } from '../../src/pin/sharing.ts'
 import { plural, shorten } from './format.ts'
 import { pinListOf } from './pin-list/pin-list.ts'
 import { problemText } from './problem.ts'
@@ -22,6 +23,9 @@ export const requestOf = (pin: Pin): PinRequest => ({
   metadata: pin.metadata,
   origins: pin.origins
 })
+
+/** Like `requestOf`, for a removed pin. As with `pin restore`, the result is not shared. */
+export const restoreRequestOf = (pin: Pin): PinRequest => ({ ...requestOf(pin), metadata: unshared(pin.metadata) })
 
 /** Returns a pin's display name: its name, or else its shortened CID. */
 export const titleOf = (
@@ -56,7 +60,7 @@ function reportFailures (prefix: string, { failures }: Outcome<unknown>): void {
 }
 
 const repin = async (session: Session, pins: readonly Pin[]): Promise<void> => {
-  const outcome = await forAll(pins, async (pin) => await session.client.pin(pin.cid, requestOf(pin)))
+  const outcome = await forAll(pins, async (pin) => await session.client.pin(pin.cid, restoreRequestOf(pin)))
   reportFailures('Could not restore', outcome)
   if (outcome.done.length > 0) {
     toast({

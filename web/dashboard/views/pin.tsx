@@ -3,7 +3,7 @@ import { CID } from 'multiformats/cid'
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { Pin } from '../../../src/pin/pin.ts'
-import { recover, requestOf, titleOf, unpin } from '../actions.ts'
+import { recover, restoreRequestOf, titleOf, unpin } from '../actions.ts'
 import { hrefOfPath, parsePath } from '../content/location.ts'
 import { pinListOf } from '../pin-list/pin-list.ts'
 import { httpStatus } from '../problem.ts'
@@ -17,6 +17,7 @@ import { usePinDetails } from './pin/details.ts'
 import { PinHolders } from './pin/holders.tsx'
 import { usePageKeys } from './pin/navigation.tsx'
 import { EditDialog, PinFacts } from './pin/options.tsx'
+import { ShareButton } from './pin/share.tsx'
 import '../styles/pin.css'
 
 /** Updates the size when the inventory arrives, without rendering the content again. */
@@ -28,7 +29,7 @@ function NotPinned (
   { session, cid, last }: { readonly session: Session, readonly cid: string, readonly last: Pin | undefined }
 ): JSX.Element {
   const pinAgain = (): void => {
-    session.client.pin(cid, last === undefined ? {} : requestOf(last)).then((pin) => {
+    session.client.pin(cid, last === undefined ? {} : restoreRequestOf(last)).then((pin) => {
       toast({ text: `Pinned ${titleOf(pin)}` })
     }, (error: unknown) => {
       toastError('Could not pin', error)
@@ -79,6 +80,7 @@ function Actions (
       </Button>
       {mayChange(session) && (
         <>
+          <ShareButton session={session} pin={pin} onChange={onRecovered} />
           <Button
             icon="settings"
             onClick={() => {
