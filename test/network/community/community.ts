@@ -34,6 +34,7 @@ const shortTerms = {
 export interface Member {
   readonly name: string
   readonly id: string
+  readonly host: Host
   readonly blocks: BlockFolder
   readonly log: () => string
 }
@@ -51,6 +52,7 @@ export const addressOf = ({ name }: Pick<Member, 'name'>): string => `mailto:${n
 const serverOf = async (daemon: Daemon): Promise<Server> => ({
   name: daemon.name,
   id: await daemon.peerId(),
+  host: daemon.host,
   blocks: new BlockFolder(join(daemon.folder, 'helia/blocks'), 'embedded'),
   log: () => daemon.log,
   daemon
@@ -64,7 +66,7 @@ export class Community {
   readonly members: Member[]
   readonly monitor: ReplicaMonitor
   readonly #stopped = new AbortController()
-  #watching: Promise<void> | undefined
+  #watching: Promise<unknown> | undefined
 
   private constructor (internet: Internet, payer: Server, contents: readonly Content[]) {
     this.internet = internet
@@ -108,17 +110,30 @@ export class Community {
     await this.payer.daemon.run(documented('community', 'rewards admit', { 'PEER1 PEER2 PEER3': ids.join(' ') }))
   }
 
-  /** Adds all content through the payer, waits for its replicas, and then counts them every second. */
+  /** Adds all content through the payer, and waits for its replicas. */
   async addContent (): Promise<void> {
     for (const { car } of this.contents) {
       const file = join(this.internet.folder, 'content.car')
       await writeFile(file, car)
-      await this.payer.daemon.host.run(['curl', '-fsSF', `file=@${file}`, 'http://127.0.0.1:9094/add?format=car'])
+      await this.payer.host.run(['curl', '-fsSF', `file=@${file}`, 'http://127.0.0.1:9094/add?format=car'])
     }
     await this.settle()
-    this.#watching = (async () => {
-      while (!this.#stopped.signal.aborted) await Promise.all([this.monitor.sweep(), sleep(1000)])
-    })()
+  }
+
+  /**
+   * Counts the replicas every second. Meanwhile, the `holders` collect garbage in turn, so that blocks of former replicas
+   * are not counted.
+   */
+  watch (holders: () => readonly Member[]): void {
+    const repeat = async (work: (turn: number) => Promise<unknown>): Promise<void> => {
+      for (let turn = 0; !this.#stopped.signal.aborted; turn++) await Promise.all([work(turn), sleep(1000)])
+    }
+    const collect = ['curl', '-m', '30', '-X', 'POST', 'http://127.0.0.1:9094/ipfs/gc?local=true']
+    this.#watching = Promise.all([
+      repeat(async () => await this.monitor.sweep()),
+      // The request fails while a peer is down.
+      repeat(async (turn) => await holders()[turn % holders().length]?.host.run(collect).catch(() => {}))
+    ])
   }
 
   /** Returns the contents whose pins are allocated to a member. */
@@ -171,7 +186,7 @@ export class Community {
   }
 
   async #allocations (): Promise<ReadonlyMap<string, readonly string[]>> {
-    const listing = await this.payer.daemon.host.run(['curl', '-fsS', 'http://127.0.0.1:9094/allocations'])
+    const listing = await this.payer.host.run(['curl', '-fsS', 'http://127.0.0.1:9094/allocations'])
     const pins = listing.split('\n').flatMap((line) => line === '' ? [] : JSON.parse(line) as PinJson)
     return new Map(pins.map(({ cid, allocations }) => [cid, allocations ?? []]))
   }

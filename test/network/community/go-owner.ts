@@ -7,16 +7,11 @@ import { BlockFolder } from '../../replication/acceptance/stores.ts'
 import type { Host } from '../host.ts'
 import type { Internet } from '../internet.ts'
 import { eventually } from '../schedule.ts'
+import type { Member } from './community.ts'
 import { documented } from './manual.ts'
 
-export interface GoOwner {
-  readonly id: string
-  readonly blocks: BlockFolder
-  readonly log: () => string
-}
-
 /** Starts both daemons with the commands in docs/community.md. They end when the host is removed. */
-export async function startGoOwner (internet: Internet, host: Host, secret: string, payer: string): Promise<GoOwner> {
+export async function startGoOwner (internet: Internet, host: Host, secret: string, payer: string): Promise<Member> {
   const home = join(internet.folder, host.name)
   const repository = `${home}-kubo`
   const env = {
@@ -41,5 +36,5 @@ export async function startGoOwner (internet: Internet, host: Host, secret: stri
   // Go's API crashes if it gets a request while it starts, so the probe is the proxy, which starts after it.
   await start(documented('community', 'service daemon'), ['curl', '-fsSX', 'POST', 'http://127.0.0.1:9095/api/v0/id'])
   const { id } = JSON.parse(await readFile(join(home, '.ipfs-cluster/identity.json'), 'utf8')) as { id: string }
-  return { id, blocks: new BlockFolder(join(repository, 'blocks'), 'kubo'), log: () => log }
+  return { name: host.name, id, host, blocks: new BlockFolder(join(repository, 'blocks'), 'kubo'), log: () => log }
 }

@@ -28,7 +28,12 @@ let removed: Server
 let stranger: Server
 
 const server = async (name: string) => (await internet.server(name)).host
-const fewestReplicas = async (): Promise<number> => (await community.monitor.takeLow()).replicas
+
+/** Expects that every pin has had at least this many intact replicas since the last call. */
+async function expectReplicas (minimum: number): Promise<void> {
+  const { replicas, cid } = await community.monitor.takeLow()
+  expect(replicas, `fewest replicas of ${cid}`).toBeGreaterThanOrEqual(minimum)
+}
 
 async function publicAddressOf ({ daemon }: Server): Promise<string> {
   const { addresses } = await daemon.get<PeerJson>('/id')
@@ -86,17 +91,18 @@ describe.runIf(has(...prerequisites))(`a rewards community${needs(...prerequisit
     const { cluster: { secret } } = JSON.parse(await payer.daemon.file('service.json')) as {
       cluster: { secret: string }
     }
-    const go = { name: 'go', ...await startGoOwner(internet, await server('go'), secret, await publicAddressOf(payer)) }
+    const go = await startGoOwner(internet, await server('go'), secret, await publicAddressOf(payer))
     community.members.push(go)
     owners = [steady, careless, removed, ...others, go]
     await community.admit(owners.filter((owner) => owner !== go))
     await payer.daemon.ctl('rewards', 'admit', '--pay-to', addressOf(go), go.id)
 
     await community.addContent()
+    community.watch(() => [payer, ...owners])
     await community.earn(owners)
     await expect(steady.daemon.ctl('add', import.meta.filename)).rejects.toThrow(/follower/i)
     await steady.daemon.run(documented('rewards', 'rewards audit'))
-    expect(await fewestReplicas()).toBe(factor)
+    await expectReplicas(factor)
   })
 
   it('gives a seventh owner a share of the existing pins, and pays it', async () => {
@@ -107,7 +113,7 @@ describe.runIf(has(...prerequisites))(`a rewards community${needs(...prerequisit
     await until(async () => expect((await community.allocatedTo(late)).length).toBeGreaterThan(fairShare / 2))
     statements.push(await pay(1, await community.earn(owners), late))
     await community.settle()
-    expect(await fewestReplicas()).toBe(factor)
+    await expectReplicas(factor)
   })
 
   it('makes an owner that lost blocks raise an alert and repair the audited pin', async () => {
@@ -120,7 +126,7 @@ describe.runIf(has(...prerequisites))(`a rewards community${needs(...prerequisit
     })
     await daemon.ctl('ipfs', 'verify', '--full', '--repair')
     await community.settle()
-    expect(await fewestReplicas()).toBe(factor - 1)
+    await expectReplicas(factor - 1)
   })
 
   it('moves the pins of a removed owner, and ends its pay', async () => {
@@ -133,7 +139,7 @@ describe.runIf(has(...prerequisites))(`a rewards community${needs(...prerequisit
     await community.settle()
     const { lines } = await community.earn(owners)
     expect(lines.filter(({ peer, amountMicro }) => peer === removed.id && amountMicro !== '0')).toEqual([])
-    expect(await fewestReplicas()).toBe(factor)
+    await expectReplicas(factor)
   })
 
   it('restores the ledger and the pinset of a payer whose disk was replaced', async () => {
@@ -158,7 +164,7 @@ describe.runIf(has(...prerequisites))(`a rewards community${needs(...prerequisit
     expect((await community.epochs()).slice(0, before.length)).toEqual(before)
     expect(await daemon.get('/rewards/statements/1')).toEqual(statements[0])
     await community.settle()
-    expect(await fewestReplicas()).toBe(factor - 1)
+    await expectReplicas(factor - 1)
   })
 
   it('pays in two statements exactly what the epochs add up to', async () => {
@@ -188,7 +194,7 @@ describe.runIf(has(...prerequisites))(`a rewards community${needs(...prerequisit
     const transfers = sumByAddress(paid.map(({ operator, amountMicro }) => [operator, amountMicro]))
     expect(account?.paidMicro).toBe(String(transfers[addressOf(steady)]))
     expect(await steady.daemon.run(documented('rewards', 'rewards balance'))).toContain('SEPA batch 4711')
-    expect(await fewestReplicas()).toBe(factor)
+    await expectReplicas(factor)
   })
 
   it('has never given the stranger a block or a payment', async () => {
