@@ -55,7 +55,7 @@ export interface NodePeerOptions {
   readonly restApi?: boolean | undefined
   /** Addresses of peers to join through, each ending in /p2p/<peer ID>. @default [] */
   readonly bootstrap?: readonly Multiaddr[] | undefined
-  /** Trust the `bootstrap` peers until this peer stops. @default true */
+  /** Trust the `bootstrap` peers until this peer stops. The payer of rewards never trusts them. @default true */
   readonly trustBootstrap?: boolean | undefined
   /**
    * If the folder contains a Go peer's state, start with an empty pinset and sync from the other peers. If this option
@@ -303,9 +303,11 @@ class FullPeer implements NodePeer {
 
   async #join (): Promise<void> {
     const { bootstrap = [], trustBootstrap = true } = this.#components.options
+    // A restored payer starts from an owner's address. If it trusted that owner, the owner could pin to pay itself.
+    const isPayer = this.config.rewards?.payer === this.peerId.toString()
     await Promise.all(bootstrap.map(async (address) => {
       const id = peerIdOf(address)
-      if (trustBootstrap && id !== undefined) this.#peer.consensus.trust.trust(id)
+      if (trustBootstrap && !isPayer && id !== undefined) this.#peer.consensus.trust.trust(id)
       await joinThrough(this.#peer, address, this.#log, this.#abort.signal)
     }))
   }

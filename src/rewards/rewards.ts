@@ -210,7 +210,9 @@ export class Rewards implements Startable {
       ...addressWarnings(this.context, overview.owners),
       ...distrusted.map((auditor) => `the auditor ${auditor} is not in trusted_peers, so Go peers reject its requests`)
     ]
-    return { self, payer, offered: payTo === '' ? 0 : offered || await capacity(), problems, ...overview }
+    const state = overview.owners.find(({ peer }) => peer === self)?.state
+    const canEarn = payTo !== '' && state !== 'rejected' && state !== 'removed' && state !== 'left'
+    return { self, payer, offered: canEarn ? offered || await capacity() : 0, problems, ...overview }
   }
 
   /** Lets the payer sign without waiting for a member to confirm its ledger. */

@@ -204,9 +204,9 @@ export function termsText (
       : `The community pays for ${bytesText(total)} in total. ${
         ownBytes > 0 ? 'Your share is' : 'With an equal share, you would store'
       } ${bytesText(expected.bytes)}, which earns about ${money(expected.amountMicro, unit)} ${epoch}.`,
-    `If it adds enough content that the ${bytesText(offered)} that you offer are full, they earn up to ${
+    `If your ${bytesText(offered)} were full, you would earn up to ${
       money(payFor(terms, offered, total - (expected?.bytes ?? 0)), unit)
-    }.`
+    } ${epoch}.`
   ]
   return [
     `One TB earns ${perTB(BigInt(rate))} ${epoch}.${

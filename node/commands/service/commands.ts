@@ -89,7 +89,7 @@ immediately. Quotas count the owner's pins in the whole cluster.`,
       flags: {
         scope: required(
           'scopes',
-          'comma-separated permissions: read, pin, unpin, invite (create join links that contain the cluster secret), admin (all permissions)'
+          'comma-separated permissions: read, pin, unpin, share (make pins public), invite (create join links that contain the cluster secret), admin (all permissions)'
         ),
         expires: optional('duration', 'lifetime of the token, such as 720h (default: unlimited)'),
         namePrefix: optional('text', 'allow pinning and unpinning only for names with this prefix'),

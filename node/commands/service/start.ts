@@ -83,7 +83,7 @@ function readyBlock (peer: NodePeer, folder: string, isDefaultFolder: boolean, t
     ['Gateway', gatewayLines ?? []],
     ['Content', content],
     ['Folder', [folder]],
-    ['Add a file', [`${pinswarm} add FILE`]],
+    ['Add a file', peer.config.cluster.followerMode ? [] : [`${pinswarm} add FILE`]],
     ['A second peer', [`${pinswarm} invite`]]
   ]
   return [

@@ -100,7 +100,7 @@ export class KeptAnnouncements {
       const height = await this.#heightOf(announcement.heads)
       if (height === undefined) continue
       candidates.push({ ...announcement, height })
-      // Some of its heads may still be on their way. The announcement is then a candidate again in the next update.
+      // Keep the announcement pending until all its heads are merged, so that the next update reconsiders it.
       if (await this.#areMerged(announcement.heads)) this.#pending.delete(announcement)
     }
     this.#kept = this.#select(candidates)

@@ -93,7 +93,7 @@ export class Examiner {
       }
       shares = shares.filter((share) => share.pin !== pin)
     }
-    const reason = `the peer holds no paid pin; a new pin counts after ${Math.ceil(policy.minAgeSeconds / 60)} minutes`
+    const reason = `the peer holds no paid pin; a new pin counts after ${Math.ceil(policy.minAgeSeconds / 60)} min`
     return { audit: { ...blank, ...unpaidPartOf([], duplicateBytes), verdict: 'empty', reason } }
   }
 

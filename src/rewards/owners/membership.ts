@@ -63,7 +63,7 @@ export class Membership {
     })
   }
 
-  /** Ends the pay of a peer with the current epoch, and drains it. The pay ends even if the drain cannot start. */
+  /** Stops paying a peer after the current epoch, and drains it. Payment stops even if the drain cannot start. */
   async remove (peer: string, reason: string, options: AbortOptions): Promise<RemovedJson> {
     return await this.#decide('remove', peer, async (policy, owner) => {
       requireLatestRules(policy, 'removing a peer')

@@ -51,7 +51,7 @@ const withReason = (text: string, reason = ''): string => reason === '' ? text :
 
 function standingText ({ state, admission, pending, rejected, removal }: Owner, epoch: number): string {
   if (state === 'applicant') return 'waits to be admitted'
-  if (state === 'rejected') return withReason('rejected by the payer', rejected?.reason)
+  if (state === 'rejected') return withReason(`rejected by the payer for ${rejected?.operator}`, rejected?.reason)
   if (state === 'removed') return withReason('removed by the payer', removal?.body.reason)
   if (state === 'left') return 'has left, and can be turned off'
   if (state === 'leaving') return 'leaving, once other peers hold its pins'

@@ -15,12 +15,15 @@ const checkInterval = 500
 /** The first and the longest delay before a peer is queried again, in ms. */
 const retry = [1000, 30_000] as const
 /**
- * How long a payer without a ledger waits for other peers if the first ones have none either, in ms. Such a peer may be
- * a newcomer that has been waiting for the payer. Members dial the payer once per minute.
+ * How long to wait if neither the payer nor any connected peer has a ledger, in ms. Those peers may be new, and
+ * existing members dial the payer only once per minute.
  */
 const emptyLedgerWait = 90_000
 /** The wait is logged as a warning after `first` ms, and then every `again` ms. */
 const warnAfter = { first: 30_000, again: 3_600_000 }
+
+/** The start of the reasons that prove that a newer state exists. The wait must not be overridden then. */
+const fetching = 'it is fetching'
 
 /** The heads of a peer's ledger, or the reason why it has not sent them. */
 type Response = readonly CID[] | 'unsupported' | 'failed'
@@ -31,7 +34,7 @@ export class StartupGate {
   readonly #responses = new Map<string, Response>()
   /** Heads that the payer or an auditor has signed, and that this peer lacks. */
   readonly #missing = new Map<string, CID>()
-  /** The ledger's writers when the responses were read. Only their announcements were accepted. */
+  /** The peers that could write to the ledger when the responses were read. Other announcements were ignored. */
   #writers = ''
   #startedAt = 0
   /** What the payer is waiting for, or undefined once it may sign. */
@@ -49,8 +52,11 @@ export class StartupGate {
 
   /** A message that explains the wait, or undefined if there is none. */
   get problem (): string | undefined {
-    return this.#reason && `the payer signs nothing until it has checked that its ledger is complete: ${this.#reason}.`
-        + ' If no peer has a newer ledger, run `ipfs-cluster-ctl rewards resume`'
+    const remedy = this.#reason?.startsWith(fetching) === true
+      ? 'Wait until it has finished'
+      : 'If no peer has a newer ledger, run `ipfs-cluster-ctl rewards resume`'
+    return this.#reason
+      && `the payer signs nothing until it has checked that its ledger is complete: ${this.#reason}. ${remedy}`
   }
 
   /** Throws RewardsError while the payer must not sign. */
@@ -103,10 +109,10 @@ export class StartupGate {
     const isConfirmed = (await Promise.all(ledgers.map(async (heads) => await ledger.has(heads)))).includes(true)
     // Check these last. A block that arrived during this round may name other members and auditors.
     if (this.#missing.size > 0 || ledger.isIncomplete || roster !== await ledger.roster()) {
-      return 'it is fetching records that it lacks'
+      return `${fetching} records that it lacks`
     }
     // Audits against a partial pinset would underpay the owners.
-    if (consensus.progress().queue > 0) return 'it is fetching the pinset'
+    if (consensus.progress().queue > 0) return `${fetching} the pinset`
     if (isConfirmed) {
       const isEarly = policy === undefined && timeSince(clock, this.#startedAt) < emptyLedgerWait
       return isEarly ? 'no peer has sent a ledger so far, so it waits up to 90 s for others' : undefined
@@ -117,7 +123,7 @@ export class StartupGate {
     if (policy === undefined || !responses.includes('unsupported')) {
       return `it has not reached ${whom} that has the ledger`
     }
-    // A community of only Go peers and older releases can never confirm the ledger, but must survive a restart.
+    // Go peers and older releases cannot confirm the ledger, and a restart must not block the payer forever.
     if (timeSince(clock, this.#startedAt) < policy.closeAfterMs) {
       const end = new Date(this.#startedAt + policy.closeAfterMs).toISOString()
       return `the members that it has reached run Go or an older release, so it waits for others until ${end}`

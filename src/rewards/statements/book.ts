@@ -46,7 +46,7 @@ function longestChain (all: readonly Statement[], payments: Chain['payments']): 
 
 export class Book {
   readonly #context: Pick<RewardsContext, 'ledger' | 'community' | 'clock'>
-  /** The earnings of the agreed epochs that are in no statement. There may be more than the ledger caches. */
+  /** Earnings of the agreed epochs that are not yet in a statement. The ledger's cache may be too small for them. */
   #agreed = new Map<number, Earnings>()
   readonly #verified = new Set<string>()
 

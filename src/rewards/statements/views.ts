@@ -108,7 +108,7 @@ export type AccountJson = {
   /** Payable by statements that the payer has not marked as paid. */
   readonly dueMicro: string,
   readonly paidMicro: string,
-  /** `why` is the reason why the amount is zero, or empty. */
+  /** `why` explains a zero amount. Otherwise it is empty. */
   readonly next: NextStatementJson & { readonly why: string },
   /** Newest first. */
   readonly statements: ReadonlyArray<StatementHeadJson & StatementLineJson>

@@ -139,7 +139,8 @@ describe.runIf(has(...prerequisites))(`a rewards community${needs(...prerequisit
     await community.settle()
     const { lines } = await community.earn(owners)
     expect(lines.filter(({ peer, amountMicro }) => peer === removed.id && amountMicro !== '0')).toEqual([])
-    await expectReplicas(factor)
+    // A drain keeps the minimum number of replicas. Rebalancing then restores the maximum.
+    await expectReplicas(factor - 1)
   })
 
   it('restores the ledger and the pinset of a payer whose disk was replaced', async () => {

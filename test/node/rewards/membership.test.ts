@@ -42,7 +42,10 @@ it('alerts the payer once to an applicant, who sees a rejection and can apply wi
 
   await membership.reject(stranger.id, 'we are full')
   await settle()
-  expect(await ownView(stranger)).toMatchObject({ claimed: '', standing: 'rejected by the payer (we are full)' })
+  expect(await ownView(stranger)).toMatchObject({
+    claimed: '',
+    standing: expect.stringMatching(/^rejected by the payer for \S+:\S+ \(we are full\)$/)
+  })
   await expect(payer.admit(stranger.id, undefined)).rejects.toThrow('test:stranger of')
 
   const again = await community.join('stranger', { payTo: 'test:other', store: stranger.store })

@@ -49,7 +49,7 @@ it(
     expect(await eventually(async () => await readFile(join(payer.folder, `rewards/${epoch}/payout.csv`), 'utf8')))
       .toBe(csv)
     expect(await ctl(owner, 'payout', String(epoch))).toBe(csv)
-    expect(await ctl(owner)).toMatch(/the 500 MB that you offer are full, they earn up to 500.00 EUR.*paid in full/s)
+    expect(await ctl(owner)).toMatch(/your 500 MB were full, you would earn up to 500.00 EUR.*paid in full/s)
     expect(await ctl(owner, 'verify', String(epoch))).toContain('match the signed records')
     expect(await ctl(owner, 'report', '99999')).toContain('epoch 99999 is not closed')
     const merkle = join(owner.folder, 'payout.json')
@@ -84,6 +84,11 @@ it(
     expect(await eventually(terms)).toMatchObject({ rateMicroPerTiB })
     expect(await ctl(payer, 'payout', String(epoch))).toBe(csv)
     await eventually(async () => (await (await fetch(`${payer.base}/allocations`)).text()).includes('"cid"'))
+    // Only a trusted peer may start a garbage collection, so the report shows whether the payer trusts the owner.
+    const collected = await (await fetch(`${owner.base}/ipfs/gc`, { method: 'POST' })).json() as {
+      peer_map: Record<string, { peername: string, error?: string }>
+    }
+    expect(Object.values(collected.peer_map).filter(({ error = '' }) => error === '')).toHaveLength(1)
   }
 )
 

@@ -41,7 +41,8 @@ export function peerText ({ epochs, audits }: PeerRewardsJson, hasAllAudits: boo
   const shown = (hasAllAudits ? audits : failed.slice(0, shownAudits)).map((
     audit
   ) => [timeText(audit.at), auditText(audit)])
-  const count = `Audits: ${audits.length - failed.length} of ${audits.length} passed`
+  const challenges = audits.filter(({ verdict }) => verdict !== 'empty').length
+  const count = `Audits: ${audits.length - failed.length} of ${challenges} passed`
   return (table('Earned', earned) || '\nThis peer has no closed epochs yet.\n')
     + (audits.length === 0 ? '' : table(count, shown) || `\n${count}.\n`)
 }
@@ -59,9 +60,9 @@ export function peerStatusText (
   return [
     own === undefined
       ? `${who} ${unpaid}.\n`
-      : `${who}: ${own.standing}. Payout address: ${
-        own.state === 'applicant' ? own.claimed : own.operator || own.claimed || 'none'
-      }\n`,
+      : own.state === 'rejected'
+      ? `${who}: ${own.standing}. To apply again, change rewards.pay_to and restart the peer.\n`
+      : `${who}: ${own.standing}. Payout address: ${own.state === 'applicant' ? own.claimed : own.operator}\n`,
     own === undefined || own.claimed === ''
       ? ''
       : `To admit it, run on the payer: ipfs-cluster-ctl rewards admit ${peer}\n`,

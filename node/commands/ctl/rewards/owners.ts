@@ -65,6 +65,7 @@ export const audit = command({
     const calls = rewardsCalls(client, { signal })
     const done = await calls.audit(peerOf(args[0] ?? (await calls.overview()).self))
     await out.value(done, () => `${auditText(done)}\n`)
+    if (done.verdict === 'empty') throw new UsageError('there is nothing to audit yet')
     if (done.verdict !== 'pass') throw new UsageError('the peer did not pass the audit')
   }
 })

@@ -29,7 +29,7 @@ const settings = object({
   ])
 }, ['storage_used', 'disk'])
 
-const scopeList = listOf(text('read, pin, unpin, invite or admin'))
+const scopeList = listOf(text('read, pin, unpin, share, invite or admin'))
 const token = {
   id: text(),
   owner: text(),

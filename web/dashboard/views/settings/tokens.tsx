@@ -16,6 +16,7 @@ const rights = [
   ['read', 'Read'],
   ['read,pin', 'Read and add'],
   ['read,pin,unpin', 'Read, add and remove'],
+  ['read,pin,unpin,share', 'Read, add, remove and share'],
   ['admin', 'Everything, including settings']
 ] as const
 const lifetimes = [['720h', 'In 30 days'], ['8760h', 'In a year'], ['', 'Never']] as const
