@@ -14,7 +14,7 @@ export { defaultFolder, folderAt, loadFolder, saveConfig } from './folder/folder
 export type { Folder, Loaded as LoadedFolder, LoadOptions } from './folder/folder.ts'
 export type { Identity } from './folder/identity.ts'
 export { createHttpServer } from './http/server.ts'
-export type { Certificate, HttpServer, HttpServerOptions, TlsOptions } from './http/server.ts'
+export type { Certificate, HttpServer, HttpServerOptions, TlsOptions, UpgradeHandler } from './http/server.ts'
 export type { TurnsOptions } from './http/response-scheduler.ts'
 export { openLevelStore } from './store/level-store.ts'
 export type { LevelStoreOptions } from './store/level-store.ts'
