@@ -14,7 +14,7 @@ import type { RestRoute } from '../src/api/routes/route.ts'
 import { settingsRoutes } from '../src/api/routes/settings.ts'
 import { sharingRoutes } from '../src/api/routes/sharing.ts'
 import { libp2pCrdt } from '../src/cluster/assembly/libp2p-crdt.ts'
-import { onStop, StopStack } from '../src/cluster/assembly/stop-stack.ts'
+import { StopStack } from '../src/cluster/assembly/stop-stack.ts'
 import { pinEditor } from '../src/cluster/editing/pin-editor.ts'
 import { openFormerPins } from '../src/cluster/former-pins.ts'
 import { ipfsSources } from '../src/cluster/ipfs/ipfs-sources.ts'
@@ -22,7 +22,7 @@ import { ClusterPeer, type Peer } from '../src/cluster/peer.ts'
 import { Replication } from '../src/cluster/replication/replication.ts'
 import { Scrub } from '../src/cluster/tasks/scrub.ts'
 import type { PeerTracing } from '../src/cluster/traced-components.ts'
-import { type AbortOptions, type ComponentLogger, type Startable, systemClock } from '../src/component.ts'
+import { type AbortOptions, type ComponentLogger, systemClock } from '../src/component.ts'
 import type { Config } from '../src/config/config.ts'
 import { RaftConsensus } from '../src/consensus/raft/raft-consensus.ts'
 import { bitswapExchange } from '../src/exchange/bitswap.ts'
@@ -33,14 +33,11 @@ import type { InformerFactory } from '../src/informer/index.ts'
 import type { HeliaBackend } from '../src/ipfs/embedded/backend.ts'
 import { HeliaConnector } from '../src/ipfs/embedded/helia.ts'
 import type { IpfsConnector } from '../src/ipfs/ipfs.ts'
-import { KuboConnector } from '../src/ipfs/kubo/kubo.ts'
-import { withMembers } from '../src/ipfs/kubo/member-fetch.ts'
 import { pubsubMonitor } from '../src/monitor/pubsub-monitor.ts'
-import { type Measures, newMeasures } from '../src/observations/measures.ts'
+import { newMeasures } from '../src/observations/measures.ts'
 import { HeadRelay } from '../src/replica/relay/head-relay.ts'
 import type { RelayHost } from '../src/replica/relay/relay.ts'
 import type { Rewards } from '../src/rewards/rewards.ts'
-import type { Store } from '../src/store/store.ts'
 import { isWebRtcDirect } from '../src/transport/addresses.ts'
 import { Bootstrap } from '../src/transport/dial/bootstrap.ts'
 import { createLibp2pTransport, type Libp2pTransport } from '../src/transport/libp2p/libp2p.ts'
@@ -63,19 +60,17 @@ import type { Identity } from './folder/identity.ts'
 import { lockFolder } from './folder/lock.ts'
 import { readStateReset } from './folder/state-reset.ts'
 import type { HttpServer } from './http/server.ts'
-import { openHelia } from './ipfs/helia-node.ts'
-import { nodeKuboPost } from './ipfs/kubo-post.ts'
+import { openConnector } from './ipfs/open-connector.ts'
 import { JoinPage } from './join-page/join-page.ts'
 import { joinPageRoutes } from './join-page/routes.ts'
 import { serverAlerting } from './observations/alerting.ts'
 import { prepareRaft } from './raft/prepare-raft.ts'
 import type { ConfigFile } from './settings/config-file.ts'
-import { LiveConfig, type LiveConfigComponents } from './settings/live-config.ts'
+import { LiveConfig } from './settings/live-config.ts'
 import { settingsHost } from './settings/settings-host.ts'
 import { closedToGateway, publicListeners, sharingInfo } from './sharing/listeners.ts'
 import type { Sharing } from './sharing/open-sharing.ts'
 import { openLevelStore } from './store/level-store.ts'
-import { diskFree } from './system/disk-free.ts'
 import { directCertificate } from './transport/direct-certificate.ts'
 import { nodeTransports } from './transport/node-transports.ts'
 import { readPeerstore } from './transport/peerstore-file.ts'
@@ -326,54 +321,6 @@ async function openTransport (
     relayHop: enableRelayHop
   })
   return await createLibp2pTransport({ privateKey: identity.privateKey, logger, ...network }, transportOptions(config))
-}
-
-interface ConnectorComponents extends Pick<RunOptions, 'folder' | 'logger'> {
-  readonly measures: Measures
-  readonly store: Store
-  /** Fetches content from other cluster peers. */
-  readonly members: ContentExchange
-  /** Returns the IPFS addresses that other peers announce. */
-  readonly sources: () => readonly Multiaddr[]
-  readonly isPublic: (cid: CID) => Promise<boolean>
-}
-
-interface OpenedConnector extends Pick<LiveConfigComponents, 'setStorageMax'> {
-  readonly connector: IpfsConnector
-  readonly services: readonly Startable[]
-}
-
-/** Opens the embedded store or the connection to kubo. The peer must run the returned `services`. */
-async function openConnector (
-  { folder, logger, measures, store, members, sources, isPublic }: ConnectorComponents,
-  ipfs: Config['ipfsConnector']
-): Promise<OpenedConnector> {
-  if (ipfs.kind === 'helia') {
-    const { storageMax, network, pinTimeout, sync } = ipfs.helia
-    const options = { storageMax: BigInt(storageMax), network, pinTimeout, sync, sources, isPublic }
-    let limit = { storageMax: options.storageMax }
-    const onOpen = (storage: typeof limit): void => void (limit = storage)
-    const connector = await openHelia(folder.at(ipfs.helia.folder), { logger, measures, members, onOpen }, options)
-    return { connector, services: [], setStorageMax: (bytes) => void (limit.storageMax = bytes) }
-  }
-  const { ipfshttp } = ipfs
-  const poster = nodeKuboPost()
-  const connector = new KuboConnector(
-    ipfshttp.nodeMultiaddress,
-    { logger, measures, store },
-    {
-      requestTimeout: ipfshttp.ipfsRequestTimeout,
-      pinTimeout: ipfshttp.pinTimeout,
-      unpinTimeout: ipfshttp.unpinTimeout,
-      repoGcTimeout: ipfshttp.repogcTimeout,
-      unpinDisable: ipfshttp.unpinDisable,
-      authorization: ipfshttp.nodeAuthorization,
-      post: poster.post,
-      ask: poster.ask,
-      freeAt: diskFree
-    }
-  )
-  return { connector: withMembers({ connector, members, logger }), services: [onStop(() => poster.close())] }
 }
 
 interface ServedComponents extends Pick<RunningPeer, 'peer' | 'transport'> {

@@ -1,0 +1,68 @@
+/** Opens the IPFS connector that the configuration selects. */
+import type { Multiaddr } from '@multiformats/multiaddr'
+import type { CID } from 'multiformats/cid'
+import { onStop } from '../../src/cluster/assembly/stop-stack.ts'
+import type { ComponentLogger, Startable } from '../../src/component.ts'
+import type { Config } from '../../src/config/config.ts'
+import type { ContentExchange } from '../../src/exchange/content.ts'
+import type { IpfsConnector } from '../../src/ipfs/ipfs.ts'
+import { KuboConnector } from '../../src/ipfs/kubo/kubo.ts'
+import { withMembers } from '../../src/ipfs/kubo/member-fetch.ts'
+import type { Measures } from '../../src/observations/measures.ts'
+import type { Store } from '../../src/store/store.ts'
+import type { Folder } from '../folder/folder.ts'
+import { diskFree } from '../system/disk-free.ts'
+import { openHelia } from './helia-node.ts'
+import { nodeKuboPost } from './kubo-post.ts'
+
+interface ConnectorComponents {
+  readonly folder: Folder
+  readonly logger: ComponentLogger
+  readonly measures: Measures
+  readonly store: Store
+  /** Fetches content from other cluster peers. */
+  readonly members: ContentExchange
+  /** Returns the IPFS addresses that other peers announce. */
+  readonly sources: () => readonly Multiaddr[]
+  readonly isPublic: (cid: CID) => Promise<boolean>
+}
+
+interface OpenedConnector {
+  readonly connector: IpfsConnector
+  readonly services: readonly Startable[]
+  /** Changes the storage limit. Undefined with kubo, which has its own. */
+  readonly setStorageMax?: ((bytes: bigint) => void) | undefined
+}
+
+/** Opens the embedded store or the connection to kubo. The peer must run the returned `services`. */
+export async function openConnector (
+  { folder, logger, measures, store, members, sources, isPublic }: ConnectorComponents,
+  ipfs: Config['ipfsConnector']
+): Promise<OpenedConnector> {
+  if (ipfs.kind === 'helia') {
+    const { storageMax, network, pinTimeout, sync } = ipfs.helia
+    const options = { storageMax: BigInt(storageMax), network, pinTimeout, sync, sources, isPublic }
+    let limit = { storageMax: options.storageMax }
+    const onOpen = (storage: typeof limit): void => void (limit = storage)
+    const connector = await openHelia(folder.at(ipfs.helia.folder), { logger, measures, members, onOpen }, options)
+    return { connector, services: [], setStorageMax: (bytes) => void (limit.storageMax = bytes) }
+  }
+  const { ipfshttp } = ipfs
+  const poster = nodeKuboPost()
+  const connector = new KuboConnector(
+    ipfshttp.nodeMultiaddress,
+    { logger, measures, store },
+    {
+      requestTimeout: ipfshttp.ipfsRequestTimeout,
+      pinTimeout: ipfshttp.pinTimeout,
+      unpinTimeout: ipfshttp.unpinTimeout,
+      repoGcTimeout: ipfshttp.repogcTimeout,
+      unpinDisable: ipfshttp.unpinDisable,
+      authorization: ipfshttp.nodeAuthorization,
+      post: poster.post,
+      ask: poster.ask,
+      freeAt: diskFree
+    }
+  )
+  return { connector: withMembers({ connector, members, logger }), services: [onStop(() => poster.close())] }
+}
