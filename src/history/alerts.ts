@@ -33,7 +33,7 @@ interface Tracked extends ActiveAlert {
   readonly phase: Phase
   /** When the phase began, in Unix ms. */
   readonly at: number
-  /** How often the alert was raised without a quiet day in between. */
+  /** The number of times that the alert was raised. It is reset after the alert has been resolved for a day. */
   readonly raises: number
 }
 

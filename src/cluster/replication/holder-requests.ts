@@ -33,8 +33,8 @@ type Components = Pick<PeerContext, 'rpc' | 'monitor' | 'clock' | 'log'>
 export const holderRequests = (components: Components): StatusRequests => requests(components, unfinishedBits, true)
 
 /**
- * The inventory counts a copy unless its holder lists it as missing. The listing must therefore be complete, and also
- * names content that IPFS has lost. It fails if IPFS is down.
+ * Returns the status requests for the inventory, which counts every copy that its holder does not list as missing.
+ * The listing therefore includes content that IPFS has lost, and fails if it is incomplete or IPFS is down.
  */
 export function inventoryRequests (components: Components): StatusRequests {
   const { unfinished } = requests(components, unfinishedBits | trackerStatusBits.unexpectedly_unpinned, false)

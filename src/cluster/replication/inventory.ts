@@ -27,7 +27,7 @@ interface Scan {
   readonly inputs: string
   readonly startedAt: number
   readonly endedAt: number
-  /** The time after `endedAt` in which no other scan starts. */
+  /** The minimum pause between this scan and the next, in ms. */
   readonly rest: number
 }
 

@@ -127,7 +127,7 @@ export class StatusFeed {
     for await (const { cid, peerMap } of client.statusAll({ filter: unfinished, signal })) {
       listed.set(String(cid), peerMap)
     }
-    // The statuses of the visible pins are complete. All older statuses are dropped.
+    // The listing replaces all earlier statuses, except those of the visible pins, which were just requested in full.
     for (const cid of cids) listed.set(cid, this.#statuses.get(cid) ?? new Map())
     this.#statuses = listed
     this.#listedAt = performance.now()

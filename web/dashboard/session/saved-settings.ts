@@ -111,7 +111,7 @@ export function rememberedAdminToken (url: string): string | undefined {
   return typeof value?.['token'] === 'string' ? value['token'] : undefined
 }
 
-/** Also makes that peer the one to show, so that its admin link does not open the settings of another peer. */
+/** Saves a peer's admin token and selects that peer, so that an admin link opens the peer that it belongs to. */
 export const rememberAdminToken = (url: string, token: string): void => {
   write(session, adminKey(url), { token })
   rememberPeer({ mode: 'remote', url })

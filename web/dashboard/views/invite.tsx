@@ -33,7 +33,7 @@ interface Invitation {
   readonly joinPage: JoinPageState | undefined
 }
 
-/** Without a `role`, the peer chooses it. */
+/** Creates an invitation for the given role. If `role` is undefined, the peer uses its default. */
 async function createInvitation (
   session: Session,
   role: JoinRole | undefined,

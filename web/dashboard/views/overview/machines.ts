@@ -2,7 +2,7 @@
 import type { Inventory, InventoryPeer } from '../../../../src/replication/inventory/report.ts'
 import type { Member } from '../../session/members.ts'
 
-/** In bytes. `used` and `limit` are unknown if the server refuses the request, and only its metric is available. */
+/** A server's storage in bytes. If the server refuses to report it, only `free` is known, from its metric. */
 export interface Space {
   readonly free: number
   readonly used?: number | undefined
