@@ -97,6 +97,13 @@ describe('the headline', () => {
     const headline = headlineOf(knowledge)
     expect(JSON.stringify(headline)).not.toMatch(/safe|good/)
   })
+
+  it('does not say "safe" while the inventory still counts the copies of an offline machine', () => {
+    const inventory = inventoryOf({ safe: 10 })
+    const members = [member('a'), member('b', { state: 'silent' })]
+    const machines = machinesOf({ self: 'a', members, inventory, spaces: new Map() })
+    expect(headlineOf({ kind: 'loaded', inventory }, machines).sentence).toBe('Checking your files…')
+  })
 })
 
 describe('machines', () => {

@@ -4,7 +4,7 @@ import { formatCount, plural } from '../../format.ts'
 import { httpStatus, problemText } from '../../problem.ts'
 import type { InventoryState } from '../../session/inventory.ts'
 import type { Tone } from '../../ui/index.ts'
-import { machineName } from './machines.ts'
+import { type Machine, machineName } from './machines.ts'
 import { files, filesWithSize, machinesAre, offlineText } from './phrases.ts'
 
 export interface Headline {
@@ -28,6 +28,10 @@ const unknown = (note: string): Headline => ({
   short: 'State of files unknown',
   notes: [note]
 })
+
+/** Returns a phrase such as `Another file has` or `Another 2 files have`. */
+const another = (count: number, one: string, many: string): string =>
+  `Another ${count === 1 ? `file ${one}` : files(count, one, many)}`
 
 /** Returns a clause such as `a has been offline since 18:49` about the peers that lack copies. */
 function causeOf (peers: readonly InventoryPeer[]): string | undefined {
@@ -56,7 +60,7 @@ function dangerOf ({ states, peers, caveats }: Inventory): Headline | undefined 
       sentence: short,
       cause: causeOf(peers.filter((peer) => peer.unavailable.files > 0)),
       short,
-      notes: [...atRisk > 0 ? [`Another ${files(atRisk, 'has', 'have')} too few copies.`] : [], ...notes],
+      notes: [...atRisk > 0 ? [`${another(atRisk, 'has', 'have')} too few copies.`] : [], ...notes],
       filter: 'unavailable'
     }
   }
@@ -112,14 +116,20 @@ function safetyOf ({ files: count, bytes, single_copy: single, unsized, peers }:
     short: single === 0
       ? `${files(count, 'is', 'are')} safe`
       : `${formatCount(safe.files)} of ${plural(count, 'file')} safe`,
-    notes: [...single > 0 ? [`Another ${files(single, 'is', 'are')} set to keep only one copy.`] : [], ...notes]
+    notes: [...single > 0 ? [`${another(single, 'is', 'are')} set to keep only one copy.`] : [], ...notes]
   }
 }
 
-export function headlineOf (knowledge: Knowledge): Headline {
+const checking: Headline = { tone: 'idle', sentence: 'Checking your files…', short: 'Checking files…', notes: [] }
+
+/** Returns true if a machine is offline, but the inventory is older and still counts its copies. */
+const isStale = (machines: readonly Machine[]): boolean =>
+  machines.some(({ state, holdings }) => state === 'offline' && holdings?.problem === null && holdings.files > 0)
+
+export function headlineOf (knowledge: Knowledge, machines: readonly Machine[] = []): Headline {
   switch (knowledge.kind) {
     case 'loading':
-      return { tone: 'idle', sentence: 'Checking your files…', short: 'Checking files…', notes: [] }
+      return checking
     case 'unsupported':
       return unknown('This peer cannot count copies. Open the dashboard of a newer pinswarm server.')
     case 'outdated':
@@ -131,6 +141,7 @@ export function headlineOf (knowledge: Knowledge): Headline {
           : `The check failed: ${problemText(knowledge.error)}.`
       )
     case 'loaded':
-      return dangerOf(knowledge.inventory) ?? doubtOf(knowledge.inventory) ?? safetyOf(knowledge.inventory)
+      return dangerOf(knowledge.inventory) ?? doubtOf(knowledge.inventory)
+        ?? (isStale(machines) ? checking : safetyOf(knowledge.inventory))
   }
 }

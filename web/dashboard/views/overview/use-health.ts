@@ -76,9 +76,6 @@ export function useHealth (session: Session): Health {
   const isOffline = useLiveState(session.live) === 'offline'
   const knowledge: Knowledge = isOffline ? { kind: 'outdated' } : known
   const inventory = knowledge.kind === 'loaded' ? knowledge.inventory : undefined
-  return {
-    headline: headlineOf(knowledge),
-    inventory,
-    machines: knowledge.kind === 'outdated' ? [] : machinesOf({ self, members, inventory, spaces })
-  }
+  const machines = knowledge.kind === 'outdated' ? [] : machinesOf({ self, members, inventory, spaces })
+  return { headline: headlineOf(knowledge, machines), inventory, machines }
 }
