@@ -35,7 +35,7 @@ test('a tab that joins by link can add and unpin files, and keeps its pins after
   await expect.poll(async () => (await statusesOf(node, cid))[id]).toBe('pinned')
 
   await goTo(page, 'Files')
-  await expect(rowOf(page, 'from-tab.txt')).toContainText('Safe')
+  await expect(rowOf(page, 'from-tab.txt')).toContainText('One copy')
   await drop(page, [textFile('dropped.txt', 'dropped')])
   await page.getByRole('button', { name: 'Add dropped.txt' }).click()
   await expect(page.getByRole('region', { name: 'Uploads' }).getByRole('link')).toHaveCount(2)

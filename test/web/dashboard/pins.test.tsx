@@ -114,6 +114,7 @@ it('counts and filters all pins by the inventory, and loads only its changes', a
   const root = draw(<PinsView session={session} />)
   await expect.poll(() => root.textContent).toContain('100 files, 100 kB')
   expect(root.textContent).toContain('At risk 0')
+  await expect.poll(() => root.textContent).toContain('One copy')
   serveInventory(session, 2)
   pinListOf(session).refreshHealth()
   await expect.poll(() => root.textContent).toContain('At risk 40')

@@ -33,6 +33,10 @@ const labels: Readonly<Record<FileState, readonly [Tone, string]>> = {
   safe: ['good', 'Safe']
 }
 
+/** As on the overview, a file with one copy is not called safe, even if that is its minimum. */
+const labelOf = ({ state, copies }: Health): readonly [Tone, string] =>
+  state === 'safe' && copies === 1 ? ['idle', 'One copy'] : labels[state]
+
 const reasonTexts: Readonly<Record<MissingReason, (peers: string) => string>> = {
   offline: (peers) => `${peers} offline`,
   unresponsive: (peers) => `${peers} not responding`,
@@ -62,7 +66,7 @@ export function rowText (list: PinList, row: number, now: number): RowText {
   const name = table.names[row] ?? ''
   const health = list.healthOf(row)
   const size = list.sizeOf(row)
-  const [tone, status] = health === undefined ? ['idle', 'Checking…'] as const : labels[health.state]
+  const [tone, status] = health === undefined ? ['idle', 'Checking…'] as const : labelOf(health)
   const { bytes = 0, totalBytes = 0 } = health?.state === 'pending' ? list.progress.get(cid) ?? {} : {}
   return {
     cid,
