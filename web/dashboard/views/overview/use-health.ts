@@ -1,6 +1,7 @@
 /** Loads the state of files and machines, which every page shows in short and the overview in full. */
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
 import type { Inventory } from '../../../../src/replication/inventory/report.ts'
+import { subscribeTo } from '../../listeners.ts'
 import { inventoryOf } from '../../session/inventory.ts'
 import type { Session } from '../../session/session.ts'
 import { useInterval, useLiveState, useLoaded, useMembers, valueOf } from '../../ui/index.ts'
@@ -52,11 +53,19 @@ async function loadSpaces ({ client }: Session, signal: AbortSignal): Promise<Re
   return spaces
 }
 
+const spaceListeners = new Set<() => void>()
+
+/** Reloads the storage figures without waiting for the next poll. */
+export function refreshSpaces (): void {
+  for (const listener of spaceListeners) listener()
+}
+
 /** Free space emits no events, so it is polled: slowly, and at the next tick after a pin has changed. */
 function useSpaces (session: Session): ReadonlyMap<string, Space> {
   const [loaded, reload] = useLoaded(session, 'spaces', async (signal) => await loadSpaces(session, signal), [
     'member:changed'
   ])
+  useEffect(() => subscribeTo(spaceListeners)(reload), [reload])
   const hasChanged = useRef(false)
   useEffect(() =>
     session.live.subscribe(['pin:added', 'pin:removed', 'status:changed'], () => {

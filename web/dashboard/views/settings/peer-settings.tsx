@@ -7,6 +7,7 @@ import type { Session } from '../../session/session.ts'
 import { asAdmin, loadSettings } from '../../ui/admin.tsx'
 import '../../styles/settings.css'
 import { Button, ErrorState, Facts, Loading, Notice, Panel, Tag, toast, toastError, useLoaded } from '../../ui/index.ts'
+import { refreshSpaces } from '../overview/use-health.ts'
 import { storeLabels } from '../storage.tsx'
 import { CopiesForm, NameForm, RepairForm, StorageForm } from './forms.tsx'
 import { Tokens } from './tokens.tsx'
@@ -38,6 +39,7 @@ export function PeerSettings (
     const saved = await asAdmin(session, async ({ json }) => await settingsCalls(json).change(changes)).finally(reload)
     if (saved !== undefined) toast({ text: 'Saved and in effect' })
     if (changes.peername !== undefined) onRenamed()
+    if (changes.storage_max !== undefined) refreshSpaces()
     return saved !== undefined
   }
   const unlock = (): void => {
