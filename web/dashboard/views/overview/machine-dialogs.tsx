@@ -74,7 +74,9 @@ function drainText ({ draining, complete, allocated, unconfirmed = 0, reconciler
   if (complete) return 'The drain is complete. Remove the machine, and then stop it.'
   if (reconciler === undefined) return 'Draining needs automatic repair, which no server is running. See Settings.'
   return draining
-    ? `${files(allocated + unconfirmed, 'has', 'have')} yet to move. The drain continues if you close this page.`
+    ? `${
+      files(allocated + unconfirmed, 'has', 'have')
+    } yet to move. Even a few files can take 15 minutes. The drain continues if you close this page.`
     : 'Draining moves all files of this machine to the others, without lowering their number of copies. It can then be removed.'
 }
 
