@@ -94,7 +94,7 @@ function Body ({ session }: { readonly session: Session }): JSX.Element {
       </Empty>
     )
   }
-  if (removals.value.files.length === 0) return <Empty icon="trash" title="Nothing was removed in the last 30 days" />
+  if (removals.value.files.length === 0) return <Empty icon="trash" title="No removed files to restore" />
   return <RemovedTable session={session} {...removals.value} />
 }
 
