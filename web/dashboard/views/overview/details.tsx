@@ -104,6 +104,7 @@ const columns = (machines: readonly Machine[]): ReadonlyArray<Column<PeerInfo>> 
   {
     key: 'id',
     title: 'Peer ID',
+    wideOnly: true,
     cell: ({ id }) => copyable(shorten(id.toString(), 0, 8), id.toString(), 'Copy the peer ID')
   },
   {
