@@ -22,7 +22,7 @@ import '../styles/pin.css'
 
 /** Updates the size when the inventory arrives, without rendering the content again. */
 function SizedFacts ({ session, pin }: { readonly session: Session, readonly pin: Pin }): JSX.Element {
-  return <PinFacts pin={pin} size={useChanges(pinListOf(session)).sizes.get(pin.cid.toString())} />
+  return <PinFacts session={session} pin={pin} size={useChanges(pinListOf(session)).sizes.get(pin.cid.toString())} />
 }
 
 function NotPinned (
@@ -68,7 +68,7 @@ function Actions (
     })
   }
   return (
-    <div class="view-actions">
+    <div class="view-actions pin-actions">
       <Button
         icon="recover"
         busy={busy}

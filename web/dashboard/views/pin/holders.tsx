@@ -82,7 +82,7 @@ const columns: ReadonlyArray<Column<Row>> = [
     title: 'Since',
     numeric: true,
     cell: ({ info, isUnreachable }) =>
-      isUnreachable || info === undefined
+      isUnreachable || info === undefined || info.status === 'remote'
         ? ''
         : <time title={formatTime(info.timestamp)}>{formatAge(info.timestamp)}</time>
   }
@@ -163,6 +163,8 @@ export function PinHolders ({ session, pin, statuses, progress, onRetry }: PinHo
   }
   const rows = rowsOf(pin, statuses.value, members)
   const { durable, tabs, unreachable } = tallyOfPin(pin, statuses.value, members)
+  const hasAttempts = rows.some(({ info }) => info !== undefined && info.attemptCount > 0)
+  const shown = columns.filter(({ key }) => key !== 'attempts' || hasAttempts)
   const all = wantedOf(copiesWanted(pin), members)
   return (
     <Panel
@@ -176,7 +178,7 @@ export function PinHolders ({ session, pin, statuses, progress, onRetry }: PinHo
       }
     >
       {progress !== undefined && <ProgressLine progress={progress} />}
-      <Table caption="Pin status on each peer" columns={columns} rows={rows} keyOf={({ peer }) => peer} />
+      <Table caption="Pin status on each peer" columns={shown} rows={rows} keyOf={({ peer }) => peer} />
     </Panel>
   )
 }

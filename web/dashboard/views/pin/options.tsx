@@ -15,7 +15,8 @@ import {
   MiddleText,
   Panel,
   Tag,
-  toast
+  toast,
+  useMembers
 } from '../../ui/index.ts'
 import type { OptionsError } from '../pin-options.tsx'
 import { draftOf, OptionsFields, requestFrom } from '../pin-options.tsx'
@@ -34,7 +35,10 @@ const names: Readonly<Record<Pin['type'], string>> = {
   'bad-type': 'Unknown'
 }
 
-export function PinFacts ({ pin, size }: { readonly pin: Pin, readonly size: number | undefined }): JSX.Element {
+export function PinFacts (
+  { session, pin, size }: { readonly session: Session, readonly pin: Pin, readonly size: number | undefined }
+): JSX.Element {
+  const members = useMembers(session)
   const metadata = Object.entries(pin.metadata)
   return (
     <Panel title="Options">
@@ -61,7 +65,7 @@ export function PinFacts ({ pin, size }: { readonly pin: Pin, readonly size: num
                 <ul key="to" class="ids">
                   {pin.allocations.map((peer) => (
                     <li key={peer.toString()}>
-                      <MiddleText text={peer.toString()} tail={6} />
+                      {members.nameOf(peer.toString()) || <MiddleText text={peer.toString()} tail={6} />}
                     </li>
                   ))}
                 </ul>
