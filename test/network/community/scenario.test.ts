@@ -187,8 +187,9 @@ describe.runIf(has(...prerequisites))(`a rewards community${needs(...prerequisit
       ...paid.map(({ operator, amountMicro }) => [operator, amountMicro] as const),
       ...second.lines.map(({ operator, carriedMicro }) => [operator, carriedMicro] as const)
     ])).toEqual(sumByAddress(earned.map(({ operator, amountMicro }) => [operator, amountMicro])))
+    const first = epochs[0]?.epoch ?? 0
     expect(statements.flatMap((each) => each.epochs)).toEqual(
-      Array.from({ length: last.epoch + 1 }, (_, epoch) => epoch)
+      Array.from({ length: last.epoch - first + 1 }, (_, index) => first + index)
     )
 
     const [account] = (await steady.daemon.get<BalanceJson>(`/rewards/peers/${steady.id}/balance`)).accounts
