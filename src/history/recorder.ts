@@ -73,7 +73,7 @@ export class Recorder implements Startable {
     const note = (pins: Pins, cid: CID, pin: Pin | undefined): void => {
       if (pins.count++ === 0) pins.cid = cid.toString()
       if (pins.names.length < maxNames && pin !== undefined && pin.name !== '') {
-        pins.names = [...pins.names, `“${pin.name.slice(0, 80).toWellFormed()}”`]
+        pins.names = [...pins.names, `“${pin.name.slice(0, 80).toWellFormed()}${pin.name.length > 80 ? '…' : ''}”`]
       }
     }
     return {
@@ -152,7 +152,7 @@ export class Recorder implements Startable {
       : undefined
     const pins: Pins = last === undefined ? more : {
       count: last.pins.count + more.count,
-      names: [...last.pins.names, ...more.names].slice(0, maxNames)
+      names: [...new Set([...last.pins.names, ...more.names])].slice(0, maxNames)
     }
     const { count, names, cid } = pins
     const text = `${verbs[change]} ${names.length === 0 ? countOfPins(count) : listText(names, count)}`

@@ -23,9 +23,7 @@ test('every documented example that exposes an API to the network sets credentia
   expect(opening.length).toBeGreaterThan(2)
   expect(opening.filter((text) => !/basic_?auth_?credentials/i.test(text))).toEqual([])
   for (const program of [runStart, runService]) {
-    expect((await runInProcess(program, ['invite', '--help'])).stdout).toMatch(
-      /basic_auth_credentials[^]*http_listen_multiaddress/
-    )
+    expect((await runInProcess(program, ['invite', '--help'])).stdout).not.toContain('http_listen_multiaddress')
   }
 })
 

@@ -135,6 +135,14 @@ describe('machines', () => {
     expect(remedies({})).toEqual(['replace', 'raise-limit', 'retry', 'enable-repair'])
     expect(remedies({ reconciler: { id: 'c', name: 'c' } })).not.toContain('enable-repair')
   })
+
+  it('do not offer to replace a holder that has already been removed', () => {
+    const inventory = inventoryOf({ safe: 6, unavailable: 4 }, { peers: [peer('a'), dead] })
+    const machines = machinesOf({ self: 'a', members: [member('a')], inventory, spaces: new Map() })
+    expect(tasksOf({ machines, inventory, report: undefined, alerts: [] })).toMatchObject([
+      { tone: 'bad', remedy: { kind: 'show-files' } }
+    ])
+  })
 })
 
 describe('the network graph', () => {

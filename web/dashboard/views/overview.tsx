@@ -63,6 +63,7 @@ export function OverviewView (
       {inventory !== undefined && <Repairs inventory={inventory} report={report} />}
       {machines.length > 0 && (
         <MachineCards
+          canDrain={session.mode === 'remote'}
           machines={machines}
           draining={new Set(report?.draining.map(({ id }) => id))}
           onOpen={mayChange(session) ? open : undefined}

@@ -9,6 +9,8 @@ import { filesWithSize, moment } from './phrases.ts'
 interface Props {
   /** The IDs of the machines that are being drained. */
   readonly draining: ReadonlySet<string>
+  /** False in a tab peer. */
+  readonly canDrain: boolean
   /** Opens the dialog of a machine, or without an ID the one that adds a machine. Undefined for a reader. */
   readonly onOpen: ((machine?: string) => void) | undefined
 }
@@ -52,8 +54,8 @@ function Holdings ({ machine: { id, holdings } }: { readonly machine: Machine })
   )
 }
 
-function Card ({ machine, draining, onOpen }: Props & { readonly machine: Machine }): JSX.Element {
-  const { id, name, isTab, isSelf, state } = machine
+function Card ({ machine, draining, canDrain, onOpen }: Props & { readonly machine: Machine }): JSX.Element {
+  const { id, name, isTab, isSelf, isMember, state } = machine
   return (
     <li class={`panel machine ${state}`}>
       <div class="machine-head">
@@ -65,7 +67,7 @@ function Card ({ machine, draining, onOpen }: Props & { readonly machine: Machin
       <Storage machine={machine} />
       <div class="machine-foot">
         <Holdings machine={machine} />
-        {!isTab && onOpen !== undefined && (
+        {!isTab && isMember && (canDrain || state === 'offline') && onOpen !== undefined && (
           <Button onClick={() => onOpen(id)}>{state === 'offline' ? 'Replace…' : 'Drain…'}</Button>
         )}
       </div>

@@ -77,7 +77,7 @@ function drainText ({ draining, complete, allocated, unconfirmed = 0, reconciler
     ? `${
       files(allocated + unconfirmed, 'has', 'have')
     } yet to move. Even a few files can take 15 minutes. The drain continues if you close this page.`
-    : 'Draining moves all files of this machine to the others, without lowering their number of copies. It can then be removed.'
+    : 'Draining moves all files of this machine to the others, and each file keeps at least its minimum number of copies. The machine can then be removed.'
 }
 
 function Draining ({ status }: { readonly status: DrainStatus }): JSX.Element {

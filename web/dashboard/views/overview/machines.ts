@@ -15,6 +15,8 @@ export interface Machine {
   readonly name: string
   readonly isTab: boolean
   readonly isSelf: boolean
+  /** False for a peer that is no longer in the cluster, but is still allocated files. */
+  readonly isMember: boolean
   /** An `unresponsive` server sends pings, but it or its IPFS node does not respond to requests. */
   readonly state: 'online' | 'awaited' | 'unresponsive' | 'offline'
   /** Unix time in ms. It is kept up to date only while the machine is offline. */
@@ -63,6 +65,7 @@ export function machinesOf ({ self, members, inventory, spaces }: MachineSources
       name: machineName(id, name === '' ? holdings?.peername ?? '' : name),
       isTab,
       isSelf: id === self,
+      isMember: known.has(id),
       state: stateOf(member, holdings),
       lastSeen: typeof holdings?.last_seen === 'string' ? Date.parse(holdings.last_seen) : lastSeen,
       space: isTab ? undefined : spaces.get(id),

@@ -33,8 +33,10 @@ function offlineTask (machine: Machine): Task {
     title: offlineText(machine),
     text: unavailable > 0
       ? `Start it again, because ${files(unavailable, 'has', 'have')} no copy on any reachable machine.`
-      : 'Start it again, or replace it if it is gone for good.',
-    remedy: { kind: 'replace', machine }
+      : machine.isMember
+      ? 'Start it again, or replace it if it is gone for good.'
+      : 'It is no longer in the cluster, but some of its copies have not been replaced yet.',
+    remedy: { kind: machine.isMember ? 'replace' : 'show-files', machine }
   }
 }
 
