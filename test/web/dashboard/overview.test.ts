@@ -132,15 +132,16 @@ describe('machines', () => {
       const report = { repair: 'off', offline: [], blocked: {}, counts: {}, ...more } as ReplicationReport
       return tasksOf({ machines, inventory, report, alerts: [] }).map(({ remedy }) => remedy?.kind)
     }
-    expect(remedies({})).toEqual(['replace', 'raise-limit', 'retry', 'enable-repair'])
+    expect(remedies({})).toEqual(['show-files', 'raise-limit', 'retry', 'enable-repair'])
     expect(remedies({ reconciler: { id: 'c', name: 'c' } })).not.toContain('enable-repair')
   })
 
-  it('do not offer to replace a holder that has already been removed', () => {
+  it('offer to replace an offline holder that is still a member', () => {
     const inventory = inventoryOf({ safe: 6, unavailable: 4 }, { peers: [peer('a'), dead] })
-    const machines = machinesOf({ self: 'a', members: [member('a')], inventory, spaces: new Map() })
+    const members = [member('a'), member('b', { state: 'silent' })]
+    const machines = machinesOf({ self: 'a', members, inventory, spaces: new Map() })
     expect(tasksOf({ machines, inventory, report: undefined, alerts: [] })).toMatchObject([
-      { tone: 'bad', remedy: { kind: 'show-files' } }
+      { tone: 'bad', remedy: { kind: 'replace' } }
     ])
   })
 })
