@@ -1,6 +1,5 @@
 /** The self-signed certificate of the join page. It is saved, because each new one makes browsers warn again. */
-import { createPrivateKey, KeyObject, X509Certificate } from 'node:crypto'
-import { isIP } from 'node:net'
+import { createPrivateKey, X509Certificate } from 'node:crypto'
 import type { Certificate } from '../http/server.ts'
 import { readIfExists, writeAtomic } from '../system/files.ts'
 
@@ -10,29 +9,9 @@ const lifetime = 820 * day
 const renewalMargin = 30 * day
 
 async function generate (hosts: readonly string[], now: number): Promise<string> {
-  // The library needs this polyfill first. Both are imported lazily, because they are rarely used.
-  await import('reflect-metadata')
-  const x509 = await import('@peculiar/x509')
-  const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' }
-  const keys = await crypto.subtle.generateKey(algorithm, true, ['sign', 'verify'])
-  const certificate = await x509.X509CertificateGenerator.createSelfSigned({
-    name: 'CN=pinswarm join page',
-    // Allows for devices whose clock is behind.
-    notBefore: new Date(now - day),
-    notAfter: new Date(now + lifetime),
-    signingAlgorithm: algorithm,
-    keys,
-    extensions: [
-      new x509.BasicConstraintsExtension(false, undefined, true),
-      new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth]),
-      new x509.SubjectAlternativeNameExtension(
-        ['localhost', ...hosts].map((value) => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value } as const))
-      )
-    ]
-  }, crypto)
-  return `${certificate.toString('pem')}\n${
-    KeyObject.from(keys.privateKey).export({ type: 'pkcs8', format: 'pem' }).toString()
-  }`
+  const { selfSigned } = await import('./self-signed.ts')
+  // The earlier start allows for devices whose clock is behind.
+  return await selfSigned(hosts, now - day, now + lifetime)
 }
 
 /** Returns true if `pem` holds a certificate and its key, and the certificate needs no renewal yet. */
