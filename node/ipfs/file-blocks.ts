@@ -8,7 +8,7 @@ import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { decode } from 'multiformats/hashes/digest'
 import { randomBytes } from 'node:crypto'
-import { access, constants, mkdir, readdir, readFile, rename, rm, stat, unlink, writeFile } from 'node:fs/promises'
+import { access, constants, mkdir, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Semaphore } from '../../src/async/semaphore.ts'
 import type { Logger } from '../../src/component.ts'
@@ -21,6 +21,7 @@ import { StoreError } from '../../src/store/errors.ts'
 import type { Store } from '../../src/store/store.ts'
 import { diskFree } from '../system/disk-free.ts'
 import { codeOf } from '../system/files.ts'
+import { readFile, rename, stat, unlink, writeFile } from './file-io.ts'
 import { FileSync } from './file-sync.ts'
 import { smallBlock, SmallBlocks } from './small-blocks.ts'
 
@@ -42,7 +43,7 @@ const isMissing = (error: unknown): boolean => codeOf(error) === 'ENOENT'
 const cidOf = (key: string): CID => CID.createV1(raw.code, decode(base32.decode(key)))
 
 const hasBytes = async (file: string, bytes: Uint8Array): Promise<boolean> =>
-  await readFile(file).then((found) => found.equals(bytes), () => false)
+  await readFile(file).then((found) => Buffer.compare(found, bytes) === 0, () => false)
 
 /** The disk is full although usage is below StorageMax. */
 class DiskFullError extends StorageFullError {
@@ -114,7 +115,7 @@ export class FileBlocks implements BlockStorage {
     const blocks = new FileBlocks(folder, storageMax, log, options)
     await mkdir(folder, { recursive: true })
     const path = join(folder, sizeFile)
-    const text = await readFile(path, 'utf8').catch(() => '')
+    const text = await readFile(path).then((bytes) => new TextDecoder().decode(bytes), () => '')
     await rm(path, { force: true })
     if (/^\d{1,19}$/.test(text)) {
       blocks.#size = BigInt(text)
@@ -164,9 +165,9 @@ export class FileBlocks implements BlockStorage {
 
   async #read (key: string): Promise<Uint8Array | undefined> {
     try {
-      const buffer = await this.#withFile(async () => await readFile(this.#path(key).file))
+      const bytes = await this.#withFile(async () => await readFile(this.#path(key).file))
       this.#unreadable.delete(key)
-      return new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.byteLength)
+      return bytes
     } catch (error) {
       if (isMissing(error) || this.#unreadable.has(key)) return undefined
       this.#log.warn('failed to read block %s: %s', cidOf(key), errorText(error))

@@ -1,10 +1,10 @@
 /**
  * Syncs written files to disk in batches. All sync requests made while a batch is running are served by the next batch.
  */
-import { open } from 'node:fs/promises'
 import { forEachConcurrently } from '../../src/async/concurrently.ts'
-import { codeOf, withHandle } from '../system/files.ts'
+import { codeOf } from '../system/files.ts'
 import { syncFolder } from '../system/fsync-directory.ts'
+import { syncFile } from './file-io.ts'
 
 /** Number of files synced concurrently. Node's thread pool is small, so more would only block other work. */
 const concurrency = 4
@@ -45,7 +45,7 @@ export class FileSync {
     if (files.size === 0) return
     this.#files = new Map()
     try {
-      await forEachConcurrently(files.keys(), concurrency, syncFile)
+      await forEachConcurrently(files.keys(), concurrency, syncIfPresent)
       await forEachConcurrently([this.#root, ...new Set(files.values())], concurrency, syncFolder)
     } catch (error) {
       // Keep the files for the next attempt.
@@ -56,9 +56,9 @@ export class FileSync {
 }
 
 /** Syncs a file's data to disk. Ignores a file that has since been removed. */
-async function syncFile (file: string): Promise<void> {
+async function syncIfPresent (file: string): Promise<void> {
   try {
-    await withHandle(open(file, 'r+'), async (handle) => await handle.datasync())
+    await syncFile(file)
   } catch (error) {
     if (codeOf(error) !== 'ENOENT') throw error
   }

@@ -1,0 +1,42 @@
+/**
+ * The file operations that run once per block. They use plain descriptors, which cost less CPU time than the
+ * `FileHandle` objects of `node:fs/promises`. A call that can wait for the disk runs on the thread pool. The others are
+ * synchronous, because a round trip to the pool costs more than they do.
+ */
+import * as fs from 'node:fs'
+import { promisify } from 'node:util'
+
+const open = promisify(fs.open)
+const read = promisify(fs.read)
+const fdatasync = promisify(fs.fdatasync)
+export const rename = promisify(fs.rename)
+export const stat = promisify(fs.stat)
+export const unlink = promisify(fs.unlink)
+export const writeFile = promisify(fs.writeFile)
+
+/** Reads a whole file into a buffer of its own. */
+export async function readFile (path: string): Promise<Uint8Array> {
+  const descriptor = await open(path, 'r')
+  try {
+    const { size } = fs.fstatSync(descriptor)
+    const bytes = new Uint8Array(Buffer.allocUnsafeSlow(size).buffer, 0, size)
+    for (let length = 0; length < size;) {
+      const { bytesRead } = await read(descriptor, bytes, length, size - length, length)
+      if (bytesRead === 0) return bytes.slice(0, length)
+      length += bytesRead
+    }
+    return bytes
+  } finally {
+    fs.closeSync(descriptor)
+  }
+}
+
+/** Syncs a file's data to disk. */
+export async function syncFile (path: string): Promise<void> {
+  const descriptor = await open(path, 'r+')
+  try {
+    await fdatasync(descriptor)
+  } finally {
+    fs.closeSync(descriptor)
+  }
+}
