@@ -43,6 +43,8 @@ export interface PinProgressOptions extends AbortOptions {
   onProgress?: ((blocks: number, bytes?: number) => void) | undefined
   /** Called as the bytes of a block arrive, if the connector can observe that. */
   onBytes?: (() => void) | undefined
+  /** Called if no peer of a private network has the root block. The connector keeps searching until the pin times out. */
+  onUnavailable?: (() => void) | undefined
   /**
    * If set, blocks are fetched one at a time, and this function is awaited before each fetch. If it rejects, the pin
    * fails.

@@ -27,8 +27,8 @@ const statuses: Readonly<Record<OperationType, Readonly<Record<OperationPhase, T
   remote: { queued: 'remote', running: 'remote', failed: 'remote' }
 }
 
-export const statusOf = ({ type, phase }: Pick<OperationState, 'type' | 'phase'>): TrackerStatus =>
-  statuses[type][phase]
+export const statusOf = ({ type, phase, error }: Pick<OperationState, 'type' | 'phase' | 'error'>): TrackerStatus =>
+  statuses[type][error === '' ? phase : 'failed']
 
 /** A pin or unpin operation that a worker has taken from the queue. */
 export class Operation implements OperationState {
@@ -38,7 +38,8 @@ export class Operation implements OperationState {
   readonly key: string
   readonly priority: boolean
   readonly deferred: boolean
-  readonly error = ''
+  /** If not empty, the operation is reported as failed although it is still running. */
+  error = ''
   phase: 'queued' | 'running' = 'queued'
   /** The latest version of the pin, if known. It may be replaced while the operation runs. */
   pin: Pin | undefined

@@ -220,6 +220,15 @@ export class Operations {
     return signal
   }
 
+  /** Reports an error for a running operation without ending it. An empty string clears the error. */
+  setError (operation: Operation, error: string): void {
+    if (operation.error === error || !this.#isCurrent(operation)) return
+    this.#add(statusOf(operation), -1)
+    operation.error = error
+    this.#add(statusOf(operation), 1)
+    if (operation.pin !== undefined) this.#options.onChange(operation.pin, operation)
+  }
+
   /** Marks an operation as failed. It is kept until it is recovered or replaced. */
   fail (operation: Operation, error: string, now: number): void {
     if (!this.finish(operation)) return

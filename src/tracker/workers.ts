@@ -6,7 +6,7 @@ import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions, Clock, Logger } from '../component.ts'
 import { errorText, timeSince } from '../component.ts'
-import { isStorageFull } from '../ipfs/errors.ts'
+import { isStorageFull, PinTimeoutError } from '../ipfs/errors.ts'
 import type { IpfsConnector } from '../ipfs/ipfs.ts'
 import type { Pin } from '../pin/pin.ts'
 import { isAllocatedTo, isEverywhere, pinWith } from '../pin/pin.ts'
@@ -52,6 +52,10 @@ export interface WorkersOptions {
 
 /** Minimum time in ms between two progress events for one pin. */
 const progressInterval = 250
+
+const unavailable = (cid: CID): string =>
+  `no connected peer has ${cid}. Start a peer that has it, or add the content. `
+  + 'To fetch it from the public IPFS network, set ipfs_connector.helia.network to "public"'
 
 export class Workers {
   readonly #components: WorkersComponents
@@ -203,10 +207,11 @@ export class Workers {
         this.#components.operations.putBack(operation, false)
         return
       }
+      const reason = error instanceof PinTimeoutError && operation.error !== '' ? operation.error : errorText(error)
       if (!(error instanceof RetainedError)) {
-        this.#components.log.error(`${operation.type} of ${operation.key} failed:`, errorText(error))
+        this.#components.log.error(`${operation.type} of ${operation.key} failed:`, reason)
       }
-      this.#components.operations.fail(operation, errorText(error), this.#components.clock.now())
+      this.#components.operations.fail(operation, reason, this.#components.clock.now())
       if (isStorageFull(error)) this.#handleFull(operation, stopped)
     }
   }
@@ -236,7 +241,7 @@ export class Workers {
     for (;;) {
       const { pin } = operation
       if (pin === undefined) throw new TypeError('the queued pin operation does not specify what to pin')
-      const { keeper } = this.#components
+      const { keeper, operations } = this.#components
       if (keeper.refusal !== undefined && !keeper.has(operation.key)) throw new Error(keeper.refusal(pin.cid))
       await this.#components.reclaimer.fit(operation.key, async () => {
         await this.#components.connector.pin(pin, {
@@ -244,7 +249,11 @@ export class Workers {
           onBytes: () => {
             this.#stalls.progressed(operation)
           },
+          onUnavailable: () => {
+            operations.setError(operation, unavailable(pin.cid))
+          },
           onProgress: (blocks, bytes) => {
+            operations.setError(operation, '')
             this.#stalls.progressed(operation)
             if (keeper.takes?.(pin.cid, bytes ?? 0) !== false) this.#progress(operation, blocks, bytes)
           }

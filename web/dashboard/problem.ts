@@ -43,6 +43,10 @@ const explanations: ReadonlyArray<readonly [RegExp, string | ((...found: readonl
   [/failed to dial|dial backoff|connection refused/, 'the peer is unreachable. Check that it is running'],
   [/deadline exceeded|timed out|due to timeout/i, 'the request timed out. Try again in a moment'],
   [
+    /^no connected peer has/,
+    'no connected peer has this content. Start a peer that has it, add the file again, or set ipfs_connector.helia.network to "public" on a server'
+  ],
+  [
     /made no progress|context canceled|block \S+ (?:was )?not found|could not find \S+|not found locally/,
     'no cluster peer could provide this content. Start a peer that has it, or add the file again'
   ],

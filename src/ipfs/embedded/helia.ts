@@ -208,7 +208,8 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
       }
       await walkDag(pin.cid, (cid, { signal }, followsLinks) => {
         if (followsLinks && !isSupportedCodec(cid)) unsupported ??= new UnsupportedCodecError(cid)
-        return this.#fetcher.forPin(pin, cid, { signal, onBytes, pace })
+        const onUnavailable = fault === undefined && cid.equals(pin.cid) ? options.onUnavailable : undefined
+        return this.#fetcher.forPin(pin, cid, { signal, onBytes, onUnavailable, pace })
       }, {
         maxDepth,
         concurrency: pace === undefined ? this.#options.concurrency : 1,

@@ -14,12 +14,18 @@ export interface MemberBlocks extends Pick<BlockExchange, 'fetch'> {
   readonly fetchNow: (cid: CID, options?: FetchOptions) => Promise<Uint8Array | undefined>
 }
 
+export interface NetworkFetchOptions extends AbortOptions {
+  readonly origins: readonly Multiaddr[]
+  /** On a private network, called once if no node has sent the block within a few seconds. The fetch continues. */
+  readonly onUnavailable?: (() => void) | undefined
+}
+
 /** The IPFS network outside the cluster: the kubo nodes of cluster peers (`private`), or all of IPFS (`public`). */
 export interface ContentNetwork {
   /** Returns this node's IPFS identity. Includes addresses only if other nodes may dial it. */
   readonly id: () => Promise<IpfsId>
   /** Waits until a node provides the block or the signal aborts. */
-  readonly fetch: (cid: CID, options: AbortOptions & { readonly origins: readonly Multiaddr[] }) => Promise<Uint8Array>
+  readonly fetch: (cid: CID, options: NetworkFetchOptions) => Promise<Uint8Array>
   readonly connect: (addresses: readonly Multiaddr[], options?: AbortOptions) => Promise<void>
   readonly peers: () => readonly PeerId[]
   /**
@@ -37,7 +43,10 @@ export interface ContentNetwork {
 
 /** Options for fetching a missing block. */
 export interface RemoteFetchOptions
-  extends Pick<FetchOptions, 'signal' | 'from' | 'onBytes'>, Pick<PinProgressOptions, 'pace'>
+  extends
+    Pick<FetchOptions, 'signal' | 'from' | 'onBytes'>,
+    Pick<PinProgressOptions, 'pace'>,
+    Pick<NetworkFetchOptions, 'onUnavailable'>
 {
   readonly origins?: readonly Multiaddr[] | undefined
 }
@@ -50,7 +59,7 @@ export async function fetchRemote (
   members: MemberBlocks | undefined,
   network: ContentNetwork,
   cid: CID,
-  { signal, from, onBytes, origins = [] }: RemoteFetchOptions
+  { signal, from, onBytes, onUnavailable, origins = [] }: RemoteFetchOptions
 ): Promise<Uint8Array> {
   signal?.throwIfAborted()
   const now = await members?.fetchNow(cid, { signal, from, onBytes })
@@ -59,7 +68,7 @@ export async function fetchRemote (
   const detach = abortWith(either, signal)
   try {
     return await Promise.any([
-      network.fetch(cid, { signal: either.signal, origins }),
+      network.fetch(cid, { signal: either.signal, origins, onUnavailable }),
       ...(members === undefined ? [] : [members.fetch(cid, { signal: either.signal, from, onBytes })])
     ])
   } catch (error) {

@@ -8,10 +8,10 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
 import { abortWith, pauseFor, raceSignal, withTimeout } from '../../async/signals.ts'
 import { LruMap } from '../../collections/bounded-map.ts'
-import type { AbortOptions, Clock, ComponentLogger, Logger } from '../../component.ts'
+import type { Clock, ComponentLogger, Logger } from '../../component.ts'
 import { errorText, systemClock, timeSince } from '../../component.ts'
 import type { IpfsId } from '../ipfs.ts'
-import type { ContentNetwork } from './remote-blocks.ts'
+import type { ContentNetwork, NetworkFetchOptions } from './remote-blocks.ts'
 
 /** The running libp2p node that transfers content outside the private network. */
 export interface ContentLink {
@@ -65,6 +65,8 @@ const dialTimeout = 10_000
 const dialBackoff = 30_000
 /** Interval between checks for new addresses while a fetch is pending, in ms. */
 const redialInterval = 2_000
+/** Time in ms after which a block is reported as unavailable. If there are nodes to dial, `dialTimeout` is added. */
+const unavailableAfter = 4_000
 /** Maximum number of addresses remembered from `connect`. */
 const maxRemembered = 500
 
@@ -99,13 +101,10 @@ export class SourceNetwork implements ContentNetwork {
     return { id: this.#components.id, addresses: link?.addresses() ?? [], error: '' }
   }
 
-  async fetch (
-    cid: CID,
-    { signal, origins }: AbortOptions & { readonly origins: readonly Multiaddr[] }
-  ): Promise<Uint8Array> {
+  async fetch (cid: CID, { signal, origins, onUnavailable }: NetworkFetchOptions): Promise<Uint8Array> {
     const either = new AbortController()
     const detachers = [abortWith(either, signal), abortWith(either, this.#stopped.signal)]
-    const dialling = this.#keepDialling(origins, either.signal)
+    const dialling = this.#keepDialling(origins, either.signal, onUnavailable)
     try {
       await this.#waitForSource(origins, either.signal)
       // Stop waiting for the libp2p node to start if the signal aborts. In a browser, the node's code is downloaded on
@@ -143,9 +142,15 @@ export class SourceNetwork implements ContentNetwork {
   }
 
   /** Dials the known sources repeatedly until the signal aborts. Never rejects. */
-  async #keepDialling (origins: readonly Multiaddr[], signal: AbortSignal): Promise<void> {
-    while (!signal.aborted) {
-      for (const [peer, addresses] of this.#targets(origins)) void this.#dial(peer, addresses)
+  async #keepDialling (origins: readonly Multiaddr[], signal: AbortSignal, onUnavailable?: () => void): Promise<void> {
+    let report = this.#options.open === true ? undefined : onUnavailable
+    for (let waited = 0; !signal.aborted; waited += redialInterval) {
+      const targets = this.#targets(origins)
+      for (const [peer, addresses] of targets) void this.#dial(peer, addresses)
+      if (waited >= unavailableAfter + (targets.size > 0 ? dialTimeout : 0)) {
+        report?.()
+        report = undefined
+      }
       await pauseFor(this.#clock, redialInterval, signal)
     }
   }
