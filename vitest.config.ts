@@ -59,6 +59,16 @@ const inFirefox = [
 /** Tests that use `vi.mock`. They need isolation, because a module that another test file has loaded is not mocked. */
 const withModuleMocks = ['test/node/commands/ctl/get.test.ts']
 
+/** Timeouts only end tests that hang. They are long, because three test files share two cores and one disk. */
+const waitTimeout = 30_000
+const common = {
+  setupFiles: ['test/setup.ts'],
+  provide: { waitTimeout },
+  expect: { poll: { timeout: waitTimeout } },
+  testTimeout: 120_000,
+  hookTimeout: 120_000
+}
+
 export default defineConfig({
   test: {
     // Tests mostly wait for peers. On two cores, the default would run only one file at a time.
@@ -67,34 +77,34 @@ export default defineConfig({
       // Modules hold no state, so test files can share them. That saves at least half a second per file.
       {
         test: {
+          ...common,
           name: 'core in node',
           isolate: false,
           include: ['test/**/*.test.ts'],
-          exclude: runtimeOnly,
-          testTimeout: 30_000
+          exclude: runtimeOnly
         }
       },
       {
         test: {
+          ...common,
           name: 'node',
           isolate: false,
           include: ['test/node/**/*.test.ts', 'test/interop/**/*.test.ts'],
-          exclude: withModuleMocks,
-          testTimeout: 60_000,
-          hookTimeout: 60_000
+          exclude: withModuleMocks
         }
       },
       {
         test: {
+          ...common,
           name: 'e2e',
           include: ['test/e2e/**/*.test.ts', 'test/chaos/processes/**/*.test.ts', ...withModuleMocks],
-          testTimeout: 300_000,
-          hookTimeout: 120_000
+          testTimeout: 300_000
         }
       },
       {
         // These tests mostly wait for default timers, so all of them run at once, after the other projects.
         test: {
+          ...common,
           name: 'network',
           include: [
             process.env['NETWORK_SUITE'] === 'community' ? 'test/network/community/*.test.ts' : 'test/network/*.test.ts'
@@ -119,9 +129,9 @@ export default defineConfig({
           ]
         },
         test: {
+          ...common,
           name: 'browsers',
           isolate: false,
-          testTimeout: 30_000,
           include: ['test/**/*.test.ts', 'test/web/**/*.test.{ts,tsx}'],
           exclude: [...runtimeOnly.filter((pattern) => pattern !== 'test/web/**'), ...portable],
           browser: {
@@ -137,8 +147,7 @@ export default defineConfig({
                   browser: 'firefox' as const,
                   name: 'web in firefox',
                   provider: playwright({ launchOptions: firefoxOptions }),
-                  include: inFirefox,
-                  testTimeout: 90_000
+                  include: inFirefox
                 }]
             ]
           }

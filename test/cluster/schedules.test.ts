@@ -48,4 +48,4 @@ it.each([1, 2, 3, 4, 5, 6])('all peers converge and hold their allocated pins (s
       expect(allocations.length).toBeGreaterThanOrEqual(replicationFactorMin)
     }
   }, 600_000)
-}, 60_000)
+})

@@ -122,7 +122,7 @@ describe('CRDT replicas on an unreliable network', () => {
     await author.consensus.log.put(testPin(100, { name: 'last' }))
     await vi.waitFor(async () => {
       expect(await digest(newcomer)).toBe(await digest(author))
-    }, { timeout: 10_000 })
+    })
     expect(pinsFromHooks(newcomer)).toEqual(pinsFromHooks(author))
   })
 

@@ -95,7 +95,7 @@ it.each([
   }
   expect(isConnected()).toBe(false)
   expect(await honestFetch(cid)).toEqual([bytes, bytes])
-}, 30_000)
+})
 
 it('discards unknown fields of a bitswap message', () => {
   expect(decodeMessage(repeated(Uint8Array.of(0x30, 0), 1_000_000))).toEqual(emptyMessage)

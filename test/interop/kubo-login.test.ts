@@ -80,7 +80,7 @@ describe.runIf(usable)(`connecting to kubo${needs('kubo')}`, () => {
     const cid = await addsAndPins(peer)
     expect((await runIpfs(proxy, ['cat', cid], '', peer.folder)).stdout).toContain('private_key')
     expect((await runIpfs(proxy, ['pin', 'ls'], '', peer.folder)).stdout).toContain(cid)
-  }, 120_000)
+  })
 
   test.each([
     ['basic', 'basic:ana:topsecret', 'topsecret|YW5hOnRvcHNlY3JldA'],
@@ -115,5 +115,5 @@ describe.runIf(usable)(`connecting to kubo${needs('kubo')}`, () => {
       expect(peer.log()).toContain('api-auth=hidden')
     })
     expect(peer.log()).not.toMatch(new RegExp(shown))
-  }, 120_000)
+  })
 })

@@ -56,6 +56,6 @@ describe.runIf(has('go'))(
       await vi.waitFor(async () => {
         for (const { base } of [go, pinswarm]) expect((await call(base, 'GET', '/peers')).lines).toBe(2)
       }, wait)
-    }, 120_000)
+    })
   }
 )

@@ -69,6 +69,6 @@ describe.runIf(has('go', 'kubo'))(
         return Object.fromEntries(comparable.map((name) => [name, values[name]]))
       }
       expect(await work(pinswarm)).toEqual(await work(go))
-    }, 120_000)
+    })
   }
 )

@@ -133,7 +133,7 @@ describe.skipIf(!hasNginx)(`behind nginx${needs('nginx')}`, () => {
       port
     )
     await checkCtlCommands(port, ['--https', '--no-check-certificate'])
-  }, 120_000)
+  })
 
   test('works with the default proxy settings', async () => {
     const port = await freePort()
@@ -142,7 +142,7 @@ describe.skipIf(!hasNginx)(`behind nginx${needs('nginx')}`, () => {
       port
     )
     await checkCtlCommands(port, ['--force-http'])
-  }, 120_000)
+  })
 })
 
 /** Starts Caddy with the documented configuration and returns its port. */
@@ -164,7 +164,7 @@ async function caddy (changes: ReadonlyArray<readonly [from: string, to: string]
 describe.skipIf(!hasCaddy)(`behind Caddy${needs('caddy')}`, () => {
   test('works with the documented configuration', async () => {
     await checkCtlCommands(await caddy(), ['--force-http'])
-  }, 120_000)
+  })
 
   test('forwards a stream line by line and closes the upstream request when the client disconnects', async () => {
     const upstreamPort = await freePort()
@@ -179,5 +179,5 @@ describe.skipIf(!hasCaddy)(`behind Caddy${needs('caddy')}`, () => {
     expect((await reader?.read())?.value).toHaveLength(3)
     await reader?.cancel()
     await vi.waitFor(() => expect(responses.map(({ closed }) => closed)).toEqual([true]), { timeout: 20_000 })
-  }, 120_000)
+  })
 })

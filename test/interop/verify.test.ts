@@ -120,5 +120,5 @@ describe.runIf(usable)(`ipfs verify${needs('kubo')}`, () => {
       readonly Keys: Readonly<Record<string, { readonly Name?: string }>>
     }
     for (const name of ['whole', 'hollow']) expect(held.Keys[cidOf(name).toString()]?.Name).toBe('mine')
-  }, 120_000)
+  })
 })

@@ -256,4 +256,4 @@ test('a daemon with JSON logging writes one object per line, notifies systemd, a
     basic: btoa(`ana:${password}`),
     wrongBasic: btoa(`ana:${wrong}`)
   })) expect(peer.log().includes(text), what).toBe(false)
-}, 60_000)
+})

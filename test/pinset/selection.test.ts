@@ -154,5 +154,5 @@ describe('filtered pinset listings', () => {
         selected([...list, testPin(9000, { name: 'evening' })], each)
       )
     }
-  }, 60_000)
+  })
 })

@@ -89,7 +89,7 @@ it('a second replica syncs independently of the pinset, although both use the sa
     await vi.waitFor(async () => {
       expect(await entriesOf(ledger)).toEqual(['day 1', 'one 5', 'other 7'])
       expect(await linesOf(pins)).toHaveLength(1)
-    }, { timeout: 15_000 })
+    })
     expect(await readItem(ledger.records, entryView, '/day/1/other')).toEqual({ author: 'other', amount: 7 })
   }
   expect((await collect(readParts(one.ledger.records, { prefix: '/day/' }))).flat().map(text)).toEqual([
@@ -128,7 +128,7 @@ it("a replica's validation rules can refuse single changes, based only on their 
   await hostile.transport.pubsub.publish('ledger', encodeBroadcast([evil.cid]))
   await vi.waitFor(async () => {
     expect(await entriesOf(honest.ledger)).toEqual(['good 2', 'kept 1'])
-  }, { timeout: 15_000 })
+  })
   expect(honest.changedKeys).toEqual(['/kept', '/good'])
   expect(await honest.ledger.blocks.get(evil.cid)).toEqual(evil.bytes)
 })

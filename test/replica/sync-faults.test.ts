@@ -158,7 +158,7 @@ describe('a new peer fetching a chain of blocks', () => {
     await waitFor(() => {
       expect(fresh.consensus.stats()).toMatchObject({ merged: 300, missing: 0, dirty: false })
     })
-  }, 30_000)
+  })
 
   it('does not refetch merged blocks after a restart', async () => {
     const store = new MemoryStore()
@@ -179,7 +179,7 @@ describe('a new peer fetching a chain of blocks', () => {
       expect(again.consensus.stats()).toMatchObject({ merged: 2000, missing: 0, dirty: false })
     })
     expect(first.fetched.length + again.fetched.length).toBeLessThanOrEqual(2000 + 2 * 200 + 2)
-  }, 30_000)
+  })
 
   it('retries immediately when a peer connects, regardless of the backoff', async () => {
     const peer = await openLonePeer()
@@ -195,7 +195,7 @@ describe('a new peer fetching a chain of blocks', () => {
     await waitFor(() => {
       expect(peer.consensus.stats()).toMatchObject({ merged: 10, missing: 0 })
     })
-  }, 30_000)
+  })
 })
 
 describe('a peer that announces nonexistent blocks', () => {
@@ -220,7 +220,7 @@ describe('a peer that announces nonexistent blocks', () => {
       expect(peer.consensus.log.pinset.count()).toBe(200)
     })
     expect(peer.fetching.most).toBeLessThanOrEqual(100)
-  }, 30_000)
+  })
 
   it('cannot delay a valid head by announcing it behind many nonexistent heads', async () => {
     const peer = await openLonePeer()
@@ -234,7 +234,7 @@ describe('a peer that announces nonexistent blocks', () => {
     await waitFor(() => {
       expect(peer.consensus.log.pinset.count()).toBe(1)
     })
-  }, 30_000)
+  })
 
   it('does not block syncing when the other peers report that they do not have those blocks', async () => {
     const network = createMemoryNetwork()
@@ -252,7 +252,7 @@ describe('a peer that announces nonexistent blocks', () => {
     await waitFor(async () => {
       expect(await fresh.consensus.log.pinset.has(testCid(777))).toBe(true)
     })
-  }, 30_000)
+  })
 })
 
 describe('a bulk sync sender', () => {
@@ -312,7 +312,7 @@ describe('a bulk sync sender', () => {
       kinds.push(first)
     }
     expect(kinds).toEqual([...Array.from({ length: 12 }, () => 0), 4, 4, 4])
-  }, 30_000)
+  })
 })
 
 describe('a new peer among peers that disconnect and reconnect', () => {
@@ -342,5 +342,5 @@ describe('a new peer among peers that disconnect and reconnect', () => {
         expect(await linesOf(consensus), `seed ${seed}`).toEqual(await linesOf(whole.consensus))
       }
     })
-  }, 40_000)
+  })
 })

@@ -69,7 +69,7 @@ it('the server responds to arbitrary bytes or closes the stream, and keeps servi
     }),
     { numRuns: 400 }
   )
-}, 30_000)
+})
 
 it('the client turns arbitrary response bytes into a value or a typed error', async () => {
   const pair = await openPair({ chunkSize: [1, 64] })
@@ -100,4 +100,4 @@ it('the client turns arbitrary response bytes into a value or a typed error', as
     }),
     { numRuns: 300 }
   )
-}, 30_000)
+})

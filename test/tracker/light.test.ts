@@ -470,7 +470,7 @@ describe('a light peer with content that is pinned on all peers', () => {
     // Allow some extra pin calls, because the tracker may try a pin twice if the pin arrives during the initial scan of
     // the pinset.
     expect(pinCalls()).toBeLessThan(12_100)
-  }, 30_000)
+  })
 })
 
 it('a light peer skips a pin that was removed while others were being fetched', async () => {

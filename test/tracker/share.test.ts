@@ -78,7 +78,7 @@ async function open (
   const holds = async (cids: readonly CID[]): Promise<void> => {
     await vi.waitFor(async () => {
       expect(await held()).toEqual(cids.map(String).sort())
-    }, { timeout: 5000 })
+    })
   }
   return { tracker, held, holds }
 }
@@ -277,7 +277,7 @@ describe('a peer with a storage budget', () => {
     tracker.track(parts.pinset.put(allocated(newest)))
     await vi.waitFor(() => {
       expect(tracker.budgetLeft()).toBe(0)
-    }, { timeout: 5000 })
+    })
     expect(await held()).toEqual(others.map(String).sort())
   })
 
@@ -290,7 +290,7 @@ describe('a peer with a storage budget', () => {
     await holds([one, ...others.slice(0, 2)])
     await vi.waitFor(() => {
       expect(tracker.budgetLeft()).toBe(0)
-    }, { timeout: 5000 })
+    })
     for (const cid of others.slice(1)) {
       parts.pinset.delete(cid)
       tracker.untrack(cid)
@@ -298,7 +298,7 @@ describe('a peer with a storage budget', () => {
     await holds([one, ...others.slice(0, 1)])
     await vi.waitFor(() => {
       expect(tracker.budgetLeft()).toBe(150)
-    }, { timeout: 5000 })
+    })
   })
 
   it('reports pin_error for allocated pins that do not fit, and pins them once space is freed', async () => {
@@ -309,7 +309,7 @@ describe('a peer with a storage budget', () => {
     const expectErrors = async (count: number): Promise<void> => {
       await vi.waitFor(async () => {
         expect(await collect(tracker.statusAll(trackerStatusBits.pin_error))).toHaveLength(count)
-      }, { timeout: 5000 })
+      })
     }
     await expectErrors(58)
     expect(await tracker.status(three)).toMatchObject({
@@ -340,7 +340,7 @@ describe('a peer with a storage budget', () => {
       expect(await collect(tracker.statusAll(0))).toMatchObject([
         { status: 'pin_error', error: expect.stringContaining('root block') as string }
       ])
-    }, { timeout: 5000 })
+    })
   })
 
   it('keeps allocated content and reports pin_error when the budget becomes too small for it', async () => {
@@ -354,7 +354,7 @@ describe('a peer with a storage budget', () => {
     await vi.waitFor(async () => {
       expect((await collect(tracker.statusAll(0))).map(({ status }) => status).toSorted())
         .toEqual(['pin_error', 'pinned', 'pinned'])
-    }, { timeout: 5000 })
+    })
     await holds(cids)
   })
 

@@ -43,5 +43,5 @@ it('a light peer stores a block even if a slow link makes the transfer take long
   tracker.track(pinset.put(pinWith(block.cid, { replicationFactorMin: -1, replicationFactorMax: -1 })))
   await vi.waitFor(async () => {
     expect((await tracker.status(block.cid)).status).toBe('pinned')
-  }, { timeout: 5000 })
+  })
 })

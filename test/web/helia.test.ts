@@ -126,7 +126,7 @@ it('contacts no gateway, router, resolver or bootstrapper', async () => {
     await expect(collect(helia.routing.findProviders(cid))).rejects.toThrow()
     await expect(helia.dns.query('name.invalid')).rejects.toThrow()
   }
-  await vi.waitFor(() => expect([...new Set(contacted)]).toEqual(['ws://127.0.0.1:1']), { timeout: 20_000 })
+  await vi.waitFor(() => expect([...new Set(contacted)]).toEqual(['ws://127.0.0.1:1']))
 })
 
 it('names the remedy if a tab with an older version runs the peer', async () => {

@@ -19,6 +19,7 @@ import { browserDns } from '../../web/transport/dns.ts'
 import { putAll, sampleDag } from '../contract/ipfs-connector.ts'
 import { TestPinset } from '../contract/tracker.ts'
 import { collect, testPeer } from '../contract/values.ts'
+import { silentNetwork } from '../doubles/silent-network.ts'
 
 it('reports pins with evicted blocks as not pinned, and refetches them on recover', async () => {
   const [blocks, pins] = [`lost-blocks-${Date.now()}`, `lost-pins-${Date.now()}`]
@@ -26,19 +27,15 @@ it('reports pins with evicted blocks as not pinned, and refetches them on recove
   const get = async (cid: CID): Promise<Uint8Array | undefined> => members.get(cid.toString())
   const open = async () => {
     const [storage, store] = [await openIdbBlocks(blocks), await openIdbStore(pins)]
-    const connector = new HeliaConnector(
-      {
-        storage,
-        store,
-        logger: silentLogger,
-        network: await kuboNetwork({ sources: () => [], logger: silentLogger }),
-        members: {
-          fetchNow: get,
-          fetch: async (cid) => await get(cid) ?? await Promise.reject(new Error('nobody has it'))
-        }
-      },
-      { pinTimeout: 1000 }
-    )
+    // A fetch fails at once, so that no attempt is still waiting when the test calls `recover`.
+    const fetch = async (): Promise<never> => await Promise.reject(new Error('no peer has the block'))
+    const connector = new HeliaConnector({
+      storage,
+      store,
+      logger: silentLogger,
+      network: { ...silentNetwork, fetch },
+      members: { fetchNow: get, fetch }
+    })
     onTestFinished(() => connector.stop())
     return { connector, storage, store }
   }
@@ -73,16 +70,16 @@ it('reports pins with evicted blocks as not pinned, and refetches them on recove
   const status = async ({ root }: typeof everywhere): Promise<string> => (await tracker.status(root.cid)).status
   await vi.waitFor(async () => {
     expect(await status(allocated)).toBe('pin_error')
-  }, { timeout: 10_000 })
+  })
   expect(await status(everywhere)).toBe('remote')
 
   for (const dag of [everywhere, allocated]) for (const { cid, bytes } of dag.blocks) members.set(cid.toString(), bytes)
   for (const dag of [everywhere, allocated]) await tracker.recover(dag.root.cid)
   await vi.waitFor(async () => {
     expect([await status(everywhere), await status(allocated)]).toEqual(['pinned', 'pinned'])
-  }, { timeout: 10_000 })
+  })
   expect(await storage.get(everywhere.root.cid)).toEqual(everywhere.root.bytes)
-}, 30_000)
+})
 
 it('marks a pin with a corrupt root as incomplete, and does not evict its blocks', async () => {
   const name = `corrupt-${crypto.randomUUID()}`
@@ -102,7 +99,7 @@ it('marks a pin with a corrupt root as incomplete, and does not evict its blocks
   expect(await connector.blockGetLocal(root.cid)).toBeUndefined()
   await vi.waitFor(async () => {
     expect(await connector.pinStatus(pinWith(root.cid))).toBe('indirect')
-  }, { timeout: 10_000 })
+  })
   vi.spyOn(network, 'fetch').mockRejectedValue(new Error('no peer has the block'))
   const copies = new ReplicaEvictor()
   copies.begin({ connector, isElsewhere: async () => false })

@@ -18,7 +18,7 @@ it('calls the `woken` callback on visibilitychange, resume, pageshow and online,
   await life.start()
   expect(hidden.mock.calls).toEqual([[false]])
   setHidden(true)
-  await expect.poll(() => hidden.mock.lastCall, { timeout: 5_000 }).toEqual([true])
+  await expect.poll(() => hidden.mock.lastCall).toEqual([true])
   expect(woken).not.toHaveBeenCalled()
   setHidden(false)
   expect(hidden).toHaveBeenLastCalledWith(false)

@@ -163,7 +163,7 @@ describe('the status of selected pins', () => {
         }
       }
     }
-  }, 60_000)
+  })
 
   it('does not query an unresponsive peer again in the same listing', async () => {
     const cluster = await runningCluster(2)

@@ -88,7 +88,7 @@ it('copies the blocks again if a garbage collection deletes them before kubo sta
   const ipfs = waiting()
   const kubo = replacing<IpfsConnector>(ipfs, {
     pin: async (pin, options) => {
-      await expect.poll(() => ipfs.blockCount, { timeout: 20_000 }).toBe(8)
+      await expect.poll(() => ipfs.blockCount).toBe(8)
       for (const { cid } of blocks) ipfs.loseBlock(cid)
       await ipfs.pin(pin, options)
     }

@@ -33,7 +33,7 @@ const pinnedAt = async (cid: string): Promise<void> => {
   await vi.waitFor(async () => {
     const { peerMap } = await client.status(cid)
     expect(Object.values(peerMap).map(({ status }) => status)).toEqual([TrackerStatusPinned])
-  }, { timeout: 20_000 })
+  })
 }
 
 async function car (text: string): Promise<{ readonly cid: string, readonly blob: Blob }> {
@@ -84,7 +84,7 @@ test('supports version, info, peerList and metricNames', async () => {
   expect((await client.peerList()).map(({ id, peerName }) => [id, peerName])).toEqual([[info.id, 'served']])
   await vi.waitFor(async () => {
     expect(await client.metricNames()).toEqual(expect.arrayContaining(['freespace', 'ping']))
-  }, { timeout: 20_000 })
+  })
 })
 
 test('adds a file and a blob with options', async () => {
@@ -169,7 +169,7 @@ test('supports pin, status, statusAll, allocation, recover and unpin', async () 
     expect((await client.statusAll()).map((each) => each.cid).filter((each) => each === cid || each === hello)).toEqual(
       []
     )
-  }, { timeout: 20_000 })
+  })
   await expect(client.allocation(cid)).rejects.toMatchObject({ response: { status: 404 } })
 })
 

@@ -140,7 +140,7 @@ test("an interrupted import does not replace a Go peer's state with an empty pin
     program.stdin.write(pin)
     await vi.waitFor(async () => {
       expect(await readdir(join(folder, storeFolder, 'new'))).toContain('CURRENT')
-    }, { timeout: 30_000 })
+    })
     await end(program, 'SIGINT')
   }
   await mkdir(join(folder, 'pebble'))

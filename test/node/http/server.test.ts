@@ -242,7 +242,7 @@ test('stop() does not wait for a client that never starts the TLS handshake', as
   const closed = once(silent, 'close')
   await server.stop()
   await closed
-}, 10_000)
+})
 
 test('the client receives an error response that is sent before the upload ends', async () => {
   const { port, log } = await serve()

@@ -64,7 +64,7 @@ test('keeps its certificate while it is turned off, and renews it before it expi
   await page.update()
   expect(await served()).toBe(first)
   state.now += 20 * day
-  await expect.poll(served, { timeout: 30_000 }).not.toBe(first)
+  await expect.poll(served).not.toBe(first)
   expect(await served()).toBe(page.state().fingerprint)
 })
 

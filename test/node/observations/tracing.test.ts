@@ -214,7 +214,7 @@ test('a daemon traces each API request down to the IPFS calls, and flushes its s
   }
   await vi.waitFor(() => {
     expect(peer.log()).toContain('IPFS Proxy: ')
-  }, { timeout: 20_000 })
+  })
   const [proxy, pinsvc] = [
     address(/IPFS Proxy: \/ip4\/127\.0\.0\.1\/tcp\/(\d+)/),
     address(/PINSVCAPI \(HTTP\): \/ip4\/127\.0\.0\.1\/tcp\/(\d+)/)
@@ -247,7 +247,7 @@ test('a daemon traces each API request down to the IPFS calls, and flushes its s
   ).toBe(202)
   await vi.waitFor(async () => {
     expect(await (await fetch(`${peer.base}/pins/${cid}?local=true`)).text()).toContain('pin_error')
-  }, { timeout: 20_000 })
+  })
   await peer.stop()
   expect(problems).toEqual([])
 
@@ -287,7 +287,7 @@ test('a daemon traces each API request down to the IPFS calls, and flushes its s
   for (const hidden of ['hidden-name', '7a'.repeat(32)]) expect(exported).not.toContain(hidden)
   expect(peer.log()).toContain(`sending traces to ${endpoint}/v1/traces`)
   expect(peer.log()).toContain('observations.tracing.jaeger_agent_endpoint has no effect')
-}, 60_000)
+})
 
 test('a daemon with an unreachable collector works, shuts down and logs the problem once', async () => {
   const peer = await createPeerProcess({
@@ -309,4 +309,4 @@ test('a daemon with an unreachable collector works, shuts down and logs the prob
   await peer.stop()
   expect(peer.log().match(/failed to export traces to/g)).toHaveLength(1)
   expect(peer.log()).toContain('Cluster shutdown complete')
-}, 60_000)
+})

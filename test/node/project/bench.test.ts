@@ -173,4 +173,4 @@ test('a short benchmark of pinswarm produces all the selected measurements', asy
     'small',
     'api'
   ])
-}, 120_000)
+})

@@ -162,7 +162,7 @@ it('limits the open streams of a peer that opens thousands, and keeps pinning', 
   }
   expect(opened).toBeGreaterThan(500)
   await expectPinning()
-}, 60_000)
+})
 
 it('bans a peer that sends too many bytes on unread streams', async () => {
   const { one, evil, connection, isConnected, expectBanned } = await open({ streamLimits: { bytesPerPeer: 8_388_608 } })
@@ -185,7 +185,7 @@ it('bans a peer that sends too many bytes on unread streams', async () => {
   }
   await expectBanned()
   expect(most).toBeLessThan(268_435_456)
-}, 60_000)
+})
 
 it('bans a peer that publishes malformed broadcasts and forged metrics', async () => {
   const { one, other, evil, isConnected, expectBanned } = await open()
@@ -202,7 +202,7 @@ it('bans a peer that publishes malformed broadcasts and forged metrics', async (
   }
   await expectBanned()
   expect(one.peer.metrics('ping').map(({ peer }) => peer.toString())).toContain(other.peer.peerId.toString())
-}, 60_000)
+})
 
 /** Sends raw gossipsub frames on a new stream. */
 async function gossip (
@@ -229,7 +229,7 @@ it('bans a peer that forwards messages with invalid signatures', async () => {
     signature: new Uint8Array(64)
   })).catch(() => {})
   await expectBanned()
-}, 60_000)
+})
 
 it(
   'bans a peer that keeps sending 1 MB messages on an unsubscribed topic, and does not cache them',
@@ -265,7 +265,7 @@ it('keeps pinning while a peer broadcasts thousands of CRDT heads that cannot be
   }
   await expectPinning()
   expect(one.peer.sync().known - one.peer.sync().synced).toBeLessThanOrEqual(2048 + 64)
-}, 60_000)
+})
 
 it('closes the excess connections of a peer, and keeps pinning', async () => {
   const { one, evil, expectPinning } = await open()
@@ -276,4 +276,4 @@ it('closes the excess connections of a peer, and keeps pinning', async () => {
     expect(one.transport.node.getConnections(evil.peerId).length).toBeLessThanOrEqual(8)
   }, settings)
   await expectPinning()
-}, 60_000)
+})

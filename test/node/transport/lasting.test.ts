@@ -63,7 +63,7 @@ it('reaches a peer at a working address even if an earlier address never respond
   await one.remember([multiaddr(`/ip4/127.0.0.1/tcp/${port}/p2p/${other.peerId.toString()}`), address(other)])
   await vi.waitFor(async () => {
     await one.connect(other.peerId)
-  }, { timeout: 10_000 })
+  })
 })
 
 it('after a network change, dials an address again even though it had a different secret before', async () => {
@@ -93,11 +93,11 @@ it('retries a reservation at a relay that was full', async () => {
   await hidden.connect(address(relay))
   await vi.waitFor(() => {
     expect(reserve).toHaveBeenCalledTimes(1)
-  }, { timeout: 10_000 })
+  })
   reserve.mockRestore()
   await vi.waitFor(() => {
     expect(hidden.addresses().map(String).join()).toContain('/p2p-circuit')
-  }, { timeout: 10_000 })
+  })
 })
 
 it('keeps the addresses of a connected peer regardless of their age', async () => {

@@ -174,7 +174,7 @@ it('reports its agent version, and tags protected peers', async () => {
     expect(new TextDecoder().decode(peer.metadata.get('AgentVersion'))).toBe('pinswarm/9.9.9')
     expect([...peer.tags.keys()]).toEqual(expect.arrayContaining(['keep-alive-pinswarm', 'pinswarm-protected']))
     expect((await other.known()).map(({ peer }) => peer.toString())).toEqual([one.peerId.toString()])
-  }, { timeout: 10_000 })
+  })
 })
 
 it('automatically reconnects to a protected peer', async () => {
@@ -190,7 +190,7 @@ it('automatically reconnects to a protected peer', async () => {
   one.onConnect((peer) => connects.push(peer.toString()))
   await vi.waitFor(() => {
     expect(one.connectedPeers().length).toBe(1)
-  }, { timeout: 20_000 })
+  })
 })
 
 it('reports new topic subscribers, and rate-limits a peer that keeps resubscribing', async () => {
@@ -204,7 +204,7 @@ it('reports new topic subscribers, and rate-limits a peer that keeps resubscribi
   let unsubscribe = other.pubsub.subscribe('topic', () => {})
   await vi.waitFor(() => {
     expect(received).toContain(other.peerId.toString())
-  }, { timeout: 5_000 })
+  })
   const atOnce: string[] = []
   one.onHearer('topic', (peer) => {
     atOnce.push(peer.toString())
@@ -222,7 +222,7 @@ it('reports new topic subscribers, and rate-limits a peer that keeps resubscribi
   await vi.waitFor(async () => {
     await other.pubsub.publish('topic', new Uint8Array(1))
     await Promise.race([delivered.promise, Promise.reject(new Error('not delivered yet'))])
-  }, { timeout: 5_000 })
+  })
   stop()
   expect(received).toHaveLength(8)
 })
@@ -242,7 +242,7 @@ function subscribed (...members: readonly [Libp2pTransport, Libp2pTransport]): (
     await vi.waitFor(async () => {
       for (const { pubsub } of members) await pubsub.publish('topic', Uint8Array.of(number))
       expect(received).toEqual(expect.arrayContaining([`0 ${number}`, `1 ${number}`]))
-    }, { timeout: 5_000 })
+    })
   }
 }
 
@@ -264,7 +264,7 @@ it('pubsub continues over the newer of two connections when the older one closes
   await one.node.dial(address(other), { force: true })
   await vi.waitFor(() => {
     expect(performance.now() - identifiedAt).toBeGreaterThan(1_500)
-  }, { timeout: 20_000 })
+  })
   await expectDelivery(2)
   await older?.close()
   await vi.waitFor(() => {
@@ -374,5 +374,5 @@ it('reaches a peer through a relay, counts it as connected, and upgrades to a di
   // connection uses either WebRTC or a TCP dial from the peer behind the relay.
   await vi.waitFor(() => {
     expect(caller.node.getConnections(hidden.peerId).some(({ limits }) => limits === undefined)).toBe(true)
-  }, { timeout: 30_000 })
+  })
 })

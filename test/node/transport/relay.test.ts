@@ -13,7 +13,7 @@ async function meet (relay: Libp2pTransport, ...hidden: Libp2pTransport[]): Prom
   for (const member of hidden) {
     await vi.waitFor(() => {
       expect(member.addresses().map(String).some((text) => text.includes('/p2p-circuit/webrtc/'))).toBe(true)
-    }, { timeout: 15_000 })
+    })
   }
 }
 
@@ -66,7 +66,7 @@ it('undialable peers upgrade from a relay to a direct connection, and lose no me
   }
   await vi.waitFor(() => {
     expect(received.filter((number) => number > 0).toSorted((a, b) => a - b)).toEqual(sent)
-  }, { timeout: 20_000 })
+  })
   expect(await echo(other, one)).toEqual([1, 2, 3])
   expect(one.connectedPeers().map(String)).toEqual([other.peerId.toString()])
 })
@@ -79,7 +79,7 @@ it('uses the relay for streams and counts the peer as connected if no direct con
   await other.connect(address(relay))
   await vi.waitFor(() => {
     expect(other.addresses().map(String).some((text) => text.includes('/p2p-circuit/'))).toBe(true)
-  }, { timeout: 15_000 })
+  })
   // Disabling WebRTC on one side leaves the relay as the only route.
   await other.node.unhandle('/webrtc-signaling/0.0.1')
   await serveEcho(other)
@@ -98,7 +98,7 @@ it('ignores addresses in a relay reservation that contain no host', async () => 
   await hidden.connect(address(relay))
   await vi.waitFor(() => {
     expect(hidden.addresses().map(String)).toEqual([`${address(relay)}/p2p-circuit/p2p/${hidden.peerId.toString()}`])
-  }, { timeout: 15_000 })
+  })
 })
 
 it('does not query an empty DHT in a loop while it has no relay', async () => {
@@ -110,6 +110,6 @@ it('does not query an empty DHT in a loop while it has no relay', async () => {
   await member.connect(address(relay))
   await vi.waitFor(() => {
     expect(member.addresses().join()).toContain('/p2p-circuit')
-  }, { timeout: 15_000 })
+  })
   expect(query).not.toHaveBeenCalled()
 })

@@ -119,7 +119,7 @@ it('reaches an undialable peer with the old secret through a relay', async () =>
   await hidden.connect(address(relay))
   await vi.waitFor(() => {
     expect(hidden.addresses().map(String).join()).toContain('/p2p-circuit/')
-  }, { timeout: 15_000 })
+  })
   // Disabling WebRTC on one side leaves the relay as the only route.
   await hidden.node.unhandle('/webrtc-signaling/0.0.1')
   await changed.connect(address(relay))

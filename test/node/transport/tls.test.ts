@@ -44,5 +44,5 @@ it('a peer behind a TLS proxy reports its announced address, both locally and to
   await announcing.connect(member.addresses()[0] ?? proxied)
   await vi.waitFor(async () => {
     expect((await member.addressesOf([announcing.peerId])).map(String)).toContain(expected)
-  }, { timeout: 10_000 })
+  })
 })

@@ -165,7 +165,7 @@ describe('bulk sync', () => {
     expect(fresh.hookCalls.slice(0, 3).map((line) => line.split(' ')[2])).toEqual(['n2999', 'n0', 'n1'])
     await fresh.consensus.log.put(testPin(9000))
     expect(fresh.consensus.stats()).toMatchObject({ height: 3001 })
-  }, 30_000)
+  })
 
   it.each([1, 2, 3, 4, 5, 6, 7, 8])(
     'converges despite different histories and interrupted streams (seed %i)',
@@ -228,7 +228,7 @@ describe('bulk sync', () => {
     })
     expect(await state(fresh)).toEqual(await state(full))
     expect(planned[0]).toBeLessThanOrEqual(2000 + 100) // At most 100 blocks may be sent a second time.
-  }, 30_000)
+  })
 
   it('is not used if only a few blocks are missing', async () => {
     const blocks = chain(20, 0)
@@ -408,5 +408,5 @@ describe('bulk sync with a misbehaving sender', () => {
     expect(fresh.hookCalls.filter((line) => line.endsWith('stray'))).toEqual([])
     expect(closed).toHaveLength(1) // The misbehaving peer must not be contacted again.
     expect(streams.opened).toBeLessThanOrEqual(3)
-  }, 30_000)
+  })
 })

@@ -87,5 +87,5 @@ describe('a block summary', () => {
     const one = await differ(full, hole)
     expect(one).toBeGreaterThan(0)
     expect(one).toBeLessThanOrEqual(50)
-  }, 30_000)
+  })
 })

@@ -249,7 +249,7 @@ describe('StoredReplica', () => {
     expect(partly.block?.bytes.length).toBeLessThan(maxDeltaBytes + 600_000)
     expect(await replica.commit(() => [deleteOf(1)])).toMatchObject({ done: 1 })
     expect([replica.pinset.count(), (await replica.liveIds(key)).length]).toEqual([0, 0])
-  }, 30_000)
+  })
 
   it('stores but does not list values that are not pins', async () => {
     const replica = await openReplica()
@@ -316,7 +316,7 @@ describe('StoredReplica', () => {
     const { block } = await replica.commit(() => [putOf(1, 'one')])
     expect([block?.links.length, replica.heads.size]).toEqual([maxLinks, 11])
     expect(() => decodeBlock(block?.cid as CID, block?.bytes as Uint8Array)).not.toThrow()
-  }, 30_000)
+  })
 })
 
 describe('the store format', () => {

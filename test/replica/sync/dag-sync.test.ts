@@ -16,7 +16,7 @@ const bogus = (number: number): CID => CID.createV1(dagPb.code, testCid(number).
 const synced = async (peer: LonePeer, pins: number): Promise<void> => {
   await vi.waitFor(() => {
     expect([peer.consensus.log.pinset.count(), peer.consensus.stats().missing]).toEqual([pins, 0])
-  }, { timeout: 10_000 })
+  })
 }
 
 describe('fetching announced heads', () => {
@@ -91,9 +91,9 @@ describe('fetching announced heads', () => {
     for (const { cid } of blocks) peer.receiveHeads([cid])
     await vi.waitFor(() => {
       expect(peer.consensus.log.pinset.count()).toBe(2500)
-    }, { timeout: 20_000 })
+    })
     expect(peer.consensus.stats()).toMatchObject({ missing: 0, height: 2500 })
-  }, 30_000)
+  })
 
   it('merges the newest blocks first when many are missing, with bounded memory', async () => {
     const peer = await openLonePeer({ fetching: { maxWaitingBlocks: 50 } })

@@ -60,4 +60,4 @@ it('applies backpressure to a fast sender for the whole length of a stream', asy
   await sending
   expect(received).toBe(total)
   expect(held).toBeLessThanOrEqual(2 * 2_097_152)
-}, 120_000)
+})

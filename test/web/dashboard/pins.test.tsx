@@ -150,7 +150,7 @@ it('finishes sorting while new pins keep arriving', async () => {
   onTestFinished(() => {
     clearInterval(timer)
   })
-  await expect.poll(() => list.rows.length, { timeout: 20_000 }).toBe(200_001)
+  await expect.poll(() => list.rows.length).toBe(200_001)
 })
 
 it('treats a truncated listing as a failed load', async () => {
@@ -237,5 +237,5 @@ it('retries a failed pinset reload after the event stream is interrupted', async
   session.emit({ type: 'events:dropped', data: 0 })
   await expect.poll(() => listPins.mock.calls.length).toBeGreaterThan(0)
   session.cluster.breakAfter = Infinity
-  await expect.poll(() => list.table.size, { timeout: 5_000 }).toBe(2)
+  await expect.poll(() => list.table.size).toBe(2)
 })

@@ -74,11 +74,11 @@ it('resends an interrupted upload, but gives up if the peer is reachable and kee
   const uploads = uploadsOf(session)
   session.breaks = 1
   uploads.add(itemOf('once.txt', new Blob(['once'])), {})
-  await expect.poll(() => uploads.all[0]?.state.kind, { timeout: 10_000 }).toBe('done')
+  await expect.poll(() => uploads.all[0]?.state.kind).toBe('done')
   expect(session.tries).toBe(2)
   session.breaks = Infinity
   uploads.add(itemOf('never.txt', new Blob(['never'])), {})
-  await expect.poll(() => uploads.all[1]?.state, { timeout: 10_000 }).toMatchObject({
+  await expect.poll(() => uploads.all[1]?.state).toMatchObject({
     kind: 'failed',
     error: expect.stringMatching(/^the peer is not responding/) as string
   })

@@ -44,7 +44,7 @@ it('marks added content as not durable and asks before closing the page until a 
   expect(cluster.pinset.size).toBe(1)
   expect(promptsOnClose()).toBe(true)
   cluster.statusOfPins = 'pinned'
-  await expect.poll(promptsOnClose, { timeout: 10_000 }).toBe(false)
+  await expect.poll(promptsOnClose).toBe(false)
 })
 
 it('with `durable: true`, waits until a server has the content, and ignores copies in other tabs', async () => {
@@ -79,7 +79,7 @@ it('yields the added entry and then throws if too few peers stored it, and still
   expect(yielded).toEqual([['note.txt', false]])
   expect(promptsOnClose()).toBe(true)
   cluster.statusOfPins = 'pinned'
-  await expect.poll(promptsOnClose, { timeout: 10_000 }).toBe(false)
+  await expect.poll(promptsOnClose).toBe(false)
 })
 
 it('does not prompt on close if nothing was pinned, the add failed or prompts are disabled', async () => {

@@ -173,7 +173,7 @@ test('stopping the reloader does not wait for an unresponsive configuration sour
   await once(silent, 'request')
   await reloader.stop()
   await reloading
-}, 10_000)
+})
 
 test('logs only the trusted peers that were added or removed, and lists at most ten peer IDs', async () => {
   const lines: string[] = []

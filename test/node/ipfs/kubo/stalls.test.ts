@@ -33,4 +33,4 @@ it('kubo pins new content behind unobtainable pins, and these once their blocks 
     const pinned = await collect(connector.pins())
     return missing.filter(({ cid }) => !pinned.some((pin) => pin.cid.equals(cid))).length
   }, { timeout: 20_000, interval: 200 }).toBe(0)
-}, 60_000)
+})
