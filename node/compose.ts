@@ -147,10 +147,11 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     // those pins.
     let sharing: Sharing | undefined
     const isPublic = async (cid: CID): Promise<boolean> => await sharing?.isPublic(cid) ?? false
-    const { connector, services, setStorageMax } = await openConnector(
+    const { connector, services, publicNode, setStorageMax } = await openConnector(
       { folder, logger, measures, store, members, isPublic, sources: () => ipfsSources(monitor, transport.peerId) },
       config.ipfsConnector
     )
+    if (publicNode !== undefined) stack.defer(publicNode.stop)
     contentBlocks.add({ get: async (cid, abort) => await connector.blockGetLocal(cid, abort) })
     const former = await openFormerPins({ store, connector, clock: systemClock, log })
 

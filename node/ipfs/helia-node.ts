@@ -1,9 +1,11 @@
 /** The embedded IPFS node of a Node.js peer. Its blocks, pins and identity are stored in one folder. */
+import type { PrivateKey } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
-import { mkdir } from 'node:fs/promises'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { ComponentLogger } from '../../src/component.ts'
+import type { HeliaConfig } from '../../src/config/sections/helia.ts'
 import type { HeliaOptions } from '../../src/ipfs/embedded/helia.ts'
 import { HeliaConnector } from '../../src/ipfs/embedded/helia.ts'
 import type { MemberBlocks } from '../../src/ipfs/embedded/remote-blocks.ts'
@@ -13,6 +15,7 @@ import { contentNode } from './content-node.ts'
 import { FileBlocks } from './file-blocks.ts'
 import { ipfsIdentity } from './ipfs-identity.ts'
 import { pinsFolder } from './pins-folder.ts'
+import type { PublicNode } from './public/public-node.ts'
 
 export interface HeliaNodeComponents {
   readonly logger: ComponentLogger
@@ -20,6 +23,8 @@ export interface HeliaNodeComponents {
   readonly measures?: Measures | undefined
   /** Receives the block storage, whose limit can be changed while it is in use. */
   readonly onOpen?: ((storage: Pick<FileBlocks, 'storageMax'>) => void) | undefined
+  /** Receives the started node on the public IPFS network. */
+  readonly onPublicNode?: ((node: PublicNode) => void) | undefined
 }
 
 export interface HeliaNodeOptions extends HeliaOptions {
@@ -27,22 +32,33 @@ export interface HeliaNodeOptions extends HeliaOptions {
   readonly storageMax?: bigint | undefined
   /** Whether acknowledged data must survive a power loss, and not only a killed process. @default true */
   readonly sync?: boolean | undefined
-  /**
-   * With `private`, content is exchanged between cluster peers and fetched from the kubo nodes that they announce. With
-   * `public`, it is also exchanged on the public IPFS network.
-   * @default 'private'
-   */
-  readonly network?: 'private' | 'public' | undefined
-  /** With `public`, returns true if anyone may fetch a block. @default no block is public */
+  /** The settings of the node on the public IPFS network. @default content is exchanged only within the cluster */
+  readonly publicNetwork?: HeliaConfig | undefined
+  /** With `publicNetwork`, returns true if anyone may fetch a block. @default no block is public */
   readonly isPublic?: ((cid: CID) => Promise<boolean>) | undefined
   /** Returns the IPFS addresses that cluster peers announce. @default no addresses */
   readonly sources?: (() => readonly Multiaddr[]) | undefined
 }
 
+async function startPublicNode (
+  folder: string,
+  key: PrivateKey,
+  logger: ComponentLogger,
+  settings: HeliaConfig
+): Promise<PublicNode> {
+  const { openPublicNode } = await import('./public/public-node.ts')
+  const path = join(folder, 'dht-servers')
+  const saved = {
+    read: async () => await readFile(path, 'utf8'),
+    write: async (text: string) => await writeFile(path, text)
+  }
+  return await openPublicNode({ key, saved, logger }, settings)
+}
+
 /** Opens the embedded IPFS node in `folder`, creating the folder if necessary. The connector's `stop` closes it. */
 export async function openHelia (
   folder: string,
-  { logger, members, measures, onOpen }: HeliaNodeComponents,
+  { logger, members, measures, onOpen, onPublicNode }: HeliaNodeComponents,
   options: HeliaNodeOptions = {}
 ): Promise<HeliaConnector> {
   await mkdir(folder, { recursive: true })
@@ -56,10 +72,9 @@ export async function openHelia (
       { sync: options.sync, store }
     )
     onOpen?.(storage)
-    const network = contentNode(
-      { key, storage, logger },
-      { network: options.network ?? 'private', sources: options.sources, isPublic: options.isPublic }
-    )
+    const publicNode = options.publicNetwork && await startPublicNode(folder, key, logger, options.publicNetwork)
+    if (publicNode !== undefined) onPublicNode?.(publicNode)
+    const network = contentNode({ key, storage, logger, publicNode }, options)
     return new HeliaConnector({ storage, store, network, members, measures, logger }, options)
   } catch (error) {
     await store.close()

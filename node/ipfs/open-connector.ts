@@ -14,6 +14,7 @@ import type { Folder } from '../folder/folder.ts'
 import { diskFree } from '../system/disk-free.ts'
 import { openHelia } from './helia-node.ts'
 import { nodeKuboPost } from './kubo-post.ts'
+import type { PublicNode } from './public/public-node.ts'
 
 interface ConnectorComponents {
   readonly folder: Folder
@@ -30,6 +31,8 @@ interface ConnectorComponents {
 interface OpenedConnector {
   readonly connector: IpfsConnector
   readonly services: readonly Startable[]
+  /** The started node of an embedded store with `network: "public"`. */
+  readonly publicNode?: PublicNode | undefined
   /** Changes the storage limit. Undefined with kubo, which has its own. */
   readonly setStorageMax?: ((bytes: bigint) => void) | undefined
 }
@@ -41,11 +44,15 @@ export async function openConnector (
 ): Promise<OpenedConnector> {
   if (ipfs.kind === 'helia') {
     const { storageMax, network, pinTimeout, sync } = ipfs.helia
-    const options = { storageMax: BigInt(storageMax), network, pinTimeout, sync, sources, isPublic }
+    const publicNetwork = network === 'public' ? ipfs.helia : undefined
+    const options = { storageMax: BigInt(storageMax), publicNetwork, pinTimeout, sync, sources, isPublic }
     let limit = { storageMax: options.storageMax }
     const onOpen = (storage: typeof limit): void => void (limit = storage)
-    const connector = await openHelia(folder.at(ipfs.helia.folder), { logger, measures, members, onOpen }, options)
-    return { connector, services: [], setStorageMax: (bytes) => void (limit.storageMax = bytes) }
+    let publicNode: PublicNode | undefined
+    const onPublicNode = (node: PublicNode): void => void (publicNode = node)
+    const components = { logger, measures, members, onOpen, onPublicNode }
+    const connector = await openHelia(folder.at(ipfs.helia.folder), components, options)
+    return { connector, services: [], publicNode, setStorageMax: (bytes) => void (limit.storageMax = bytes) }
   }
   const { ipfshttp } = ipfs
   const poster = nodeKuboPost()

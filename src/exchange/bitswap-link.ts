@@ -27,7 +27,7 @@ export interface BitswapLinkOptions {
 }
 
 export async function openBitswapLink (
-  { key, logger, transports, blocks, serves }: BitswapLinkComponents,
+  { key, transports, ...components }: BitswapLinkComponents,
   { maxConnections = 100 }: BitswapLinkOptions = {}
 ): Promise<ContentLink> {
   const node = await createLibp2p({
@@ -41,7 +41,15 @@ export async function openBitswapLink (
     connectionManager: { maxConnections },
     services: { identify: identify(), ping: ping() }
   })
-  const exchange = bitswapExchange({ transport: streamsOf(node), logger, blocks, serves })
+  return await bitswapLink(node, components)
+}
+
+/** Runs Bitswap on a started node. Stopping the link stops the node. */
+export async function bitswapLink (
+  node: Libp2p,
+  components: Pick<BitswapComponents, 'blocks' | 'serves' | 'logger'>
+): Promise<ContentLink> {
+  const exchange = bitswapExchange({ ...components, transport: streamsOf(node) })
   try {
     await exchange.start()
   } catch (error) {
@@ -49,7 +57,7 @@ export async function openBitswapLink (
     throw error
   }
   return {
-    addresses: () => [],
+    addresses: () => node.getMultiaddrs(),
     peers: () => node.getPeers(),
     dial: async (addresses, options) => {
       await node.dial([...addresses], options)
@@ -89,7 +97,8 @@ function streamsOf (node: Libp2p): BitswapComponents['transport'] {
     onConnect: (listener) => listen('peer:connect', listener),
     onDisconnect: (listener) => listen('peer:disconnect', listener),
     openStream: async (peer, protocol, options) => {
-      const [connection] = node.getConnections(peer)
+      // Bitswap does not run on the limited connections of public relays.
+      const connection = node.getConnections(peer).find(({ limits }) => limits === undefined)
       if (connection === undefined) throw new Error(`${peer.toString()} is not connected`)
       return new Libp2pByteStream(
         await connection.newStream(protocol, options?.signal === undefined ? {} : { signal: options.signal }),

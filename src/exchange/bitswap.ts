@@ -20,10 +20,10 @@ export interface BitswapComponents {
   >
   readonly blocks: LocalBlocks
   /**
-   * Returns true if the peer may receive blocks. A peer that is refused sees an empty store.
+   * Returns true if the peer may receive the block. To a peer that is refused, the block appears to be missing.
    * @default all peers are served
    */
-  readonly serves?: ((peer: PeerId) => boolean) | undefined
+  readonly serves?: ((peer: PeerId, cid: CID) => boolean | Promise<boolean>) | undefined
   readonly logger: ComponentLogger
   readonly clock?: Clock | undefined
   /** @default Math.random */
@@ -60,7 +60,7 @@ const maxUnwanted = 256
 class Bitswap implements BitswapExchange {
   readonly #transport: BitswapComponents['transport']
   readonly #blocks: LocalBlocks
-  readonly #serves: (peer: PeerId) => boolean
+  readonly #serves: NonNullable<BitswapComponents['serves']>
   readonly #log: Logger
   readonly #clock: Clock
   readonly #abort = new AbortController()
@@ -129,7 +129,7 @@ class Bitswap implements BitswapExchange {
     const known = this.#peers.get(name)
     if (known !== undefined) return known
     const blocks: LocalBlocks = {
-      get: async (cid, options) => this.#serves(peerId) ? await this.#blocks.get(cid, options) : undefined
+      get: async (cid, options) => await this.#serves(peerId, cid) ? await this.#blocks.get(cid, options) : undefined
     }
     const peer = new BitswapPeer(peerId, {
       transport: this.#transport,

@@ -1,10 +1,43 @@
 /** The `ipfs_connector.helia` section: the embedded IPFS store. The Go implementation has no such section. */
+import type { Multiaddr } from '@multiformats/multiaddr'
+import { multiaddr } from '@multiformats/multiaddr'
 import { amount, duration, field, flag, minute, text } from '../schema/fields.ts'
 import type { SchemaValues } from '../schema/schema.ts'
 import { schema } from '../schema/schema.ts'
-import { oneOf, sizeKind } from '../schema/value-types.ts'
+import { multiaddrList, oneOf, sizeKind, stringsOfMultiaddrs, textList } from '../schema/value-types.ts'
 
 const extension = true
+/** Defaults are not written to the file, so that a later release can replace a service that has shut down. */
+const publicSetting = { extension, hide: 'at default' } as const
+
+/** Not 4001, which a kubo on the same host needs. */
+export const defaultPublicPort = 4011
+export const defaultPublicListen: readonly Multiaddr[] = ['/ip4/0.0.0.0', '/ip6/::'].map((host) =>
+  multiaddr(`${host}/tcp/${defaultPublicPort}`)
+)
+
+const defaultBootstrap: readonly Multiaddr[] = [
+  '/dnsaddr/bootstrap.libp2p.io/p2p/QmNnooDu7bfjPFoTZYxMNLWUQJyrVwtbZg5gBMjTezGAJN',
+  '/dnsaddr/bootstrap.libp2p.io/p2p/QmbLHAnMoJPWSCR5Zhtx6BHJX9KiKNN6tpvbUcqanj75Nb',
+  '/dnsaddr/bootstrap.libp2p.io/p2p/QmcZf59bWwK5XFi76CZX8cbJ4BhTzzA3gU1ZjYZcYW3dwt',
+  '/dnsaddr/va1.bootstrap.libp2p.io/p2p/12D3KooWKnDdG3iXw9eTFijk3EWSunZcFi54Zka4wmtqtt6rPxc8',
+  '/ip4/104.131.131.82/tcp/4001/p2p/QmaCpDMGvV2BGHeYERUEnRQAwe3N8SzbUtfsmvsqQLuvuJ'
+].map((address) => multiaddr(address))
+
+/** Returns a check that names the first item that does not match `pattern`. */
+const each = (pattern: RegExp, expected: string) => (items: ReadonlyArray<Multiaddr | string>): string | undefined => {
+  const wrong = items.find((item) => !pattern.test(item.toString()))
+  return wrong === undefined ? undefined : `${wrong.toString()} must be ${expected}`
+}
+
+const checkListen = each(
+  /^\/ip[46]\/[^/]+\/tcp\/\d+(?:\/ws)?$|\/p2p\/[^/]+\/p2p-circuit$/,
+  'a TCP address, a WebSocket address without TLS, or the address of a relay followed by /p2p-circuit'
+)
+const checkUrls = (urls: readonly string[]): string | undefined =>
+  urls.every((url) => /^https?:\/\/[^/?#@\s]+\/?$/.test(url) && URL.canParse(url))
+    ? undefined
+    : 'must be http or https addresses without a path or credentials, such as https://example.com'
 
 /**
  * The [embedded IPFS store](../storage.md), which `init --ipfs helia` selects. It cannot be combined with `ipfshttp`.
@@ -20,6 +53,37 @@ export const heliaSchema = schema({
    * configuration lacks this key, as those of version 0.2.0 do, it is `all`.
    */
   serve: field(oneOf('shared', 'all'), 'shared', { extension }),
+  /**
+   * The addresses on which the [public IPFS node](../public-ipfs.md) listens. If the default port is in use, the node
+   * takes the next free one.
+   */
+  listenMultiaddress: field<readonly Multiaddr[]>(stringsOfMultiaddrs, defaultPublicListen, {
+    ...publicSetting,
+    check: checkListen
+  }),
+  /** The addresses that the public IPFS node gives to other nodes. If empty, those on which it listens. */
+  announceMultiaddress: field(stringsOfMultiaddrs, [], publicSetting),
+  /** Whether to [announce](../public-ipfs.md#announcing-shared-pins) the roots of shared pins in the public DHT. */
+  announce: flag(false, publicSetting),
+  /** The peers through which the node joins the public DHT. */
+  bootstrap: field<readonly Multiaddr[]>(multiaddrList, defaultBootstrap, {
+    ...publicSetting,
+    check: each(/\/p2p\/[^/]+$/, 'an address that ends in /p2p/<peer ID>')
+  }),
+  /** The HTTP routers that are asked for providers, in addition to the DHT. */
+  delegatedRouters: field(textList, ['https://delegated-ipfs.dev', 'https://cid.contact'], {
+    ...publicSetting,
+    check: checkUrls
+  }),
+  /** The trustless gateways that are asked for blocks that no provider delivers. */
+  fallbackGateways: field(textList, ['https://trustless-gateway.link', 'https://4everland.io'], {
+    ...publicSetting,
+    check: checkUrls
+  }),
+  /** Whether the node answers the DHT queries of other nodes. Enable it only on a public address. */
+  dhtServer: flag(false, publicSetting),
+  /** Whether the node relays connections between other nodes. */
+  relayServer: flag(false, publicSetting),
   /** The folder for blocks and pins. */
   folder: text('helia', { extension, zeroIsDefault: true }),
   /**

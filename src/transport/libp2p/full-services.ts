@@ -48,7 +48,9 @@ const keep = (test: (address: Multiaddr) => boolean) => (peer: PeerInfo): PeerIn
  * until it finds a relay, and never yields to the event loop if the routing table is empty. It is not needed, because
  * cluster peers connect to each other anyway.
  */
-function noRandomWalk ({ randomWalk }: { readonly randomWalk: { walk: () => AsyncIterable<PeerInfo> } }): object {
+export function noRandomWalk (
+  { randomWalk }: { readonly randomWalk: { walk: () => AsyncIterable<PeerInfo> } }
+): object {
   randomWalk.walk = async function* () {}
   return {}
 }

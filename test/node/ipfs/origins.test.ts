@@ -63,8 +63,7 @@ it.each([
   })
   const storage = { get: async () => undefined } as unknown as BlockStorage
   const network = contentNode(
-    { key: await generateKeyPair('Ed25519'), storage, logger, resolve: resolverOf(resolver) },
-    { network: 'private' }
+    { key: await generateKeyPair('Ed25519'), storage, logger, resolve: resolverOf(resolver) }
   )
   onTestFinished(async () => {
     await network.stop()

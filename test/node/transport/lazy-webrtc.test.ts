@@ -62,12 +62,12 @@ test('without the addon, a peer starts, accepts connections and logs a one-line 
   expect((await other.transport.connect(address)).equals(transport.peerId)).toBe(true)
 })
 
-test('the module for the public IPFS network loads even if node-datachannel is missing', () => {
+test('the Helia node of the embedded store loads even if node-datachannel is missing', () => {
   const { stdout, stderr, status } = spawnSync(process.execPath, [join(import.meta.dirname, 'without-addon.ts')], {
     encoding: 'utf8'
   })
   expect({ stdout, stderr, status }).toEqual({
-    stdout: "false: Cannot find package 'node-datachannel'\npublicHelia is loaded\n",
+    stdout: "false: Cannot find package 'node-datachannel'\ncreateStoreNode is loaded\n",
     stderr: '',
     status: 0
   })

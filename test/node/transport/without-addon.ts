@@ -9,5 +9,5 @@ registerHooks({
   }
 })
 process.stdout.write(`${String(await stubMissingAddon())}: ${await addonFailure()}\n`)
-const { publicHelia } = await import('../../../node/ipfs/public-helia.ts')
-process.stdout.write(`${publicHelia.name} is loaded\n`)
+const { createStoreNode } = await import('../../../src/ipfs/helia/node.ts')
+process.stdout.write(`${createStoreNode.name} is loaded\n`)
