@@ -26,27 +26,28 @@ export class Connection {
   #waiting: PendingRequest | undefined
   #text = ''
 
-  private constructor (socket: Socket, host: string) {
-    this.#socket = socket
-    this.#host = host
-    socket.setNoDelay(true).setEncoding('latin1')
-    socket.on('data', (text: string) => {
-      this.#text += text
+  private constructor (base: string) {
+    const { hostname, port, host } = new URL(base)
+    const buffer = Buffer.alloc(16_384)
+    const callback = (length: number): boolean => {
+      this.#text += buffer.toString('latin1', 0, length)
       this.#parseResponse()
-    })
-    socket.on('error', (error) => {
+      return true
+    }
+    this.#host = host
+    this.#socket = connect({ port: Number(port), host: hostname, noDelay: true, onread: { buffer, callback } })
+    this.#socket.on('error', (error) => {
       this.#fail(error)
     })
-    socket.on('close', () => {
+    this.#socket.on('close', () => {
       this.#fail(new Error(`${host} closed the connection`))
     })
   }
 
   static async open (base: string): Promise<Connection> {
-    const { hostname, port, host } = new URL(base)
-    const socket = connect(Number(port), hostname)
-    await once(socket, 'connect')
-    return new Connection(socket, host)
+    const connection = new Connection(base)
+    await once(connection.#socket, 'connect')
+    return connection
   }
 
   /** Sends a request. The response must be small. */

@@ -1,7 +1,9 @@
 /** The kinds of server that the benchmark can start or connect to. */
+import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { createGoPeer, newSecret } from '../interop/programs.ts'
-import { createPeerProcess } from '../processes.ts'
+import { createPeerProcess, programPath } from '../processes.ts'
+import { importOnce } from './imported.ts'
 import { call } from './load.ts'
 import type { MockKuboProcess } from './mock-kubo-process.ts'
 import { startMockKuboProcess } from './mock-kubo-process.ts'
@@ -27,7 +29,15 @@ export async function addressOf (base: string): Promise<string> {
 /** The close functions of all currently open servers. */
 const open = new Set<() => Promise<void>>()
 
-/** Stops every process that the benchmark started. Called when it is interrupted. */
+/** Adds a function for `closeAll` to call. Returns a function that removes it. */
+export function onInterrupt (close: () => Promise<void>): () => void {
+  open.add(close)
+  return () => {
+    open.delete(close)
+  }
+}
+
+/** Stops every process that the benchmark started. Called when it is interrupted, and when a row takes too long. */
 export async function closeAll (): Promise<void> {
   await Promise.all([...open].map(async (close) => {
     await close()
@@ -80,11 +90,15 @@ async function startServer (
 /** The daemon as built by `npm run build`. Users run this version, and it starts faster than the TypeScript sources. */
 export const builtProgram = join(import.meta.dirname, '../../dist/bin/ipfs-cluster-service.js')
 
+const importPinswarm = importOnce()
+const importGo = importOnce()
+
 /** A pinswarm server, run from the sources or from the given program. */
 export const pinswarmKind = (program?: string): ServerKind => ({
   name: 'pinswarm',
   controlled: true,
   isPinswarm: true,
+  program,
   open: async (opening = {}) => {
     const standIn = opening.helia === true ? undefined : await startMockKuboProcess()
     const peer = await createPeerProcess({
@@ -95,6 +109,14 @@ export const pinswarmKind = (program?: string): ServerKind => ({
       env: { ...peerEnv, ...joining(opening), ...opening.profile === undefined ? {} : profiling(opening.profile) }
     })
     if (opening.unbatched !== undefined) await fillStore(join(peer.folder, 'leveldb'), opening.unbatched, 1)
+    if (opening.imported !== undefined && standIn !== undefined) {
+      const run = (...args: string[]): unknown =>
+        execFileSync(process.execPath, [program ?? programPath('ipfs-cluster-service'), ...args], {
+          env: { ...process.env, ...peer.env },
+          stdio: 'pipe'
+        })
+      await importPinswarm(opening.imported, { datastore: join(peer.folder, 'leveldb'), mock: standIn, run })
+    }
     return await startServer(labelOf('pinswarm', opening), standIn, peer)
   }
 })
@@ -111,6 +133,9 @@ export const go: ServerKind = {
       kuboApiPort: standIn.port,
       env: { ...peerEnv, ...joining(opening) }
     })
+    if (opening.imported !== undefined) {
+      await importGo(opening.imported, { datastore: join(peer.folder, 'pebble'), mock: standIn, run: peer.service })
+    }
     return await startServer(labelOf('Go', opening), standIn, peer)
   }
 }

@@ -81,6 +81,8 @@ export interface PinRun {
   readonly pinnedPerSecond: number
   readonly p50: number
   readonly p99: number
+  /** The CPU time of this process per pin, without preparing the requests. */
+  readonly clientCpu: number
   readonly sample: string
 }
 
@@ -115,7 +117,7 @@ async function untilPinned (base: string, wanted: number, { standIn, progress }:
       reportedAt = now
       progress?.(`${has ?? 'not yet all'} of ${wanted} pinned`)
     }
-    await new Promise((resolve) => setTimeout(resolve, 20))
+    await new Promise((resolve) => setTimeout(resolve, 10))
   }
 }
 
@@ -130,19 +132,17 @@ export async function pinRun (
   const before = await standIn?.pins() ?? 0
   const latencies: number[] = []
   const sample = freshCid()
-  let next = 0
+  const query = `name=bench&replication-min=${replication}&replication-max=${replication}`
+  const paths = Array.from({ length: count }, (_, index) => `/pins/ipfs/${index === 0 ? sample : freshCid()}?${query}`)
+  const clientStart = process.cpuUsage()
   const start = performance.now()
   const timer = setInterval(() => {
     progress?.(`${latencies.length} of ${count} accepted`)
   }, 5000)
   try {
     await onConnections(base, clients, async (connection) => {
-      while (next < count) {
-        const cid = next++ === 0 ? sample : freshCid()
-        const { status, text, total } = await connection.request(
-          'POST',
-          `/pins/ipfs/${cid}?name=bench&replication-min=${replication}&replication-max=${replication}`
-        )
+      for (let path = paths.pop(); path !== undefined; path = paths.pop()) {
+        const { status, text, total } = await connection.request('POST', path)
         if (status !== 200) throw new Error(`the pin request returned ${status}: ${text}`)
         latencies.push(total)
       }
@@ -153,20 +153,26 @@ export async function pinRun (
   const accepted = performance.now() - start
   await untilPinned(base, before + count, options)
   const pinned = performance.now() - start
+  const { user, system } = process.cpuUsage(clientStart)
   return {
     acceptedPerSecond: count / accepted * 1000,
     pinnedPerSecond: count / pinned * 1000,
     p50: median(latencies),
     p99: quantile(latencies, 0.99),
+    clientCpu: (user + system) / 1000 / count,
     sample
   }
 }
+
+const blockSize = 1 << 18
 
 function* multipart (bytes: number, boundary: string): Iterable<Uint8Array> {
   yield Buffer.from(
     `--${boundary}\r\nContent-Disposition: form-data; name="file"; filename="bench"\r\nContent-Type: application/octet-stream\r\n\r\n`
   )
-  for (let left = bytes; left > 0; left -= 1 << 18) yield randomBytes(Math.min(left, 1 << 18))
+  // Random data is slow to generate, so the blocks differ only in their first bytes.
+  const rest = randomBytes(blockSize - 16)
+  for (let left = bytes; left > 0; left -= blockSize) yield* [randomBytes(16), rest]
   yield Buffer.from(`\r\n--${boundary}--\r\n`)
 }
 

@@ -14,7 +14,7 @@ export interface MockKuboProcess {
 }
 
 export async function startMockKuboProcess (): Promise<MockKuboProcess> {
-  const child = spawn(process.execPath, [join(import.meta.dirname, 'mock-kubo-main.ts'), '0'], {
+  const child = spawn(process.execPath, [join(import.meta.dirname, 'mock-kubo-main.ts')], {
     stdio: ['ignore', 'pipe', 'inherit']
   })
   const [line] = await once(child.stdout, 'data') as [Buffer]

@@ -1,19 +1,24 @@
 /** Parses the command line of the server benchmark. */
 import { existsSync } from 'node:fs'
 import { has } from '../prerequisites.ts'
+import { contentRows } from './content/rows.ts'
 import { builtProgram, externalKind, go, pinswarmKind } from './kinds.ts'
 import type { RowSettings } from './rows/row.ts'
 import type { ServerKind } from './server.ts'
 
-export const rowNames = ['accept', 'list', 'one', 'memory', 'restart', 'newcomer', 'add', 'small', 'api'] as const
-export type RowName = typeof rowNames[number]
+const contentNames = contentRows.map(({ name }) => name)
+const mainNames = ['accept', 'list', 'one', 'memory', 'restart']
+const rowNames = [...mainNames, 'raft', 'newcomer', 'add', 'small', 'api', ...contentNames]
+const targetNames = [...mainNames, 'raft', 'add', ...contentNames]
 
 /** The options as returned by `parseArgs`. */
 export interface RawOptions {
   readonly pins?: string | undefined
   readonly clients: string
   readonly rounds?: string | undefined
+  readonly imported?: string | undefined
   readonly add: string
+  readonly content?: string | undefined
   readonly small?: string | undefined
   readonly only: string
   readonly url: readonly string[]
@@ -23,7 +28,10 @@ export interface RawOptions {
   readonly 'newcomer-limit'?: string | undefined
   readonly million: boolean
   readonly go: boolean
+  readonly targets: boolean
   readonly built: boolean
+  readonly program?: string | undefined
+  readonly 'no-go'?: boolean
   readonly profile?: string | undefined
 }
 
@@ -32,7 +40,9 @@ export interface ServerBenchOptions {
   readonly pins: number
   readonly clients: number
   readonly rounds: number
-  readonly rows: ReadonlySet<RowName>
+  readonly rows: ReadonlySet<string>
+  /** The time after which a row is stopped and reported as failed, in ms. */
+  readonly rowTimeout: number
   readonly settings: RowSettings
 }
 
@@ -49,11 +59,12 @@ function count (name: string, text: string): number {
   return value
 }
 
-function rowsOf (only: string): ReadonlySet<RowName> {
+function rowsOf ({ only, million, targets }: RawOptions): ReadonlySet<string> {
+  const defaults = targets ? targetNames : million ? [...mainNames, 'newcomer'] : rowNames
   const names = only.split(',').filter((name) => name !== '')
   const known = rowNames.filter((name) => names.includes(name))
   if (known.length < names.length) throw new Error(`--only accepts ${rowNames.join(', ')}; got ${only}`)
-  return new Set(known.length === 0 ? rowNames : known)
+  return new Set(known.length === 0 ? defaults : known)
 }
 
 /**
@@ -65,11 +76,14 @@ function kindsOf (options: RawOptions): readonly ServerKind[] {
     externalKind(name, base, pids.has(name) ? count('pid', pids.get(name) ?? '') : undefined)
   )
   if (options['only-urls']) return others
-  if (options.built && !existsSync(builtProgram)) throw new Error('--built requires a build; run `npm run build` first')
+  const program = options.program ?? (options.built || options.targets ? builtProgram : undefined)
+  if (program !== undefined && !existsSync(program)) {
+    throw new Error(`${program} does not exist; run \`npm run build\` first`)
+  }
   // The Go peer takes hours for a million pins, so --million includes it only if --go is given.
   return [
-    pinswarmKind(options.built ? builtProgram : undefined),
-    ...has('go') && (!options.million || options.go) ? [go] : [],
+    pinswarmKind(program),
+    ...has('go') && options['no-go'] !== true && (!options.million || options.go) ? [go] : [],
     ...others
   ]
 }
@@ -84,8 +98,12 @@ export function serverBenchOptions (options: RawOptions): ServerBenchOptions {
     pins,
     clients: count('clients', options.clients),
     rounds: count('rounds', options.rounds ?? (options.million ? '1' : '3')),
-    rows: rowsOf(options.only === '' && options.million ? 'accept,list,one,memory,restart,newcomer' : options.only),
+    rows: rowsOf(options),
+    rowTimeout: options.targets ? 180_000 : 86_400_000,
     settings: {
+      onlyTargets: options.targets,
+      importedPins: options.imported === undefined ? options.targets ? 80_000 : 0 : count('imported', options.imported),
+      contentMebibytes: count('content', options.content ?? '512'),
       addMebibytes: count('add', options.add),
       smallFiles: count('small', options.small ?? '20000'),
       newcomerPins: count(

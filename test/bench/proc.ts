@@ -1,5 +1,6 @@
 /** Reads process statistics from /proc. */
 import { readFileSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
 
 const field = (pid: number, name: string): number | undefined => {
   try {
@@ -25,6 +26,11 @@ export function cpuTime (pid: number): number {
   }
 }
 
+/** Resolves when a process has used at most 10 ms of CPU time in 300 ms. */
+export async function untilIdle (pid: number): Promise<void> {
+  for (let before = -1; cpuTime(pid) - before > 0.015; await sleep(300)) before = cpuTime(pid)
+}
+
 /**
  * Functions that return the PID of each process in a run, by process name. An entry is undefined if the PID is unknown.
  */
@@ -44,6 +50,10 @@ export async function withCosts<T> (
     seconds: new Map([...used()].map(([name, after]) => [name, after - (before.get(name) ?? Number.NaN)]))
   }
 }
+
+/** Returns the CPU ms per operation of the named processes together. NaN if one of them is unknown. */
+export const costOf = (seconds: ReadonlyMap<string, number>, count: number, ...names: readonly string[]): number =>
+  names.reduce((sum, name) => sum + (seconds.get(name) ?? Number.NaN), 0) / count * 1000
 
 /** Formats each process's CPU ms per operation, for example `server 0.50, client 0.06`. */
 export const costText = (seconds: ReadonlyMap<string, number>, count: number): string =>

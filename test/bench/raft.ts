@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Side } from '../interop/members.ts'
 import { has } from '../prerequisites.ts'
 import { eventually, type RaftProcess, RaftProcesses, startReady } from '../raft/processes.ts'
+import { onInterrupt } from './kinds.ts'
 import { call, freshCid, median, pinRun } from './load.ts'
 
 const elections = 7
@@ -21,7 +22,10 @@ async function leaderTerm (member: RaftProcess): Promise<number> {
   return role === 'leader' ? term : 0
 }
 
-async function leaderAmong (members: readonly RaftProcess[], afterTerm = 0): Promise<readonly [RaftProcess, number]> {
+export async function leaderAmong (
+  members: readonly RaftProcess[],
+  afterTerm = 0
+): Promise<readonly [RaftProcess, number]> {
   return await eventually(async () => {
     const terms = await Promise.all(members.map(leaderTerm))
     const term = Math.max(...terms)
@@ -35,11 +39,13 @@ async function seconds (work: () => Promise<unknown>): Promise<number> {
   return (performance.now() - begin) / 1000
 }
 
-async function withCluster<T> (
+export async function withCluster<T> (
   sides: readonly Side[],
-  use: (members: readonly RaftProcess[]) => Promise<T>
+  use: (members: readonly RaftProcess[]) => Promise<T>,
+  program?: string
 ): Promise<T> {
-  const cluster = new RaftProcesses(env)
+  const cluster = new RaftProcesses(env, program)
+  const forget = onInterrupt(async () => await cluster.close())
   try {
     await cluster.found(sides)
     return await use(cluster.members)
@@ -47,6 +53,7 @@ async function withCluster<T> (
     log(cluster.logs())
     throw error
   } finally {
+    forget()
     await cluster.close()
   }
 }

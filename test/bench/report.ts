@@ -7,10 +7,11 @@ const style =
   'body{font:14px/1.45 system-ui,sans-serif;max-width:1000px;margin:24px auto;padding:0 16px;color:#222}table{border-collapse:collapse}td,th{padding:3px 10px;border-bottom:1px solid #ddd;text-align:right;font-weight:normal}td:first-child,th{text-align:left}thead th{font-weight:600}svg{width:100%;font:11px system-ui,sans-serif}h2{font-size:16px;margin:24px 0 0}.legend{margin:0}.legend span{margin-right:14px}'
 
 function rows ({ servers, rows: all }: Table): string {
-  const ratio = servers.length > 1 ? `${servers[0]}/${servers[1]}` : ''
-  const head = ['', ...servers, ratio].map((cell) => `<th>${escapeHtml(cell)}</th>`).join('')
-  const body = all.map((row) =>
-    `<tr>${[row.title, ...row.cells, row.ratio].map((cell) => `<td>${escapeHtml(cell)}</td>`).join('')}</tr>`
+  const head = ['', ...servers, 'Ratio', 'Target'].map((cell) => `<th>${escapeHtml(cell)}</th>`).join('')
+  const body = all.map(({ title, cells, ratio, target }) =>
+    `<tr>${
+      [title.replaceAll('`', ''), ...cells, ratio, target].map((cell) => `<td>${escapeHtml(cell)}</td>`).join('')
+    }</tr>`
   )
   return `<table><thead><tr>${head}</tr></thead><tbody>${body.join('\n')}</tbody></table>`
 }

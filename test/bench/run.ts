@@ -1,7 +1,8 @@
 /**
- * npm run bench -- [--pins 20000] [--clients 32] [--rounds 3] [--only accept,list,one,memory,restart,newcomer,add,small,api] [--add 256] [--small 20000]
- *   [--newcomer-pins 20000] [--newcomer-limit 150] [--url name=http://host:port]… [--pid name=PID]… [--only-urls] [--built] [--report FILE.html] [--profile FOLDER]
+ * npm run bench -- [--pins 20000] [--clients 32] [--rounds 3] [--only accept,list,one,memory,restart,raft,newcomer,add,small,api,…] [--imported 80000] [--add 256] [--content 512] [--small 20000]
+ *   [--newcomer-pins 20000] [--newcomer-limit 150] [--url name=http://host:port]… [--pid name=PID]… [--only-urls] [--no-go] [--built | --program FILE] [--report FILE.html] [--profile FOLDER]
  *   Measures a fresh peer with a mock kubo, a Go peer if GO_CLUSTER_BIN is set, and every server given by --url (servers.ts).
+ * npm run bench -- --targets   only the measurements that have a target, from the build, with 100,000 pins
  * npm run bench -- --million [--go]   the same with 1,000,000 pins in one round, for pinswarm only unless --go is given; the new peer joins the server that accepted them
  * npm run bench -- --browser [--rounds 3] [--only member,pins,content,tabs,scroll,size] [--pins 20000,100000] [--profile FOLDER]   tabs (browser.ts)
  * npm run bench -- --sync [--rounds 3] [--pins 20000,100000] [--batch 1]   syncs a pinset into a fresh Node peer (sync.ts)
@@ -15,6 +16,7 @@ import { availableParallelism, cpus, loadavg, totalmem } from 'node:os'
 import { parseArgs } from 'node:util'
 import { benchBrowser } from './browser.ts'
 import { costLines } from './costs.ts'
+import { figures } from './figures.ts'
 import { idleLines } from './idle.ts'
 import { closeAll } from './kinds.ts'
 import type { RawOptions } from './options.ts'
@@ -33,6 +35,11 @@ const { values } = parseArgs({
     clients: { type: 'string', default: '32' },
     rounds: { type: 'string' },
     add: { type: 'string', default: '256' },
+    imported: { type: 'string' },
+    content: { type: 'string' },
+    targets: { type: 'boolean', default: false },
+    program: { type: 'string' },
+    'no-go': { type: 'boolean', default: false },
     small: { type: 'string' },
     only: { type: 'string', default: '' },
     url: { type: 'string', multiple: true, default: [] },
@@ -60,28 +67,35 @@ const machine = `machine: ${availableParallelism()} × ${cpus()[0]?.model ?? 'un
 } GiB, node ${process.version}, load average ${loadBefore} at the start`
 
 async function servers (raw: RawOptions): Promise<void> {
+  const interrupt = new AbortController()
   let ending: Promise<void> | undefined
   for (const signal of ['SIGINT', 'SIGTERM'] as const) {
     process.once(signal, () => {
+      interrupt.abort()
       ending ??= closeAll()
     })
   }
   const options = serverBenchOptions(raw)
   if (values.profile !== undefined) await mkdir(values.profile, { recursive: true })
-  const { results, memory } = await benchServers(options).catch(async (error: unknown) => {
-    await ending
-    throw error
-  })
-  const { pins, clients, rounds, settings } = options
-  const about = `${machine}; pinswarm ${raw.built ? 'from the build' : 'from sources'}; ${
-    pins.toLocaleString('en')
-  } pins, ${clients} clients, ${rounds === 1 ? 'one round' : `medians of ${rounds} rounds`}; ${
-    settings.newcomerPins.toLocaleString('en')
-  } pins synced to a new peer, ${settings.addMebibytes} MiB added`
-  const table = tableOf(results)
-  console.log([about, ...tableText(table)].join('\n'))
+  const { results, memory, failures } = await benchServers(options, interrupt.signal)
+  await ending
+  const { kinds, pins, clients, rounds, settings } = options
+  const about = [
+    machine,
+    `pinswarm from ${kinds[0]?.program ?? 'the sources'}`,
+    rounds === 1 ? 'one round' : `medians of ${rounds} rounds`,
+    `${pins.toLocaleString('en')} pins from ${clients} clients, after ${
+      settings.importedPins.toLocaleString('en')
+    } imported pins`,
+    `${settings.addMebibytes} MiB added with the mock, ${settings.contentMebibytes} MiB of content`,
+    'a ratio above 1 is better'
+  ].join('; ')
+  const table = tableOf(figures, results)
+  console.log([about, ...tableText(table), ...failures.map((text) => `\nFAILED: ${text}`)].join('\n'))
   if (values.profile !== undefined) console.log((await profileLines(values.profile)).join('\n'))
   if (values.report !== undefined) await writeFile(values.report, reportHtml(about, table, memory.tracks))
+  // Exit explicitly, because a row that was stopped may still be waiting.
+  if (failures.length > 0 || interrupt.signal.aborted) process.exit(1)
 }
 
 if (values.browser) {

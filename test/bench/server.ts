@@ -38,6 +38,8 @@ export interface OpenOptions {
   readonly helia?: boolean
   /** Number of pins to prefill the store with, using one CRDT delta per pin. Applies only to pinswarm. */
   readonly unbatched?: number
+  /** Number of pins to load with `state import` before the start. The mock kubo has them too. */
+  readonly imported?: number
   /** Pinswarm only: output folder for CPU profiles. One is written at each stop. */
   readonly profile?: string | undefined
 }
@@ -51,6 +53,8 @@ export interface ServerKind {
   /** True if the benchmark can start and stop the server. Some measurements require this. */
   readonly controlled: boolean
   readonly isPinswarm: boolean
+  /** Pinswarm only: the path of the daemon program. Undefined for the default. */
+  readonly program?: string | undefined
   readonly open: (opening?: OpenOptions) => Promise<Server>
 }
 

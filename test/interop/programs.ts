@@ -52,7 +52,7 @@ function daemon (
         if (started.exitCode !== null || started.signalCode !== null) {
           throw new Error(`${program} exited with ${started.exitCode ?? started.signalCode}: ${log}`)
         }
-        await sleep(50)
+        await sleep(20)
       }
     },
     stop: async (signal) => {

@@ -67,9 +67,12 @@ export class RaftProcesses {
   readonly members: RaftProcess[] = []
   readonly secret = newSecret()
   readonly #env: NodeJS.ProcessEnv
+  readonly #program: string | undefined
   readonly #links: Array<{ readonly link: Link, readonly ends: readonly [string, string] }> = []
 
-  constructor (env: NodeJS.ProcessEnv = {}) {
+  /** `program` is the path of the pinswarm daemon, if not the default. */
+  constructor (env: NodeJS.ProcessEnv = {}, program?: string) {
+    this.#program = program
     this.#env = env
   }
 
@@ -109,7 +112,7 @@ export class RaftProcesses {
     const settings = { name: `${side}-${this.members.length}`, secret: this.secret, consensus: 'raft', env } as const
     const peer = side === 'go'
       ? await createGoPeer({ ...settings, kuboApiPort: ipfs.port })
-      : await createPeerProcess({ ...settings, ipfs: ipfs.port })
+      : await createPeerProcess({ ...settings, ipfs: ipfs.port, program: this.#program })
     const get = async (path: string): Promise<string> => await (await fetch(peer.base + path)).text()
     const service = async (...args: string[]): Promise<string> =>
       'service' in peer ? peer.service(...args) : await output('ipfs-cluster-service', args, peer.env)

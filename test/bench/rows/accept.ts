@@ -1,6 +1,6 @@
 /** Pins from many concurrent clients, and measures response time, time until kubo has the pins, and CPU per pin. */
 import { pinRun } from '../load.ts'
-import { costText, withCosts } from '../proc.ts'
+import { costOf, withCosts } from '../proc.ts'
 import type { Server } from '../server.ts'
 import type { RowContext } from './row.ts'
 
@@ -9,7 +9,7 @@ export async function accept (
   { record: note, pins, clients, log: say }: RowContext,
   { base, control, pid }: Server
 ): Promise<string> {
-  const parties = { server: pid, 'mock kubo': control?.mock?.pid, client: () => process.pid }
+  const parties = { server: pid, mock: control?.mock?.pid }
   const { result, seconds } = await withCosts(
     parties,
     async () => await pinRun(base, pins, clients, { standIn: control?.mock, progress: say })
@@ -18,9 +18,9 @@ export async function accept (
   note('pinned', result.pinnedPerSecond)
   note('p50', result.p50)
   note('p99', result.p99)
-  const spent = seconds.get('server')
-  if (spent !== undefined) note('processor', spent / pins * 1000)
   // The CPU times show whether the bottleneck was the server or the benchmark itself.
-  say(`CPU time per pin, ms: ${costText(seconds, pins)}`)
+  note('processor', costOf(seconds, pins, 'server'))
+  note('mockProcessor', costOf(seconds, pins, 'mock'))
+  note('clientProcessor', result.clientCpu)
   return result.sample
 }

@@ -1,7 +1,7 @@
 /** Uploads random bytes to a two-peer cluster with mock kubos, and to a pinswarm peer with its embedded store. */
 import { newSecret } from '../../interop/programs.ts'
 import { addRun, call } from '../load.ts'
-import { costText, withCosts } from '../proc.ts'
+import { costOf, untilIdle, withCosts } from '../proc.ts'
 import { nameProfile } from '../profile.ts'
 import type { Server } from '../server.ts'
 import { withServer } from '../server.ts'
@@ -14,9 +14,9 @@ async function untilTwoPeers ({ base }: Server): Promise<void> {
   ) await new Promise((resolve) => setTimeout(resolve, 100))
 }
 
-/** Runs one upload, and prints each process's CPU cost to stderr. */
+/** Runs one upload, and records its speed and CPU time. */
 async function upload (
-  { record: note, log: say, settings }: RowContext,
+  { record: note, settings }: RowContext,
   figure: 'add' | 'addLocal' | 'addHelia',
   { base, pid, control }: Server,
   second?: Server
@@ -24,15 +24,19 @@ async function upload (
   const parties = {
     server: pid,
     second: second?.pid,
-    'mock kubo': control?.mock?.pid,
+    mock: control?.mock?.pid,
+    secondMock: second?.control?.mock?.pid,
     client: () => process.pid
   }
+  if (pid !== undefined) await untilIdle(pid())
   const { result, seconds } = await withCosts(
     parties,
     async () => await addRun(base, settings.addMebibytes, figure !== 'add')
   )
   note(figure, result)
-  say(`CPU time per MiB, ms: ${costText(seconds, settings.addMebibytes)}`)
+  if (figure === 'addHelia') return
+  note(`${figure}Processor`, costOf(seconds, settings.addMebibytes, 'server', 'second'))
+  note(`${figure}Overhead`, costOf(seconds, settings.addMebibytes, 'mock', 'secondMock', 'client'))
 }
 
 async function addToTwoPeers (stage: RowContext): Promise<void> {
@@ -58,7 +62,7 @@ export const add: OwnRow = {
   measureOwn: async (stage) => {
     if (!stage.kind.controlled) return
     await addToTwoPeers(stage)
-    if (stage.kind.isPinswarm) {
+    if (stage.kind.isPinswarm && !stage.settings.onlyTargets) {
       await withServer(stage.open({ helia: true, role: 'with Helia' }), async (server) => {
         await upload(stage, 'addHelia', server)
       })

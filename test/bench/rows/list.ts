@@ -1,5 +1,6 @@
 /** Measures full listings read by one client. */
 import { call } from '../load.ts'
+import { costOf, withCosts } from '../proc.ts'
 import type { ServerRow } from './row.ts'
 
 const listings = [
@@ -10,15 +11,18 @@ const listings = [
 
 export const list: ServerRow = {
   name: 'list',
-  measure: async ({ record: note, pins, kind, settings: { profile } }, { base }) => {
-    const times = profile === undefined ? 1 : 10
+  measure: async ({ record: note, pins: accepted, kind, settings }, { base, pid }) => {
+    const pins = accepted + settings.importedPins
+    const times = settings.profile === undefined ? 1 : 10
     for (const [path, first, total] of listings.flatMap((listing) => Array.from({ length: times }, () => listing))) {
-      const response = await call(base, 'GET', path)
-      if (response.lines < pins || kind.controlled && response.lines !== pins) {
+      if (settings.onlyTargets && total !== 'local') continue
+      const { result: response, seconds } = await withCosts({ server: pid }, async () => await call(base, 'GET', path))
+      if (kind.controlled ? response.lines !== pins : response.lines < accepted) {
         throw new Error(`GET ${path} on ${base} returned ${response.lines} lines for ${pins} pins`)
       }
       note(first, response.firstByte)
       note(total, response.total)
+      if (total === 'local') note('localProcessor', costOf(seconds, 1, 'server'))
     }
   }
 }

@@ -3,14 +3,16 @@
  * identity.
  */
 import { call } from '../load.ts'
+import { cpuTime } from '../proc.ts'
 import type { ServerRow } from './row.ts'
 
 export const restart: ServerRow = {
   name: 'restart',
-  measure: async ({ record: note }, { base, control }, sample) => {
+  measure: async ({ record: note }, { base, control, pid }, sample) => {
     if (control === undefined) return
     await control.stop()
     note('restart', await control.start() / 1000)
+    if (pid !== undefined) note('restartProcessor', cpuTime(pid()))
     const { status } = await call(base, 'GET', `/allocations/${sample}`)
     if (status !== 200) throw new Error(`after the restart GET /allocations/${sample} returned ${status}`)
   }

@@ -3,7 +3,6 @@
  * a server and produces one or more measurements.
  */
 import type { FigureName } from '../figures.ts'
-import type { RowName } from '../options.ts'
 import type { OpenOptions, Server, ServerKind } from '../server.ts'
 
 /** The settings and helpers that are passed to each benchmark. */
@@ -19,7 +18,13 @@ export interface RowContext {
 }
 
 export interface RowSettings {
+  /** Whether to skip the measurements that have no target. */
+  readonly onlyTargets: boolean
+  /** Number of pins that the main server has before it accepts any. */
+  readonly importedPins: number
   readonly addMebibytes: number
+  /** The size of the file in the content benchmarks. */
+  readonly contentMebibytes: number
   /** Number of files in the small-files upload. */
   readonly smallFiles: number
   /** Number of pins on the peer that a new peer syncs from. */
@@ -42,13 +47,13 @@ export interface RowSettings {
 
 /** A benchmark that runs against the server that all such benchmarks in a round share. */
 export interface ServerRow {
-  readonly name: RowName
+  readonly name: string
   /** `sample` is the CID of one of the server's pins. */
   readonly measure: (stage: RowContext, server: Server, sample: string) => Promise<void>
 }
 
 /** A benchmark that starts its own servers. It runs after the round's shared server has stopped. */
 export interface OwnRow {
-  readonly name: RowName
+  readonly name: string
   readonly measureOwn: (stage: RowContext) => Promise<void>
 }

@@ -1,15 +1,15 @@
 /**
  * Tests the benchmark tool: its results table, its report, and a small end-to-end run.
  */
-import { describe, expect, test } from 'vitest'
-import type { FigureName } from '../../bench/figures.ts'
+import { describe, expect, test, vi } from 'vitest'
+import { type FigureName, figures } from '../../bench/figures.ts'
 import type { RawOptions } from '../../bench/options.ts'
 import { serverBenchOptions } from '../../bench/options.ts'
 import { sharesOf } from '../../bench/profile.ts'
 import { reportHtml } from '../../bench/report.ts'
-import type { Results } from '../../bench/servers.ts'
+import type { ServerKind } from '../../bench/server.ts'
 import { benchServers } from '../../bench/servers.ts'
-import type { TableRow } from '../../bench/table.ts'
+import type { Results, TableRow } from '../../bench/table.ts'
 import { tableOf, tableText } from '../../bench/table.ts'
 
 const raw = (more: Partial<RawOptions> = {}): RawOptions => ({
@@ -22,6 +22,7 @@ const raw = (more: Partial<RawOptions> = {}): RawOptions => ({
   'newcomer-limit': '60',
   million: false,
   go: false,
+  targets: false,
   built: false,
   ...more
 })
@@ -36,7 +37,7 @@ const resultsOf = (columns: Readonly<Record<string, Column>>): Results =>
 
 describe('table', () => {
   const rowOf = (ours: Rounds, other: Rounds = []): TableRow | undefined =>
-    tableOf(resultsOf({ ours: { restart: ours }, Go: { restart: other } })).rows[0]
+    tableOf(figures, resultsOf({ ours: { restart: ours }, Go: { restart: other } })).rows[0]
 
   test.each<[number, string]>([
     [1.234, '1.23'],
@@ -57,26 +58,42 @@ describe('table', () => {
   })
 
   test.each<[Rounds, Rounds, string]>([
-    [[3000], [1000], '3.00'],
-    [[9, 1, 2], [8, 100, 7], '0.25'],
+    [[1000], [3000], '3.00'],
+    [[9, 1, 2], [8, 100, 7], '4.00'],
     [[], [1000], ''],
     [[4], ['71 in 60'], ''],
     [[4], [Number.NaN], '']
-  ])('the ratio of %j to %j is %j', (ours, other, ratio) => {
+  ])('the speed ratio of the times %j and %j is %j', (ours, other, ratio) => {
     expect(rowOf(ours, other)?.ratio).toBe(ratio)
   })
 
-  test('aligns the columns of the text, marks missing figures, and omits rows without data', () => {
+  test('prints Markdown with the targets first, marks missing figures, and omits rows without data', () => {
     const results = resultsOf({
-      ours: { newcomer: [9, '71 in 60', '72 in 60'], restart: [3, 1, 2] },
-      Go: { restart: [16] }
+      ours: { newcomer: [9, '71 in 60', '72 in 60'], restart: [3, 1, 2], pinned: [30] },
+      Go: { restart: [1], pinned: [20] }
     })
-    expect(tableText(tableOf(results))).toEqual([
-      '                                              ours    Go  ours/Go',
-      'ready after restart, s                        2.00  16.0     0.13',
-      'sync to a new pinswarm peer: all pins, s  71 in 60     -'
+    expect(tableText(tableOf(figures, results))).toEqual([
+      '',
+      '| Measurement | ours | Go | Ratio | Target |',
+      '|---|---|---|---|---|',
+      '| pins accepted and pinned /s, CRDT | 30.0 | 20.0 | 1.50 | ≥ 1.3 |',
+      '| ready after a restart, s | 2.00 | 1.00 | 0.50 | ≥ 1, missed |',
+      '',
+      '| Measurement | ours | Go | Ratio |',
+      '|---|---|---|---|',
+      '| sync to a new pinswarm peer: all pins, s | 71 in 60 | - |  |'
     ])
   })
+})
+
+test('reports the rows that fail or hang, and runs the remaining rows', async () => {
+  const options = serverBenchOptions(raw({ rounds: '1', only: 'small,api' }))
+  const open = vi.fn<ServerKind['open']>()
+    .mockReturnValueOnce(new Promise(() => {}))
+    .mockRejectedValueOnce(new Error('no server'))
+  const kinds = [{ name: 'broken', controlled: true, isPinswarm: false, open }]
+  const { failures } = await benchServers({ ...options, kinds, rowTimeout: 10 })
+  expect(failures).toEqual(['round 1, broken, small: stopped after 0.01 s', 'round 1, broken, api: no server'])
 })
 
 test('the report contains the table and a memory graph with gaps for missing samples', () => {
@@ -85,7 +102,7 @@ test('the report contains the table and a memory graph with gaps for missing sam
     lines: new Map([['ours', [{ at: 0, megabytes: 100 }, { at: 1, megabytes: Number.NaN }, { at: 2, megabytes: 50 }]]]),
     phases: [{ name: 'restart', from: 0, to: 2 }]
   }
-  const html = reportHtml('machine & load', tableOf(resultsOf({ ours: { restart: [2] } })), [track])
+  const html = reportHtml('machine & load', tableOf(figures, resultsOf({ ours: { restart: [2] } })), [track])
   expect(html).toContain('machine &#38; load')
   expect(html).toContain('<h2>a &#60;b&#62;</h2>')
   expect(html.match(/<path d="(M[\d. ]+M[\d. ]+)"/)).not.toBeNull()
@@ -127,17 +144,20 @@ test('a short benchmark of pinswarm produces all the selected measurements', asy
   )
   const [ours] = options.kinds
   if (ours === undefined) throw new Error('no pinswarm server kind in the options')
-  const { results, memory } = await benchServers({
+  const { results, memory, failures } = await benchServers({
     ...options,
     kinds: [ours],
     settings: { ...options.settings, newcomers: [ours] }
   })
+  expect(failures).toEqual([])
   const measured = results.get(ours.name)
   for (
     const figure of [
       'accepted',
       'pinned',
       'p99',
+      'mockProcessor',
+      'clientProcessor',
       'allocations',
       'local',
       'pins',

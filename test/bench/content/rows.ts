@@ -1,0 +1,4 @@
+/** The benchmarks that move real content. */
+import type { OwnRow } from '../rows/row.ts'
+
+export const contentRows: readonly OwnRow[] = []

@@ -1,0 +1,33 @@
+/** Sends the first pins of a new three-peer Raft cluster to its leader. */
+import { pinRun } from '../load.ts'
+import { costOf, untilIdle, withCosts } from '../proc.ts'
+import { leaderAmong, withCluster } from '../raft.ts'
+import type { OwnRow } from './row.ts'
+
+const maxPins = 5000
+
+export const raft: OwnRow = {
+  name: 'raft',
+  measureOwn: async ({ kind, record, log, clients, pins: wanted }) => {
+    if (!kind.controlled) return
+    const pins = Math.min(wanted, maxPins)
+    const side = kind.isPinswarm ? 'ours' : 'go'
+    await withCluster([side, side, side], async (members) => {
+      const [{ base, pid }] = await leaderAmong(members)
+      await untilIdle(pid())
+      const servers = Object.fromEntries(members.map(({ id, pid }) => [id, pid]))
+      const mocks = Object.fromEntries(members.map(({ id, ipfs }) => [`mock of ${id}`, ipfs.pid]))
+      // The run ends when all three mocks have all pins.
+      const standIn = {
+        pins: async () => Math.min(...await Promise.all(members.map(async ({ ipfs }) => await ipfs.pins())))
+      }
+      const { result, seconds } = await withCosts(
+        { ...servers, ...mocks },
+        async () => await pinRun(base, pins, clients, { standIn, progress: log })
+      )
+      record('raft', result.pinnedPerSecond)
+      record('raftProcessor', costOf(seconds, pins, ...Object.keys(servers)))
+      record('raftOverhead', costOf(seconds, pins, ...Object.keys(mocks)) + result.clientCpu)
+    }, kind.program)
+  }
+}
