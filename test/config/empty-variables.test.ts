@@ -52,7 +52,7 @@ test('the tables of expected behavior for empty values cover every variable exce
   const all = sections.filter(({ schema }) => schema !== raftSchema).flatMap(({ schema, prefix }) =>
     variablesOf(schema, prefix)
   )
-  expect([...kept, ...Object.keys(emptied), ...refused, ...pinswarmOnly.kept, ...pinswarmOnly.refused].toSorted())
+  expect([...kept, ...Object.keys(emptied), ...refused, ...Object.values(pinswarmOnly).flat()].toSorted())
     .toEqual(
       all.toSorted()
     )
@@ -78,6 +78,13 @@ test('empty list and map variables clear the value and warn that it differs from
       )
     ])
   }
+})
+
+test('empty variables turn off the listeners and the third parties of the public IPFS node', () => {
+  const { written } = read(withHelia, Object.fromEntries(pinswarmOnly.emptied.map((variable) => [variable, ''])))
+  expect(written['ipfs_connector']).toMatchObject({
+    helia: { listen_multiaddress: [], bootstrap: [], delegated_routers: [], fallback_gateways: [] }
+  })
 })
 
 test('an empty variable causes no warning if the file has an equivalent value', () => {
