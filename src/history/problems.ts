@@ -10,7 +10,8 @@ import { errorText } from '../component.ts'
 import type { ReplicationReport } from '../replication/report.ts'
 import { timedCall } from '../rpc/timed-call.ts'
 import type { Problem, Survey } from './alerts.ts'
-import { countOfPins, nameOfPeer } from './recorder.ts'
+import { lacksSpace, machineName } from './machines.ts'
+import { countOfPins } from './recorder.ts'
 import type { AlertName } from './types.ts'
 
 export interface ProblemSources
@@ -21,8 +22,6 @@ export interface ProblemSources
   readonly report: (isFresh: boolean) => Promise<ReplicationReport | undefined>
 }
 
-/** Storage counts as full below this many free bytes, or below 5% of a small capacity. */
-const minFree = 100e6
 /** The number of surveys that request a fresh report after a peer has failed or recovered. */
 const freshReports = 8
 
@@ -67,16 +66,16 @@ export class ProblemFinder {
           return left > 0 || report?.caveats.includes('syncing') === true ? undefined : resolutions[name]('')
         }
         const member = byId.get(peer)
-        if (member === undefined) return `Peer …${peer.slice(-8)} is no longer in the cluster`
+        if (member === undefined) return `${machineName(peer)} is no longer in the cluster`
         const isKnown = name.startsWith('storage_') ? !unchecked.has(peer) : member.state === 'present'
-        return isKnown ? resolutions[name](nameOfPeer(member)) : undefined
+        return isKnown ? resolutions[name](machineName(member.id, member.name)) : undefined
       }
     }
   }
 
   /** `isChecked` is false if the server's free space is unknown. */
   async #ofServer (member: Member, options: AbortOptions): Promise<{ problem?: Problem, isChecked: boolean }> {
-    const [peer, shown] = [member.id.toString(), nameOfPeer(member)]
+    const [peer, shown] = [member.id.toString(), machineName(member.id, member.name)]
     if (member.state === 'silent') {
       return { problem: { name: 'offline', peer, text: `${shown} is offline` }, isChecked: false }
     }
@@ -84,7 +83,7 @@ export class ProblemFinder {
     if (this.#announcesSpace(member.id)) return { isChecked: true }
     try {
       const { repoSize, storageMax } = await timedCall(this.#sources, member.id, 'IPFSConnector.RepoStat', {}, options)
-      if (Number(storageMax - repoSize) > Math.min(minFree, Number(storageMax) / 20)) return { isChecked: true }
+      if (!lacksSpace(Number(storageMax - repoSize), Number(storageMax))) return { isChecked: true }
       const text = `${shown} is full. Raise its storage limit, free disk space or remove pins`
       return { problem: { name: 'storage_full', peer, text }, isChecked: true }
     } catch (error) {
@@ -98,7 +97,7 @@ export class ProblemFinder {
   /** Returns true if a peer's valid `freespace` metric shows enough space, which saves a request. */
   #announcesSpace (peer: PeerId): boolean {
     const metric = this.#sources.monitor.latestValid('freespace').find((each) => each.peer.equals(peer))
-    return Number(metric?.value) >= minFree
+    return !lacksSpace(Number(metric?.value) || 0)
   }
 
   /** A failed request alone may be a network problem. A peer whose storage has failed also stops its disk metric. */
@@ -110,7 +109,9 @@ export class ProblemFinder {
   #misconfigured (servers: ReadonlyMap<string, Member>): readonly Problem[] {
     const about = (name: AlertName, id: PeerId, text: (peer: string) => string): readonly Problem[] => {
       const member = servers.get(id.toString())
-      return member === undefined ? [] : [{ name, peer: id.toString(), text: text(nameOfPeer(member)) }]
+      return member === undefined
+        ? []
+        : [{ name, peer: id.toString(), text: text(machineName(member.id, member.name)) }]
     }
     return [
       ...wrongClocks(this.#sources).flatMap(({ peer }) =>
@@ -134,7 +135,7 @@ function ofPins (report: ReplicationReport, failures: readonly Problem[]): reado
   const { counts, overdue, offline, reconciler } = report
   // The report also counts new pins that are still being fetched. Unless a server has failed, wait for the grace period.
   const unavailable = failures.length > 0 ? counts.unavailable : Math.min(counts.unavailable, overdue)
-  const names = offline.slice(0, 3).map(({ id, name }) => name.slice(0, 80) || `peer …${id.slice(-8)}`)
+  const names = offline.slice(0, 3).map(({ id, name }) => machineName(id, name))
   const cause = names.length === 0 ? '' : `. Offline: ${names.join(', ')}`
   const remedy = reconciler === undefined ? '. No peer has automatic repair turned on' : ''
   return [

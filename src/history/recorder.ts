@@ -11,6 +11,7 @@ import { listText } from '../format-list.ts'
 import type { Pin } from '../pin/pin.ts'
 import type { Store } from '../store/store.ts'
 import { History } from './history.ts'
+import { machineName } from './machines.ts'
 import type { HistoryEntry } from './types.ts'
 
 export interface RecorderComponents {
@@ -40,8 +41,6 @@ const mergeGap = 30_000
 const maxMergeTime = 3_600_000
 const maxNames = 3
 
-export const nameOfPeer = ({ id, name }: Pick<Member, 'id' | 'name'>): string =>
-  name.slice(0, 80) || `Peer …${id.toString().slice(-8)}`
 export const countOfPins = (count: number): string => count === 1 ? '1 pin' : `${count} pins`
 const noPins = (): Pins => ({ count: 0, names: [] })
 /** Matches the parts of sharded content, and the self-referencing pin that makes Go peers announce their heads. */
@@ -167,7 +166,7 @@ export class Recorder implements Startable {
   #recordMember (member: Member): void {
     const { name, kind, state } = member
     if (kind === 'tab') return
-    const [peer, shown] = [member.id.toString(), nameOfPeer(member)]
+    const [peer, shown] = [member.id.toString(), machineName(member.id, name)]
     const before = this.#names.get(peer)
     if (state === 'gone') {
       this.#names.delete(peer)

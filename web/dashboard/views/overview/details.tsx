@@ -1,6 +1,7 @@
 /** The technical details: the connections, the peers' versions and addresses, and the state of the pinset. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
+import { machineName } from '../../../../src/history/machines.ts'
 import { isSynchronized } from '../../../../src/records/progress.ts'
 import type { PeerInfo } from '../../../../src/rpc/methods.ts'
 import { explainError } from '../../problem.ts'
@@ -21,7 +22,7 @@ import {
   useLoaded
 } from '../../ui/index.ts'
 import { NetworkGraph } from './graph.tsx'
-import { type Machine, machineName } from './machines.ts'
+import type { Machine } from './machines.ts'
 
 interface Props {
   readonly session: Session

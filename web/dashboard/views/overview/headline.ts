@@ -1,10 +1,11 @@
 /** Answers "are my files safe?" in one sentence. Only a current inventory without doubts may say "safe". */
+import { machineName } from '../../../../src/history/machines.ts'
 import type { Inventory, InventoryPeer } from '../../../../src/replication/inventory/report.ts'
 import { formatCount, plural } from '../../format.ts'
 import { httpStatus, problemText } from '../../problem.ts'
 import type { InventoryState } from '../../session/inventory.ts'
 import type { Tone } from '../../ui/index.ts'
-import { type Machine, machineName } from './machines.ts'
+import type { Machine } from './machines.ts'
 import { files, filesWithSize, machinesAre, offlineText } from './phrases.ts'
 
 export interface Headline {

@@ -1,4 +1,5 @@
 /** Combines what the member list, the inventory and the storage reports say about each machine. */
+import { lacksSpace, machineName } from '../../../../src/history/machines.ts'
 import type { Inventory, InventoryPeer } from '../../../../src/replication/inventory/report.ts'
 import type { Member } from '../../session/members.ts'
 
@@ -33,14 +34,9 @@ export interface MachineSources {
   readonly spaces: ReadonlyMap<string, Space>
 }
 
-export const machineName = (id: string, name: string): string => name === '' ? `Peer …${id.slice(-8)}` : name
-
-/** A server with fewer free bytes than this counts as full, because a typical file no longer fits. */
-const minFree = 100e6
-
-/** Returns true if new files will fail on a server. A small store counts as full only when 95% of it is used. */
+/** Returns true if new files will fail on a server. */
 export const isFull = ({ state, space }: Machine): boolean =>
-  state !== 'offline' && space !== undefined && space.free <= Math.min(minFree, (space.limit ?? Infinity) / 20)
+  state !== 'offline' && space !== undefined && lacksSpace(space.free, space.limit)
 
 const needsAttention = (machine: Machine): boolean =>
   machine.state === 'offline' || machine.state === 'unresponsive' || isFull(machine)

@@ -1,10 +1,10 @@
 /** Shows the copies that the cluster is making, or waiting to make. */
 import type { JSX } from 'preact'
+import { machineName } from '../../../../src/history/machines.ts'
 import type { Inventory } from '../../../../src/replication/inventory/report.ts'
 import type { ReplicationReport } from '../../../../src/replication/report.ts'
 import { formatDuration } from '../../format.ts'
 import { formatCount, Panel, plural, Progress } from '../../ui/index.ts'
-import { machineName } from './machines.ts'
 import { files, machinesAre } from './phrases.ts'
 
 /** Returns one sentence for each thing that is in progress. */

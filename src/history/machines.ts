@@ -1,0 +1,8 @@
+/** The rules that alerts and the dashboard share for describing a machine. */
+
+/** Returns the peer name, or the end of the peer ID if there is no name. */
+export const machineName = (id: { readonly toString: () => string }, name = ''): string =>
+  name.slice(0, 80) || `Peer …${id.toString().slice(-8)}`
+
+/** Returns true if a typical file no longer fits: at most 100 MB are free, or 5% of a small capacity. */
+export const lacksSpace = (free: number, capacity = Infinity): boolean => free <= Math.min(100e6, capacity / 20)
