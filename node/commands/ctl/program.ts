@@ -1,7 +1,9 @@
 /** Main module of `ipfs-cluster-ctl`: parses the arguments, runs the command and returns the exit code. */
 import type { JsonClient } from '../../../src/api/client/json-client.ts'
+import type { WaitFailedError } from '../../../src/api/client/wait.ts'
 import type { ApiError } from '../../../src/api/errors.ts'
 import { errorText } from '../../../src/component.ts'
+import { asObject, asText } from '../../../src/encoding/go/json.ts'
 import { printable } from '../../../src/encoding/printable.ts'
 import type { Candidates } from '../../../src/errors.ts'
 import type { LocalApi } from '../../apis/local-api.ts'
@@ -111,6 +113,14 @@ const formatCandidates = (candidates: readonly Candidates[] = []): string =>
     ).join('')
   }`
 
+/** Lists the first errors that peers reported for the pin. */
+const formatPeerErrors = ({ status }: WaitFailedError): string =>
+  Object.entries(asObject(status['peer_map'] ?? {}, 'peer_map')).flatMap(([id, info]) => {
+    const { peername, error } = asObject(info, 'peer_map')
+    const [name, text] = [asText(peername, 'peername') || id, asText(error, 'error')]
+    return text === '' ? [] : `    > ${printable(name).padEnd(20)} : ${printable(text)}\n`
+  }).slice(0, 5).join('')
+
 /**
  * Prints an error and returns the exit code. As in the Go implementation, API errors go to stdout and other errors go
  * to stderr.
@@ -133,8 +143,9 @@ async function reportError (error: unknown, encoding: Encoding, streams: Program
     streams.err(`${reason}\n`)
     return exitCodes.damage
   }
-  if (named(error, 'WaitFailedError')) streams.err(`error waiting for pin status: ${reason}\n`)
-  else streams.err(reason.startsWith('error ') ? `${reason}\n` : `error : ${reason}\n`)
+  if (named(error, 'WaitFailedError')) {
+    streams.err(`error waiting for pin status: ${reason}\n${formatPeerErrors(error as WaitFailedError)}`)
+  } else streams.err(reason.startsWith('error ') ? `${reason}\n` : `error : ${reason}\n`)
   return exitCodes.local
 }
 

@@ -278,7 +278,9 @@ test('--wait returns as soon as enough peers have the pin, a peer reports an err
   const failed = await inProcess(['pin', 'add', '--wait', pinCid])
   expect([failed.code, failed.stderr]).toEqual([
     1,
-    'error waiting for pin status: error has occurred while attempting to reach status: pinned\n'
+    expect.stringMatching(
+      /^error waiting for pin status: error has occurred while attempting to reach status: pinned\n {4}> \w+ +: \S/
+    )
   ])
   cluster.statusOfPins = 'pinned'
   expect((await inProcess(['add', '--wait', '-Q', 'hello.txt'])).code).toBe(0)
