@@ -94,6 +94,20 @@ describe('a client that reads slowly', () => {
       expect(reading).toBe(0)
     }, waitOptions)
   })
+
+  test('is disconnected at the stall timeout, which ends its response', async () => {
+    const { cluster, open } = await serve({ stallTimeout: 300 })
+    let hasEnded = false
+    cluster.pinLines = async function* () {
+      try {
+        for (;;) yield [new Uint8Array(100_000).fill(0x20)]
+      } finally {
+        hasEnded = true
+      }
+    }
+    open('GET /allocations HTTP/1.1\r\nHost: x\r\n\r\n').pause()
+    await vi.waitFor(() => expect(hasEnded).toBe(true))
+  })
 })
 
 describe('a client that sends nothing or sends slowly', () => {
