@@ -232,7 +232,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     const listeners = publicListeners(options.hasApis ? config : { ...config, gateway: undefined })
     if (listeners.gateway !== undefined || listeners.network !== undefined) {
       const { openSharing } = await import('./sharing/open-sharing.ts')
-      sharing = openSharing({ ...options, peer, members, store }, listeners)
+      sharing = openSharing({ ...options, peer, members, publicNode, store }, listeners)
       await stack.start(sharing, abort)
     }
 
@@ -241,7 +241,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     const routes = [
       ...historyRoutes(recorder),
       ...joinPageRoutes(joinPage, options.file, options.config),
-      ...sharingRoutes((host) => sharingInfo(config, sharing?.addresses() ?? [], host)),
+      ...sharingRoutes(async (host) => await sharingInfo(config, sharing, host)),
       ...alertRoutes(alerting.alerts),
       ...settingsRoutes(settingsHost({ ...options, cluster: peer, history, webhook: alerting.webhook }))
     ]

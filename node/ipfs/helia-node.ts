@@ -4,7 +4,7 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { ComponentLogger } from '../../src/component.ts'
+import type { AbortOptions, ComponentLogger } from '../../src/component.ts'
 import type { HeliaConfig } from '../../src/config/sections/helia.ts'
 import type { HeliaOptions } from '../../src/ipfs/embedded/helia.ts'
 import { HeliaConnector } from '../../src/ipfs/embedded/helia.ts'
@@ -75,7 +75,11 @@ export async function openHelia (
     const publicNode = options.publicNetwork && await startPublicNode(folder, key, logger, options.publicNetwork)
     if (publicNode !== undefined) onPublicNode?.(publicNode)
     const network = contentNode({ key, storage, logger, publicNode }, options)
-    return new HeliaConnector({ storage, store, network, members, measures, logger }, options)
+    const resolveName = async (path: string, abort: AbortOptions): Promise<string> => {
+      const [names, { DhtClient }] = await Promise.all([import('./names/names.ts'), import('./dht/dht-client.ts')])
+      return await names.resolveName(path, { dht: publicNode && new DhtClient(publicNode.libp2p) }, abort)
+    }
+    return new HeliaConnector({ storage, store, network, members, resolveName, measures, logger }, options)
   } catch (error) {
     await store.close()
     throw error

@@ -1,5 +1,5 @@
 /** Derives from the configuration which public listeners a peer has, and what follows for its APIs. */
-import type { SharingInfo } from '../../src/api/routes/sharing.ts'
+import type { AnnounceInfo, SharingInfo } from '../../src/api/routes/sharing.ts'
 import type { Config } from '../../src/config/config.ts'
 import type { GatewayConfig } from '../../src/config/sections/gateway.ts'
 import type { HttpApiConfig } from '../../src/config/sections/http-api.ts'
@@ -41,13 +41,26 @@ function linkBase ({ gateway }: Config, addresses: readonly string[], apiHost: s
   return `http://${URL.parse(`http://${apiHost ?? ''}`)?.hostname ?? 'localhost'}:${port}`
 }
 
-/** `addresses` are those on which the gateway listens. */
-export function sharingInfo (config: Config, addresses: readonly string[], apiHost: string | null): SharingInfo {
+/** The state of the running public listeners. */
+export interface SharingState {
+  /** Returns the multiaddrs on which the gateway listens. */
+  readonly addresses: () => readonly string[]
+  /** Returns undefined if the peer does not announce its pins. */
+  readonly announceInfo: () => Promise<AnnounceInfo | undefined>
+}
+
+export async function sharingInfo (
+  config: Config,
+  state: SharingState | undefined,
+  apiHost: string | null
+): Promise<SharingInfo> {
   const listeners = publicListeners(config)
+  const announce = await state?.announceInfo()
   return {
-    url: linkBase(config, addresses, apiHost),
+    url: linkBase(config, state?.addresses() ?? [], apiHost),
     serves_all: servesAll(listeners),
     public_network: listeners.network !== undefined,
-    kubo: config.ipfsConnector.kind === 'ipfshttp'
+    kubo: config.ipfsConnector.kind === 'ipfshttp',
+    ...announce === undefined ? {} : { announce }
   }
 }

@@ -12,22 +12,23 @@ import { PublicContent } from '../../src/sharing/public-content.ts'
 import type { Store } from '../../src/store/store.ts'
 import type { HttpServer } from '../http/server.ts'
 import { createHttpServer } from '../http/server.ts'
-import type { PublicListeners } from './listeners.ts'
+import type { PublicNode } from '../ipfs/public/public-node.ts'
+import { openAnnouncing } from './announcing.ts'
+import type { PublicListeners, SharingState } from './listeners.ts'
 import { servesAll } from './listeners.ts'
 
 export interface SharingComponents {
   readonly peer: ClusterPeer
   readonly members: MemberBlocks
+  readonly publicNode: PublicNode | undefined
   readonly store: Store
   readonly logger: ComponentLogger
   readonly config: () => Config
 }
 
-export interface Sharing extends Startable {
+export interface Sharing extends Startable, SharingState {
   /** Returns true if the embedded store may serve a block on the public IPFS network. */
   readonly isPublic: (cid: CID) => Promise<boolean>
-  /** Returns the multiaddrs on which the gateway listens. */
-  readonly addresses: () => readonly string[]
 }
 
 function gatewayServer (
@@ -58,7 +59,7 @@ function gatewayServer (
 }
 
 export function openSharing (components: SharingComponents, listeners: PublicListeners): Sharing {
-  const { peer, store, logger } = components
+  const { peer, publicNode, store, logger } = components
   const { self, connector, consensus: { log: { pinset } }, clock } = peer.context
   const log = logger.forComponent('gateway')
   const content = new PublicContent(
@@ -66,7 +67,10 @@ export function openSharing (components: SharingComponents, listeners: PublicLis
     servesAll(listeners) ? 'all' : 'shared'
   )
   const gateway = listeners.gateway && gatewayServer(components, content, listeners.gateway)
-  const services = gateway === undefined ? [content] : [content, gateway]
+  const announcing = publicNode?.settings.announce === true
+    ? openAnnouncing({ peer, content, publicNode, store, logger })
+    : undefined
+  const services = [content, gateway, announcing].filter((service) => service !== undefined)
   const onPin = ({ detail }: ClusterEvents['pin:added']): void => content.changed(detail)
   const onStatus = ({ detail }: ClusterEvents['status:changed']): void => {
     if (detail.status === 'pinned') content.changed(detail)
@@ -75,6 +79,7 @@ export function openSharing (components: SharingComponents, listeners: PublicLis
     isPublic: async (cid) =>
       listeners.network !== undefined && await content.access(cid, listeners.network) !== undefined,
     addresses: () => gateway?.addresses() ?? [],
+    announceInfo: async () => await announcing?.info(),
     start: async (options) => {
       peer.addEventListener('pin:added', onPin)
       peer.addEventListener('status:changed', onStatus)

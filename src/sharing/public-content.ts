@@ -109,6 +109,19 @@ export class PublicContent implements Startable {
     return found
   }
 
+  /** Yields the CIDs of the pins that a listener serves, in chunks. Includes those that this peer does not hold. */
+  async *roots (serve: Serve, options: AbortOptions): AsyncGenerator<readonly CID[]> {
+    for await (const pins of this.#components.pinset.listed(options)) {
+      yield (serve === 'all' ? pins : pins.filter(isShared)).map(({ cid }) => CID.parse(cid))
+    }
+  }
+
+  /** Returns true if the CID is the root of a public pin, and this peer holds all of its content. */
+  async holds (cid: CID, serve: Serve, options: AbortOptions): Promise<boolean> {
+    const pin = await this.#publicPin(cid, serve, options)
+    return pin !== undefined && await this.#holds(pin, options)
+  }
+
   /** Indexes a pin if necessary. Call it when a pin is added or changed, and when this peer has fetched its content. */
   changed (pin: Pick<Pin, 'cid' | 'metadata'>): void {
     if (this.#indexed === 'shared' && !isShared(pin)) return
@@ -147,23 +160,25 @@ export class PublicContent implements Startable {
   }
 
   async #scan (options: AbortOptions): Promise<void> {
-    const { pinset, clock } = this.#components
-    this.#scannedAt = clock.now()
+    this.#scannedAt = this.#components.clock.now()
     this.#scanAfter = scanInterval
-    for await (const pins of pinset.listed(options)) {
-      for (const { cid } of this.#indexed === 'all' ? pins : pins.filter(isShared)) {
-        await this.#attempt(`index ${cid}`, async () => await this.#add(CID.parse(cid), options))
-      }
+    for await (const cids of this.roots(this.#indexed, options)) {
+      for (const cid of cids) await this.#attempt(`index ${cid}`, async () => await this.#add(cid, options))
     }
     await this.#index.prune(async (cid) => await this.#publicPin(cid, this.#indexed, options) !== undefined, options)
   }
 
   /** Indexes a pin if it is public and this peer holds it. */
   async #add (cid: CID, options: AbortOptions): Promise<void> {
-    const { self, connector } = this.#components
     const pin = await this.#publicPin(cid, this.#indexed, options)
-    if (pin === undefined || pin.type === 'meta-pin' || !isAllocatedTo(pin, self) || await this.#index.has(pin)) return
+    if (pin === undefined || await this.#index.has(pin)) return
+    if (await this.#holds(pin, options)) await this.#index.add(pin, options)
+  }
+
+  async #holds (pin: Pin, options: AbortOptions): Promise<boolean> {
+    const { self, connector } = this.#components
+    if (pin.type === 'meta-pin' || !isAllocatedTo(pin, self)) return false
     const status = await connector.pinStatus(pin, options)
-    if (status === 'recursive' || status === 'direct') await this.#index.add(pin, options)
+    return status === 'recursive' || status === 'direct'
   }
 }

@@ -80,6 +80,7 @@ import pubsub from '../vectors/wire/pubsub.json' with { type: 'json' }
 import streams from '../vectors/wire/rpc-streams.json' with { type: 'json' }
 import type { Decoder } from './decoder.ts'
 import { pieces, readAll } from './decoder.ts'
+import { dhtDecoders } from './dht.ts'
 import { levelFiles, tableAround } from './level-files.ts'
 import { raftDecoders } from './raft.ts'
 import { relayDecoders } from './relay.ts'
@@ -686,6 +687,7 @@ const texts: readonly Decoder[] = [
 
 export const decoders: readonly Decoder[] = [
   ...wire,
+  ...dhtDecoders,
   ...raftDecoders,
   ...relayDecoders,
   ...rewardsDecoders,

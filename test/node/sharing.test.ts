@@ -77,7 +77,10 @@ it('prints links with file names, says what else is public, and exits with 1 if 
   const { peer } = cluster.at(0)
   await peer.pin(one, { name: 'trip/a b.jpg' })
   const info = { url: 'https://files.example', serves_all: true, public_network: false, kubo: true }
-  const { ctl } = await ctlFor(peer, { routes: [...editingRoutes, ...sharingRoutes(() => info)], clock: cluster.clock })
+  const { ctl } = await ctlFor(peer, {
+    routes: [...editingRoutes, ...sharingRoutes(async () => info)],
+    clock: cluster.clock
+  })
   const shared = await ctl('share', String(one), String(two))
   expect(shared).toMatchObject({ code: 1, out: `https://files.example/ipfs/${one}?filename=a%20b.jpg\n` })
   expect(shared.error).toMatch(/not part of the pinset\n.*serve: "all".*\n.*kubo/)

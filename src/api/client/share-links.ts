@@ -1,6 +1,6 @@
 /** Share links, and the notes about them that the command line and the dashboard show. */
 import type { AbortOptions } from '../../component.ts'
-import type { SharingInfo } from '../routes/sharing.ts'
+import type { AnnounceInfo, SharingInfo } from '../routes/sharing.ts'
 import type { JsonClient } from './json-client.ts'
 
 /** Calls `GET /sharing`. Go peers and browser tabs respond with 404. */
@@ -24,10 +24,31 @@ export const exposureNotes = ({ serves_all, kubo }: SharingInfo): readonly strin
   ...kubo ? ['This peer uses kubo, which publishes everything that it stores on its own network, shared or not.'] : []
 ]
 
+/** Returns the problems that keep other IPFS nodes from finding or fetching the pins of a peer that announces them. */
+const announceProblems = ({ reachability, advice, error }: AnnounceInfo): readonly string[] => [
+  ...reachability === 'unreachable' ? [`Other IPFS nodes cannot connect to this peer. ${advice}`] : [],
+  ...reachability === 'unknown' ? [`It is not known whether other IPFS nodes can connect to this peer. ${advice}`] : [],
+  ...error === '' ? [] : [`Announcing failed and will be retried: ${error}.`]
+]
+
+/** Returns the reasons why other IPFS nodes may not get a shared pin by its CID. */
+export function networkNotes ({ public_network, announce }: SharingInfo): readonly string[] {
+  if (announce !== undefined) return announceProblems(announce)
+  return public_network
+    ? [
+      'This peer does not announce pins, so other IPFS nodes cannot find them by CID. Set ipfs_connector.helia.announce to true.'
+    ]
+    : []
+}
+
+export const announceSummary = ({ announced, roots }: AnnounceInfo): string =>
+  `Announced on the public IPFS network: ${announced} of the ${roots} public pins that this peer holds.`
+
 /** Returns the notes that accompany a new link. */
 export const linkNotes = (info: SharingInfo): readonly string[] => [
   .../^http:\/\/(?:localhost|127(?:\.\d+){3}|\[::1\]):/.test(info.url)
     ? ['The link works only on the machine of the peer. For others, set gateway.url to the public address.']
     : [],
+  ...networkNotes(info),
   ...exposureNotes(info)
 ]

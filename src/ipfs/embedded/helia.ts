@@ -49,6 +49,8 @@ export interface HeliaComponents {
   readonly clock?: Clock | undefined
   /** Fetches blocks from cluster peers. Optional: leave it unset if there are no peers to query. */
   readonly members?: MemberBlocks | undefined
+  /** Returns the `/ipfs/` path that an `/ipns/` path points to. @default names are rejected */
+  readonly resolveName?: ((path: string, options: AbortOptions) => Promise<string>) | undefined
   /** Counters to update. @default private counters that are not reported */
   readonly measures?: Measures | undefined
 }
@@ -89,6 +91,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
   readonly #check: PinCheck
   readonly #fetcher: BlockFetcher
   readonly #network: ContentNetwork
+  readonly #resolveName: HeliaComponents['resolveName']
   readonly #log: Logger
   readonly #options: HeliaOptions
   readonly #measures: Measures
@@ -104,7 +107,8 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
   #stopping: Promise<void> | undefined
 
   constructor (
-    { storage, store, network, members, logger, measures = newMeasures(), clock = systemClock }: HeliaComponents,
+    { storage, store, network, members, resolveName, logger, measures = newMeasures(), clock = systemClock }:
+      HeliaComponents,
     options: HeliaOptions = {}
   ) {
     this.#storage = storage
@@ -112,6 +116,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     this.#pins = new PinRecords(store)
     this.#network = network
     this.#members = members
+    this.#resolveName = resolveName
     this.#measures = measures
     this.#uploads = new Uploads(clock, this.#stopped.signal)
     this.#app = new AppRecords(store, clock)
@@ -331,7 +336,8 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
   }
 
   async resolve (path: string, options: AbortOptions = {}): Promise<CID> {
-    return await resolvePath(path, (cid, get) => this.blockGet(cid, get), options)
+    const target = path.startsWith('/ipns/') ? await this.#resolveName?.(path, options) : undefined
+    return await resolvePath(target ?? path, (cid, get) => this.blockGet(cid, get), options)
   }
 
   async *blockPutStream (blocks: AsyncIterable<Block>, { signal }: AbortOptions = {}): AsyncGenerator<CID> {

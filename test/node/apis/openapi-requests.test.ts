@@ -3,7 +3,9 @@
  * embedded store.
  */
 import fc from 'fast-check'
+import { unescape } from 'node:querystring'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { dnsName } from '../../../node/ipfs/names/dnslink.ts'
 import { openApiOf } from '../../../src/api/openapi/document.ts'
 import { encodeJson } from '../../../src/encoding/go/json.ts'
 import { serverEndpoints } from '../../api/server-endpoints.ts'
@@ -28,9 +30,12 @@ const expectedErrors = [
   /^crdt consensus component cannot remove peers$/,
   /^\S+ is not a member of the cluster\./,
   /^could not dial \S+: /,
-  /^\/ip(?:fs|ld)\/[^]* was not found$/,
-  /^path: \/ipns\/[^]*: resolving IPNS names requires kubo$/
+  /^\/ip(?:fs|ld)\/[^]* was not found$/
 ]
+
+/** Returns true if the daemon would send a query to the machine's DNS server. */
+const hasDomainName = (path: string): boolean =>
+  dnsName(unescape(/^\/pins\/ipns\/([^/?]*)/.exec(path)?.[1] ?? '').split('/')[0] ?? '') !== undefined
 
 let peer: PeerProcess
 const roots: string[] = []
@@ -62,6 +67,7 @@ describe('requests generated from the OpenAPI document, sent to a daemon', () =>
   test.each(operationsOf(description))('%s %s', async (template, method, operation) => {
     await fc.assert(
       fc.asyncProperty(requestsTo(template, method, operation, fc.constantFrom(...roots)), async (request) => {
+        fc.pre(!hasDomainName(request.path))
         const response = await sendRequest(target, false, request)
         expect(validator.violation(request.method, request.path, response), response.text.slice(0, 300)).toBeUndefined()
         if (response.status >= 500) {

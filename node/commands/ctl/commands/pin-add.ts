@@ -24,7 +24,7 @@ flags override them. Existing pins are not changed, so you can interrupt the com
     ['pin add --wait --wait-timeout 10m bafy…', 'wait until the content is pinned'],
     ['pin add --from photos.csv --dry-run', 'show which CIDs and names would be pinned'],
     ['pin add --from nfts.csv --field image --field 3', 'pin the CIDs of two columns'],
-    ['pin add /ipns/docs.example.org', 'pin the current target of an IPNS name']
+    ['pin add /ipns/docs.example.org', 'pin the current target of a DNSLink name or an IPNS key']
   ],
   flags: {
     replication: integer('number of replicas; sets --replication-min and --replication-max', 'r'),

@@ -1,12 +1,19 @@
 /** `ipfs-cluster-ctl share` and `unshare`. */
-import { canShare, exposureNotes, linkNotes, shareLink, sharingInfo } from '../../../../src/api/client/share-links.ts'
+import {
+  canShare,
+  exposureNotes,
+  linkNotes,
+  networkNotes,
+  shareLink,
+  sharingInfo
+} from '../../../../src/api/client/share-links.ts'
 import type { SharingInfo } from '../../../../src/api/routes/sharing.ts'
 import type { JsonObject } from '../../../../src/encoding/go/json.ts'
 import { asObject, asText } from '../../../../src/encoding/go/json.ts'
 import { printable } from '../../../../src/encoding/printable.ts'
 import { shareKey } from '../../../../src/pin/sharing.ts'
 import type { CtlContext } from '../command.ts'
-import { command, UsageError } from '../command.ts'
+import { command, toggle, UsageError } from '../command.ts'
 import { parseCid } from '../ids.ts'
 import { failOn, plural } from '../lists/lists.ts'
 
@@ -44,23 +51,48 @@ async function mark (
 
 const problems = (failed: number): string[] => failed === 0 ? [] : [`${plural(failed, 'pin')} failed`]
 
+function statusText (info: SharingInfo): string {
+  const { url, public_network, announce } = info
+  const lines = [
+    `Gateway:      ${url === '' ? 'none' : url}`,
+    `Public IPFS:  ${info.kubo ? 'managed by kubo' : public_network ? 'on' : 'off'}`,
+    ...announce === undefined ? [] : [
+      `Announced:    ${announce.announced} of ${plural(announce.roots, 'public pin')} on this peer`,
+      `Reachability: ${announce.reachability}`,
+      `Addresses:    ${announce.addresses.join(', ') || 'none'}`
+    ],
+    ...networkNotes(info),
+    ...exposureNotes(info)
+  ]
+  return lines.map((line) => `${printable(line)}\n`).join('')
+}
+
+const announceNote =
+  'This peer announces the shared pins that it holds in the public DHT. `share --status` shows the progress.'
+
 export const share = command({
   usage: '[CID]…',
   description:
     `Makes pins public, and prints their links. Anyone who knows the CID can then read the pin and everything that it links
 to, through the gateway of any peer. Without a CID, lists the links of all shared pins.
 
-The peer needs a gateway: set gateway.listen_multiaddress, or gateway.url if another peer runs it. A scoped token needs
-the scopes read, pin and share. A kubo publishes everything that it stores, independently of this command.`,
+The peer needs a gateway: set gateway.listen_multiaddress, or gateway.url if another peer runs it. On the public IPFS
+network, other nodes find a shared pin by its CID if a peer that holds it has ipfs_connector.helia.announce enabled.
+
+A scoped token needs the scopes read, pin and share. A kubo publishes everything that it stores, independently of
+this command.`,
   examples: [
     ['share bafy…', 'make a pin public, and print its link'],
-    ['share', 'list the shared pins']
+    ['share', 'list the shared pins'],
+    ['share --status', 'show whether other IPFS nodes can find and reach this peer']
   ],
-  flags: {},
+  flags: { status: toggle('show the gateway, the number of announced pins, and whether the peer is reachable') },
   run: async (context) => {
     const { client, args, out, err, signal } = context
     const cids = args.map((each) => parseCid(each))
+    if (context.flags.status && cids.length > 0) throw new UsageError('error : --status takes no CID')
     const info = await infoOf(context)
+    if (context.flags.status) return await out.value(info, () => statusText(info))
     const print = async (pin: JsonObject): Promise<void> => {
       const [cid, name] = [asText(pin['cid'], 'cid'), asText(pin['name'], 'name')]
       const url = shareLink(info, cid, name)
@@ -70,7 +102,7 @@ the scopes read, pin and share. A kubo publishes everything that it stores, inde
       for await (const pin of client.allocations({ filter: 'all', signal })) {
         if (asObject(pin['metadata'] ?? {}, 'metadata')[shareKey] === pin['cid']) await print(pin)
       }
-      for (const note of exposureNotes(info)) err(`${note}\n`)
+      for (const note of [...networkNotes(info), ...exposureNotes(info)]) err(`${printable(note)}\n`)
       return
     }
     if (!canShare(info)) {
@@ -79,7 +111,8 @@ the scopes read, pin and share. A kubo publishes everything that it stores, inde
       )
     }
     const failed = await mark(context, cids, true, print)
-    if (failed < cids.length) { for (const note of linkNotes(info)) err(`${note}\n`) }
+    const notes = [...info.announce === undefined ? [] : [announceNote], ...linkNotes(info)]
+    if (failed < cids.length) { for (const note of notes) err(`${printable(note)}\n`) }
     failOn(problems(failed), 'was shared')
   }
 })
@@ -101,7 +134,13 @@ that others have already made remain. Content that is also part of another share
       await out.value({ cid, changed }, () => `${cid} ${changed ? 'is no longer shared' : 'was not shared'}\n`)
     })
     if (failed < cids.length) {
-      const notes = ['Copies that were already downloaded or cached remain.', ...exposureNotes(info)]
+      const notes = [
+        'Copies that were already downloaded or cached remain.',
+        ...info.announce === undefined || info.serves_all
+          ? []
+          : ['The DHT lists this peer as a provider for up to 48 more hours.'],
+        ...exposureNotes(info)
+      ]
       for (const note of notes) err(`${note}\n`)
     }
     failOn(problems(failed), 'was unshared')

@@ -19,6 +19,8 @@ const pathOf = {
   }
 }
 const cannotResolve = 'IPFS cannot resolve the path'
+const noRecord = 'the name has no DNSLink or IPNS record'
+const noAnswer = 'the DNS server or the DHT did not respond'
 const cannotPin =
   'pinning failed because too few peers are available, the options conflict with each other or with the existing pin, or this peer is a follower'
 const cannotUnpin = 'unpinning failed: the CID is part of a sharded pin, or this peer is a follower'
@@ -95,14 +97,20 @@ export const pinOperations = {
     answers: value('Pin', 'the created pin'),
     failures: {
       400: 'invalid path or option; nothing is pinned',
-      404: noSource,
-      500: `${cannotResolve}, or ${cannotPin}`
+      404: `${noRecord}, or ${noSource}`,
+      500: `${cannotResolve}, or ${cannotPin}`,
+      503: noAnswer
     }
   },
   unpinPath: {
     summary: 'Unpin the CID that a path resolves to',
     path: pathOf,
     answers: value('Pin', 'the pin that was removed'),
-    failures: { 400: 'invalid path', 404: absent, 500: `${cannotResolve}, or ${cannotUnpin}` }
+    failures: {
+      400: 'invalid path',
+      404: `${noRecord}, or ${absent}`,
+      500: `${cannotResolve}, or ${cannotUnpin}`,
+      503: noAnswer
+    }
   }
 } satisfies Record<string, Operation>

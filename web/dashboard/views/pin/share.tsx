@@ -1,7 +1,14 @@
 /** The Share button of a pin's page, and the dialog that creates, shows and ends its link. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { canShare, exposureNotes, linkNotes, shareLink, sharingInfo } from '../../../../src/api/client/share-links.ts'
+import {
+  announceSummary,
+  canShare,
+  exposureNotes,
+  linkNotes,
+  shareLink,
+  sharingInfo
+} from '../../../../src/api/client/share-links.ts'
 import type { SharingInfo } from '../../../../src/api/routes/sharing.ts'
 import type { Pin } from '../../../../src/pin/pin.ts'
 import { isShared, shareKey } from '../../../../src/pin/sharing.ts'
@@ -43,6 +50,7 @@ function Explanation ({ pin, info }: { readonly pin: Pin, readonly info: Sharing
       <p>
         <a class="mono" href={link} target="_blank" rel="noreferrer">{link}</a>
       </p>
+      {info.announce !== undefined && <p>{announceSummary(info.announce)}</p>}
     </>
   )
 }

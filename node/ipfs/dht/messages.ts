@@ -1,0 +1,100 @@
+/** The messages of the DHT and AutoNAT v1 protocols that this peer sends itself. libp2p does not export their codecs. */
+import type { Libp2p, PeerId } from '@libp2p/interface'
+import { lpStream } from '@libp2p/utils'
+import type { Multiaddr } from '@multiformats/multiaddr'
+import { withTimeout } from '../../../src/async/signals.ts'
+import type { AbortOptions } from '../../../src/component.ts'
+import { errorText, systemClock } from '../../../src/component.ts'
+import { concat } from '../../../src/encoding/bytes.ts'
+import { multiaddrFromBytes, peerIdToBytes } from '../../../src/encoding/peer-ids.ts'
+import type { FieldHandler } from '../../../src/encoding/protobuf.ts'
+import { MessageWriter, readCheckedMessage } from '../../../src/encoding/protobuf.ts'
+import { varintBytes } from '../../../src/encoding/varint.ts'
+import { DecodeError } from '../../../src/errors.ts'
+
+export const dhtProtocol = '/ipfs/kad/1.0.0'
+export const autonatProtocol = '/libp2p/autonat/1.0.0'
+
+const maxResponseBytes = 1_048_576
+/** In ms. An AutoNAT server reports a failed dial only after 15 s. */
+const requestTimeout = 30_000
+
+/** Sends messages on a new stream, and returns the first response. */
+export async function request (
+  node: Pick<Libp2p, 'dialProtocol'>,
+  server: PeerId,
+  protocol: string,
+  messages: readonly Uint8Array[],
+  options: AbortOptions
+): Promise<Uint8Array> {
+  return await withTimeout(systemClock, requestTimeout, options, async (options) => {
+    const stream = await node.dialProtocol(server, protocol, options)
+    try {
+      const reader = lpStream(stream, { maxDataLength: maxResponseBytes })
+      stream.send(concat(messages.flatMap((message) => [varintBytes(message.length), message])))
+      const response = await reader.read(options)
+      await stream.close(options)
+      return response.subarray()
+    } catch (cause) {
+      stream.abort(new Error('the request failed', { cause }))
+      throw cause
+    }
+  })
+}
+
+function read (bytes: Uint8Array, handle: FieldHandler): void {
+  try {
+    readCheckedMessage(bytes, handle)
+  } catch (cause) {
+    throw new DecodeError(`invalid response: ${errorText(cause)}`, { cause })
+  }
+}
+
+/** Returns the values of a length-delimited field. */
+function valuesOf (bytes: Uint8Array, wanted: number): Uint8Array[] {
+  const values: Uint8Array[] = []
+  read(bytes, (field, reader) => {
+    if (field === wanted) values.push(reader.bytes())
+  })
+  return values
+}
+
+/** Encodes a peer with its addresses. Both protocols use this form. */
+export const encodePeer = (id: PeerId, addresses: readonly Multiaddr[]): Uint8Array =>
+  new MessageWriter().bytes(1, peerIdToBytes(id)).repeatedBytes(2, addresses.map(({ bytes }) => bytes)).finish()
+
+const dhtMessage = (type: number, key: Uint8Array): MessageWriter => new MessageWriter().int32(1, type).bytes(2, key)
+
+export const encodeGetValue = (key: Uint8Array): Uint8Array => dhtMessage(1, key).finish()
+/** `provider` is the result of `encodePeer`. */
+export const encodeAddProvider = (key: Uint8Array, provider: Uint8Array): Uint8Array =>
+  dhtMessage(2, key).bytes(9, provider).finish()
+export const encodeGetProviders = (key: Uint8Array): Uint8Array => dhtMessage(3, key).finish()
+
+/** Returns the value in a response to GET_VALUE, if it has one. */
+export const decodeValue = (bytes: Uint8Array): Uint8Array | undefined =>
+  valuesOf(bytes, 3).flatMap((record) => valuesOf(record, 2)).at(-1)
+
+/** Returns the binary peer IDs in a response to GET_PROVIDERS. */
+export const decodeProviders = (bytes: Uint8Array): Uint8Array[] =>
+  valuesOf(bytes, 9).flatMap((provider) => valuesOf(provider, 1))
+
+/** `peer` is the result of `encodePeer`. */
+export const encodeDial = (peer: Uint8Array): Uint8Array =>
+  new MessageWriter().bytes(2, new MessageWriter().bytes(1, peer).finish()).finish()
+
+/** The address at which an AutoNAT server reached the peer, `failed` if it could not, or `refused` if it did not try. */
+export type DialResult = Multiaddr | 'failed' | 'refused'
+
+const dialStatus = { ok: 0, dialError: 100 }
+
+export function decodeDialResponse (bytes: Uint8Array): DialResult {
+  const response = valuesOf(bytes, 3).at(-1) ?? new Uint8Array()
+  let status = dialStatus.ok
+  read(response, (field, reader) => {
+    if (field === 1) status = reader.int32()
+  })
+  if (status === dialStatus.dialError) return 'failed'
+  const address = valuesOf(response, 3).at(-1)
+  return status === dialStatus.ok && address !== undefined ? multiaddrFromBytes(address) : 'refused'
+}
