@@ -107,7 +107,7 @@ export default defineConfig({
           ...common,
           name: 'network',
           include: [
-            process.env['NETWORK_SUITE'] === 'community' ? 'test/network/community/*.test.ts' : 'test/network/*.test.ts'
+            `test/network/${process.env['NETWORK_SUITE']?.concat('/') ?? ''}*.test.ts`
           ],
           sequence: { groupOrder: 1 },
           maxWorkers: 32,

@@ -133,6 +133,14 @@ export class Daemon {
     return invitation
   }
 
+  /** Returns the CPU time in seconds and the peak memory in MiB of the running daemon. */
+  async usage (): Promise<{ readonly cpu: number, readonly peakMemory: number }> {
+    const read = async (name: string): Promise<string> => await readFile(`/proc/${this.#process?.pid}/${name}`, 'utf8')
+    const [user, system] = (await read('stat')).replace(/^.*\) /, '').split(' ').slice(11, 13)
+    const kibibytes = /VmHWM:\s*(\d+)/.exec(await read('status'))?.[1]
+    return { cpu: (Number(user) + Number(system)) / 100, peakMemory: Math.round(Number(kibibytes) / 1024) }
+  }
+
   /** Reads a file of the configuration folder. */
   async file (name: string): Promise<string> {
     return await readFile(join(this.folder, name), 'utf8')
