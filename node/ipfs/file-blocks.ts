@@ -7,9 +7,10 @@ import { base32 } from 'multiformats/bases/base32'
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { decode } from 'multiformats/hashes/digest'
-import { randomBytes } from 'node:crypto'
 import { access, constants, mkdir, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
+import { forEachConcurrently } from '../../src/async/concurrently.ts'
 import { Semaphore } from '../../src/async/semaphore.ts'
 import type { Logger } from '../../src/component.ts'
 import { errorText } from '../../src/component.ts'
@@ -24,11 +25,13 @@ import { codeOf } from '../system/files.ts'
 import { readFile, rename, stat, unlink, writeFile } from './file-io.ts'
 import { FileSync } from './file-sync.ts'
 import { smallBlock, SmallBlocks } from './small-blocks.ts'
+import { UsedSpace } from './used-space.ts'
 
-/** File that records the bytes in use, written on a clean close. If it is missing, the size is recounted. */
-const sizeFile = 'size'
 const temporary = '.tmp'
-const countBatchSize = 64
+/** Number of files measured concurrently in a recount. More would delay other work in Node's thread pool. */
+const countConcurrency = 8
+/** Number of blocks that `all` yields in one turn of the event loop. */
+const blocksPerTurn = 500
 /** Maximum number of open files. A batch may contain thousands of blocks, and file descriptors are limited. */
 const maxOpenFiles = 64
 /**
@@ -44,6 +47,20 @@ const cidOf = (key: string): CID => CID.createV1(raw.code, decode(base32.decode(
 
 const hasBytes = async (file: string, bytes: Uint8Array): Promise<boolean> =>
   await readFile(file).then((found) => Buffer.compare(found, bytes) === 0, () => false)
+
+/** Returns the keys of the block files in a subfolder. Ignores files with other names. */
+const keysIn = async (folder: string): Promise<readonly string[]> =>
+  (await readdir(folder)).filter((name) => /^b[a-z2-7]{10,300}$/.test(name))
+
+async function bytesIn (folder: string, signal: AbortSignal): Promise<number> {
+  let bytes = 0
+  await forEachConcurrently(await keysIn(folder), countConcurrency, async (key) => {
+    signal.throwIfAborted()
+    const size = await stat(`${folder}/${key}`).then((status) => status.size, () => 0)
+    bytes += size
+  })
+  return bytes
+}
 
 /** The disk is full although usage is below StorageMax. */
 class DiskFullError extends StorageFullError {
@@ -68,8 +85,7 @@ export class FileBlocks implements BlockStorage {
   readonly #log: Logger
   readonly #folders = new Map<string, Promise<unknown>>()
   readonly #writing = new Map<string, Promise<void>>()
-  #counting: Promise<void> = Promise.resolve()
-  #counted = false
+  readonly #used: UsedSpace
   /**
    * Keys of files that could not be read. These blocks are reported as missing, but their files are not deleted,
    * because the error may be temporary.
@@ -77,17 +93,7 @@ export class FileBlocks implements BlockStorage {
   readonly #unreadable = new Set<string>()
   #onDamage: DamageHandler = (remove) => remove()
   #closed = false
-  #size = 0n
-  /**
-   * Random prefix for temporary file names. The process ID is unsuitable, because in a container it is the same on
-   * every start.
-   */
-  readonly #run = randomBytes(4).toString('hex')
   #serial = 0
-  /**
-   * Keys of the block files written while the startup count of stored bytes is running. The count skips these files.
-   */
-  #fresh: Set<string> | undefined
   readonly #unsynced: FileSync | undefined
   readonly #small: SmallBlocks | undefined
   readonly #files = new Semaphore(maxOpenFiles)
@@ -96,11 +102,13 @@ export class FileBlocks implements BlockStorage {
     this.#folder = folder
     this.storageMax = storageMax
     this.#log = log
+    this.#used = new UsedSpace(folder, log)
     this.#unsynced = sync ? new FileSync(folder) : undefined
     this.#small = store === undefined ? undefined : new SmallBlocks(store, {
       sync,
       reserve: (bytes) => {
-        this.#reserve(BigInt(bytes))
+        this.#requireSpace(bytes)
+        this.#used.add(bytes)
       }
     })
   }
@@ -114,20 +122,26 @@ export class FileBlocks implements BlockStorage {
   ): Promise<FileBlocks> {
     const blocks = new FileBlocks(folder, storageMax, log, options)
     await mkdir(folder, { recursive: true })
-    const path = join(folder, sizeFile)
-    const text = await readFile(path).then((bytes) => new TextDecoder().decode(bytes), () => '')
-    await rm(path, { force: true })
-    if (/^\d{1,19}$/.test(text)) {
-      blocks.#size = BigInt(text)
-      blocks.#counted = true
-    } else {
-      blocks.#counting = blocks.#count().catch((error: unknown) => {
-        log.error('failed to count the stored blocks: %s', error)
-      }).finally(() => {
-        blocks.#fresh = undefined
-      })
-    }
+    await blocks.#removeTemporaryFiles()
+    await blocks.#used.open({
+      outsideFolders: async (signal) => await blocks.#small?.count(signal) ?? 0,
+      folders: async () => await blocks.#subfolders(),
+      inFolder: async (subfolder, signal) => await bytesIn(subfolder, signal)
+    })
     return blocks
+  }
+
+  /** Removes the partial files that a killed process left. */
+  async #removeTemporaryFiles (): Promise<void> {
+    for (const name of await readdir(this.#folder)) {
+      if (name.endsWith(temporary)) await this.#removeTemporary(join(this.#folder, name))
+    }
+  }
+
+  async #removeTemporary (file: string): Promise<void> {
+    await rm(file, { force: true }).catch((error: unknown) => {
+      this.#log.debug('failed to remove %s: %s', file, errorText(error))
+    })
   }
 
   #path (key: string): { readonly folder: string, readonly file: string } {
@@ -195,6 +209,7 @@ export class FileBlocks implements BlockStorage {
   }
 
   async #store (key: string, bytes: Uint8Array): Promise<void> {
+    await this.#used.known()
     if (this.#small === undefined || bytes.length > smallBlock) {
       await this.#withFile(async () => {
         await this.#write(key, bytes)
@@ -206,15 +221,15 @@ export class FileBlocks implements BlockStorage {
     }
   }
 
-  #reserve (bytes: bigint): void {
-    if (bytes > 0n && this.#size + bytes > this.storageMax) throw new StorageFullError(this.#size, this.storageMax)
-    this.#size += bytes
+  #requireSpace (bytes: number): void {
+    const used = this.#used.bytes + this.#used.uncertainty
+    if (bytes > 0 && used + BigInt(bytes) > this.storageMax) throw new StorageFullError(used, this.storageMax)
   }
 
   /** Converts a disk-full error to a DiskFullError, and returns other errors unchanged. */
   #mapError (error: unknown): unknown {
     const isFull = fullCodes.has(codeOf(error)) || error instanceof StoreError && error.reason === 'full'
-    return isFull ? new DiskFullError(this.#size, this.storageMax, error) : error
+    return isFull ? new DiskFullError(this.#used.bytes, this.storageMax, error) : error
   }
 
   async #write (key: string, bytes: Uint8Array): Promise<void> {
@@ -222,24 +237,19 @@ export class FileBlocks implements BlockStorage {
     const present = await stat(file).catch(() => undefined)
     // Skip the write if the file already has the right content. A damaged file is overwritten.
     if (present?.size === bytes.length && await hasBytes(file, bytes)) return
-    // Wait until the stored bytes have been counted at startup, so that the count includes the old file before it is
-    // replaced.
-    if (present !== undefined) await this.#counting
-    const added = BigInt(bytes.length - (present?.size ?? 0))
-    this.#reserve(added)
-    this.#fresh?.add(key)
-    const partial = join(this.#folder, `${this.#run}-${this.#serial++}${temporary}`)
+    const growth = bytes.length - (present?.size ?? 0)
+    this.#requireSpace(growth)
+    const partial = join(this.#folder, `${this.#serial++}${temporary}`)
     try {
-      await this.#makeFolder(folder)
-      await writeFile(partial, bytes)
-      await rename(partial, file)
+      await this.#used.change(folder, growth, async () => {
+        await this.#makeFolder(folder)
+        await writeFile(partial, bytes)
+        await rename(partial, file)
+      })
       this.#unsynced?.add(folder, file)
       if (this.#unsynced !== undefined && this.#unsynced.size >= maxUnsynced) await this.#unsynced.run()
     } catch (error) {
-      this.#size -= added
-      await rm(partial, { force: true }).catch((failure: unknown) => {
-        this.#log.debug('failed to remove %s: %s', partial, errorText(failure))
-      })
+      await this.#removeTemporary(partial)
       throw this.#mapError(error)
     }
   }
@@ -261,14 +271,11 @@ export class FileBlocks implements BlockStorage {
 
   async delete (cid: CID): Promise<boolean> {
     const key = blockKey(cid)
-    const { file } = this.#path(key)
-    // Wait for the startup count of stored bytes. Deleting first would subtract a size that was never added.
-    await this.#counting
+    const { folder, file } = this.#path(key)
     const wasSmall = await this.#small?.delete(key) === true
     try {
       const { size } = await stat(file)
-      await unlink(file)
-      this.#size -= BigInt(size)
+      await this.#used.change(folder, -size, async () => await unlink(file))
       return true
     } catch (error) {
       if (isMissing(error)) return wasSmall
@@ -277,52 +284,26 @@ export class FileBlocks implements BlockStorage {
   }
 
   async *all (): AsyncGenerator<CID> {
-    for await (const files of this.#folderFiles()) for (const { key } of files) yield cidOf(key)
+    for (const folder of await this.#subfolders()) {
+      for (const [index, key] of (await keysIn(folder)).entries()) {
+        if (index % blocksPerTurn === 0) await yieldToEventLoop()
+        yield cidOf(key)
+      }
+    }
     if (this.#small !== undefined) {
       for await (const keys of this.#small.keys()) for (const key of keys) yield cidOf(key)
     }
   }
 
-  /** Yields the block files of each subfolder. Files whose names are not block keys are ignored. */
-  async *#folderFiles (): AsyncGenerator<ReadonlyArray<{ readonly key: string, readonly file: string }>> {
-    for (const shard of await readdir(this.#folder, { withFileTypes: true })) {
-      if (!shard.isDirectory()) continue
-      const names = await readdir(join(this.#folder, shard.name))
-      yield names.filter((key) => /^b[a-z2-7]{10,300}$/.test(key)).map((key) => ({
-        key,
-        file: join(this.#folder, shard.name, key)
-      }))
-    }
+  async #subfolders (): Promise<readonly string[]> {
+    const entries = await readdir(this.#folder, { withFileTypes: true })
+    return entries.filter((entry) => entry.isDirectory()).map(({ name }) => join(this.#folder, name))
   }
 
-  async #count (): Promise<void> {
-    const fresh = this.#fresh = new Set<string>()
-    // Count the bytes of the small blocks in the key-value store first, so that this count starts before any new block
-    // is written.
-    let counted = BigInt(await this.#small?.count() ?? 0)
-    if (this.#closed) return
-    // Remove temporary files left by a killed process.
-    for (const name of await readdir(this.#folder)) {
-      if (name.endsWith(temporary) && !name.startsWith(`${this.#run}-`)) {
-        await rm(join(this.#folder, name), { force: true })
-      }
-    }
-    for await (const files of this.#folderFiles()) {
-      if (this.#closed) return
-      for (let from = 0; from < files.length; from += countBatchSize) {
-        // Skip the files written since the count began: their sizes were added when they were written.
-        const old = files.slice(from, from + countBatchSize).filter(({ key }) => !fresh.has(key))
-        const found = await Promise.all(old.map(({ file }) => stat(file).catch(() => undefined)))
-        for (const status of found) counted += BigInt(status?.size ?? 0)
-      }
-    }
-    this.#size += counted
-    this.#counted = true
-  }
-
+  /** While a large store is recounted after a crash, returns an estimate. */
   async size (): Promise<bigint> {
-    await this.#counting
-    return this.#size
+    await this.#used.known()
+    return this.#used.bytes
   }
 
   /** Rejects if the disk is gone, or was remounted read-only after errors. The peer then announces no free space. */
@@ -336,13 +317,9 @@ export class FileBlocks implements BlockStorage {
   async close (): Promise<void> {
     if (this.#closed) return
     this.#closed = true
-    await Promise.all(this.#writing.values())
-    await this.#small?.close()
-    await this.#counting
-    // Do not save the size if the count of stored bytes is incomplete. The next start then counts again.
-    if (!this.#counted) return
-    const path = join(this.#folder, sizeFile)
-    await writeFile(`${path}${temporary}`, String(this.#size < 0n ? 0n : this.#size))
-    await rename(`${path}${temporary}`, path)
+    await this.#used.close(async () => {
+      await Promise.allSettled(this.#writing.values())
+      await this.#small?.idle()
+    })
   }
 }

@@ -40,7 +40,7 @@ export class SmallBlocks {
   readonly #options: SmallBlocksOptions
   #waiting: PendingPut[] = []
   #writing: Promise<void> | undefined
-  #isClosed = false
+  #counting: Promise<unknown> = Promise.resolve()
   /** Keys of the blocks that are written while `count` is adding up the stored bytes. */
   #fresh: Set<string> | undefined
 
@@ -113,6 +113,11 @@ export class SmallBlocks {
 
   /** Deletes a block. Returns true if it existed. */
   async delete (key: string): Promise<boolean> {
+    if (this.#fresh !== undefined) {
+      if (!await this.has(key)) return false
+      // Wait until the count has included the block, because its size is subtracted below.
+      await this.#counting
+    }
     const bytes = await this.get(key)
     if (bytes === undefined) return false
     await this.#store.batch([{ type: 'del', key: prefix + key }])
@@ -124,23 +129,28 @@ export class SmallBlocks {
     for await (const keys of this.#store.keys(prefixRange(prefix))) yield keys.map((key) => key.slice(prefix.length))
   }
 
-  /**
-   * Returns the total bytes of the blocks stored at the time of the call. The count is partial if `close` interrupts
-   * it.
-   */
-  async count (): Promise<number> {
+  /** Returns the total bytes of the blocks stored at the time of the call. */
+  async count (signal: AbortSignal): Promise<number> {
+    const counting = this.#count(signal)
+    this.#counting = counting.catch(() => {})
+    return await counting
+  }
+
+  async #count (signal: AbortSignal): Promise<number> {
     const fresh = this.#fresh = new Set<string>()
     let counted = 0
-    for await (const entries of this.#store.entries(prefixRange(prefix))) {
-      if (this.#isClosed) break
-      for (const [key, { length }] of entries) if (!fresh.has(key.slice(prefix.length))) counted += length
+    try {
+      for await (const entries of this.#store.entries({ ...prefixRange(prefix), signal })) {
+        for (const [key, { length }] of entries) if (!fresh.has(key.slice(prefix.length))) counted += length
+      }
+    } finally {
+      this.#fresh = undefined
     }
-    this.#fresh = undefined
     return counted
   }
 
-  async close (): Promise<void> {
-    this.#isClosed = true
+  /** Resolves when the queued blocks have been written. */
+  async idle (): Promise<void> {
     await this.#writing
   }
 }

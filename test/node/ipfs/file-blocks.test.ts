@@ -1,12 +1,13 @@
 import type { CID } from 'multiformats/cid'
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
-import { mkdir, mkdtemp, readdir, rm, utimes, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, readdir, readFile, rm, truncate, utimes, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { FileBlocks } from '../../../node/ipfs/file-blocks.ts'
 import { FileSync } from '../../../node/ipfs/file-sync.ts'
+import { UsedSpace } from '../../../node/ipfs/used-space.ts'
 import { openLevelStore } from '../../../node/store/level-store.ts'
 import { silentLogger } from '../../../src/component.ts'
 import { blockKey } from '../../../src/ipfs/block.ts'
@@ -77,6 +78,93 @@ it('recomputes its size and removes partial files after a crash, even if block f
   await again.put(await numberedBlock(2))
   expect(await again.size()).toBe(200n)
   expect(existsSync(halfWritten)).toBe(false)
+})
+
+describe('the used space after a crash', () => {
+  const log = silentLogger.forComponent('test')
+  const gibibyte = 2 ** 30
+
+  /** Stores a block as a sparse file of any size, without the knowledge of the store. */
+  async function plant (folder: string, number: number, size: number): Promise<CID> {
+    const { cid } = await numberedBlock(number)
+    const subfolder = join(folder, blockKey(cid).slice(-3, -1))
+    await mkdir(subfolder, { recursive: true })
+    await writeFile(join(subfolder, blockKey(cid)), '')
+    await truncate(join(subfolder, blockKey(cid)), size)
+    return cid
+  }
+
+  /** Returns a store for small blocks that holds up the recount until `resume` is called. */
+  function pausedStore (): { readonly store: MemoryStore, readonly resume: () => void } {
+    const store = new MemoryStore()
+    const entries = store.entries.bind(store)
+    const { promise, resolve } = Promise.withResolvers<void>()
+    store.entries = async function* (range) {
+      await promise
+      yield* entries(range)
+    }
+    return { store, resume: resolve }
+  }
+
+  it('is estimated in a large store, which enforces its limit and deletes blocks during the recount', async () => {
+    const folder = await temporaryFolder()
+    await plant(folder, 1, 2 * gibibyte)
+    const [first, second] = [await plant(folder, 2, gibibyte), await plant(folder, 3, gibibyte)]
+    await writeFile(join(folder, 'size'), String(4 * gibibyte))
+    const crashed = await FileBlocks.open(folder, BigInt(4 * gibibyte), log)
+    await crashed.delete(first)
+    await expect.poll(async () => await readFile(join(folder, 'size-estimate'), 'utf8')).toBe(String(3 * gibibyte))
+    await crashed.put(await numberedBlock(4, 5000))
+
+    const { store, resume } = pausedStore()
+    // The block fits according to the estimate, but not in fact.
+    const blocks = await FileBlocks.open(folder, BigInt(3 * gibibyte + 9000), log, { store })
+    const block = await numberedBlock(5, 6000)
+    expect(await blocks.size()).toBe(BigInt(3 * gibibyte))
+    await expect(blocks.put(block)).rejects.toMatchObject({ name: 'StorageFullError' })
+    await blocks.delete(second)
+    await blocks.put(block)
+    await blocks.put(await numberedBlock(6, 70))
+    resume()
+    await expect.poll(async () => await blocks.size()).toBe(BigInt(2 * gibibyte + 11_070))
+    await blocks.close()
+    expect(await readFile(join(folder, 'size'), 'utf8')).toBe(String(2 * gibibyte + 11_070))
+    expect(existsSync(join(folder, 'size-estimate'))).toBe(false)
+  })
+
+  it('is not saved as exact if the store closes during the recount', async () => {
+    const folder = await temporaryFolder()
+    await writeFile(join(folder, 'size-estimate'), String(2 * gibibyte))
+    const { store, resume } = pausedStore()
+    const blocks = await FileBlocks.open(folder, BigInt(4 * gibibyte), log, { store })
+    await blocks.put(await numberedBlock(1, 5000))
+    await Promise.all([blocks.close(), resume()])
+    expect(existsSync(join(folder, 'size'))).toBe(false)
+    expect(await readFile(join(folder, 'size-estimate'), 'utf8')).toBe(String(2 * gibibyte + 5000))
+  })
+
+  it('is counted before the first write if there is no estimate, as with versions 0.1.0 and 0.2.0', async () => {
+    const folder = await temporaryFolder()
+    await plant(folder, 1, 2 * gibibyte)
+    const blocks = await FileBlocks.open(folder, BigInt(2 * gibibyte), log)
+    onTestFinished(() => blocks.close())
+    await expect(blocks.put(await numberedBlock(2))).rejects.toMatchObject({ name: 'StorageFullError' })
+  })
+
+  it('is exact even if a folder changes while it is counted', async () => {
+    const used = new UsedSpace(await temporaryFolder(), log)
+    let onDisk = 1000
+    const grow = async (): Promise<void> => await used.change('folder', 10, async () => void (onDisk += 10))
+    const inFolder = vi.fn(async () => onDisk).mockImplementationOnce(async () => {
+      const before = onDisk
+      await grow()
+      return before
+    })
+    await used.open({ outsideFolders: async () => 0, folders: async () => ['folder'], inFolder })
+    await used.known()
+    expect(used.bytes).toBe(1010n)
+    await used.close(async () => {})
+  })
 })
 
 it('limits the number of open files under many concurrent operations', async () => {
