@@ -1,4 +1,4 @@
-/** Visits each block of a DAG once, several at a time. */
+/** Visits the blocks of a DAG, several at a time. */
 import type { CID } from 'multiformats/cid'
 import { abortWith } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
@@ -27,9 +27,18 @@ export interface WalkStep {
   readonly depth: number
 }
 
+/** Number of blocks that a walk remembers before it starts to forget the blocks without links. */
+export const maxRemembered = 10_000
+
+/** Includes the codec, because the same bytes have different links under different codecs. */
+const nodeOf = (cid: CID, key: string): string => `${cid.code}/${key}`
+
 /**
  * Walks a DAG and stops at the first failure. The walk is depth first, to keep the queue of blocks short. `get` loads
  * each block, and may return undefined to skip it. Its `followsLinks` argument is false for blocks at the depth limit.
+ *
+ * Each block is visited once. To bound the memory, a DAG of more than `maxRemembered` blocks is an exception: a block
+ * without links may be visited once for each block that links to it.
  */
 export async function walkDag (
   root: CID,
@@ -47,8 +56,7 @@ export async function walkDag (
 
   const add = (cid: CID, depth: number): void => {
     const key = blockKey(cid)
-    // Include the codec in the key, because the same bytes have different links under different codecs.
-    const node = `${cid.code}/${key}`
+    const node = nodeOf(cid, key)
     const known = depths.get(node)
     // Skip a block that was already visited, unless the walk has a depth limit and now reaches the block at a smaller
     // depth.
@@ -69,12 +77,10 @@ export async function walkDag (
     try {
       const followsLinks = maxDepth < 0 || depth < maxDepth
       const bytes = await get(cid, { signal: controller.signal }, followsLinks, depth)
-      if (bytes !== undefined) {
-        onBlock?.(++blocks, bytes)
-        if (followsLinks) {
-          for (const link of links(cid, bytes).toReversed()) add(link, depth + 1)
-        }
-      }
+      if (bytes !== undefined) onBlock?.(++blocks, bytes)
+      const children = bytes !== undefined && followsLinks ? links(cid, bytes) : []
+      for (const link of children.toReversed()) add(link, depth + 1)
+      if (children.length === 0 && depths.size > maxRemembered) depths.delete(nodeOf(cid, blockKey(cid)))
     } catch (error) {
       failure ??= { error }
       controller.abort(error)

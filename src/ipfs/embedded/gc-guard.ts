@@ -1,7 +1,9 @@
 /**
  * Protects new blocks, and the blocks of pins in progress, from garbage collection. This lets pinning and garbage
- * collection run concurrently.
+ * collection run concurrently. Blocks are remembered by fingerprint, so an unneeded block may rarely be kept until a
+ * restart. A needed block is always kept.
  */
+import { FingerprintSet } from '../../collections/fingerprint-set.ts'
 
 export interface Protection {
   /** Protects a block from garbage collection until `done` is called. */
@@ -11,6 +13,7 @@ export interface Protection {
 
 export interface Sweep {
   readonly keep: (key: string) => void
+  readonly keepAll: (keys: FingerprintSet) => void
   /**
    * Calls `remove` to delete a block, unless the block must be kept. Returns false if the block was kept or did not
    * exist.
@@ -20,13 +23,13 @@ export interface Sweep {
 }
 
 export class GcGuard {
-  readonly #walks = new Set<Set<string>>()
-  readonly #sweeps = new Set<Set<string>>()
+  readonly #walks = new Set<FingerprintSet>()
+  readonly #sweeps = new Set<FingerprintSet>()
   readonly #removing = new Map<string, Promise<boolean>>()
 
   /** Protects the blocks that one pin visits, until `done` is called. */
   protect (): Protection {
-    const keys = new Set<string>()
+    const keys = new FingerprintSet()
     this.#walks.add(keys)
     return {
       visited: (key) => {
@@ -51,11 +54,15 @@ export class GcGuard {
   }
 
   beginSweep (): Sweep {
-    const kept = new Set<string>([...this.#walks].flatMap((keys) => [...keys]))
+    const kept = new FingerprintSet()
+    for (const keys of this.#walks) kept.addAll(keys)
     this.#sweeps.add(kept)
     return {
       keep: (key) => {
         kept.add(key)
+      },
+      keepAll: (keys) => {
+        kept.addAll(keys)
       },
       remove: async (key, remove) => {
         if (kept.has(key)) return false

@@ -1,6 +1,7 @@
 /** Garbage collection of the embedded store: mark and sweep, while pins and uploads continue. */
 import type { CID } from 'multiformats/cid'
 import { forEachConcurrently } from '../../async/concurrently.ts'
+import { FingerprintSet } from '../../collections/fingerprint-set.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import { DecodeError } from '../../errors.ts'
@@ -19,7 +20,7 @@ export interface GcComponents {
   readonly app: AppRecords
   readonly guard: GcGuard
   /** Returns the block keys of each upload that may not have been pinned yet. */
-  readonly uploads: () => Iterable<ReadonlySet<string>>
+  readonly uploads: () => Iterable<FingerprintSet>
   /** Returns the roots that are waiting to be pinned. */
   readonly awaited: () => Iterable<CID>
   /**
@@ -46,9 +47,8 @@ export class BlockPinnedError extends Error {
 }
 
 /**
- * Removes the blocks that no pin or upload needs. The keys of the needed blocks are held in memory, at about 100 bytes
- * per block. Throws UnreadablePinError, before anything is removed, if the links of a pinned block cannot be
- * determined.
+ * Removes the blocks that no pin or upload needs. Takes up to 11 bytes of memory per needed block. Throws
+ * UnreadablePinError, before anything is removed, if the links of a pinned block cannot be determined.
  */
 export async function* collectGarbage (components: GcComponents, options: AbortOptions): AsyncGenerator<RepoGcKey> {
   const { storage, app, guard } = components
@@ -90,7 +90,7 @@ export async function deleteUnpinned (
 /** Marks the blocks of all uploads, of the cluster's pins, and of the application's pins and MFS. */
 async function mark (components: GcComponents, sweep: Sweep, options: AbortOptions): Promise<void> {
   const { storage, records, app, uploads, awaited, markIncomplete } = components
-  for (const keys of uploads()) for (const key of keys) sweep.keep(key)
+  for (const keys of uploads()) sweep.keepAll(keys)
   await forEachConcurrently(awaited(), 8, async (cid) => {
     await markIfWhole(storage, cid, sweep, options)
   })
@@ -122,18 +122,18 @@ export async function visitStored (
  * fetch and may be removed.
  */
 async function markIfWhole (storage: BlockStorage, root: CID, sweep: Sweep, { signal }: AbortOptions): Promise<void> {
-  const keys: string[] = []
+  const keys = new FingerprintSet()
   try {
     await walkDag(
       root,
       async (cid, _, followsLinks) => await requireBlock(storage, cid, followsLinks),
-      { maxDepth: -1, signal, onVisit: (key) => keys.push(key), concurrency: 8 }
+      { maxDepth: -1, signal, onVisit: (key) => keys.add(key), concurrency: 8 }
     )
   } catch (error) {
     if (error instanceof BlockNotFoundError || error instanceof DecodeError) return
     throw error
   }
-  for (const key of keys) sweep.keep(key)
+  sweep.keepAll(keys)
 }
 
 /** Marks all blocks of a pin to be kept. Reads a block only if its links must be followed. */

@@ -4,6 +4,7 @@
  * remaining blocks. A second key stores the reason why the pin is incomplete.
  */
 import { CID } from 'multiformats/cid'
+import { FingerprintSet } from '../../collections/fingerprint-set.ts'
 import type { AbortOptions } from '../../component.ts'
 import type { Store, StoreOperation } from '../../store/store.ts'
 import { prefixRange } from '../../store/store.ts'
@@ -50,8 +51,8 @@ export interface PinState {
 
 export class PinRecords {
   readonly #store: Store
-  /** Contains the key of every pin record, and possibly keys of deleted records. Undefined until `load` has run. */
-  #keys: Set<string> | undefined
+  /** Contains the key of every pin record, and possibly other keys. Undefined until `load` has run. */
+  #keys: FingerprintSet | undefined
 
   constructor (store: Store) {
     this.#store = store
@@ -62,12 +63,14 @@ export class PinRecords {
    * records.
    */
   async load (options: AbortOptions = {}): Promise<number> {
-    const keys = new Set<string>()
+    const keys = new FingerprintSet()
+    let count = 0
     for await (const chunk of this.#store.keys({ ...prefixRange(prefix), signal: options.signal })) {
       for (const key of chunk) keys.add(key)
+      count += chunk.length
     }
     this.#keys = keys
-    return keys.size
+    return count
   }
 
   /** Returns false only if the CID certainly has no record. Does not query the store. */
