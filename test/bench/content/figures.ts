@@ -1,4 +1,21 @@
-/** The measurements of the content benchmarks. */
+/** The figures of the content rows. */
 import type { Figure } from '../table.ts'
 
-export const contentFigures = {} as const satisfies Record<string, Figure>
+export const contentFigures = {
+  replicate: { title: '`add --local`, until the other two peers have it, s', better: 'lower', target: 1.5 },
+  addToThree: { title: '`add`, until it is pinned on all three, s', better: 'lower', target: 1.5 },
+  download: { title: 'download over HTTP, s', better: 'lower', target: 1.2 },
+  memoryIdle: { title: 'memory of the whole stack, idle, MB', better: 'lower', target: 1 },
+  memoryAfter: { title: 'memory of the whole stack, afterwards, MB', better: 'lower', target: 1 },
+  linkLargeFile: { title: 'slow link, one large file, % of the link', better: 'higher', limit: 80 },
+  linkSmallPins: { title: 'slow link, pins of 4 KiB, % of the link', better: 'higher', limit: 80 },
+  linkThreeHolders: { title: 'three holders, % of their three links', better: 'higher', limit: 80 },
+  replicateCpu: { title: '`add --local` and replication: CPU time of the stack, s', better: 'lower' },
+  replicateClient: { title: '`add --local` and replication: CPU time of the client, s', better: 'lower' },
+  addToThreeCpu: { title: '`add` to three peers: CPU time of the stack, s', better: 'lower' },
+  addToThreeClient: { title: '`add` to three peers: CPU time of the client, s', better: 'lower' },
+  downloadCpu: { title: 'download: CPU time of the stack, s', better: 'lower' },
+  downloadClient: { title: 'download: CPU time of the client, s', better: 'lower' }
+} as const satisfies Record<string, Figure>
+
+export type ContentFigure = keyof typeof contentFigures
