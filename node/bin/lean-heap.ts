@@ -16,6 +16,11 @@ const youngLimit = '--max-semi-space-size'
  */
 const countBuffers = '--external-memory-accounted-in-global-limit'
 /**
+ * V8 flag that starts a minor garbage collection after twice this many MiB of new buffers, instead of 64 MiB. Buffers of
+ * a transfer are then freed before they cause a full collection. `youngLimit` overrides the flag's other effect.
+ */
+const collectBuffers = '--scavenger-max-new-space-capacity-mb=4'
+/**
  * Environment variable that limits the number of glibc's arenas (per-thread heaps). Other C libraries ignore it. The
  * peer's threads allocate so little memory that sharing an arena does not slow them down.
  */
@@ -33,7 +38,7 @@ export function leanHeap (percent = 100): void {
     `${youngLimit}=16`,
     `--heap-growing-percent=${percent}`,
     ...startupFlags,
-    ...process.versions.node.startsWith('24.') ? [countBuffers] : []
+    ...process.versions.node.startsWith('24.') ? [countBuffers, collectBuffers] : []
   ]
   try {
     process.execve?.(process.execPath, [process.execPath, ...flags, ...process.execArgv, ...process.argv.slice(1)], {
