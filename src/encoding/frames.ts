@@ -4,12 +4,15 @@ import { concat } from './bytes.ts'
 
 const headerLength = 4
 
-/** Builds a frame whose body is the concatenation of these parts. */
-export function frame (parts: readonly Uint8Array[]): Uint8Array {
+/** Returns the parts of a body, preceded by its header. */
+export function frameParts (parts: readonly Uint8Array[]): Uint8Array[] {
   const header = new Uint8Array(headerLength)
   new DataView(header.buffer).setUint32(0, parts.reduce((length, part) => length + part.length, 0))
-  return concat([header, ...parts])
+  return [header, ...parts]
 }
+
+/** Builds a frame whose body is the concatenation of these parts. */
+export const frame = (parts: readonly Uint8Array[]): Uint8Array => concat(frameParts(parts))
 
 /** Yields the frame bodies in a stream. Throws DecodeError if a frame is truncated or longer than `limit` bytes. */
 export async function* framesOf (

@@ -2,7 +2,7 @@
 import type { CID } from 'multiformats/cid'
 import { cidOfBytes } from '../encoding/cid-bytes.ts'
 import { decoding } from '../encoding/decoding.ts'
-import { frame } from '../encoding/frames.ts'
+import { frame, frameParts } from '../encoding/frames.ts'
 import { DecodeError } from '../errors.ts'
 import { maxBlockSize } from '../ipfs/block.ts'
 import { hashOf, hasLength } from '../ipfs/hashes.ts'
@@ -60,8 +60,9 @@ const absent = Uint8Array.of(0)
 const present = Uint8Array.of(1)
 const blockFollows = Uint8Array.of(2)
 
-export const encodeResponse = (response: ContentResponse): Uint8Array =>
-  response.here ? frame(response.bytes === undefined ? [present] : [blockFollows, response.bytes]) : frame([absent])
+/** Returns the parts of a response's frame, without copying the block. */
+export const responseParts = (response: ContentResponse): readonly Uint8Array[] =>
+  frameParts(response.here ? response.bytes === undefined ? [present] : [blockFollows, response.bytes] : [absent])
 
 export function decodeResponse (body: Uint8Array): ContentResponse {
   if (body[0] === blockFollows[0]) return { here: true, bytes: body.subarray(1) }

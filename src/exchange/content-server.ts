@@ -1,26 +1,31 @@
 /** Serves blocks from the local IPFS node to other peers. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
+import { Uint8ArrayList } from 'uint8arraylist'
 import { Semaphore } from '../async/semaphore.ts'
 import { onAbort, startTimer } from '../async/signals.ts'
 import type { Clock, Logger } from '../component.ts'
-import { asError } from '../component.ts'
+import { asError, timeSince } from '../component.ts'
 import { framesOf } from '../encoding/frames.ts'
 import { DecodeError } from '../errors.ts'
 import type { LocalBlocks } from '../ipfs/block-exchange.ts'
 import { maxBlockSize } from '../ipfs/block.ts'
+import { BatchWriter } from '../rpc/batch-writer.ts'
 import type { ByteStream } from '../transport/transport.ts'
 import type { ContentRequest, ContentResponse, Want } from './content-frames.ts'
-import { decodeRequest, encodeResponse, maxRequestLength } from './content-frames.ts'
+import { decodeRequest, maxRequestLength, responseParts } from './content-frames.ts'
 
 /** Number of blocks to read ahead of the one being sent. */
-const readAhead = 4
+const readAhead = 8
 /** Maximum number of blocks in memory, per requesting peer and in total. */
 const blocksPerPeer = 16
 const blocksAtOnce = 64
-/** Timeout for sending `partSize` bytes, in ms. It is generous because many peers may share a slow link. */
+/** Timeout for sending one part of a response, in ms. It is generous because many peers may share a slow link. */
 const sendTimeout = 60_000
 const partSize = 65_536
+/** Larger parts cost less CPU time. Their size grows up to this limit while each is sent within `fastTime` ms. */
+const largePartSize = 300_000
+const fastTime = 1000
 
 /** Limits the number of blocks being sent, per peer and in total. */
 export class SendSlots {
@@ -63,13 +68,14 @@ export interface ServeComponents {
  */
 export async function serveContent (stream: ByteStream, components: ServeComponents): Promise<void> {
   const { log, signal, penalize } = components
+  const writer = responseWriter(stream, components.clock)
   const leave = onAbort(signal, () => {
     stream.abort(stopping)
   })
   try {
     if (signal.aborted) throw stopping
     for await (const body of framesOf(stream.source, maxRequestLength)) {
-      await respond(stream, decodeRequest(body), components)
+      await respond(stream, writer, decodeRequest(body), components)
     }
     await stream.closeWrite()
   } catch (error) {
@@ -79,6 +85,7 @@ export async function serveContent (stream: ByteStream, components: ServeCompone
     if (reason === tooSlow) penalize(reason.message, 20)
     stream.abort(reason)
   } finally {
+    writer.discard()
     leave()
   }
 }
@@ -88,6 +95,7 @@ const stopping = new Error('this peer is stopping')
 
 async function respond (
   stream: ByteStream,
+  writer: BatchWriter,
   { want, cids }: ContentRequest,
   components: ServeComponents
 ): Promise<void> {
@@ -100,11 +108,12 @@ async function respond (
       const next = await reading.shift()
       if (next === undefined) continue
       try {
-        await send(stream, next.response, components)
+        await writer.write(...responseParts(next.response))
       } finally {
         next.leave()
       }
     }
+    await writer.end()
   } finally {
     // Release the blocks that were read ahead but not sent.
     for (const next of reading) {
@@ -115,14 +124,23 @@ async function respond (
   }
 }
 
-async function send (stream: ByteStream, response: ContentResponse, { clock }: ServeComponents): Promise<void> {
-  const bytes = encodeResponse(response)
-  for (let start = 0; start < bytes.length; start += partSize) {
-    await sendPart(stream, bytes.subarray(start, start + partSize), clock)
-  }
+/** Returns a writer that joins small responses, and resets the stream if the peer reads too slowly. */
+function responseWriter (stream: ByteStream, clock: Clock): BatchWriter {
+  let size = partSize
+  return new BatchWriter({
+    write: async (bytes) => {
+      const all = new Uint8ArrayList(bytes)
+      for (let start = 0, end = 0; start < all.length; start = end) {
+        end = Math.min(all.length, start + size)
+        const before = clock.now()
+        await sendPart(stream, all.sublist(start, end), clock)
+        size = timeSince(clock, before) < fastTime ? Math.min(largePartSize, size + end - start) : partSize
+      }
+    }
+  })
 }
 
-async function sendPart (stream: ByteStream, bytes: Uint8Array, clock: Clock): Promise<void> {
+async function sendPart (stream: ByteStream, bytes: Uint8ArrayList, clock: Clock): Promise<void> {
   let late = false
   const stop = startTimer(clock, sendTimeout, () => {
     late = true

@@ -5,7 +5,7 @@ import { Backoff } from '../async/backoff.ts'
 import { onAbort, withTimeout } from '../async/signals.ts'
 import { TokenBucket } from '../async/token-bucket.ts'
 import type { Clock } from '../component.ts'
-import { asError } from '../component.ts'
+import { asError, timeSince } from '../component.ts'
 import { framesOf } from '../encoding/frames.ts'
 import type { FetchOptions } from '../ipfs/block-exchange.ts'
 import { matchesCid } from '../ipfs/block.ts'
@@ -22,14 +22,16 @@ interface PendingRequest {
   abandoned: boolean
 }
 
-/** Maximum number of outstanding requests, which also limits the blocks in memory per peer. */
-const maxOutstanding = 32
-const minRequest = 8
 /**
- * Size threshold in bytes for guessing what a received chunk contains. A larger chunk is assumed to carry block data,
- * and any other chunk only answers to `have` requests.
+ * The number of outstanding requests is chosen so that their blocks probably add up to `bytes`. Small blocks need many
+ * requests to fill a link with a long round-trip time.
  */
-const maxPresenceBytes = 5 * maxOutstanding
+const outstanding = { min: 32, max: 512, bytes: 4_194_304 }
+const minRequest = 8
+/** Size in bytes of a response without a block. */
+const presenceBytes = 5
+/** Weight of the latest block in the moving averages. */
+const weight = 1 / 8
 /** Rate limit for corrupt blocks received from the peer. If the peer exceeds it, all requests of the session fail. */
 const damagedBlocks = { perSecond: 1 / 30, burst: 3 }
 /** Maximum delay before requesting a corrupt block from this peer again, in ms. */
@@ -58,6 +60,11 @@ export class ContentSession {
   #stream: ByteStream | undefined
   #running: Promise<void> | undefined
   #sending = false
+  /** Moving averages of the size of the blocks, in bytes, and of the time that each took, in ms. */
+  #blockSize = 262_144
+  #blockTime = 100
+  /** When the oldest outstanding request became the oldest. */
+  #waitingSince = 0
   #timer: ReturnType<typeof setTimeout> | undefined
 
   constructor (transport: Transport, peer: PeerId, clock: Clock, options: SessionOptions) {
@@ -72,6 +79,11 @@ export class ContentSession {
   /** Number of queued and outstanding requests. */
   get load (): number {
     return this.#queue.length + this.#outstanding.length
+  }
+
+  /** The estimated time until a block that is requested now arrives, in ms. */
+  get wait (): number {
+    return (this.load + 1) * this.#blockTime
   }
 
   /**
@@ -157,7 +169,10 @@ export class ContentSession {
   async *#watched (source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     for await (const chunk of source) {
       this.#watch()
-      if (chunk.length > maxPresenceBytes) { for (const { onBytes } of this.#outstanding) onBytes?.() }
+      // A shorter chunk may carry no block data.
+      if (chunk.length > presenceBytes * this.#outstanding.length) {
+        for (const { onBytes } of this.#outstanding) onBytes?.()
+      }
       yield chunk
     }
   }
@@ -176,6 +191,11 @@ export class ContentSession {
     if (request === undefined) throw new Error('received a response without a pending request')
     try {
       const response = decodeResponse(body)
+      if (response.here && response.bytes !== undefined) {
+        this.#blockSize += weight * (body.length - this.#blockSize)
+        this.#blockTime += weight * (Math.min(timeSince(this.#clock, this.#waitingSince), maxBackoff) - this.#blockTime)
+      }
+      this.#waitingSince = this.#clock.now()
       const isValid = !response.here || request.want === 'have'
         || (response.bytes !== undefined && await matchesCid(request.cid, response.bytes))
       if (isValid) request.result.resolve(response)
@@ -217,8 +237,10 @@ export class ContentSession {
   #send (): void {
     const stream = this.#stream
     if (stream === undefined || this.#sending) return
-    const requests = this.#pick(Math.min(maxCids, maxOutstanding - this.#outstanding.length))
+    const limit = Math.min(outstanding.max, Math.max(outstanding.min, Math.floor(outstanding.bytes / this.#blockSize)))
+    const requests = this.#pick(Math.min(maxCids, limit - this.#outstanding.length))
     if (requests.length === 0) return
+    if (this.#outstanding.length === 0) this.#waitingSince = this.#clock.now()
     this.#outstanding.push(...requests)
     this.#watch()
     this.#sending = true

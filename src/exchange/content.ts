@@ -6,6 +6,7 @@ import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { backoffTime } from '../async/backoff.ts'
 import { withAnySignal } from '../async/signals.ts'
+import { shuffled } from '../collections/shuffle.ts'
 import type { Clock, ComponentLogger, Logger } from '../component.ts'
 import { systemClock, timeSince } from '../component.ts'
 import type { BlockExchange, FetchOptions, LocalBlocks } from '../ipfs/block-exchange.ts'
@@ -44,6 +45,21 @@ export interface ContentOptions {
  */
 const directRequests = 2
 const longestRetry = 10_000
+/**
+ * If the best peer needs more than `wait` ms for a block, up to `peers` others are asked whether they have it, so that
+ * later requests can be spread over more holders. This happens at most once per `interval` ms.
+ */
+const search = { wait: 200, peers: 4, interval: 500 }
+
+interface Candidate {
+  readonly peer: PeerId
+  readonly isNamed: boolean
+  readonly isProvider: boolean
+  /** The estimated time for a block, in ms. */
+  readonly wait: number
+}
+
+const rankOf = ({ isNamed, isProvider }: Candidate): number => (isNamed ? 1 : 0) + (isProvider ? 2 : 0)
 
 export class ContentExchange implements BlockExchange {
   readonly #transport: Transport
@@ -54,8 +70,9 @@ export class ContentExchange implements BlockExchange {
   readonly #sessions = new Map<string, ContentSession>()
   /** Peers that are temporarily skipped, with the time of their failure. */
   readonly #refused = new Map<string, number>()
-  /** Peers that have delivered a block, ordered from least to most recent. */
-  readonly #providers = new Map<string, PeerId>()
+  /** Peers that had the last block that was requested from them. */
+  readonly #providers = new Set<string>()
+  #searchedAt = -Infinity
   readonly #serving = new Set<Promise<void>>()
   readonly #slots = new SendSlots()
   #stopped = new AbortController()
@@ -131,7 +148,8 @@ export class ContentExchange implements BlockExchange {
   async fetchNow (cid: CID, { from = [], ...options }: FetchOptions = {}): Promise<Uint8Array | undefined> {
     if (!isRequestable(cid)) return undefined
     const candidates = this.#candidates(from)
-    const preferred = candidates.filter(({ rank }) => rank > 0).slice(0, directRequests).map(({ peer }) => peer)
+    const preferred = candidates.filter((each) => rankOf(each) > 0).slice(0, directRequests).map(({ peer }) => peer)
+    this.#searchMoreHolders(candidates, cid)
     for (const peer of preferred) {
       const bytes = await this.#block(peer, cid, options)
       if (bytes !== undefined) return bytes
@@ -146,11 +164,9 @@ export class ContentExchange implements BlockExchange {
 
   /**
    * Returns the peers to query, best first. Peers in `from` and peers that have delivered blocks before are preferred.
-   * Among equally ranked peers, the least busy comes first.
+   * Among equally ranked peers, the one that should deliver soonest comes first.
    */
-  #candidates (
-    from: readonly PeerId[]
-  ): Array<{ readonly peer: PeerId, readonly rank: number, readonly load: number }> {
+  #candidates (from: readonly PeerId[]): Candidate[] {
     const peers = new Map<string, PeerId>(
       [...from, ...this.#transport.connectedPeers()].map((peer) => [peer.toString(), peer])
     )
@@ -161,10 +177,24 @@ export class ContentExchange implements BlockExchange {
     )
       .map(([name, peer]) => ({
         peer,
-        rank: (named.has(name) ? 1 : 0) + (this.#providers.has(name) ? 2 : 0),
-        load: this.#sessions.get(name)?.load ?? 0
+        isNamed: named.has(name),
+        isProvider: this.#providers.has(name),
+        wait: this.#sessions.get(name)?.wait ?? 0
       }))
-      .sort((one, other) => other.rank - one.rank || one.load - other.load)
+      .sort((one, other) => rankOf(other) - rankOf(one) || one.wait - other.wait)
+  }
+
+  /** Looks for more providers in the background, if the known ones are busy. */
+  #searchMoreHolders ([best, ...rest]: readonly Candidate[], cid: CID): void {
+    if (best?.isProvider !== true || best.wait <= search.wait) return
+    if (timeSince(this.#clock, this.#searchedAt) < search.interval) return
+    this.#searchedAt = this.#clock.now()
+    const unknown = rest.filter(({ isNamed, isProvider }) => !isProvider && isNamed === best.isNamed)
+    for (const { peer } of shuffled(unknown, Math.random).slice(0, search.peers)) {
+      void this.#request(peer, cid, 'have', {}).then((response) => {
+        if (response?.here === true) this.#providers.add(peer.toString())
+      })
+    }
   }
 
   /** Yields the peers that report having the block, in the order in which they respond. */
@@ -188,10 +218,9 @@ export class ContentExchange implements BlockExchange {
 
   async #block (peer: PeerId, cid: CID, options: FetchOptions): Promise<Uint8Array | undefined> {
     const response = await this.#request(peer, cid, 'block', options)
-    if (response?.here !== true) return undefined
-    this.#providers.delete(peer.toString())
-    this.#providers.set(peer.toString(), peer)
-    return response.bytes
+    if (response?.here === true) this.#providers.add(peer.toString())
+    else this.#providers.delete(peer.toString())
+    return response?.here === true ? response.bytes : undefined
   }
 
   /**

@@ -8,10 +8,10 @@ import {
   decodeRequest,
   decodeResponse,
   encodeRequest,
-  encodeResponse,
   maxCids,
   maxRequestLength,
-  maxResponseLength
+  maxResponseLength,
+  responseParts
 } from '../../src/exchange/content-frames.ts'
 import { each, rawBlock } from '../contract/ipfs-connector.ts'
 import { collect } from '../contract/values.ts'
@@ -59,7 +59,9 @@ it('round-trips requests regardless of chunk boundaries', async () => {
 it('round-trips responses regardless of chunk boundaries', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(aResponse, { maxLength: 8 }), fc.array(fc.nat({ max: 50 })), async (responses, sizes) => {
-      const bodies = await collect(framesOf(each(cut(join(responses.map(encodeResponse)), sizes)), maxResponseLength))
+      const bodies = await collect(
+        framesOf(each(cut(join(responses.flatMap(responseParts)), sizes)), maxResponseLength)
+      )
       expect(bodies.map(decodeResponse)).toEqual(responses)
     }),
     { numRuns: 100 }

@@ -284,3 +284,25 @@ it('opens a new stream after an idle one was closed', async () => {
   })
   expect(await at(all, 0).content.fetchNow(blocks[1].cid)).toEqual(blocks[1].bytes)
 })
+
+it('spreads requests over more holders when the first one is busy', async () => {
+  const { members: all } = await members(4, { answerTimeout: 600_000 })
+  const blocks = await Promise.all(Array.from({ length: 200 }, (_, index) => rawBlock(`block ${index}`)))
+  const [fetcher, first, holders] = [at(all, 0), at(all, 1), all.slice(1, 3)]
+  for (const block of blocks) for (const { ipfs } of holders) ipfs.addBlock(block)
+  const [root = await rawBlock(''), ...rest] = blocks
+  await fetcher.content.fetch(root.cid, { from: [first.transport.peerId] })
+  // The first holder stops responding, so that its queue stays long.
+  const resume = Promise.withResolvers<void>()
+  onTestFinished(() => resume.resolve())
+  const get = first.ipfs.blockGetLocal.bind(first.ipfs)
+  vi.spyOn(first.ipfs, 'blockGetLocal').mockImplementation(async (cid) => await resume.promise.then(() => get(cid)))
+  const fetching: Array<Promise<unknown>> = []
+  let fetched = 0
+  await vi.waitFor(() => {
+    for (const { cid } of rest.splice(0, 5)) fetching.push(fetcher.content.fetch(cid).then(() => fetched++))
+    expect(fetched).toBeGreaterThan(0)
+  })
+  resume.resolve()
+  await Promise.all(fetching)
+})

@@ -43,7 +43,7 @@ import { ValueScanner } from '../../src/encoding/msgpack/scanner.ts'
 import { ValueReader } from '../../src/encoding/msgpack/value-reader.ts'
 import { frameMessage, readMessages } from '../../src/exchange/bitswap-frames.ts'
 import { decodeMessage, emptyMessage, encodeMessage, hashBlock, prefixOf } from '../../src/exchange/bitswap-message.ts'
-import { decodeRequest, decodeResponse, encodeRequest, encodeResponse } from '../../src/exchange/content-frames.ts'
+import { decodeRequest, decodeResponse, encodeRequest, responseParts } from '../../src/exchange/content-frames.ts'
 import { readPeerId } from '../../src/input/peer-id.ts'
 import { readPinList } from '../../src/input/pin-list.ts'
 import { readSize } from '../../src/input/size.ts'
@@ -315,7 +315,7 @@ const wire: readonly Decoder[] = [
   {
     name: 'frames',
     errors: decodeError,
-    seeds: () => [concat([encodeResponse({ here: true, bytes: cid.bytes }), encodeResponse({ here: false })])],
+    seeds: () => [concat([...responseParts({ here: true, bytes: cid.bytes }), ...responseParts({ here: false })])],
     decode: (bytes) => readAll(framesOf(pieces(bytes), 1000))
   },
   {
@@ -330,10 +330,10 @@ const wire: readonly Decoder[] = [
     errors: decodeError,
     seeds: () =>
       [{ here: true, bytes: cid.bytes }, { here: true }, { here: false }].map((each) =>
-        bodyOf(encodeResponse(each as ReturnType<typeof decodeResponse>))
+        bodyOf(concat(responseParts(each as ReturnType<typeof decodeResponse>)))
       ),
     decode: decodeResponse,
-    encode: (value: ReturnType<typeof decodeResponse>) => bodyOf(encodeResponse(value))
+    encode: (value: ReturnType<typeof decodeResponse>) => bodyOf(concat(responseParts(value)))
   },
   {
     name: 'sync-request',

@@ -8,10 +8,10 @@ import { StreamResetError } from '../errors.ts'
 import type { ByteStream } from '../transport.ts'
 
 /**
- * Maximum bytes per write to the muxer. Larger writes are split so that backpressure applies between the parts. A part
- * of this size plus the muxer's header fills exactly one Noise message.
+ * Maximum bytes per write to the muxer. Larger writes are split so that backpressure applies between the parts. A
+ * block of the default size fits in one part.
  */
-const writeSize = 65_519 - 12
+const writeSize = 5 * 65_519 - 12
 /** The stream is paused when its unread bytes reach the high mark, and resumed when they fall to the low mark. */
 const readHigh = 262_144
 const readLow = 65_536

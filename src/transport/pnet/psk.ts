@@ -29,11 +29,14 @@ export type ProtectorFactory = (options: ProtectorOptions) => () => ConnectionPr
 const nonceLength = 24
 /**
  * Maximum bytes per write: a full Noise message with its length prefix. Each write becomes one WebSocket message, and
- * receivers reject very large ones.
+ * receivers reject very large ones. Plain TCP allows larger writes, which saves system calls.
  */
 const frameSize = 65_537
 /** Timeout for closing a connection gracefully, in ms. */
 const closeTimeout = 1000
+
+const isPlainTcp = (address: Multiaddr): boolean => /\/tcp\/\d+(?:\/p2p\/\w+)?$/.test(address.toString())
+
 /**
  * Creates pinswarm's own connection protector, which replaces `@libp2p/pnet` 3.0.27. Under bulk load, that library
  * exhausts its cipher's WebAssembly memory and sends a whole write buffer as one WebSocket message. It also accepts
@@ -95,7 +98,7 @@ class ProtectedConnection extends AbstractMultiaddrConnection {
       log: raw.log.newScope('psk'),
       remoteAddr: raw.remoteAddr,
       direction: raw.direction,
-      maxMessageSize: frameSize
+      maxMessageSize: isPlainTcp(raw.remoteAddr) ? 8 * frameSize : frameSize
     })
     const { nonce, remoteNonce, attempt, isAnswering, previous = [] } = components
     const secret = attempt?.secret ?? components.secret

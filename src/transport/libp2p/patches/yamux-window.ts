@@ -15,12 +15,18 @@ import { defaultStreamLimits } from '../stream-limits.ts'
  * window size. With larger windows, even a well-behaved peer could therefore exceed the `bytesPerPeer` limit.
  */
 const maxGranted = defaultStreamLimits.bytesPerPeer / 8
+/**
+ * The library grows a window only if it is used up within four round trips, which on a local network is less time than
+ * one block takes to process. Shorter round-trip times are therefore rounded up to this one, in ms.
+ */
+const minRtt = 25
 
 interface Windowed {
   readonly state: StreamState
   readonly recvWindow: number
   readonly recvWindowCapacity: number
   maxStreamWindowSize: number
+  getRTT: () => number
   sendWindowUpdate: () => void
 }
 interface Internals extends ScheduledMuxer {
@@ -34,6 +40,7 @@ export const windowMembers = [
   'recvWindow',
   'recvWindowCapacity',
   'maxStreamWindowSize',
+  'getRTT',
   'sendWindowUpdate'
 ] as const
 
@@ -64,7 +71,9 @@ export const muxer = (options: Parameters<typeof yamux>[0]): ReturnType<typeof y
 export function batchWindowUpdates (stream: Windowed, all: readonly Windowed[]): Windowed {
   needMembers('@libp2p/yamux', stream, windowMembers)
   const send = stream.sendWindowUpdate.bind(stream)
-  const largest = stream.maxStreamWindowSize
+  const { maxStreamWindowSize: largest, getRTT } = stream
+  // With -1, the window does not grow, so a stream that was closed right after it opened sends no update.
+  stream.getRTT = () => stream.state === StreamState.Established ? Math.max(minRtt, getRTT()) : -1
   stream.sendWindowUpdate = () => {
     // Skip window updates only on an established stream, because earlier updates carry the flags that open the stream.
     if (stream.state === StreamState.Established) {
