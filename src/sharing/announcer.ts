@@ -59,8 +59,8 @@ export interface AnnounceCounts {
 const hour = 3_600_000
 const recordLifetime = 48 * hour
 const roundLength = 22 * hour
-/** Minimum length of a round that ends because the peer has a new address. */
-const minRoundLength = hour
+/** Minimum time between the rounds that a new address starts. */
+const minMoveInterval = hour
 const checkInterval = 600_000
 const firstRetry = 30_000
 
@@ -84,8 +84,8 @@ export class Announcer implements Startable {
   readonly #options = { signal: this.#stopped.signal }
   #running: Promise<unknown> = Promise.resolve()
   #round: Round | undefined
-  /** False until the first round after a start. A restart is how an operator applies new addresses. */
-  #hasStartedRound = false
+  /** When a new address last started a round. It is not stored, because an operator changes addresses by restarting. */
+  #movedAt = -Infinity
   #needsScan = true
   /** True if the list may contain roots that were not announced in this round. */
   #hasDue = true
@@ -188,14 +188,14 @@ export class Announcer implements Startable {
     const { clock } = this.#components
     const [start, round] = [Math.floor(clock.now()), this.#round]
     const addresses = this.#components.addresses().map(String)
-    if (round !== undefined && start >= round.start) {
-      const isNew = addresses.some((address) => !round.addresses.includes(address))
-      const shortest = this.#hasStartedRound && round.addresses.length > 0 ? minRoundLength : 1
-      if (timeSince(clock, round.start) < (isNew ? shortest : roundLength)) return
+    if (round !== undefined && start >= round.start && start < round.start + roundLength) {
+      const hasMoved = addresses.some((address) => !round.addresses.includes(address))
+      if (!hasMoved || start === round.start || timeSince(clock, this.#movedAt) < minMoveInterval) return
+      this.#movedAt = start
     }
     await this.#roots.setRound({ start, addresses })
     this.#round = { start, addresses }
-    this.#hasStartedRound = this.#hasDue = this.#needsScan = true
+    this.#hasDue = this.#needsScan = true
   }
 
   /** Makes the list match the pinset. */
@@ -290,8 +290,9 @@ export class Announcer implements Startable {
 
   #failed (error: unknown): false {
     if (this.#stopped.signal.aborted) return false
-    this.#error = errorText(error)
-    this.#log.warn('failed to announce shared pins, will retry:', this.#error)
+    const text = errorText(error)
+    if (text !== this.#error) this.#log.warn('failed to announce shared pins, will retry:', text)
+    this.#error = text
     return false
   }
 }

@@ -7,6 +7,7 @@ import type { NodePeer } from '../../node/peer.ts'
 import { createNodePeer } from '../../node/peer.ts'
 import { scopedCluster } from '../../src/api/auth/scoped-cluster.ts'
 import { editingRoutes } from '../../src/api/routes/editing.ts'
+import type { SharingInfo } from '../../src/api/routes/sharing.ts'
 import { sharingRoutes } from '../../src/api/routes/sharing.ts'
 import { defaultConfig } from '../../src/config/config.ts'
 import { readConfig } from '../../src/config/decode.ts'
@@ -53,6 +54,7 @@ it('relays shared content from its holder without storing it, until it is unshar
   const ctl = async (peer: NodePeer, ...args: string[]) => await runCtlAt(peer.restAddresses()[0] ?? '', args)
 
   expect(await ctl(holder, 'share', root)).toMatchObject({ code: 1, error: expect.stringContaining('listen_multi') })
+  expect((await ctl(holder, 'pin', 'add', `/ipns/${relay.peerId}`)).out).toMatch(/400[^]*helia\.network/)
   const link = (await ctl(relay, 'share', root)).out.trim()
   expect(await (await fetch(`${link}/${name}`)).text()).toBe('hello')
   const input = await (await fetch(`${link}?format=tar`)).bytes()
@@ -86,6 +88,22 @@ it('prints links with file names, says what else is public, and exits with 1 if 
   expect(shared.error).toMatch(/not part of the pinset\n.*serve: "all".*\n.*kubo/)
   expect((await ctl('unshare', String(one))).error).toMatch(/^Copies .* remain\.\n.*serve: "all"/)
   expect((await ctl('share')).out).toBe('')
+})
+
+it('says whether other IPFS nodes can find and reach the peer', async () => {
+  const cluster = await EditingCluster.of({})
+  const { peer } = cluster.at(0)
+  await peer.pin(one)
+  let info: SharingInfo = { url: '', serves_all: false, public_network: true, kubo: false }
+  const routes = [...editingRoutes, ...sharingRoutes(async () => info)]
+  const { ctl } = await ctlFor(peer, { routes, clock: cluster.clock })
+  expect((await ctl('share', String(one))).error).toMatch(/^This peer does not announce pins.*helia\.announce/)
+  const reachability = { reachability: 'unreachable', addresses: [], advice: 'Open the port.' } as const
+  info = { ...info, announce: { ...reachability, roots: 3, announced: 1, error: 'offline' } }
+  expect((await ctl('share', String(one))).error).toMatch(/announces .*\n.*cannot connect.*Open the port\.\n.*offline/)
+  expect((await ctl('share', '--status')).out).toMatch(/1 of 3 public pins.*\nReachability: unreachable\n[^]*Open the/)
+  expect(JSON.parse((await ctl('--enc', 'json', 'share', '--status')).out)).toEqual(info)
+  expect((await ctl('unshare', String(one))).error).toContain('48 more hours')
 })
 
 it('drops the mark when a pin is updated, restored or read from a list', async () => {

@@ -1,35 +1,55 @@
 /**
- * Requests to the servers of the public DHT. Lookups use the library. Its `provide` is not used, because it makes one
+ * Requests to the servers of the public DHT. The library's `provide` is not used, because it makes one
  * lookup and 20 streams per key, and does not check that a server has stored the record.
  */
 import type { Libp2p, PeerId } from '@libp2p/interface'
-import type { KadDHT } from '@libp2p/kad-dht'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { equals } from 'multiformats/bytes'
 import { setMaxListeners } from 'node:events'
-import { withTimeout } from '../../../src/async/signals.ts'
+import { TimeoutError, within } from '../../../src/async/signals.ts'
 import type { AbortOptions } from '../../../src/component.ts'
 import { systemClock } from '../../../src/component.ts'
-import { peerIdToBytes } from '../../../src/encoding/peer-ids.ts'
+import { multiaddrFromBytes, peerIdFromBytes, peerIdToBytes } from '../../../src/encoding/peer-ids.ts'
 import type { ProviderNetwork, Region } from '../../../src/sharing/announcer.ts'
-import { distance, positionOf, replication, sharedRadius } from '../../../src/sharing/keyspace.ts'
+import { sharedRadius } from '../../../src/sharing/keyspace.ts'
+import { isRelayed } from '../../../src/transport/addresses.ts'
+import type { Ask } from './lookup.ts'
+import { findClosest } from './lookup.ts'
+import type { EncodedPeer } from './messages.ts'
 import {
+  decodeCloser,
   decodeProviders,
   decodeValue,
   dhtProtocol,
   encodeAddProvider,
+  encodeFindNode,
   encodeGetProviders,
   encodeGetValue,
   encodePeer,
   request
 } from './messages.ts'
 
-export type DhtNode = Libp2p<{ dht: KadDHT }>
+type DhtNode = Pick<Libp2p, 'peerId' | 'getPeers' | 'dialProtocol'>
 
-/** In ms. Includes the wait for the first server, if the node knows none. */
-const lookupTimeout = 60_000
-/** A lookup fails if a smaller share of the servers near its key responds. The local link is then probably down. */
-const minResponseRate = 0.25
+/** Durations in ms. */
+const lookupTimeout = 90_000
+const joinTimeout = 15_000
+const joinPoll = 250
+
+/** Returns the direct addresses of a peer, or its ID if there are none. The node dials only public addresses. */
+function targetOf ({ id, addresses }: EncodedPeer): PeerId | Multiaddr[] {
+  const peer = peerIdFromBytes(id)
+  const direct = addresses.flatMap((bytes) => {
+    try {
+      const address = multiaddrFromBytes(bytes)
+      return isRelayed(address) ? [] : address.encapsulate(`/p2p/${peer.toString()}`)
+    } catch {
+      // The address has a protocol that this version does not know.
+      return []
+    }
+  })
+  return direct.length === 0 ? peer : direct
+}
 
 export class DhtClient implements ProviderNetwork {
   readonly #node: DhtNode
@@ -40,33 +60,24 @@ export class DhtClient implements ProviderNetwork {
 
   /** Finds the servers that are closest to a key. Throws if too few respond. */
   async lookup (key: Uint8Array, options: AbortOptions): Promise<Region> {
-    const position = positionOf(key)
-    const seen = new Map<string, { readonly id: PeerId, readonly distance: bigint, responded: boolean }>()
-    const see = (id: PeerId): { responded: boolean } => {
-      const server = seen.get(id.toString())
-        ?? { id, distance: distance(position, positionOf(peerIdToBytes(id))), responded: false }
-      seen.set(id.toString(), server)
-      return server
+    const node = this.#node
+    // A node that has just started is still dialing its bootstrappers.
+    for (let waited = 0; waited < joinTimeout && node.getPeers().length === 0; waited += joinPoll) {
+      await systemClock.sleep(joinPoll, options)
     }
-    await withTimeout(systemClock, lookupTimeout, options, async ({ signal }) => {
-      for await (const event of this.#node.services.dht.getClosestPeers(key, { signal })) {
-        if (event.name !== 'PEER_RESPONSE') continue
-        see(event.from).responded = true
-        for (const { id } of event.closer) if (!id.equals(this.#node.peerId)) see(id)
-      }
-    }).catch((cause: unknown) => {
-      options.signal?.throwIfAborted()
-      throw new Error(seen.size === 0 ? 'no DHT server responded' : 'a DHT lookup timed out', { cause })
-    })
-    const known = [...seen.values()].sort((a, b) => a.distance < b.distance ? -1 : 1)
-    const closest = known.filter(({ responded }) => responded).slice(0, replication)
-    const last = closest.at(-1)
-    if (last === undefined) throw new Error('no DHT server responded')
-    const near = closest.length < replication ? known.length : known.indexOf(last) + 1
-    if (closest.length < near * minResponseRate) {
-      throw new Error(`only ${closest.length} of ${near} DHT servers responded`)
+    const seeds = node.getPeers().map((peer) => ({ id: peerIdToBytes(peer), addresses: [] }))
+    const ended = new AbortController()
+    setMaxListeners(0, ended.signal)
+    const ask: Ask = async (peer) => await this.#findNode(peer, key, ended.signal)
+    const closest = await within(systemClock, lookupTimeout, options, async () => await findClosest(key, seeds, ask))
+      .catch((cause: unknown) => {
+        throw cause instanceof TimeoutError ? new Error('a DHT lookup timed out', { cause }) : cause
+      })
+      .finally(() => ended.abort(new Error('the lookup has ended')))
+    return {
+      servers: closest.map(({ id }) => peerIdFromBytes(id)),
+      radius: sharedRadius(closest.map(({ distance }) => distance))
     }
-    return { servers: closest.map(({ id }) => id), radius: sharedRadius(closest.map(({ distance }) => distance)) }
   }
 
   /**
@@ -92,6 +103,18 @@ export class DhtClient implements ProviderNetwork {
     const values = await this.#askEach(servers, [encodeGetValue(key)], decodeValue, options)
     if (values.length === 0) throw new Error('no DHT server responded')
     return values.filter((value) => value !== undefined)
+  }
+
+  async #findNode (peer: EncodedPeer, key: Uint8Array, signal: AbortSignal): ReturnType<Ask> {
+    signal.throwIfAborted()
+    const self = peerIdToBytes(this.#node.peerId)
+    try {
+      const response = await request(this.#node, targetOf(peer), dhtProtocol, [encodeFindNode(key)], { signal })
+      return decodeCloser(response).filter(({ id }) => !equals(id, self))
+    } catch (error) {
+      if (error instanceof Error && error.name === 'UnsupportedProtocolError') return undefined
+      throw error
+    }
   }
 
   /** Returns the responses of the servers that sent a valid one. */

@@ -16,13 +16,16 @@ export const dhtProtocol = '/ipfs/kad/1.0.0'
 export const autonatProtocol = '/libp2p/autonat/1.0.0'
 
 const maxResponseBytes = 1_048_576
+/** A js-libp2p server can add the requested peer to its 20 closest ones. */
+const maxCloser = 21
+const maxAddresses = 32
 /** In ms. An AutoNAT server reports a failed dial only after 15 s. */
 const requestTimeout = 30_000
 
 /** Sends messages on a new stream, and returns the first response. */
 export async function request (
   node: Pick<Libp2p, 'dialProtocol'>,
-  server: PeerId,
+  server: PeerId | Multiaddr[],
   protocol: string,
   messages: readonly Uint8Array[],
   options: AbortOptions
@@ -70,6 +73,21 @@ export const encodeGetValue = (key: Uint8Array): Uint8Array => dhtMessage(1, key
 export const encodeAddProvider = (key: Uint8Array, provider: Uint8Array): Uint8Array =>
   dhtMessage(2, key).bytes(9, provider).finish()
 export const encodeGetProviders = (key: Uint8Array): Uint8Array => dhtMessage(3, key).finish()
+
+export const encodeFindNode = (key: Uint8Array): Uint8Array => dhtMessage(4, key).finish()
+
+/** A peer whose ID and addresses are not yet validated. Most peers in a response are never dialed. */
+export interface EncodedPeer {
+  readonly id: Uint8Array
+  readonly addresses: readonly Uint8Array[]
+}
+
+/** Returns the servers in a response to FIND_NODE. */
+export const decodeCloser = (bytes: Uint8Array): EncodedPeer[] =>
+  valuesOf(bytes, 8).slice(0, maxCloser).map((peer) => ({
+    id: valuesOf(peer, 1).at(-1) ?? new Uint8Array(),
+    addresses: valuesOf(peer, 2).slice(0, maxAddresses)
+  }))
 
 /** Returns the value in a response to GET_VALUE, if it has one. */
 export const decodeValue = (bytes: Uint8Array): Uint8Array | undefined =>

@@ -42,7 +42,7 @@ export function networkNotes ({ public_network, announce }: SharingInfo): readon
 }
 
 export const announceSummary = ({ announced, roots }: AnnounceInfo): string =>
-  `Announced on the public IPFS network: ${announced} of the ${roots} public pins that this peer holds.`
+  `Public pins on this peer that are announced on the IPFS network: ${announced} of ${roots}.`
 
 /** Returns the notes that accompany a new link. */
 export const linkNotes = (info: SharingInfo): readonly string[] => [

@@ -131,14 +131,16 @@ describe.runIf(has('network', 'kubo'))(`the public IPFS network${needs('network'
     const folder = await publisher.shell('echo hello | ipfs add -Q --wrap-with-directory --stdin-name a.txt')
     await publisher.shell(`ipfs routing provide ${folder}`)
     const name = await publisher.shell(`ipfs name publish -Q ${folder}`)
+    const wait = ['--wait', '--wait-timeout', '2m']
     const zone = { '_dnslink.docs.example.org': [`dnslink=/ipns/${name}/a.txt`] }
     // The test hosts have no DNS configuration, so their resolver is 127.0.0.1.
     const program = join(import.meta.dirname, '../../node/ipfs/dns-server.ts')
     await once(peer.host.spawn([process.execPath, program, JSON.stringify(zone)]).stdout, 'data')
 
-    expect(await peer.run([...documented('public-ipfs', '/ipns/k51…', { 'k51…': name }), '--wait'])).toContain(folder)
-    expect(await peer.run([...documented('public-ipfs', '/ipns/docs.example.org'), '--wait']))
+    // The path comes first, so that the peer must fetch the directory to resolve it.
+    expect(await peer.run([...documented('public-ipfs', '/ipns/docs.example.org'), ...wait]))
       .toContain(await publisher.shell('echo hello | ipfs add -Qn'))
+    expect(await peer.run([...documented('public-ipfs', '/ipns/k51…', { 'k51…': name }), ...wait])).toContain(folder)
     await expect(peer.ctl('pin', 'add', '/ipns/other.example.org')).rejects.toThrow(/404[^]*no DNSLink record/)
   })
 

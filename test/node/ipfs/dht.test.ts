@@ -1,41 +1,23 @@
 /** Tests the DHT client with js-libp2p servers on loopback, and the reachability check with mock servers. */
-import { identify } from '@libp2p/identify'
-import { kadDHT, passthroughMapper } from '@libp2p/kad-dht'
-import { noise } from '@libp2p/noise'
-import { ping } from '@libp2p/ping'
-import { tcp } from '@libp2p/tcp'
-import { yamux } from '@libp2p/yamux'
 import { multiaddr } from '@multiformats/multiaddr'
-import { createLibp2p } from 'libp2p'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import type { DhtNode } from '../../../node/ipfs/dht/dht-client.ts'
 import { DhtClient } from '../../../node/ipfs/dht/dht-client.ts'
-import { dhtProtocol } from '../../../node/ipfs/dht/messages.ts'
+import type { Ask } from '../../../node/ipfs/dht/lookup.ts'
+import { findClosest } from '../../../node/ipfs/dht/lookup.ts'
 import { Reachability } from '../../../node/ipfs/dht/reachability.ts'
 import { silentLogger } from '../../../src/component.ts'
-import { noRandomWalk } from '../../../src/transport/libp2p/full-services.ts'
+import { distance, positionOf } from '../../../src/sharing/keyspace.ts'
 import { ManualClock, testCid, testPeer, testPeers } from '../../contract/values.ts'
-
-async function startNode (clientMode: boolean): Promise<DhtNode> {
-  const node = await createLibp2p({
-    addresses: { listen: ['/ip4/127.0.0.1/tcp/0'] },
-    transports: [tcp()],
-    connectionEncrypters: [noise()],
-    streamMuxers: [yamux()],
-    services: {
-      noRandomWalk,
-      identify: identify(),
-      ping: ping(),
-      dht: kadDHT({ protocol: dhtProtocol, clientMode, peerInfoMapper: passthroughMapper, initialQuerySelfInterval: 1 })
-    }
-  })
-  onTestFinished(async () => await node.stop())
-  return node
-}
+import { startDhtNode } from './dht-node.ts'
 
 it('counts the servers that have stored a batch of provider records', async () => {
-  const [client, server] = [await startNode(true), await startNode(false)]
-  await client.dial(server.getMultiaddrs())
+  const [client, server, bystander] = await Promise.all([
+    startDhtNode('client'),
+    startDhtNode('server'),
+    startDhtNode('client')
+  ])
+  for (const node of [client, server, bystander]) onTestFinished(async () => await node.stop())
+  for (const node of [server, bystander]) await client.dial(node.getMultiaddrs())
   const dht = new DhtClient(client)
   const cids = [testCid(1), testCid(2), testCid(3)]
   const keys = cids.map(({ multihash }) => multihash.bytes)
@@ -50,7 +32,34 @@ it('counts the servers that have stored a batch of provider records', async () =
   }
   await server.stop()
   expect(await dht.provide(servers, keys, client.getMultiaddrs(), {})).toBe(0)
-  await expect(dht.lookup(testCid(1).multihash.bytes, {})).rejects.toThrow('no DHT server responded')
+})
+
+/** Simulates servers that each know 30 others, from a third of their own rank on. Rank 0 is closest to the key. */
+function simulatedServers (key: Uint8Array, isDead: (rank: number) => boolean) {
+  const distanceOf = (id: Uint8Array): bigint => distance(positionOf(key), positionOf(id))
+  const peers = testPeers(200).map((id) => ({ id: id.toMultihash().bytes, addresses: [] }))
+    .map((peer) => ({ ...peer, distance: distanceOf(peer.id) })).sort((a, b) => a.distance < b.distance ? -1 : 1)
+  const ask: Ask = async ({ id }) => {
+    const rank = peers.findIndex((peer) => peer.id === id)
+    if (isDead(rank)) throw new Error('the dial failed')
+    return peers.slice(Math.floor(rank / 3)).slice(0, 30)
+  }
+  return { peers, ask }
+}
+
+it('finds the closest live servers from any starting point', async () => {
+  const key = testCid(1).multihash.bytes
+  const { peers, ask } = simulatedServers(key, (rank) => rank % 3 === 1)
+  const expected = peers.filter((_, rank) => rank % 3 !== 1).slice(0, 20).map(({ id }) => id)
+  for (const seeds of [peers.slice(0, 1), peers.slice(-2)]) {
+    expect((await findClosest(key, seeds, ask)).map(({ id }) => id)).toEqual(expected)
+  }
+})
+
+it('fails a lookup in which most servers do not respond', async () => {
+  const key = testCid(1).multihash.bytes
+  const { peers, ask } = simulatedServers(key, (rank) => rank < 198)
+  await expect(findClosest(key, peers.slice(-2), ask)).rejects.toThrow('only 2 of 32 DHT servers responded')
 })
 
 const [lan, outside, other] = ['/ip4/192.168.1.2/tcp/4011', '/ip4/11.1.0.2/tcp/4011', '/ip4/11.2.0.2/tcp/4011']

@@ -1,6 +1,6 @@
 /** The Share button of a pin's page, and the dialog that creates, shows and ends its link. */
 import type { JSX } from 'preact'
-import { useState } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
 import {
   announceSummary,
   canShare,
@@ -15,6 +15,9 @@ import { isShared, shareKey } from '../../../../src/pin/sharing.ts'
 import { unlessNotFound } from '../../session/optional-route.ts'
 import type { Session } from '../../session/session.ts'
 import { Button, CopyButton, Dialog, Failure, Loading, Notice, toast, useLoaded } from '../../ui/index.ts'
+
+/** Time between updates of the announcement status, in ms. */
+const refreshInterval = 3000
 
 interface ShareProps {
   readonly session: Session
@@ -57,7 +60,7 @@ function Explanation ({ pin, info }: { readonly pin: Pin, readonly info: Sharing
 
 function ShareDialog ({ session, pin, onChange, onClose }: ShareProps & { readonly onClose: () => void }): JSX.Element {
   const { client } = session
-  const [loaded] = useLoaded(
+  const [loaded, reload] = useLoaded(
     session,
     'sharing',
     async (signal) => await unlessNotFound(sharingInfo(client.json, { signal }))
@@ -66,6 +69,11 @@ function ShareDialog ({ session, pin, onChange, onClose }: ShareProps & { readon
   const [failure, setFailure] = useState<unknown>()
   const info = loaded.kind === 'loaded' ? loaded.value : undefined
   const [cid, shared] = [pin.cid.toString(), isShared(pin)]
+  const isAnnouncing = shared && info?.announce !== undefined
+  useEffect(() => {
+    const timer = isAnnouncing ? setInterval(reload, refreshInterval) : undefined
+    return () => clearInterval(timer)
+  }, [isAnnouncing, reload])
   const hasGateway = info !== undefined && canShare(info)
   const toggle = async (): Promise<void> => {
     setBusy(true)
