@@ -5,8 +5,10 @@ import { leanHeap } from './lean-heap.ts'
 import { checkNode } from './node-version.ts'
 
 checkNode()
-if (process.argv.includes('run')) leanHeap()
+const isDaemon = process.argv.includes('run')
+if (isDaemon) leanHeap()
 enableCompileCache()
-const { runFollow } = await import('../commands/follow/program.ts')
-const { finish, processStreams } = await import('./streams.ts')
+const { runFollow, finish, processStreams } = isDaemon
+  ? await import('./load-daemon.ts')
+  : { ...await import('../commands/follow/program.ts'), ...await import('./streams.ts') }
 finish(await runFollow(process.argv.slice(2), processStreams))

@@ -5,9 +5,11 @@ import { leanHeap } from './lean-heap.ts'
 import { checkNode } from './node-version.ts'
 
 checkNode()
-if (process.argv.includes('daemon')) leanHeap()
+const isDaemon = process.argv.includes('daemon')
+if (isDaemon) leanHeap()
 else if (process.argv.includes('state')) leanHeap(25) // The `state` commands may process millions of pins, so limit heap growth to 25 %.
 enableCompileCache()
-const { runService } = await import('../commands/service/program.ts')
-const { finish, processStreams } = await import('./streams.ts')
+const { runService, finish, processStreams } = isDaemon
+  ? await import('./load-daemon.ts')
+  : { ...await import('../commands/service/program.ts'), ...await import('./streams.ts') }
 finish(await runService(process.argv.slice(2), processStreams))

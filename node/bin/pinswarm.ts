@@ -22,7 +22,8 @@ if (['ctl', 'service', 'follow'].includes(name)) {
   const isClient = isClientCommand(args)
   if (!isClient) leanHeap()
   enableCompileCache()
-  const run = isClient ? runClient : (await import('../commands/service/start.ts')).runStart
-  const { finish, processStreams } = await import('./streams.ts')
+  const { runStart: run, finish, processStreams } = isClient
+    ? { runStart: runClient, ...await import('./streams.ts') }
+    : await import('./load-daemon.ts')
   finish(await run(args, processStreams))
 }

@@ -7,7 +7,7 @@ import type { BuildOptions, Plugin } from 'esbuild'
 import { build } from 'esbuild'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { chmod, cp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { chmod, cp, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { Plugin as VitePlugin } from 'vite'
 import { build as buildForBrowsers } from 'vite'
@@ -22,11 +22,10 @@ const dist = join(root, 'dist')
 const peers = ['pinswarm', 'ipfs-cluster-service', 'ipfs-cluster-follow']
 const ctl = 'ipfs-cluster-ctl'
 
-/**
- * Matches the modules that are not bundled: native addons and multiformats. multiformats stays external so that
- * pinswarm and the application use the same CID class.
- */
-const externals = /^(?:multiformats|node-datachannel|classic-level\/binding\.js)(?:\/|$)/
+/** Matches the native addons, which are never bundled. */
+const addons = /^(?:node-datachannel|classic-level\/binding\.js)(?:\/|$)/
+/** Also matches multiformats, which stays external so that pinswarm and the application use the same CID class. */
+const externals = new RegExp(`${addons.source}|^multiformats(?:/|$)`)
 /** classic-level's JavaScript is bundled; its binaries are copied to dist/prebuilds. */
 const level = { folder: join(root, 'node_modules/classic-level'), binding: join(root, 'node/build/level-binding.cjs') }
 
@@ -34,10 +33,10 @@ const level = { folder: join(root, 'node_modules/classic-level'), binding: join(
 const ssdp = { path: /\/@achingbrain\/ssdp\/dist\/src\/ssdp\.js$/, manifest: "req('../../package.json')" }
 
 const bundledModules = new Set<string>()
-const bundled: Plugin = {
+const bundled = (external: RegExp): Plugin => ({
   name: 'bundled',
   setup: (builder) => {
-    builder.onResolve({ filter: externals }, ({ path }) => ({ path, external: true }))
+    builder.onResolve({ filter: external }, ({ path }) => ({ path, external: true }))
     builder.onResolve(
       { filter: /^\.\/binding$/ },
       ({ importer }) => dirname(importer) === level.folder ? { path: level.binding } : undefined
@@ -54,7 +53,7 @@ const bundled: Plugin = {
       for (const path of Object.keys(metafile?.inputs ?? {})) bundledModules.add(join(root, path))
     })
   }
-}
+})
 
 const bundledForBrowsers: VitePlugin = {
   name: 'bundled',
@@ -71,7 +70,7 @@ const forNode: BuildOptions = {
   splitting: true,
   format: 'esm',
   target: 'es2024',
-  plugins: [bundled],
+  plugins: [bundled(externals)],
   metafile: true,
   legalComments: 'none',
   logLevel: 'warning',
@@ -88,6 +87,42 @@ const forNode: BuildOptions = {
 const entries = { index: 'src/index.ts', client: 'src/api/client.ts' }
 const programs = (names: readonly string[]): Record<string, string> =>
   Object.fromEntries(names.map((name) => [`bin/${name}`, `node/bin/${name}.ts`]))
+
+/**
+ * Bundles the code that runs a peer into one script, which `node/bin/load-daemon.ts` loads. Modules and native addons
+ * are initialized on first use. The script has its own multiformats, because it shares no CIDs with an application.
+ */
+async function buildDaemon (): Promise<void> {
+  const { outputFiles: [script] } = await build({
+    ...forNode,
+    entryPoints: ['node/bin/daemon.ts'],
+    plugins: [bundled(addons)],
+    format: 'cjs',
+    splitting: false,
+    supported: { 'dynamic-import': false },
+    define: { 'import.meta': 'importMeta' },
+    banner: { js: "(function (require, importMeta) { 'use strict'; const module = {};" },
+    footer: { js: 'return module.exports })' },
+    // `keepNames` would slow down the creation of every closure.
+    keepNames: false,
+    // V8 keeps the source in memory. Names are not shortened, so that stack traces stay readable.
+    minifyWhitespace: true,
+    lineLimit: 120,
+    sourcemap: false,
+    write: false
+  })
+  if (script === undefined) throw new Error('the daemon bundle is missing')
+  if (/\b(?:_Sequence|Sequence\d+)\s*=\s*class\b/.test(script.text)) {
+    throw new Error('the class Sequence was renamed, but @peculiar/asn1-schema recognizes it by its name')
+  }
+  // esbuild leaves non-ASCII characters in regular expressions. A single one would double the source's memory.
+  const ascii = script.text.replaceAll(
+    /[^\0-\x7f]/g,
+    (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`
+  )
+  await mkdir(join(dist, 'chunks'), { recursive: true })
+  await writeFile(join(dist, 'chunks/daemon.js'), ascii)
+}
 
 /** Returns the output name of a browser module. Libraries go to `vendor/`, which `sideEffects` in package.json lists. */
 const browserFile = ({ name }: { readonly name: string }): string =>
@@ -154,6 +189,7 @@ async function buildPackage (): Promise<void> {
       entryPoints: { ...entries, node: 'node/index.ts', ...programs(peers) },
       chunkNames: 'chunks/node/[name]-[hash]'
     }),
+    buildDaemon(),
     // Build `ctl` separately, so that it has fewer chunks and starts faster. It is run often, including in loops.
     build({ ...forNode, entryPoints: programs([ctl]), chunkNames: 'chunks/ctl/[name]-[hash]' }),
     buildBrowserEntries(),

@@ -27,11 +27,13 @@ export async function stubMissingAddon (): Promise<boolean> {
   const source = `class Absent { constructor () { throw new Error('WebRTC is unavailable') } }\nexport { ${
     names.map((name) => `Absent as ${name}`).join(', ')
   } }`
+  const stubUrl = 'pinswarm:absent-addon'
   registerHooks({
     resolve: (name, context, next) =>
-      /^node-datachannel(?:\/|$)/.test(name)
-        ? { url: `data:text/javascript,${encodeURIComponent(source)}`, shortCircuit: true }
-        : next(name, context)
+      /^node-datachannel(?:\/|$)/.test(name) ? { url: stubUrl, shortCircuit: true } : next(name, context),
+    // A `data:` URL would need no load hook, but the daemon's bundle uses `require`, which cannot load one.
+    load: (url, context, next) =>
+      url === stubUrl ? { format: 'module', source, shortCircuit: true } : next(url, context)
   })
   return false
 }
