@@ -1,10 +1,13 @@
 /**
- * Measures a daemon whose embedded store holds many block files: startup, garbage collection and scrubbing. Prints a
- * Markdown table with a linear extrapolation to 8 million files. Linux only.
+ * Measures a daemon whose embedded store holds many block files: startup, the recount after a crash, garbage
+ * collection and scrubbing. Prints a Markdown table with a linear extrapolation to 8 million files. Linux only.
  *
- * node test/bench/store/run.ts [--files 100000,1000000] [--only start,gc,scrub] [--program DAEMON] [--keep FOLDER]
+ * node test/bench/store/run.ts [--files 100000,1000000] [--only start,recount,gc,scrub] [--program DAEMON]
+ *   [--keep FOLDER] [--no-leaves]
  *
- * With `--keep`, the stores stay in that folder, and later runs reuse them.
+ * With `--keep`, the stores stay in that folder, and later runs reuse them. `--no-leaves` omits the files of
+ * the pinned leaves. Garbage collection marks these blocks without reading them, so `--only gc` can then measure the
+ * memory for more blocks than the disk holds.
  */
 import { cp, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -15,18 +18,21 @@ import { readIfExists } from '../../../node/system/files.ts'
 import { newSecret } from '../../interop/programs.ts'
 import { createPeerProcess, editConfig, type PeerProcess } from '../../processes.ts'
 import { builtProgram } from '../kinds.ts'
+import { median } from '../load.ts'
 import { cpuTime, peakMemory, residentMemory } from '../proc.ts'
 import { BlockWriter, fill } from './fill.ts'
 
 const { values: flags } = parseArgs({
   options: {
     files: { type: 'string', default: '100000,1000000' },
-    only: { type: 'string', default: 'start,gc,scrub' },
+    only: { type: 'string', default: 'start,recount,gc,scrub' },
     program: { type: 'string', default: builtProgram },
-    keep: { type: 'string' }
+    keep: { type: 'string' },
+    'no-leaves': { type: 'boolean', default: false }
   }
 })
 const sizes = flags.files.split(',').map(Number)
+const starts = 3
 const targetFiles = 8_000_000
 
 interface Run {
@@ -52,10 +58,17 @@ async function announcedSize ({ base }: PeerProcess): Promise<number | undefined
   return metrics?.[0] === undefined ? undefined : Number(metrics[0].value)
 }
 
-/** Starts the daemon on the store in the state that a graceful shutdown leaves. */
-async function startClean ({ peer, folder }: Run, bytes: number): Promise<void> {
-  await writeFile(join(folder, 'helia/blocks/size'), String(bytes))
+/** Starts the daemon, and returns the time and CPU time in seconds until it has announced its used space. */
+async function startPeer (peer: PeerProcess): Promise<{ readonly time: number, readonly cpu: number }> {
+  const begin = performance.now()
   await peer.start()
+  await until(peer, async () => await announcedSize(peer) !== undefined)
+  return { time: (performance.now() - begin) / 1000, cpu: cpuTime(peer.pid()) }
+}
+
+/** Puts the store in the state that a graceful shutdown leaves. */
+async function markClosed (folder: string, bytes: number): Promise<void> {
+  await writeFile(join(folder, 'helia/blocks/size'), String(bytes))
 }
 
 /** Records the CPU time, the peak memory and the longest stall of the daemon during `work`. */
@@ -70,23 +83,30 @@ async function measure ({ peer, record }: Run, name: string, work: () => Promise
   record(`${name}: longest stall, ms`, stalls.reduce((longest, [, ms]) => Math.max(longest, Number(ms)), 0))
 }
 
-async function start (run: Run): Promise<void> {
-  const { peer, folder, bytes, record } = run
-  const recordReady = async (name: string): Promise<void> => {
-    const begin = performance.now() - peer.readyAfter()
-    await until(peer, async () => await announcedSize(peer) !== undefined)
-    record(`ready after ${name}, s`, (performance.now() - begin) / 1000)
-    record(`ready after ${name}: CPU time, s`, cpuTime(peer.pid()))
+async function start ({ peer, folder, bytes, record }: Run): Promise<void> {
+  await markClosed(folder, bytes)
+  await startPeer(peer)
+  for (const [name, signal] of [['a clean stop', 'SIGTERM'], ['kill -9', 'SIGKILL']] as const) {
+    const samples = []
+    for (let round = 0; round < starts; round++) {
+      await peer.stop(signal)
+      samples.push(await startPeer(peer))
+    }
+    record(`ready after ${name}: time, s`, median(samples.map(({ time }) => time)))
+    record(`ready after ${name}: CPU time, s`, median(samples.map(({ cpu }) => cpu)))
   }
-  await startClean(run, bytes)
-  await recordReady('a clean stop')
+}
+
+async function recount (run: Run): Promise<void> {
+  const { peer, folder, bytes } = run
+  await markClosed(folder, bytes)
+  await startPeer(peer)
   await peer.stop('SIGKILL')
-  // A block that the killed daemon knew nothing of shows when the size is exact again.
+  // Add a block that the killed daemon has not counted, so that the exact size differs from the estimate.
   const writer = new BlockWriter(folder)
   writer.leaf('garbage 0')
   await peer.start()
   await measure(run, 'recount', async () => {
-    await recordReady('kill -9')
     await until(peer, async () => await announcedSize(peer) === bytes + writer.bytes)
   })
 }
@@ -95,8 +115,8 @@ async function gc (run: Run): Promise<void> {
   const { peer, folder, files, bytes } = run
   const writer = new BlockWriter(folder)
   const garbage = new Set(Array.from({ length: files / 100 }, (_, index) => String(writer.leaf(`garbage ${index}`))))
-  await startClean(run, bytes + writer.bytes)
-  await until(peer, async () => await announcedSize(peer) !== undefined)
+  await markClosed(folder, bytes + writer.bytes)
+  await startPeer(peer)
   await measure(run, 'garbage collection', async () => {
     const report = await (await fetch(`${peer.base}/ipfs/gc?local=true`, { method: 'POST' })).text()
     const removed = report.match(/bafk\w+/g) ?? []
@@ -106,9 +126,10 @@ async function gc (run: Run): Promise<void> {
 }
 
 async function scrub (run: Run): Promise<void> {
-  const { peer, bytes } = run
+  const { peer, folder, bytes } = run
   await editConfig(peer, 'cluster', { replication: { scrub_interval: '10s' } })
-  await startClean(run, bytes)
+  await markClosed(folder, bytes)
+  await startPeer(peer)
   await measure(run, 'scrub', async () => {
     await until(peer, () => peer.log().includes('scrub completed'))
   })
@@ -117,9 +138,9 @@ async function scrub (run: Run): Promise<void> {
 
 async function measureStore (folder: string, files: number, record: Run['record']): Promise<void> {
   const filled = join(folder, 'bytes')
-  const bytes = Number(await readIfExists(filled) ?? await fill(folder, files))
+  const bytes = Number(await readIfExists(filled) ?? await fill(folder, files, !flags['no-leaves']))
   await writeFile(filled, String(bytes))
-  for (const [name, phase] of Object.entries({ start, gc, scrub })) {
+  for (const [name, phase] of Object.entries({ start, recount, gc, scrub })) {
     if (!flags.only.split(',').includes(name)) continue
     const peer = await createPeerProcess({
       name: 'store',
