@@ -61,6 +61,7 @@ import { lockFolder } from './folder/lock.ts'
 import { readStateReset } from './folder/state-reset.ts'
 import type { HttpServer } from './http/server.ts'
 import { openConnector } from './ipfs/open-connector.ts'
+import { isExternal } from './ipfs/public/external-content.ts'
 import { JoinPage } from './join-page/join-page.ts'
 import { joinPageRoutes } from './join-page/routes.ts'
 import { serverAlerting } from './observations/alerting.ts'
@@ -196,6 +197,10 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
         adder: createAdder,
         pinEditor: pinEditor(),
         admission: () => rewards?.standings,
+        isExternal: publicNode && (async (content, abort): Promise<boolean> => {
+          const { pinset } = peer.consensus.log
+          return await isExternal({ pinset, connector, members, clock: systemClock }, content, abort)
+        }),
         bootstrap: new Bootstrap({ transport, logger }, { ...bootstrapOptions(config), knownAddresses }),
         addressBook: transport,
         measures,

@@ -1,32 +1,26 @@
 /**
  * A second libp2p node that transfers only content and runs outside the cluster's private network
- * (docs/contributors/design.md). In `private` mode, it does not listen. It dials the kubo nodes of cluster peers, and
- * serves content only to nodes that are allocated to a pin. In `public` mode, it is also on the public
- * IPFS network, and serves public blocks to any peer.
+ * (docs/contributors/design.md). It does not listen. It dials the kubo nodes of cluster peers and the origins of pins,
+ * and serves content only to nodes that are allocated to a pin.
  */
 import type { PeerId, PrivateKey } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { tcp } from '@libp2p/tcp'
 import { webSockets } from '@libp2p/websockets'
 import type { Multiaddr } from '@multiformats/multiaddr'
-import type { CID } from 'multiformats/cid'
 import type { ComponentLogger } from '../../src/component.ts'
-import { bitswapLink, openBitswapLink } from '../../src/exchange/bitswap-link.ts'
+import { openBitswapLink } from '../../src/exchange/bitswap-link.ts'
 import type { BlockStorage } from '../../src/ipfs/embedded/block-storage.ts'
 import type { ContentNetwork } from '../../src/ipfs/embedded/remote-blocks.ts'
 import type { ContentLink } from '../../src/ipfs/embedded/source-network.ts'
 import { SourceNetwork } from '../../src/ipfs/embedded/source-network.ts'
 import type { NameResolver } from '../../src/transport/dial/dns-addresses.ts'
 import { isDnsaddr, resolveNames } from '../../src/transport/dial/dns-addresses.ts'
-import { leftoverTimers } from '../../src/transport/libp2p/patches/leftover-timers.ts'
-import type { PublicNode } from './public/public-node.ts'
 
 export interface ContentNodeComponents {
   readonly key: PrivateKey
   readonly storage: BlockStorage
   readonly logger: ComponentLogger
-  /** The node to use in `public` mode. @default `private` mode */
-  readonly publicNode?: PublicNode | undefined
   /** Resolves `/dnsaddr` addresses. @default the system's DNS */
   readonly resolve?: NameResolver | undefined
 }
@@ -34,11 +28,9 @@ export interface ContentNodeComponents {
 export interface ContentNodeOptions {
   /** Returns the IPFS addresses that cluster peers announce, each ending in /p2p/<id>. @default no addresses */
   readonly sources?: (() => readonly Multiaddr[]) | undefined
-  /** In `public` mode, returns true if anyone may fetch a block. @default no block is public */
-  readonly isPublic?: ((cid: CID) => Promise<boolean>) | undefined
 }
 
-/** Maximum number of connections in `private` mode. Allows one connection to each kubo node of a large cluster. */
+/** Maximum number of connections. Allows one connection to each kubo node of a large cluster. */
 const maxConnections = 1000
 
 /** Returns true for TCP and WebSocket addresses, with or without TLS, and for `/dnsaddr` names. */
@@ -67,34 +59,17 @@ const withNames = (link: ContentLink, resolve: NameResolver | undefined): Conten
   }
 })
 
-/** Creates the content network. In `private` mode, its libp2p node starts on first use. */
+/** Creates the content network. Its libp2p node starts on first use. */
 export function contentNode (
-  { key, storage, logger, resolve, publicNode }: ContentNodeComponents,
-  { sources, isPublic = async () => false }: ContentNodeOptions = {}
+  { key, storage, logger, resolve }: ContentNodeComponents,
+  { sources }: ContentNodeOptions = {}
 ): ContentNetwork {
   const id = peerIdFromPrivateKey(key)
-  const open = async (isFed: (peer: PeerId) => boolean): Promise<ContentLink> => {
-    const components = { logger, blocks: storage }
-    if (publicNode === undefined) {
-      const transports = [tcp(), webSockets()]
-      return await openBitswapLink({ ...components, key, transports, serves: isFed }, { maxConnections })
-    }
-    const serves = async (peer: PeerId, cid: CID): Promise<boolean> => isFed(peer) || await isPublic(cid)
-    const link = await bitswapLink(publicNode.libp2p, { ...components, serves })
-    return { ...link, dial: publicNode.dialTrusted, stop: async () => await link.stop().finally(publicNode.stop) }
+  const open = async (serves: (peer: PeerId) => boolean): Promise<ContentLink> => {
+    const transports = [tcp(), webSockets()]
+    const link = await openBitswapLink({ key, logger, transports, blocks: storage, serves }, { maxConnections })
+    logger.forComponent('ipfs-network').info('content node %s started (private network)', id)
+    return withNames(link, resolve)
   }
-  return new SourceNetwork(
-    {
-      id,
-      logger,
-      isDialable,
-      open: async (isFed) => {
-        const link = await open(isFed)
-        const network = publicNode === undefined ? 'private' : 'public'
-        logger.forComponent('ipfs-network').info('content node %s started (%s network)', id, network)
-        return withNames(link, resolve)
-      }
-    },
-    { open: publicNode !== undefined, sources }
-  )
+  return new SourceNetwork({ id, logger, isDialable, open }, { sources })
 }

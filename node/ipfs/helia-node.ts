@@ -1,4 +1,5 @@
 /** The embedded IPFS node of a Node.js peer. Its blocks, pins and identity are stored in one folder. */
+import { generateKeyPair } from '@libp2p/crypto/keys'
 import type { PrivateKey } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
@@ -8,7 +9,7 @@ import type { AbortOptions, ComponentLogger } from '../../src/component.ts'
 import type { HeliaConfig } from '../../src/config/sections/helia.ts'
 import type { HeliaOptions } from '../../src/ipfs/embedded/helia.ts'
 import { HeliaConnector } from '../../src/ipfs/embedded/helia.ts'
-import type { MemberBlocks } from '../../src/ipfs/embedded/remote-blocks.ts'
+import type { ContentNetwork, MemberBlocks } from '../../src/ipfs/embedded/remote-blocks.ts'
 import type { Measures } from '../../src/observations/measures.ts'
 import { openLevelStore } from '../store/level-store.ts'
 import { contentNode } from './content-node.ts'
@@ -55,6 +56,18 @@ async function startPublicNode (
   return await openPublicNode({ key, saved, logger }, settings)
 }
 
+async function openPublicNetwork (
+  node: PublicNode,
+  storage: FileBlocks,
+  logger: ComponentLogger,
+  { sources, isPublic = async () => false }: HeliaNodeOptions
+): Promise<ContentNetwork> {
+  const { publicNetwork } = await import('./public/public-network.ts')
+  // Kubo sends its wants only to a node without a public address, so the content node needs an identity of its own.
+  const cluster = contentNode({ key: await generateKeyPair('Ed25519'), storage, logger }, { sources })
+  return await publicNetwork({ node, cluster, blocks: storage, isPublic, logger })
+}
+
 /** Opens the embedded IPFS node in `folder`, creating the folder if necessary. The connector's `stop` closes it. */
 export async function openHelia (
   folder: string,
@@ -74,7 +87,9 @@ export async function openHelia (
     onOpen?.(storage)
     const publicNode = options.publicNetwork && await startPublicNode(folder, key, logger, options.publicNetwork)
     if (publicNode !== undefined) onPublicNode?.(publicNode)
-    const network = contentNode({ key, storage, logger, publicNode }, options)
+    const network = publicNode === undefined
+      ? contentNode({ key, storage, logger }, options)
+      : await openPublicNetwork(publicNode, storage, logger, options)
     const resolveName = async (path: string, abort: AbortOptions): Promise<string> => {
       const [names, { DhtClient }] = await Promise.all([import('./names/names.ts'), import('./dht/dht-client.ts')])
       return await names.resolveName(path, { dht: publicNode && new DhtClient(publicNode.libp2p) }, abort)

@@ -133,6 +133,11 @@ export interface PeerComponents {
   readonly measures?: Measures | undefined
   /** With rewards, returns which peers may receive allocations. If omitted, admission is not required. */
   readonly admission?: (() => Admission | undefined) | undefined
+  /**
+   * On the public IPFS network, returns true if a CID or path that is to be pinned comes from outside the cluster. If
+   * omitted, this peer creates no external pins.
+   */
+  readonly isExternal?: ((content: CID | string, options: AbortOptions) => Promise<boolean>) | undefined
   /** Traces this peer's operations and those of its consensus. If omitted, tracing is disabled. */
   readonly tracing?: PeerTracing | undefined
   readonly clock?: Clock | undefined
@@ -246,4 +251,5 @@ export interface PeerContext {
   /** Returns the identity that this peer announces in its pings. */
   readonly identity: () => PingValue
   readonly admission?: PeerComponents['admission']
+  readonly isExternal?: PeerComponents['isExternal']
 }

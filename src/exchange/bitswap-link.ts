@@ -57,7 +57,6 @@ export async function bitswapLink (
     throw error
   }
   return {
-    addresses: () => node.getMultiaddrs(),
     peers: () => node.getPeers(),
     dial: async (addresses, options) => {
       await node.dial([...addresses], options)

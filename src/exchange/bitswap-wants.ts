@@ -33,7 +33,8 @@ interface PeerState {
 
 interface Want {
   readonly cid: CID
-  readonly waiters: Set<PromiseWithResolvers<Uint8Array>>
+  /** The callers, each with its limit on the peers that may be asked. */
+  readonly waiters: Map<PromiseWithResolvers<Uint8Array>, FetchOptions['only']>
   /**
    * Promises of the callers that do not want to keep waiting. They are rejected as soon as all peers report that they
    * lack the block.
@@ -123,13 +124,13 @@ export class BitswapWants {
 
   stop (): void {
     for (const want of this.#wants.values()) {
-      for (const waiter of want.waiters) waiter.reject(this.#options.signal.reason)
+      for (const waiter of want.waiters.keys()) waiter.reject(this.#options.signal.reason)
     }
     this.#wants.clear()
     this.#queue.clear()
   }
 
-  async fetch (cid: CID, { from = [], onlyNow = false, signal }: FetchOptions): Promise<Uint8Array> {
+  async fetch (cid: CID, { from = [], onlyNow = false, only, signal }: FetchOptions): Promise<Uint8Array> {
     signal?.throwIfAborted()
     this.#options.signal.throwIfAborted()
     const key = keyOf(cid.multihash.bytes)
@@ -137,7 +138,7 @@ export class BitswapWants {
     const want = existing
       ?? {
         cid,
-        waiters: new Set(),
+        waiters: new Map(),
         failFast: new Set(),
         likely: new Set(),
         tried: new Set(),
@@ -149,12 +150,14 @@ export class BitswapWants {
       }
     const waiter = Promise.withResolvers<Uint8Array>()
     if (onlyNow && this.#isUnavailable(want)) throw new BlockNotFoundError(cid)
-    want.waiters.add(waiter)
+    // A caller without a limit widens the broadcast.
+    if (only === undefined && ![...want.waiters.values()].includes(undefined)) want.broadcast = false
+    want.waiters.set(waiter, only)
     if (onlyNow) want.failFast.add(waiter)
     for (const peer of from) want.likely.add(peer.toString())
     this.#wants.set(key, want)
     const leave = onAbort(signal, waiter.reject)
-    if (existing === undefined) this.#request(want)
+    if (existing === undefined || !this.#isRequested(want)) this.#request(want)
     if (!this.#watching) void this.#watch()
     try {
       return await waiter.promise
@@ -182,7 +185,7 @@ export class BitswapWants {
     }
     want.sentTo.delete(name)
     this.#end(key, want)
-    for (const waiter of want.waiters) waiter.resolve(data)
+    for (const waiter of want.waiters.keys()) waiter.resolve(data)
     return true
   }
 
@@ -219,6 +222,12 @@ export class BitswapWants {
     return refused.size > 0 && [...this.#peers.keys()].every((name) => refused.has(name))
   }
 
+  /** Returns the connected peers that at least one caller allows to be asked. */
+  #peersFor ({ waiters }: Want): Array<[string, PeerState]> {
+    const limits = [...waiters.values()]
+    return [...this.#peers].filter(([name]) => limits.some((only) => only?.(name) !== false))
+  }
+
   #isRequested (want: Want): boolean {
     return [...this.#peers.values()].some(({ requested }) => requested.has(want))
   }
@@ -226,9 +235,7 @@ export class BitswapWants {
   /** Requests the block from the best peer. If no peer is likely to have it, also broadcasts a `have` want. */
   #request (want: Want): void {
     const now = this.#options.clock.now()
-    const open = [...this.#peers.entries()].filter(([name, { requested }]) =>
-      !want.tried.has(name) && !requested.has(want)
-    )
+    const open = this.#peersFor(want).filter(([name, { requested }]) => !want.tried.has(name) && !requested.has(want))
     const available = open.filter(([, state]) => !this.#inBackoff(state))
     const guesses = available.filter(([name, { good }]) => good || want.likely.has(name))
     if (guesses.length === 0) this.#broadcast(want)
@@ -263,7 +270,7 @@ export class BitswapWants {
   #broadcast (want: Want): void {
     if (want.broadcast) return
     want.broadcast = true
-    for (const [name, { peer, requested }] of [...this.#peers].slice(0, broadcastLimit)) {
+    for (const [name, { peer, requested }] of this.#peersFor(want).slice(0, broadcastLimit)) {
       if (requested.has(want)) continue
       want.sentTo.add(name)
       peer.want({ cid: want.cid, want: 'have', sendDontHave: true })

@@ -20,6 +20,8 @@ export interface FetchOptions extends AbortOptions {
    * @default wait until a peer has the block
    */
   onlyNow?: boolean | undefined
+  /** With Bitswap, limits the peers that learn of the request. @default any connected peer */
+  only?: ((peer: string) => boolean) | undefined
   /** Called whenever response bytes arrive, which shows progress on a slow connection. */
   onBytes?: (() => void) | undefined
 }

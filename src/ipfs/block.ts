@@ -5,6 +5,7 @@ import { base32 } from 'multiformats/bases/base32'
 import { equals } from 'multiformats/bytes'
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
+import { sha256 } from 'multiformats/hashes/sha2'
 import { DecodeError } from '../errors.ts'
 import { gitLinks, gitRawCode } from './git-links.ts'
 import { digestOf, hashOf } from './hashes.ts'
@@ -128,3 +129,10 @@ function dagJsonLinks (bytes: Uint8Array): CID[] {
 
 /** Returns the storage key of a block: its multihash in base32. */
 export const blockKey = (cid: CID): string => base32.encode(cid.multihash.bytes)
+
+/** Returns the CID and, if there is one, the equivalent CID of the other version. */
+export function versionsOf (cid: CID): readonly CID[] {
+  const { code, size } = cid.multihash
+  const hasV0 = cid.code === dagPb.code && code === sha256.code && size === 32
+  return hasV0 ? [cid.toV1(), cid.toV0()] : [cid]
+}

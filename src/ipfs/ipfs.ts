@@ -43,14 +43,22 @@ export interface PinProgressOptions extends AbortOptions {
   onProgress?: ((blocks: number, bytes?: number) => void) | undefined
   /** Called as the bytes of a block arrive, if the connector can observe that. */
   onBytes?: (() => void) | undefined
-  /** Called if no peer of a private network has the root block. The connector keeps searching until the pin times out. */
-  onUnavailable?: (() => void) | undefined
+  /**
+   * Called if no cluster peer has the root block and the public network is not asked. The connector keeps searching
+   * until the pin times out. `remedy` replaces the advice to enable the public network.
+   */
+  onUnavailable?: ((remedy?: string) => void) | undefined
   /**
    * If set, blocks are fetched one at a time, and this function is awaited before each fetch. If it rejects, the pin
    * fails.
    * @default no throttling
    */
   pace?: ((options: AbortOptions) => Promise<void>) | undefined
+}
+
+export interface ResolveOptions extends AbortOptions {
+  /** Whether the embedded store may request the path's blocks on the public IPFS network. @default false */
+  external?: boolean | undefined
 }
 
 export interface GcOptions extends AbortOptions {
@@ -133,7 +141,7 @@ export interface IpfsConnector extends Startable {
    */
   feed?: ((nodes: readonly IpfsId[]) => void) | undefined
   /** Resolves an /ipfs/, /ipns/ or /ipld/ path to a CID. */
-  resolve: (path: string, options?: AbortOptions) => Promise<CID>
+  resolve: (path: string, options?: ResolveOptions) => Promise<CID>
   /** Stores blocks as they come, with backpressure; yields each CID once it is stored. */
   blockPutStream: (blocks: AsyncIterable<Block>, options?: BlockPutOptions) => AsyncIterable<CID>
   /**

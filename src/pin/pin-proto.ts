@@ -8,6 +8,7 @@ import { maxTime } from '../encoding/go/time.ts'
 import { allocationsFromBytes, multiaddrFromBytes, peerIdToBytes } from '../encoding/peer-ids.ts'
 import { MessageWriter, noBytes, readEmbedded, readMessage, readString } from '../encoding/protobuf.ts'
 import { DecodeError } from '../errors.ts'
+import { withExternalEntry, withoutExternalEntry } from './external.ts'
 import { modeOf, type Pin, pinTypes } from './pin.ts'
 
 const maxPinBytes = 2 * 1024 * 1024
@@ -30,7 +31,7 @@ export function compareText (a: string, b: string): number {
 
 /** Encodes a pin. The mode and user allocations are not stored, and times are truncated to whole seconds. */
 export function encodePin (pin: Pin): Uint8Array {
-  const metadata = Object.entries(pin.metadata)
+  const metadata = Object.entries(withExternalEntry(pin).metadata)
   if (metadata.length > 1) metadata.sort(([a], [b]) => compareText(a, b))
   const writer = new MessageWriter()
   return writer
@@ -121,7 +122,7 @@ export function decodePin (bytes: Uint8Array, options: DecodePinOptions = {}): P
   decoding('failed to decode pin', () => readMessage(bytes, (field, reader) => message.read(field, reader)))
   // Entries in `SortedMetadata` override entries in the deprecated `Metadata` map.
   const metadata = [...message.deprecatedMetadata, ...message.metadata]
-  return {
+  return withoutExternalEntry({
     replicationFactorMin: message.min,
     replicationFactorMax: message.max,
     name: message.name,
@@ -138,7 +139,7 @@ export function decodePin (bytes: Uint8Array, options: DecodePinOptions = {}): P
     maxDepth: message.maxDepth,
     reference: cidOrUnset(message.reference),
     timestamp: milliseconds(message.timestamp, 'timestamp')
-  }
+  })
 }
 
 /** Decodes a CID from a copy of the bytes, so that it does not keep the whole message in memory. */

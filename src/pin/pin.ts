@@ -50,6 +50,8 @@ export interface Pin extends PinOptions {
   readonly reference?: CID | undefined
   /** The time at which the pin was submitted, in Unix ms. Stored with second precision. */
   readonly timestamp?: number | undefined
+  /** True if the content comes from outside the cluster, so that it may be requested on the public IPFS network. */
+  readonly external?: boolean | undefined
 }
 
 export const defaultPinOptions: PinOptions = {

@@ -20,6 +20,7 @@ import {
   uint64
 } from '../encoding/msgpack/msgpack.ts'
 import type { IpfsId, RepoStat } from '../ipfs/ipfs.ts'
+import { withExternalEntry, withoutExternalEntry } from '../pin/external.ts'
 import type { PinInfo } from '../pin/pin-info.ts'
 import { type Pin, type PinMode, type PinType, pinTypeFlag, pinTypes } from '../pin/pin.ts'
 import { statusFromBits, type TrackerStatus, trackerStatusBits } from '../pin/status.ts'
@@ -47,7 +48,7 @@ const pinMode: Schema<PinMode> = mapped(
 /** Encoded as a single status bit. Unknown bits decode as the `undefined` status. */
 export const trackerStatus: Schema<TrackerStatus> = mapped(int, statusFromBits, (status) => trackerStatusBits[status])
 
-export const pinFields: Fields<Pin> = {
+export const pinFields: Fields<Omit<Pin, 'external'>> = {
   replicationFactorMin: ['rn', int],
   replicationFactorMax: ['rx', int],
   name: ['n', str],
@@ -65,7 +66,7 @@ export const pinFields: Fields<Pin> = {
   reference: ['r', optional(cid)],
   timestamp: ['i', optionalTime]
 }
-export const pin: Schema<Pin> = struct<Pin>('Pin', pinFields)
+export const pin: Schema<Pin> = mapped(struct('Pin', pinFields), withoutExternalEntry, withExternalEntry)
 
 export const pinInfo: Schema<PinInfo> = struct<PinInfo>('PinInfo', {
   cid: ['c', cid, 'always'],

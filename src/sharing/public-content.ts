@@ -2,14 +2,12 @@
  * Decides which content the public listeners may serve. Every decision reads the current pinset, so a pin stops being
  * public as soon as this peer applies its removal or the removal of its mark.
  */
-import * as dagPb from '@ipld/dag-pb'
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
-import { sha256 } from 'multiformats/hashes/sha2'
 import { Wakeable } from '../async/wakeable-sleep.ts'
 import type { AbortOptions, Clock, Logger, Startable } from '../component.ts'
 import { errorText, timeSince } from '../component.ts'
-import { blockKey, mayHaveLinks } from '../ipfs/block.ts'
+import { blockKey, mayHaveLinks, versionsOf } from '../ipfs/block.ts'
 import type { IpfsConnector } from '../ipfs/ipfs.ts'
 import { limitedLog } from '../observations/rate-limited-log.ts'
 import type { Pin } from '../pin/pin.ts'
@@ -48,13 +46,6 @@ const maxQueued = 10_000
 
 /** The root of sharded content is public as a whole, although its pin has no depth. */
 const isRecursive = ({ type, maxDepth }: Pin): boolean => maxDepth < 0 || type === 'meta-pin'
-
-/** Returns the CID and, if there is one, the equivalent CID of the other version. */
-function versionsOf (cid: CID): readonly CID[] {
-  const { code, size } = cid.multihash
-  const hasV0 = cid.code === dagPb.code && code === sha256.code && size === 32
-  return hasV0 ? [cid.toV1(), cid.toV0()] : [cid]
-}
 
 export class PublicContent implements Startable {
   readonly #components: PublicContentComponents

@@ -121,8 +121,10 @@ export class Operations {
   enqueue (type: OperationType, pin: Pin, { now, priority: isPriority, after }: Enqueued): OperationState | undefined {
     const key = pin.cid.toString()
     const existing = this.get(pin.cid)
-    if (existing?.type === type && existing.phase !== 'failed') {
-      const active = this.#active.get(key)
+    const active = this.#active.get(key)
+    // A running pin starts again if it may now be fetched from other sources.
+    const hasChanged = active?.pin !== undefined && (active.pin.external === true) !== (pin.external === true)
+    if (existing?.type === type && existing.phase !== 'failed' && !hasChanged) {
       if (active !== undefined) active.pin = pin
       else if (this.#pins.has(key)) this.#pins.set(key, pin)
       // A deferred pin that is added again may have a provider now.

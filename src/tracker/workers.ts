@@ -53,9 +53,9 @@ export interface WorkersOptions {
 /** Minimum time in ms between two progress events for one pin. */
 const progressInterval = 250
 
-const unavailable = (cid: CID): string =>
-  `no connected peer has ${cid}. Start a peer that has it, or add the content. `
-  + 'To fetch it from the public IPFS network, set ipfs_connector.helia.network to "public"'
+const enablePublic = 'To fetch it from the public IPFS network, set ipfs_connector.helia.network to "public"'
+const unavailable = (cid: CID, remedy = enablePublic): string =>
+  `no connected peer has ${cid}. Start a peer that has it, or add the content. ${remedy}`
 
 export class Workers {
   readonly #components: WorkersComponents
@@ -249,8 +249,8 @@ export class Workers {
           onBytes: () => {
             this.#stalls.progressed(operation)
           },
-          onUnavailable: () => {
-            operations.setError(operation, unavailable(pin.cid))
+          onUnavailable: (remedy) => {
+            operations.setError(operation, unavailable(pin.cid, remedy))
           },
           onProgress: (blocks, bytes) => {
             operations.setError(operation, '')

@@ -1,16 +1,24 @@
-/** Fuzz targets for the responses of DHT servers. */
+/** Fuzz targets for the responses of DHT servers and delegated routers. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { decodeDialResponse, decodeProviders, decodeValue, encodeAddProvider } from '../../node/ipfs/dht/messages.ts'
+import { decodeProviders as decodeRouted } from '../../node/ipfs/public/providers.ts'
 import { MessageWriter } from '../../src/encoding/protobuf.ts'
 import type { Decoder } from './decoder.ts'
 
 const { bytes } = multiaddr('/ip4/11.1.0.2/tcp/4011')
 const field = (number: number, value: Uint8Array): Uint8Array => new MessageWriter().bytes(number, value).finish()
+const routed = {
+  Providers: [{
+    ID: 'QmNnooDu7bfjPFoTZYxMNLWUQJyrVwtbZg5gBMjTezGAJN',
+    Addrs: ['/dns/a.test/https', '/ip4/11.1.0.2/tcp/1']
+  }]
+}
 const errors = ['DecodeError']
 
 export const dhtDecoders: readonly Decoder[] = [
   { name: 'dht-value', errors, seeds: () => [field(3, field(2, bytes))], decode: decodeValue },
   { name: 'dht-providers', errors, seeds: () => [encodeAddProvider(bytes, field(1, bytes))], decode: decodeProviders },
+  { name: 'routed-providers', errors, seeds: () => [Buffer.from(JSON.stringify(routed))], decode: decodeRouted },
   {
     name: 'autonat-response',
     errors,

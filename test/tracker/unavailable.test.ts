@@ -19,7 +19,6 @@ const reason = /^no connected peer has bafk\w+\. .* set ipfs_connector\.helia\.n
 async function pinMissing (options: SourceNetworkOptions = {}) {
   const [clock, logger, pinset] = [new ManualClock(), silentLogger, new TestPinset()]
   const open = async () => ({
-    addresses: () => [],
     peers: () => [],
     dial: async () => {},
     get: async (_cid: unknown, given: { readonly signal: AbortSignal }) => await untilAborted(given),
@@ -69,9 +68,4 @@ it('waits longer if there are kubo nodes to dial', async () => {
   const { after } = await pinMissing({ sources: () => [multiaddr(`/ip4/127.0.0.1/tcp/4001/p2p/${testPeer(3)}`)] })
   expect((await after(13_000)).status).toBe('pinning')
   expect((await after(1000)).status).toBe('pin_error')
-})
-
-it('reports nothing early on the public network', async () => {
-  const { after } = await pinMissing({ open: true })
-  expect((await after(60_000)).status).toBe('pinning')
 })

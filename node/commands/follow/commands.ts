@@ -45,7 +45,7 @@ const cluster = command({
       notes:
         `Initialize the peer with \`init\` first, or pass --init. The peer waits for a running IPFS daemon (kubo). With
 \`--ipfs helia\`, it stores the content itself, and fetches it from the cluster peers and their IPFS nodes. With
-CLUSTER_HELIA_NETWORK=public, it also fetches from the public IPFS network.
+CLUSTER_HELIA_NETWORK=public and CLUSTER_HELIA_FETCH=all, it also fetches from the public IPFS network.
 
 --max-storage is a hard limit. The size of each pin is checked before it is fetched. A pin that does not fit is left to
 other peers, and gets the status "remote". Pins are ranked by a hash of the peer ID and the CID, so different followers

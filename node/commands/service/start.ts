@@ -9,6 +9,7 @@ import { webUiFolder } from '../../apis/webui.ts'
 import { defaultFolder, folderAt, inspectFolder } from '../../folder/folder.ts'
 import { localToken } from '../../folder/local-tokens.ts'
 import { exists, parsePeers, setUpFolder } from '../../folder/setup.ts'
+import { publicNetworkNotice } from '../../ipfs/public/notice.ts'
 import { loggerFromEnvironment, valueOf } from '../../observations/logger.ts'
 import type { NodePeer } from '../../peer.ts'
 import { publicListeners } from '../../sharing/listeners.ts'
@@ -62,10 +63,7 @@ function readyBlock (peer: NodePeer, folder: string, isDefaultFolder: boolean, t
       'A CID from the public network can be pinned only if a member (or its kubo) has it;',
       'set ipfs_connector.helia.network to "public" to fetch from the public network.'
     ]
-    : [
-      'embedded store, public: content is also exchanged over the public IPFS network.',
-      `Any CID can be pinned, and anyone can fetch ${pinsText[ipfs.helia.serve]} from this peer.`
-    ]
+    : publicNetworkNotice(ipfs.helia)
   const { gateway } = publicListeners(peer.config)
   const gatewayLines = gateway?.listenMultiaddress.map((address) =>
     `${urlOf(address.toString())}, serving ${pinsText[gateway.serve]}`

@@ -6,7 +6,6 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
 import { lookup } from 'node:dns/promises'
 import { isIPv6 } from 'node:net'
-import { LruMap } from '../../../src/collections/bounded-map.ts'
 import { hiddenBy, isLocal, isNamed } from '../../../src/transport/addresses.ts'
 
 /** Ranges that are not local, but reserved or translated to IPv4 addresses that may be. */
@@ -20,34 +19,41 @@ const isReserved = hiddenBy([
   '/ip6/fec0::/ipcidr/10'
 ].map((range) => multiaddr(range)))
 
-const maxTrusted = 10_000
+/** Returns the part of an address to which the node itself connects. */
+function firstHop (address: Multiaddr): Multiaddr {
+  const components = address.getComponents()
+  const end = components.findIndex(({ name }) => name === 'p2p' || name === 'p2p-circuit')
+  return end < 0 ? address : multiaddr(components.slice(0, end))
+}
 
-/** Returns true unless the address starts with an IP address that is local or reserved. */
-export const mayBePublic = (address: Multiaddr): boolean => !isLocal(address) && !isReserved(address)
+/** Returns true if the address starts with a public IP address, or with a name that may resolve to one. */
+export const mayBePublic = (address: Multiaddr): boolean =>
+  (isNamed(address) || /^\/ip[46]\//.test(address.toString())) && !isLocal(address) && !isReserved(address)
 
 export const isPublicIp = (ip: string): boolean =>
   !ip.includes('%') && mayBePublic(multiaddr(`/${isIPv6(ip) ? 'ip6' : 'ip4'}/${ip}`))
 
-/** Returns the host and port with which an address starts. */
-const endpointOf = (address: Multiaddr): string => address.toString().split('/').slice(0, 5).join('/')
+async function isPublicName (name: string): Promise<boolean> {
+  const found = await lookup(name, { all: true }).catch(() => [])
+  return found.length > 0 && found.every(({ address }) => isPublicIp(address))
+}
 
-/** Decides which addresses the libp2p node may dial. */
-export class AddressGuard {
-  readonly #trusted = new LruMap<string, true>(maxTrusted)
+/** Returns true if the libp2p node may dial an address. */
+export type AddressGuard = (address: Multiaddr) => Promise<boolean>
 
-  /** Allows addresses that come from the configuration, from cluster peers or from the origins of a pin. */
-  trust (addresses: readonly Multiaddr[]): void {
-    for (const address of addresses) this.#trusted.set(endpointOf(address), true)
-  }
-
-  async allows (address: Multiaddr): Promise<boolean> {
-    if (this.#trusted.get(endpointOf(address)) === true) return true
-    if (!isNamed(address)) return mayBePublic(address)
-    const [host, ...rest] = address.getComponents()
-    const names = rest.map(({ name }) => name)
+/** Creates a guard that allows public addresses and the `configured` ones. */
+export function addressGuard (configured: readonly Multiaddr[]): AddressGuard {
+  const trusted = new Set(configured.map((address) => firstHop(address).toString()))
+  return async (address) => {
+    const hop = firstHop(address)
+    if (trusted.has(hop.toString())) return true
+    if (!mayBePublic(address)) return false
+    const components = hop.getComponents()
+    const has = (protocol: string): boolean => components.some(({ name }) => name === protocol)
+    // A WebSocket connects to the SNI name if there is one.
+    const names = components.flatMap(({ name, value = '' }) => /^(?:dns[46]?|sni)$/.test(name) ? [value] : [])
     // The name may resolve differently when it is dialed. Without TLS, a WebSocket would then send an HTTP request.
-    if (names.includes('ws') && !names.includes('tls')) return false
-    const found = await lookup(host?.value ?? '', { all: true }).catch(() => [])
-    return found.length > 0 && found.every(({ address }) => isPublicIp(address))
+    if (names.length > 0 && has('ws') && !has('tls')) return false
+    return (await Promise.all(names.map(isPublicName))).every(Boolean)
   }
 }

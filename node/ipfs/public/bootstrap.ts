@@ -17,8 +17,7 @@ export interface SavedServers {
 export interface BootstrapComponents {
   /** Returns one address of each connected DHT server. */
   readonly servers: () => Promise<readonly Multiaddr[]>
-  readonly dialBootstrapper: (address: Multiaddr, signal: AbortSignal) => Promise<unknown>
-  readonly dialServer: (address: Multiaddr, signal: AbortSignal) => Promise<unknown>
+  readonly dial: (address: Multiaddr, signal: AbortSignal) => Promise<unknown>
   readonly saved: SavedServers
   readonly clock: Clock
   readonly log: Logger
@@ -43,7 +42,7 @@ function parseSaved (text: string): Multiaddr[] {
 
 /** Runs until the signal aborts. Never rejects. */
 export async function stayConnected (
-  { servers, dialBootstrapper, dialServer, saved, clock, log }: BootstrapComponents,
+  { servers, dial, saved, clock, log }: BootstrapComponents,
   bootstrappers: readonly Multiaddr[],
   signal: AbortSignal
 ): Promise<void> {
@@ -60,10 +59,9 @@ export async function stayConnected (
       await saved.write(known.map((address) => `${address.toString()}\n`).join(''))
     }
     if (connected.length >= minServers) return
-    const dials = await Promise.allSettled([
-      ...bootstrappers.map(async (address) => await dialBootstrapper(address, signal)),
-      ...known.map(async (address) => await dialServer(address, signal))
-    ])
+    const dials = await Promise.allSettled(
+      [...bootstrappers, ...known].map(async (address) => await dial(address, signal))
+    )
     const wasCutOff = isCutOff
     isCutOff = connected.length === 0 && dials.every(({ status }) => status === 'rejected')
     if (signal.aborted || isCutOff === wasCutOff) return

@@ -23,7 +23,6 @@ import { errorText, systemClock } from '../../../src/component.ts'
 import type { HeliaConfig } from '../../../src/config/sections/helia.ts'
 import { defaultPublicListen, defaultPublicPort } from '../../../src/config/sections/helia.ts'
 import { isLoopback, isRelayed } from '../../../src/transport/addresses.ts'
-import { resolveNames } from '../../../src/transport/dial/dns-addresses.ts'
 import { noRandomWalk } from '../../../src/transport/libp2p/full-services.ts'
 import { datastoreOf } from '../../../src/transport/libp2p/node.ts'
 import { boundDatastore } from '../../../src/transport/libp2p/patches/bounded-datastore.ts'
@@ -31,9 +30,10 @@ import { leftoverTimers } from '../../../src/transport/libp2p/patches/leftover-t
 import { muxer } from '../../../src/transport/libp2p/patches/yamux-window.ts'
 import { ownAddresses } from '../../../src/transport/own-addresses.ts'
 import { noiseCrypto } from '../../transport/noise-crypto.ts'
-import { AddressGuard, mayBePublic } from './address-guard.ts'
+import { type AddressGuard, addressGuard, mayBePublic } from './address-guard.ts'
 import type { SavedServers } from './bootstrap.ts'
 import { stayConnected } from './bootstrap.ts'
+import { publicNetworkNotice } from './notice.ts'
 
 export const dhtProtocol = '/ipfs/kad/1.0.0'
 
@@ -46,11 +46,9 @@ export interface PublicNodeComponents {
 }
 
 export interface PublicNode {
-  /** The running node. It dials public addresses only, apart from those passed to `dialTrusted`. */
+  /** The running node. It dials public addresses only, apart from the configured ones. */
   readonly libp2p: PublicLibp2p
   readonly settings: HeliaConfig
-  /** Dials one peer at addresses that do not come from a stranger, and may therefore be private. */
-  readonly dialTrusted: (addresses: readonly Multiaddr[], options: { readonly signal: AbortSignal }) => Promise<void>
   readonly stop: () => Promise<void>
 }
 
@@ -72,7 +70,7 @@ async function startLibp2p (
     transports: [tcp(), webSockets(), circuitRelayTransport()],
     connectionEncrypters: [noise({ crypto: noiseCrypto })],
     streamMuxers: [muxer({ streamOptions: { maxStreamWindowSize: 4_194_304, maxReadBufferLength: 8_388_608 } })],
-    connectionGater: { denyDialMultiaddr: async (address) => !await guard.allows(address) },
+    connectionGater: { denyDialMultiaddr: async (address) => !await guard(address) },
     connectionManager: { maxConnections },
     connectionMonitor: { pingInterval: 30_000, pingTimeout: { minTimeout: 30_000 } },
     services: {
@@ -153,23 +151,15 @@ export async function openPublicNode (
   settings: HeliaConfig
 ): Promise<PublicNode> {
   const log = logger.forComponent('ipfs-network')
-  const guard = new AddressGuard()
-  guard.trust(settings.listenMultiaddress.filter(isRelayed))
+  const guard = addressGuard([...settings.listenMultiaddress.filter(isRelayed), ...settings.bootstrap])
   const libp2p = await listen(key, guard, settings, log)
+  for (const line of publicNetworkNotice(settings)) log.info('%s', line)
   const endTimers = leftoverTimers(libp2p)
-  const dialTrusted: PublicNode['dialTrusted'] = async (addresses, options) => {
-    guard.trust(addresses)
-    await libp2p.dial([...addresses], options)
-  }
   const stopped = new AbortController()
   const joining = stayConnected(
     {
       servers: async () => await connectedServers(libp2p),
-      dialBootstrapper: async (address, signal) =>
-        await withTimeout(systemClock, dialTimeout, { signal }, async (options) => {
-          await dialTrusted(await resolveNames([address], undefined, options), options)
-        }),
-      dialServer: async (address, signal) =>
+      dial: async (address, signal) =>
         await withTimeout(systemClock, dialTimeout, { signal }, async (options) => await libp2p.dial(address, options)),
       saved,
       clock: systemClock,
@@ -185,5 +175,5 @@ export async function openPublicNode (
     endTimers()
   }
   let stopping: Promise<void> | undefined
-  return { libp2p, settings, dialTrusted, stop: async () => await (stopping ??= stop()) }
+  return { libp2p, settings, stop: async () => await (stopping ??= stop()) }
 }

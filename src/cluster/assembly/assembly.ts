@@ -235,7 +235,8 @@ function createContext (
       random,
       log,
       identity,
-      admission: components.admission
+      admission: components.admission,
+      isExternal: components.isExternal
     }
   }
 }

@@ -3,6 +3,7 @@ import { equals } from 'multiformats/bytes'
 import type { CID } from 'multiformats/cid'
 import { PinNotFoundError, PinRefusedError } from '../../errors.ts'
 import type { EditOptions, EditResult, PinEdit } from '../../pin/editing.ts'
+import { withoutExternalEntry } from '../../pin/external.ts'
 import { asStored } from '../../pin/pin-json.ts'
 import { encodePin } from '../../pin/pin-proto.ts'
 import type { Pin } from '../../pin/pin.ts'
@@ -128,13 +129,13 @@ class EditRequest {
     const { name, expireAt = before.expireAt, metadata } = this.#edit
     const isPart = before.type === 'shard-pin' || before.type === 'clusterdag-pin'
     const entries = Object.entries({ ...before.metadata, ...metadata })
-    const after: Pin = {
+    const after = withoutExternalEntry({
       ...before,
       ...this.#factorsOf(before),
       name: name === undefined ? before.name : name + (isPart ? partSuffix.exec(before.name)?.[0] ?? '' : ''),
       expireAt: expireAt ?? undefined,
       metadata: Object.fromEntries(entries.filter((entry): entry is [string, string] => entry[1] !== null))
-    }
+    })
     return equals(encodePin(before), encodePin(after)) ? undefined : { before, after }
   }
 

@@ -13,7 +13,9 @@ import {
   PinNotFoundError,
   PinRefusedError
 } from '../../errors.ts'
+import type { ResolveOptions } from '../../ipfs/ipfs.ts'
 import { limitedLog } from '../../observations/rate-limited-log.ts'
+import { withoutExternalEntry } from '../../pin/external.ts'
 import type { Pin, PinOptions } from '../../pin/pin.ts'
 import { isEverywhere, pinWith } from '../../pin/pin.ts'
 import { unshared } from '../../pin/sharing.ts'
@@ -23,7 +25,7 @@ import { NoDestinationsError, requireCopies } from './copies.ts'
 import { preparePin } from './pin-rules.ts'
 import { shardsOf } from './shards.ts'
 
-type Components = AllocationComponents & Pick<PeerContext, 'self' | 'connector' | 'clock' | 'log'>
+type Components = AllocationComponents & Pick<PeerContext, 'self' | 'connector' | 'clock' | 'log' | 'isExternal'>
 
 /** Handles pin, update and unpin requests, and allocates pins to peers. */
 export class PinPipeline {
@@ -40,20 +42,28 @@ export class PinPipeline {
 
   /** Pins a CID. If `pinUpdate` names an existing pin, the new pin copies that pin's settings. */
   async pin (cid: CID, options: Partial<PinOptions> = {}, abort: AbortOptions = {}): Promise<Pin> {
+    const { isExternal } = this.#components
     const pin = pinWith(cid, options)
-    if (pin.pinUpdate === undefined || pin.pinUpdate.equals(cid)) return await this.submit(pin, abort)
-    return await this.#update(pin, pin.pinUpdate, abort)
+    return await this.#pin(isExternal && await isExternal(cid, abort) ? { ...pin, external: true } : pin, abort)
   }
 
-  async pinPath (path: string, options?: Partial<PinOptions>, abort?: AbortOptions): Promise<Pin> {
-    return await this.pin(await this.#resolve(path, abort), options, abort)
+  async pinPath (path: string, options?: Partial<PinOptions>, abort: AbortOptions = {}): Promise<Pin> {
+    const external = await this.#components.isExternal?.(path, abort)
+    const cid = await this.#resolve(path, { ...abort, external })
+    return await (external === true ? this.pin(cid, options, abort) : this.#pin(pinWith(cid, options), abort))
+  }
+
+  async #pin (pin: Pin, abort: AbortOptions): Promise<Pin> {
+    if (pin.pinUpdate === undefined || pin.pinUpdate.equals(pin.cid)) return await this.submit(pin, abort)
+    return await this.#update(pin, pin.pinUpdate, abort)
   }
 
   /** Validates a pin of any type, allocates it to peers unless it already has allocations, and commits it. */
   async submit (requested: Pin, { delivery, onCommitted, ...abort }: AddedPinOptions = {}): Promise<Pin> {
     this.#refuseFollower()
     const existing = await this.#components.consensus.log.pinset.get(requested.cid, abort)
-    const pin = await this.#commit(this.#prepare(requested, existing), existing, abort)
+    const marked = existing?.external === true ? { ...requested, external: true } : withoutExternalEntry(requested)
+    const pin = await this.#commit(this.#prepare(marked, existing), existing, abort)
     onCommitted?.(pin)
     if (delivery !== undefined) requireCopies(pin, delivery, (peer) => this.#nameOf(peer))
     return pin
@@ -135,6 +145,7 @@ export class PinPipeline {
     const pin: Pin = {
       ...existing,
       cid: requested.cid,
+      external: requested.external,
       metadata: unshared(existing.metadata),
       pinUpdate: from,
       timestamp: now,
@@ -229,7 +240,7 @@ export class PinPipeline {
     return [...await shardsOf(this.#components.connector, clusterDag.cid, abort), clusterDag.cid]
   }
 
-  async #resolve (path: string, abort?: AbortOptions): Promise<CID> {
+  async #resolve (path: string, abort?: ResolveOptions): Promise<CID> {
     const [, plain] = /^\/ip(?:fs|ld)\/([^/]+)\/?$/.exec(path) ?? []
     if (plain === undefined) return await this.#components.connector.resolve(path, abort)
     try {

@@ -54,6 +54,11 @@ export const heliaSchema = schema({
    */
   serve: field(oneOf('shared', 'all'), 'shared', { extension }),
   /**
+   * With `network: "public"`, the content that is [requested from outside](../public-ipfs.md#what-is-requested) if the
+   * cluster lacks it: that of `external` pins, or `all`, which includes added content.
+   */
+  fetch: field(oneOf('external', 'all'), 'external', publicSetting),
+  /**
    * The addresses on which the [public IPFS node](../public-ipfs.md) listens. If the default port is in use, the node
    * takes the next free one.
    */

@@ -5,7 +5,7 @@ import type { Clock } from '../../component.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { blockKey } from '../block.ts'
 import { BlockNotFoundError, StorageFullError } from '../errors.ts'
-import type { Block } from '../ipfs.ts'
+import type { Block, ResolveOptions } from '../ipfs.ts'
 import type { BlockStorage } from './block-storage.ts'
 import { localBlock } from './block-storage.ts'
 import type { GcGuard } from './gc-guard.ts'
@@ -33,12 +33,16 @@ export class BlockFetcher {
   }
 
   /** Returns a block that is needed for `pin`. If the block is not stored yet, it is fetched and stored. */
-  async forPin (pin: Pick<Pin, 'allocations' | 'origins'>, cid: CID, wanted: RemoteFetchOptions): Promise<Uint8Array> {
+  async forPin (
+    pin: Pick<Pin, 'cid' | 'allocations' | 'origins' | 'external'>,
+    cid: CID,
+    wanted: RemoteFetchOptions
+  ): Promise<Uint8Array> {
     await this.#components.guard.deleted(blockKey(cid))
     const local = await localBlock(this.#components.storage, cid)
     if (local !== undefined) return local
     await wanted.pace?.({ signal: wanted.signal })
-    const { allocations: from, origins } = pin
+    const { allocations: from, origins, external, cid: root } = pin
     const abort = new AbortController()
     const unlink = abortWith(abort, wanted.signal)
     this.#fetching.set(abort, blockKey(cid))
@@ -47,7 +51,9 @@ export class BlockFetcher {
         ...wanted,
         signal: abort.signal,
         from,
-        origins
+        origins,
+        external,
+        root
       })
       await this.#components.put({ cid, bytes })
       return bytes
@@ -76,8 +82,8 @@ export class BlockFetcher {
    * Fetches a block and caches it until the next garbage collection. If the store is full, returns the block without
    * caching it.
    */
-  async read (timeout: number, cid: CID, signal?: AbortSignal): Promise<Uint8Array> {
-    const bytes = await this.fetchWithin(timeout, cid, signal)
+  async read (timeout: number, cid: CID, options: ResolveOptions): Promise<Uint8Array> {
+    const bytes = await this.fetchWithin(timeout, cid, options)
     await this.#components.put({ cid, bytes }).catch((error: unknown) => {
       if (!(error instanceof StorageFullError)) throw error
     })
@@ -85,13 +91,13 @@ export class BlockFetcher {
   }
 
   /** Fetches a block without storing it. Throws BlockNotFoundError after `timeout` ms. */
-  async fetchWithin (timeout: number, cid: CID, outer?: AbortSignal): Promise<Uint8Array> {
+  async fetchWithin (timeout: number, cid: CID, { signal: outer, external }: ResolveOptions): Promise<Uint8Array> {
     try {
       return await withTimeout(
         this.#components.clock,
         timeout,
         { signal: outer },
-        async (options) => await this.#components.fetch(cid, options)
+        async (options) => await this.#components.fetch(cid, { ...options, external })
       )
     } catch (error) {
       if (error instanceof TimeoutError && outer?.aborted !== true) throw new BlockNotFoundError(cid, { cause: error })

@@ -24,7 +24,7 @@ import {
   UnpinDisabledError,
   UnsupportedCodecError
 } from '../errors.ts'
-import type { IpfsId, RepoGcKey, RepoStat } from '../ipfs.ts'
+import type { IpfsId, RepoGcKey, RepoStat, ResolveOptions } from '../ipfs.ts'
 import type { Block, GcOptions, IpfsConnector, IpfsPinStatus, PinProgressOptions } from '../ipfs.ts'
 import { ProgressWatch } from '../progress-watch.ts'
 import { AppRecords } from './app-records.ts'
@@ -318,7 +318,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
       guard: this.#guard,
       uploads: () => this.#uploads.keys(keepRecent),
       awaited: () => this.#awaited(),
-      fetch: (cid, { signal }) => this.#fetcher.fetchWithin(timeout, cid, signal),
+      fetch: (cid, { signal }) => this.#fetcher.fetchWithin(timeout, cid, { signal }),
       markIncomplete: (cid, reason) => this.#markIncomplete(cid, reason)
     }
   }
@@ -335,9 +335,9 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     return this.#network.peers()
   }
 
-  async resolve (path: string, options: AbortOptions = {}): Promise<CID> {
+  async resolve (path: string, options: ResolveOptions = {}): Promise<CID> {
     const target = path.startsWith('/ipns/') ? await this.#resolveName?.(path, options) : undefined
-    return await resolvePath(target ?? path, (cid, get) => this.blockGet(cid, get), options)
+    return await resolvePath(target ?? path, (cid, get) => this.blockGet(cid, { ...options, ...get }), options)
   }
 
   async *blockPutStream (blocks: AsyncIterable<Block>, { signal }: AbortOptions = {}): AsyncGenerator<CID> {
@@ -397,9 +397,9 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     return await localBlock(this.#storage, cid)
   }
 
-  async blockGet (cid: CID, { signal }: AbortOptions = {}): Promise<Uint8Array> {
-    signal?.throwIfAborted()
+  async blockGet (cid: CID, options: ResolveOptions = {}): Promise<Uint8Array> {
+    options.signal?.throwIfAborted()
     return await localBlock(this.#storage, cid)
-      ?? await this.#fetcher.read(this.#options.requestTimeout ?? defaultRequestTimeout, cid, signal)
+      ?? await this.#fetcher.read(this.#options.requestTimeout ?? defaultRequestTimeout, cid, options)
   }
 }

@@ -60,7 +60,7 @@ export function localBackend (components: LocalBackendComponents): LocalBackend 
   const backend: HeliaBackend = {
     has: operation(async (cid) => inlineBlock(cid) !== undefined || await storage.has(cid)),
     get: operation(async (cid) => await localBlock(storage, cid) ?? null),
-    fetch: abortable(async (cid, { signal }) => await fetcher.read(requestTimeout, cid, signal)),
+    fetch: abortable(async (cid, options) => await fetcher.read(requestTimeout, cid, options)),
     cache: operation(async (block) => {
       await components.write([block]).catch((error: unknown) => {
         if (!isStorageFull(error)) throw error
@@ -145,7 +145,8 @@ async function fetchAndPin (
     await walkDag(pin.cid, async (cid, { signal }, followsLinks) => {
       if (followsLinks && !isSupportedCodec(cid)) throw new UnsupportedCodecError(cid)
       blocks.push(cid)
-      return await fetcher.forPin({ allocations: [], origins: [] }, cid, { signal, onBytes: () => progress.moved() })
+      const onBytes = (): void => progress.moved()
+      return await fetcher.forPin({ cid: pin.cid, allocations: [], origins: [] }, cid, { signal, onBytes })
     }, {
       maxDepth: pin.maxDepth,
       signal: progress.signal,

@@ -16,8 +16,12 @@ export interface MemberBlocks extends Pick<BlockExchange, 'fetch'> {
 
 export interface NetworkFetchOptions extends AbortOptions {
   readonly origins: readonly Multiaddr[]
-  /** On a private network, called once if no node has sent the block within a few seconds. The fetch continues. */
-  readonly onUnavailable?: (() => void) | undefined
+  /** Whether the block may be requested on the public IPFS network. @default false */
+  readonly external?: boolean | undefined
+  /** The root of the block's DAG, whose providers probably have the block too. */
+  readonly root?: CID | undefined
+  /** Called once if only the cluster is asked, and has not sent the block within a few seconds. The fetch continues. */
+  readonly onUnavailable?: PinProgressOptions['onUnavailable']
 }
 
 /** The IPFS network outside the cluster: the kubo nodes of cluster peers (`private`), or all of IPFS (`public`). */
@@ -46,7 +50,7 @@ export interface RemoteFetchOptions
   extends
     Pick<FetchOptions, 'signal' | 'from' | 'onBytes'>,
     Pick<PinProgressOptions, 'pace'>,
-    Pick<NetworkFetchOptions, 'onUnavailable'>
+    Pick<NetworkFetchOptions, 'onUnavailable' | 'external' | 'root'>
 {
   readonly origins?: readonly Multiaddr[] | undefined
 }
@@ -59,7 +63,7 @@ export async function fetchRemote (
   members: MemberBlocks | undefined,
   network: ContentNetwork,
   cid: CID,
-  { signal, from, onBytes, onUnavailable, origins = [] }: RemoteFetchOptions
+  { signal, from, onBytes, origins = [], ...options }: RemoteFetchOptions
 ): Promise<Uint8Array> {
   signal?.throwIfAborted()
   const now = await members?.fetchNow(cid, { signal, from, onBytes })
@@ -68,7 +72,7 @@ export async function fetchRemote (
   const detach = abortWith(either, signal)
   try {
     return await Promise.any([
-      network.fetch(cid, { signal: either.signal, origins, onUnavailable }),
+      network.fetch(cid, { ...options, signal: either.signal, origins }),
       ...(members === undefined ? [] : [members.fetch(cid, { signal: either.signal, from, onBytes })])
     ])
   } catch (error) {

@@ -10,17 +10,20 @@ import { abortWith, pauseFor, raceSignal, withTimeout } from '../../async/signal
 import { LruMap } from '../../collections/bounded-map.ts'
 import type { Clock, ComponentLogger, Logger } from '../../component.ts'
 import { errorText, systemClock, timeSince } from '../../component.ts'
+import type { FetchOptions } from '../block-exchange.ts'
 import type { IpfsId } from '../ipfs.ts'
 import type { ContentNetwork, NetworkFetchOptions } from './remote-blocks.ts'
 
 /** The running libp2p node that transfers content outside the private network. */
 export interface ContentLink {
-  readonly addresses: () => readonly Multiaddr[]
   readonly peers: () => readonly PeerId[]
   /** Connects to one peer using any of its addresses, each of which ends in /p2p/<id>. */
   readonly dial: (addresses: readonly Multiaddr[], options: { readonly signal: AbortSignal }) => Promise<void>
   /** Returns the verified bytes of a block from any peer that is connected now or connects later. */
-  readonly get: (cid: CID, options: { readonly signal: AbortSignal }) => Promise<Uint8Array>
+  readonly get: (
+    cid: CID,
+    options: Pick<FetchOptions, 'from' | 'only'> & { readonly signal: AbortSignal }
+  ) => Promise<Uint8Array>
   /**
    * Sends a newly stored block to peers that requested it earlier. This method is optional: it is not needed if the
    * node serves no blocks, or if peers repeat their requests.
@@ -37,10 +40,7 @@ export interface ContentLink {
 export interface SourceNetworkComponents {
   /** The node's identity. It differs from the cluster peer's, so that the two cannot be confused. */
   readonly id: PeerId
-  /**
-   * Starts the node. A node with its own peer discovery serves blocks to all peers. Any other node serves only the
-   * peers for which `serves` returns true.
-   */
+  /** Starts the node. It serves only the peers for which `serves` returns true. */
   readonly open: (serves: (peer: PeerId) => boolean) => Promise<ContentLink>
   /** Returns true if the node's transports can dial this address, which includes a peer ID. */
   readonly isDialable: (address: Multiaddr) => boolean
@@ -49,11 +49,6 @@ export interface SourceNetworkComponents {
 }
 
 export interface SourceNetworkOptions {
-  /**
-   * Whether the node does its own peer discovery. If so, any request starts it, and `connect` dials immediately.
-   * @default false
-   */
-  readonly open?: boolean | undefined
   /** Returns the IPFS addresses that cluster peers announce, each ending in /p2p/<id>. @default no addresses */
   readonly sources?: (() => readonly Multiaddr[]) | undefined
 }
@@ -97,8 +92,7 @@ export class SourceNetwork implements ContentNetwork {
   }
 
   async id (): Promise<IpfsId> {
-    const link = this.#options.open === true ? await this.#link() : undefined
-    return { id: this.#components.id, addresses: link?.addresses() ?? [], error: '' }
+    return { id: this.#components.id, addresses: [], error: '' }
   }
 
   async fetch (cid: CID, { signal, origins, onUnavailable }: NetworkFetchOptions): Promise<Uint8Array> {
@@ -110,7 +104,7 @@ export class SourceNetwork implements ContentNetwork {
       // Stop waiting for the libp2p node to start if the signal aborts. In a browser, the node's code is downloaded on
       // demand, and that download may never finish.
       const link = await raceSignal(this.#link(), either.signal)
-      return await link.get(cid, { signal: either.signal })
+      return await link.get(cid, { signal: either.signal, only: this.#sourceFilter(origins) })
     } catch (error) {
       signal?.throwIfAborted()
       throw error
@@ -121,17 +115,34 @@ export class SourceNetwork implements ContentNetwork {
     }
   }
 
-  /** Waits until there is an address to dial, unless the node does its own peer discovery or is already starting. */
+  /** Waits until there is an address to dial, unless the node is already starting. */
   async #waitForSource (origins: readonly Multiaddr[], signal: AbortSignal): Promise<void> {
-    while (this.#options.open !== true && this.#starting === undefined && this.#targets(origins).size === 0) {
+    while (this.#starting === undefined && this.#targets(origins).size === 0) {
       await this.#clock.sleep(redialInterval, { signal })
     }
+  }
+
+  /** Returns a filter that rejects strangers, such as the origins of other pins, which must not learn of a block. */
+  #sourceFilter (origins: readonly Multiaddr[]): (peer: string) => boolean {
+    let known = new Set<string | undefined>()
+    let updatedAt = -Infinity
+    return (peer) => {
+      if (timeSince(this.#clock, updatedAt) >= redialInterval / 2) {
+        known = new Set(this.#addresses(origins).map(peerOf))
+        updatedAt = this.#clock.now()
+      }
+      return known.has(peer) || this.#fed.has(peer)
+    }
+  }
+
+  #addresses (origins: readonly Multiaddr[]): Multiaddr[] {
+    return [...origins, ...this.#options.sources?.() ?? [], ...this.#remembered.values()]
   }
 
   #targets (origins: readonly Multiaddr[]): Map<string, Multiaddr[]> {
     const own = this.#components.id.toString()
     const targets = new Map<string, Multiaddr[]>()
-    for (const address of [...origins, ...this.#options.sources?.() ?? [], ...this.#remembered.values()]) {
+    for (const address of this.#addresses(origins)) {
       const peer = peerOf(address)
       if (peer === undefined || peer === own || !this.#components.isDialable(address)) continue
       const addresses = targets.get(peer)
@@ -143,7 +154,7 @@ export class SourceNetwork implements ContentNetwork {
 
   /** Dials the known sources repeatedly until the signal aborts. Never rejects. */
   async #keepDialling (origins: readonly Multiaddr[], signal: AbortSignal, onUnavailable?: () => void): Promise<void> {
-    let report = this.#options.open === true ? undefined : onUnavailable
+    let report = onUnavailable
     for (let waited = 0; !signal.aborted; waited += redialInterval) {
       const targets = this.#targets(origins)
       for (const [peer, addresses] of targets) void this.#dial(peer, addresses)
@@ -180,12 +191,9 @@ export class SourceNetwork implements ContentNetwork {
     await dialling
   }
 
-  /** Remembers the addresses for future fetches. A node with its own peer discovery dials them immediately. */
+  /** Remembers the addresses for future fetches. */
   async connect (addresses: readonly Multiaddr[]): Promise<void> {
     for (const address of addresses) this.#remembered.set(address.toString(), address)
-    if (this.#options.open === true) {
-      await Promise.all([...this.#targets(addresses)].map(([peer, known]) => this.#dial(peer, known)))
-    }
   }
 
   /** Sets the IPFS nodes that may fetch blocks from this node, and dials those that are not connected. */

@@ -14,7 +14,6 @@ it('retries a failed dial on schedule even if the clock is set back', async () =
       clock,
       isDialable: () => true,
       open: async () => ({
-        addresses: () => [],
         peers: () => [],
         stop: async () => {},
         dial: async () => {
@@ -45,7 +44,7 @@ it('retries a failed dial on schedule even if the clock is set back', async () =
 it('aborts a fetch even if the node never finishes starting', async () => {
   const network = new SourceNetwork(
     { id: testPeer(1), logger: silentLogger, isDialable: () => true, open: async () => await new Promise(() => {}) },
-    { open: true }
+    { sources: () => [multiaddr(`/ip4/127.0.0.1/tcp/4001/p2p/${testPeer(2)}`)] }
   )
   await expect(network.fetch(testCid(1), { origins: [], signal: AbortSignal.timeout(20) })).rejects.toMatchObject({
     name: 'TimeoutError'

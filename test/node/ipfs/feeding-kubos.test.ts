@@ -41,6 +41,15 @@ it('serves blocks to nodes registered with `feed`, but not to a node that it onl
   await expectNoBlock(kubo, here.root.cid)
 })
 
+it('does not request the blocks of a pin from the origin of another pin', async () => {
+  const store = await openStore()
+  const [first, second] = [await sampleDag('of an origin'), await sampleDag('of the cluster')]
+  const origin = await openNode({ blocks: [...first.blocks, ...second.blocks] })
+  await store.pin(pinWith(first.root.cid, { origins: [origin.address] }))
+  await expect(store.pin(pinWith(second.root.cid), { signal: AbortSignal.timeout(700) })).rejects.toThrow()
+  expect(await store.blockGetLocal(second.root.cid)).toBeUndefined()
+})
+
 it('answers a pending request once the block is stored and the requester is registered with `feed`', async () => {
   const store = await openStore()
   const [late, own] = [await sampleDag('comes later'), await sampleDag('of the kubo')]

@@ -4,6 +4,7 @@ import type { Field, Schema } from '../../../encoding/msgpack/msgpack.ts'
 import { bytes, decode, encode, int, mapped, str, struct } from '../../../encoding/msgpack/msgpack.ts'
 import { ValueReader } from '../../../encoding/msgpack/value-reader.ts'
 import { DecodeError, PinRefusedError } from '../../../errors.ts'
+import { withExternalEntry } from '../../../pin/external.ts'
 import { cidKey } from '../../../pin/keys.ts'
 import { encodePin } from '../../../pin/pin-proto.ts'
 import type { Pin } from '../../../pin/pin.ts'
@@ -35,7 +36,8 @@ const collections: ReadonlySet<keyof Pin> = new Set(['metadata', 'allocations', 
  */
 const wholePin: Schema<Pin> = {
   ...pinSchema,
-  write: (to, pin) => {
+  write: (to, value) => {
+    const pin = withExternalEntry(value)
     const filled = fields.filter(([name]) => collections.has(name) && Object.keys(pin[name] ?? {}).length > 0)
     to.mapHeader(fields.length + filled.length)
     for (const field of fields) {

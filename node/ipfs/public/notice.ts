@@ -1,0 +1,26 @@
+/** Tells the operator whom the public IPFS node asks, and what others can fetch from it. */
+import type { HeliaConfig } from '../../../src/config/sections/helia.ts'
+
+const hostsOf = (hosts: ReadonlyArray<string | undefined>): string => [...new Set(hosts)].join(', ')
+
+export function publicNetworkNotice (settings: HeliaConfig): readonly string[] {
+  const { serve, fetch, announce, bootstrap, delegatedRouters, fallbackGateways, dhtServer, relayServer } = settings
+  const asked = [
+    ['the DHT, joined through', bootstrap.map((address) => address.getComponents()[0]?.value)],
+    ['the routers', delegatedRouters.map((url) => new URL(url).host)],
+    ['the gateways', fallbackGateways.map((url) => new URL(url).host)]
+  ] as const
+  const roles = [...dhtServer ? ['a DHT server'] : [], ...relayServer ? ['a relay'] : []]
+  return [
+    `embedded store, public: anyone can fetch ${serve === 'all' ? 'all' : 'shared'} pins from this peer.`,
+    announce
+      ? 'These pins are announced in the DHT.'
+      : 'Nothing is announced, so other nodes cannot find these pins by CID alone.',
+    ...roles.length > 0 ? [`This peer is ${roles.join(' and ')} for other nodes.`] : [],
+    fetch === 'all'
+      ? 'The CIDs of all missing blocks, also those of added content, are sent to:'
+      : 'Added content is never requested from outside. For pins by CID, missing CIDs are sent to:',
+    ...asked.flatMap(([kind, hosts]) => hosts.length === 0 ? [] : [`- ${kind} ${hostsOf(hosts)}`]),
+    '- connected IPFS nodes and providers'
+  ]
+}

@@ -1,0 +1,103 @@
+/** Finds the providers of a CID in the DHT and at delegated routers (specs.ipfs.tech/routing/http-routing-v1). */
+import type { PeerId } from '@libp2p/interface'
+import type { KadDHT } from '@libp2p/kad-dht'
+import { peerIdFromString } from '@libp2p/peer-id'
+import type { Multiaddr } from '@multiformats/multiaddr'
+import { multiaddr } from '@multiformats/multiaddr'
+import type { CID } from 'multiformats/cid'
+import type { Logger } from '../../../src/component.ts'
+import { errorText } from '../../../src/component.ts'
+import { decoding } from '../../../src/encoding/decoding.ts'
+import type { HttpClient } from './http-client.ts'
+
+export interface Provider {
+  /** Undefined if the provider does not use Bitswap. */
+  readonly peer: PeerId | undefined
+  /** The libp2p addresses. They may be unknown. */
+  readonly addresses: readonly Multiaddr[]
+  /** The origins of its trustless gateways. */
+  readonly urls: readonly string[]
+}
+
+export interface ProviderComponents {
+  readonly dht: Pick<KadDHT, 'findProviders'>
+  readonly http: Pick<HttpClient, 'get' | 'isConfigured'>
+  readonly routers: readonly string[]
+  readonly log: Logger
+}
+
+const maxResponseBytes = 1024 * 1024
+const maxRecords = 100
+const maxAddresses = 32
+const maxUrls = 2
+
+const httpAddress = /^\/(?:ip[46]|dns[46]?)\/([\w.:-]+)(?:\/tcp\/(\d+))?\/(https|tls\/http|http)(?:\/p2p\/[^/]+)?$/
+
+function urlOf (address: Multiaddr): string | undefined {
+  const [, host, port, protocol] = httpAddress.exec(address.toString()) ?? []
+  if (host === undefined) return undefined
+  const authority = `${host.includes(':') ? `[${host}]` : host}${port === undefined ? '' : `:${port}`}`
+  return URL.parse(`${protocol === 'http' ? 'http' : 'https'}://${authority}`)?.origin
+}
+
+function providerOf (peer: PeerId | undefined, all: readonly Multiaddr[]): Provider {
+  const known = all.slice(0, maxAddresses)
+  const urls = known.flatMap((address) => urlOf(address) ?? []).slice(0, maxUrls)
+  const addresses = known.filter((address) => urlOf(address) === undefined)
+  return { peer: urls.length > 0 && addresses.length === 0 ? undefined : peer, addresses, urls }
+}
+
+/** Returns the parsed value in a list, or an empty list if it is not a valid string. */
+function parsed<T> (value: unknown, parse: (text: string) => T): T[] {
+  try {
+    return typeof value === 'string' && value.length <= 1024 ? [parse(value)] : []
+  } catch {
+    return []
+  }
+}
+
+const listOf = (value: unknown, max: number): readonly unknown[] => Array.isArray(value) ? value.slice(0, max) : []
+const member = (value: unknown, name: string): unknown =>
+  typeof value === 'object' && value !== null ? Reflect.get(value, name) : undefined
+
+/** Decodes a router's response, and skips invalid IDs and addresses. Throws DecodeError if it is not JSON. */
+export function decodeProviders (bytes: Uint8Array): readonly Provider[] {
+  const json = decoding('invalid list of providers', (): unknown => JSON.parse(new TextDecoder().decode(bytes)))
+  return listOf(member(json, 'Providers'), maxRecords).map((record) =>
+    providerOf(
+      parsed(member(record, 'ID'), peerIdFromString)[0],
+      listOf(member(record, 'Addrs'), maxAddresses).flatMap((address) => parsed(address, multiaddr))
+    )
+  )
+}
+
+/** Queries the DHT and all routers concurrently, and reports each provider as it is found. Never rejects. */
+export async function findProviders (
+  { dht, http, routers, log }: ProviderComponents,
+  cid: CID,
+  onProvider: (provider: Provider) => void,
+  signal: AbortSignal
+): Promise<void> {
+  // Only the configuration can name a server with a private address.
+  const found = (provider: Provider): void =>
+    onProvider({ ...provider, urls: provider.urls.filter((url) => !http.isConfigured(url)) })
+  const askDht = async (): Promise<void> => {
+    for await (const event of dht.findProviders(cid, { signal })) {
+      if (event.name === 'PROVIDER') {
+        for (const { id, multiaddrs } of event.providers) found(providerOf(id, multiaddrs))
+      }
+    }
+  }
+  const askRouter = async (router: string): Promise<void> => {
+    const url = new URL(`/routing/v1/providers/${cid.toV1().toString()}`, router)
+    const bytes = await http.get(url, { accept: 'application/json', maxBytes: maxResponseBytes, signal })
+    if (bytes !== undefined) { for (const provider of decodeProviders(bytes)) found(provider) }
+  }
+  const failed = (source: string) => (error: unknown): void => {
+    if (!signal.aborted) log.debug('failed to ask %s for providers of %s: %s', source, cid, errorText(error))
+  }
+  await Promise.all([
+    askDht().catch(failed('the DHT')),
+    ...routers.map(async (router) => await askRouter(router).catch(failed(router)))
+  ])
+}

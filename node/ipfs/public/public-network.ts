@@ -1,0 +1,132 @@
+/** Extends the cluster's own sources with the public network, for the blocks that may be requested there. */
+import type { PeerId } from '@libp2p/interface'
+import type { CID } from 'multiformats/cid'
+import { abortWith, startTimer } from '../../../src/async/signals.ts'
+import type { ComponentLogger } from '../../../src/component.ts'
+import { systemClock } from '../../../src/component.ts'
+import { bitswapLink } from '../../../src/exchange/bitswap-link.ts'
+import type { LocalBlocks } from '../../../src/ipfs/block-exchange.ts'
+import type { ContentNetwork, NetworkFetchOptions } from '../../../src/ipfs/embedded/remote-blocks.ts'
+import { externalKey } from '../../../src/pin/external.ts'
+import { withPeer } from '../../../src/transport/addresses.ts'
+import { HttpClient } from './http-client.ts'
+import type { Provider } from './providers.ts'
+import { findProviders } from './providers.ts'
+import type { PublicLibp2p, PublicNode } from './public-node.ts'
+import type { SessionComponents } from './session.ts'
+import { Session } from './session.ts'
+
+export interface PublicNetworkComponents {
+  readonly node: PublicNode
+  /** Exchanges blocks with the kubo nodes of cluster peers, on a libp2p node that strangers cannot connect to. */
+  readonly cluster: ContentNetwork
+  readonly blocks: LocalBlocks
+  readonly isPublic: (cid: CID) => Promise<boolean>
+  readonly logger: ComponentLogger
+}
+
+interface OpenSession {
+  readonly session: Session
+  readonly stopped: AbortController
+  fetches: number
+  cancelExpiry?: (() => void) | undefined
+}
+
+/** Time in ms for which a session without requests keeps its providers. */
+const sessionIdle = 10_000
+/** Protects a provider's connection when the node has too many. */
+const providerTag = { provider: { value: 50, ttl: 3_600_000 } }
+
+async function dialProvider (
+  libp2p: PublicLibp2p,
+  peer: PeerId,
+  { addresses }: Provider,
+  signal: AbortSignal
+): Promise<void> {
+  const own = addresses.map((address) => withPeer(address, peer))
+  // Without usable addresses, dialing the ID looks the peer up in the DHT.
+  await libp2p.dial(own.length > 0 ? own : peer, { signal }).catch(async (error: unknown) => {
+    if (own.length === 0) throw error
+    await libp2p.dial(peer, { signal })
+  })
+  await libp2p.peerStore.merge(peer, { tags: providerTag })
+}
+
+const remedy = (cid: CID): string =>
+  `It was not pinned by CID on a public peer, so the public IPFS network is not asked. To ask it, run: pin set --set-metadata ${externalKey}=${cid} ${cid}`
+
+export async function publicNetwork (
+  { node, cluster, blocks, isPublic, logger }: PublicNetworkComponents
+): Promise<ContentNetwork> {
+  const { libp2p, settings: { delegatedRouters: routers, fallbackGateways: gateways, fetch: scope } } = node
+  const log = logger.forComponent('ipfs-network')
+  const link = await bitswapLink(libp2p, { logger, blocks, serves: async (_, cid) => await isPublic(cid) })
+  const http = new HttpClient([...routers, ...gateways])
+  const components: SessionComponents = {
+    http,
+    log,
+    gateways,
+    clock: systemClock,
+    findProviders: async (...args) => await findProviders({ dht: libp2p.services.dht, http, routers, log }, ...args),
+    dial: async (...args) => await dialProvider(libp2p, ...args),
+    want: async (cid, from, signal) => await link.get(cid, { from, signal })
+  }
+  const sessions = new Map<string, OpenSession>()
+
+  const fromOutside = async (cid: CID, root: CID | undefined, signal: AbortSignal): Promise<Uint8Array> => {
+    const key = root?.toString() ?? ''
+    let open = sessions.get(key)
+    if (open === undefined) {
+      const stopped = new AbortController()
+      sessions.set(key, open = { session: new Session(components, root, stopped.signal), stopped, fetches: 0 })
+    }
+    const { session, stopped } = open
+    open.cancelExpiry?.()
+    open.fetches++
+    try {
+      return await session.fetch(cid, signal)
+    } finally {
+      if (--open.fetches === 0 && !stopped.signal.aborted) {
+        open.cancelExpiry = startTimer(systemClock, sessionIdle, () => {
+          sessions.delete(key)
+          stopped.abort(new Error('the session has ended'))
+        })
+      }
+    }
+  }
+
+  const fetch = async (cid: CID, { signal, origins, ...options }: NetworkFetchOptions): Promise<Uint8Array> => {
+    if (options.external !== true && scope !== 'all') {
+      return await cluster.fetch(cid, { signal, origins, onUnavailable: () => options.onUnavailable?.(remedy(cid)) })
+    }
+    const ended = new AbortController()
+    const detach = abortWith(ended, signal)
+    try {
+      return await Promise.race([
+        cluster.fetch(cid, { signal: ended.signal, origins }),
+        fromOutside(cid, options.root, ended.signal)
+      ])
+    } finally {
+      detach()
+      ended.abort(new Error('the block fetch has ended'))
+    }
+  }
+
+  return {
+    fetch,
+    id: async () => ({ id: libp2p.peerId, addresses: libp2p.getMultiaddrs(), error: '' }),
+    connect: async (addresses) => await cluster.connect(addresses),
+    peers: () => link.peers(),
+    feed: (nodes) => cluster.feed?.(nodes),
+    offer: (cid) => cluster.offer?.(cid),
+    stop: async () => {
+      for (const { stopped, cancelExpiry } of sessions.values()) {
+        cancelExpiry?.()
+        stopped.abort(new Error('the public IPFS node has stopped'))
+      }
+      await Promise.all([...sessions.values()].map(async ({ session }) => await session.idle()))
+      http.close()
+      await Promise.all([cluster.stop(), link.stop().finally(node.stop)])
+    }
+  }
+}

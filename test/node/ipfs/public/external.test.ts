@@ -1,0 +1,50 @@
+/** Tests which pins are external, and that the mark survives every encoding without appearing in the output. */
+import type { CID } from 'multiformats/cid'
+import { expect, it } from 'vitest'
+import { isExternal } from '../../../../node/ipfs/public/external-content.ts'
+import { systemClock } from '../../../../src/component.ts'
+import { makeCommand, readCommand } from '../../../../src/consensus/raft/wire/commands.ts'
+import { decode, encode } from '../../../../src/encoding/msgpack/msgpack.ts'
+import type { Block } from '../../../../src/ipfs/ipfs.ts'
+import { externalKey } from '../../../../src/pin/external.ts'
+import { decodePin, encodePin } from '../../../../src/pin/pin-proto.ts'
+import type { Pin } from '../../../../src/pin/pin.ts'
+import { pinWith } from '../../../../src/pin/pin.ts'
+import { pin as pinSchema } from '../../../../src/rpc/types.ts'
+import { sampleDag } from '../../../contract/ipfs-connector.ts'
+
+const { root, blocks } = await sampleDag('external')
+const added = pinWith(root.cid, { metadata: { a: 'b' } })
+const external: Pin = { ...added, external: true }
+const from = (stored: readonly Block[]) => async (cid: CID) => stored.find((block) => block.cid.equals(cid))?.bytes
+
+it.each<[string, boolean, { pins?: Pin[], local?: readonly Block[], remote?: readonly Block[] }]>([
+  ['unknown content', true, {}],
+  ['the rest of an interrupted fetch', true, { local: blocks.slice(1) }],
+  ['an external pin', true, { pins: [external], local: blocks }],
+  ['an added pin whose holders are offline', false, { pins: [added] }],
+  ['the other CID version of an added pin', false, { pins: [pinWith(root.cid.toV1())] }],
+  ['content that is stored here without a pin', false, { local: blocks }],
+  ['content that another peer stores without a pin', false, { remote: blocks }]
+])('treats %s as external: %s', async (_, expected, { pins = [], local = [], remote = [] }) => {
+  const components = {
+    pinset: { get: async (cid: CID) => pins.find((pin) => pin.cid.equals(cid)) },
+    connector: { blockGetLocal: from(local) },
+    members: { fetchNow: from(remote) },
+    clock: systemClock
+  }
+  expect(await isExternal(components, root.cid)).toBe(expected)
+  expect(await isExternal(components, `/ipfs/${root.cid}/file`)).toBe(expected)
+})
+
+it.each<[string, (pin: Pin) => Pin]>([
+  ['the pinset', (pin) => decodePin(encodePin(pin))],
+  ['RPC', (pin) => decode(pinSchema, encode(pinSchema, pin))],
+  ['the Raft log', (pin) => readCommand(makeCommand(pin, 'pin').data.slice()).pin]
+])('keeps the mark in %s, and ignores one that was copied from another CID', (_, transfer) => {
+  const summary = ({ external, metadata }: Pin) => [external === true, metadata]
+  const copied = { ...added, metadata: { a: 'b', [externalKey]: root.cid.toV1().toString() } }
+  expect([external, added, copied].map(transfer).map(summary)).toEqual(
+    [true, false, false].map((is) => [is, { a: 'b' }])
+  )
+})
