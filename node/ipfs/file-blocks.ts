@@ -295,9 +295,11 @@ export class FileBlocks implements BlockStorage {
     }
   }
 
+  /** Ignores other folders, such as the unreadable `lost+found` of a separate disk. */
   async #subfolders (): Promise<readonly string[]> {
     const entries = await readdir(this.#folder, { withFileTypes: true })
-    return entries.filter((entry) => entry.isDirectory()).map(({ name }) => join(this.#folder, name))
+    return entries.filter((entry) => entry.isDirectory() && entry.name.length === 2)
+      .map(({ name }) => join(this.#folder, name))
   }
 
   /** While a large store is recounted after a crash, returns an estimate. */

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { mkdir, mkdtemp, readdir, readFile, rm, truncate, utimes, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { FileBlocks } from '../../../node/ipfs/file-blocks.ts'
 import { FileSync } from '../../../node/ipfs/file-sync.ts'
@@ -71,6 +71,8 @@ it('recomputes its size and removes partial files after a crash, even if block f
   const [file = ''] = (await readdir(folder, { recursive: true })).filter((name) => name.includes('/'))
   const halfWritten = join(folder, `${process.pid}-0.tmp`)
   await writeFile(halfWritten, 'half')
+  await mkdir(join(folder, 'lost+found'))
+  await writeFile(join(folder, 'lost+found', basename(file)), 'not a block of the store')
   const tomorrow = Date.now() / 1000 + 86_400
   await utimes(join(folder, file), tomorrow, tomorrow)
   const again = await FileBlocks.open(folder, 1_000_000n, log)
