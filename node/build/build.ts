@@ -13,6 +13,7 @@ import type { Plugin as VitePlugin } from 'vite'
 import { build as buildForBrowsers } from 'vite'
 import { dedupe } from './dedupe.ts'
 import { notice } from './licenses.ts'
+import { lightHelia, lightHeliaForBrowsers } from './light-helia.ts'
 import { packagesOf, readPackage } from './packages.ts'
 import { sbom } from './sbom.ts'
 import { isPackageCurrent, lastBuilt } from './up-to-date.ts'
@@ -70,7 +71,7 @@ const forNode: BuildOptions = {
   splitting: true,
   format: 'esm',
   target: 'es2024',
-  plugins: [bundled(externals)],
+  plugins: [lightHelia, bundled(externals)],
   metafile: true,
   legalComments: 'none',
   logLevel: 'warning',
@@ -96,7 +97,7 @@ async function buildDaemon (): Promise<void> {
   const { outputFiles: [script] } = await build({
     ...forNode,
     entryPoints: ['node/bin/daemon.ts'],
-    plugins: [bundled(addons)],
+    plugins: [lightHelia, bundled(addons)],
     format: 'cjs',
     splitting: false,
     supported: { 'dynamic-import': false },
@@ -137,7 +138,7 @@ async function buildBrowserEntries (): Promise<void> {
     root,
     configFile: false,
     logLevel: 'warn',
-    plugins: [dedupe(), bundledForBrowsers],
+    plugins: [lightHeliaForBrowsers, dedupe(), bundledForBrowsers],
     define: { 'process.env.NODE_ENV': '"production"' },
     build: {
       lib: { entry: { ...entries, web: 'web/index.ts' }, formats: ['es'] },
@@ -193,7 +194,11 @@ async function buildPackage (): Promise<void> {
     // Build `ctl` separately, so that it has fewer chunks and starts faster. It is run often, including in loops.
     build({ ...forNode, entryPoints: programs([ctl]), chunkNames: 'chunks/ctl/[name]-[hash]' }),
     buildBrowserEntries(),
-    buildForBrowsers({ configFile: join(root, 'vite.config.ts'), logLevel: 'warn', plugins: [bundledForBrowsers] })
+    buildForBrowsers({
+      configFile: join(root, 'vite.config.ts'),
+      logLevel: 'warn',
+      plugins: [lightHeliaForBrowsers, bundledForBrowsers]
+    })
   ])
   for (const name of [...peers, ctl]) await chmod(join(dist, 'bin', `${name}.js`), 0o755)
   await writeFile(join(dist, 'web.js'), webForNode)

@@ -1,6 +1,6 @@
 /**
  * Loads node-datachannel, the native WebRTC addon, on demand. On platforms without the addon, stubs can replace it for
- * modules that import it unconditionally, such as Helia's module for the public IPFS network.
+ * modules that import it unconditionally, such as the entry point of Helia.
  */
 import { registerHooks } from 'node:module'
 import { errorText } from '../../src/component.ts'

@@ -133,6 +133,35 @@ async function httpProvider (peer: PeerProcess): Promise<string> {
   return `${blocks.length} blocks at 50 ms each in ${time}, with ${provider.requests.length} requests`
 }
 
+async function paths (peer: PeerProcess): Promise<string> {
+  const [file, read] = [await dag(3), await dag(0)]
+  const bytes = dagPb.encode({ Data: Uint8Array.of(8, 1), Links: [{ Hash: file[0].cid, Name: 'file' }] })
+  const cid = CID.createV1(dagPb.code, await sha256.digest(bytes))
+  const provider = await mock(publicIp, serving([{ cid, bytes }, ...file, ...read]))
+  for (const root of [cid, read[0].cid]) {
+    records.set(root.toString(), [{ Addrs: [`/ip4/${publicIp}/tcp/${provider.port}/http`] }])
+  }
+  await call(peer.base, `pins/ipfs/${cid}/file`, 'POST')
+  await untilStatus(peer, file[0].cid.toString(), '"pinned"')
+  const mirror = await publicPeer('mirror', { CLUSTER_SECRET: newSecret(), CLUSTER_HELIA_FETCH: 'all' })
+  await call(mirror.base, `ipfs/${read[0].cid}?format=raw`)
+  await mirror.stop()
+  return 'pinned a file inside an outside directory, and read a block with fetch: "all"'
+}
+
+async function roles (peer: PeerProcess): Promise<string> {
+  const env = { CLUSTER_SECRET: newSecret(), CLUSTER_HELIA_DHTSERVER: 'true', CLUSTER_HELIA_RELAYSERVER: 'true' }
+  const listen = { CLUSTER_HELIA_LISTENMULTIADDRESS: `/ip4/${publicIp}/tcp/4030/ws` }
+  const [server, kubo] = [await publicPeer('server', { ...env, ...listen }), await publicKubo()]
+  for (const [node, count] of [[peer, 0], [server, 2]] as const) {
+    const { id, addresses } = (await idOf(node)).ipfs
+    await kubo.call(`swarm/connect?arg=${addresses.find((address) => address.includes(publicIp))}`)
+    assert.equal((await kubo.call(`id?arg=${id}`)).match(/\/ipfs\/kad\/|\/relay\/0\.2\.0\/hop/g)?.length ?? 0, count)
+  }
+  await Promise.all([server.stop(), kubo.stop()])
+  return 'a DHT server and a relay only if configured'
+}
+
 async function hostileProviders (peer: PeerProcess): Promise<string> {
   const blocks = await dag(10)
   const inside = await mock('127.0.0.1', serving(blocks))
@@ -246,7 +275,9 @@ async function goPeer (peer: PeerProcess): Promise<string> {
 
 try {
   const peer = await publicPeer('public')
-  for (const step of [ports, httpProvider, hostileProviders, kuboProvider, idleKubo, goPeer, addedContent]) {
+  for (
+    const step of [ports, roles, httpProvider, paths, hostileProviders, kuboProvider, idleKubo, goPeer, addedContent]
+  ) {
     if (positionals.length === 0 || positionals.includes(step.name)) {
       process.stdout.write(`${step.name}: ${await step(peer)}\n`)
     }
