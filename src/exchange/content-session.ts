@@ -28,6 +28,8 @@ interface PendingRequest {
  */
 const outstanding = { min: 32, max: 512, bytes: 4_194_304 }
 const minRequest = 8
+/** While responses are outstanding, new requests wait this long for others to share their frame, in ms. */
+const gatherTime = 2
 /** Size in bytes of a response without a block. */
 const presenceBytes = 5
 /** Weight of the latest block in the moving averages. */
@@ -66,6 +68,7 @@ export class ContentSession {
   /** When the oldest outstanding request became the oldest. */
   #waitingSince = 0
   #timer: ReturnType<typeof setTimeout> | undefined
+  #gathering: ReturnType<typeof setTimeout> | undefined
 
   constructor (transport: Transport, peer: PeerId, clock: Clock, options: SessionOptions) {
     this.#transport = transport
@@ -110,7 +113,7 @@ export class ContentSession {
     })
     this.#queue.push(request)
     this.#running ??= this.#run()
-    this.#send()
+    this.#sendSoon()
     try {
       return await request.result.promise
     } finally {
@@ -204,8 +207,8 @@ export class ContentSession {
       request.result.reject(error)
       throw error
     }
-    this.#watch()
-    this.#send()
+    if (this.#outstanding.length === 0) this.#watch()
+    this.#sendSoon()
   }
 
   /**
@@ -233,6 +236,16 @@ export class ContentSession {
     return picked
   }
 
+  #sendSoon (): void {
+    if (this.#outstanding.length === 0) this.#send()
+    else if (this.#queue.length > 0) {
+      this.#gathering ??= setTimeout(() => {
+        this.#gathering = undefined
+        this.#send()
+      }, gatherTime)
+    }
+  }
+
   /** Sends as many queued requests as the limits allow. */
   #send (): void {
     const stream = this.#stream
@@ -247,7 +260,7 @@ export class ContentSession {
     stream.write(encodeRequest({ want: requests[0]?.want ?? 'block', cids: requests.map(({ cid }) => cid) })).then(
       () => {
         this.#sending = false
-        this.#send()
+        this.#sendSoon()
       },
       (error: unknown) => {
         this.#sending = false

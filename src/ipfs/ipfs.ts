@@ -93,6 +93,11 @@ export interface IpfsConnector extends Startable {
    * possibly after pinning some of the CIDs. This method is optional: without it, each CID is pinned separately.
    */
   pinLocal?: ((cids: readonly CID[], options?: AbortOptions) => Promise<void>) | undefined
+  /**
+   * Fetches and pins those of the pins that consist of one block, if a connected peer has it. Returns for each pin
+   * whether it was pinned. This method is optional, and is not used if `pinLocal` exists.
+   */
+  pinSingleBlocks?: ((pins: readonly Pin[], options?: AbortOptions) => Promise<readonly boolean[]>) | undefined
   /** Unpins a CID. Succeeds if it is not pinned. */
   unpin: (cid: CID, options?: AbortOptions) => Promise<void>
   /**

@@ -1,18 +1,37 @@
 /**
- * Sends several pins to IPFS in one call when many are queued and their content is local. Pins of a failed batch are
- * retried individually.
+ * Sends several pins to IPFS in one call when many are queued. Pins that the call does not complete are retried
+ * individually.
  */
-import type { CID } from 'multiformats/cid'
 import { abortWith } from '../async/signals.ts'
 import type { AbortOptions, Clock, Logger } from '../component.ts'
 import { errorText } from '../component.ts'
+import type { IpfsConnector } from '../ipfs/ipfs.ts'
 import type { Pin } from '../pin/pin.ts'
+import type { Keeper } from './keeper.ts'
 import type { Operation } from './operation.ts'
 import type { Operations } from './operations.ts'
 
+type PinAll = (pins: readonly Pin[], options: AbortOptions) => Promise<readonly boolean[]>
+
+/**
+ * Returns the connector's way to pin a batch, if it has one. A keeper that counts the bytes of each pin gets no batches
+ * that fetch content.
+ */
+export function pinAllOf (
+  connector: Pick<IpfsConnector, 'pinLocal' | 'pinSingleBlocks'>,
+  keeper: Keeper
+): PinAll | undefined {
+  if (connector.pinLocal === undefined) return keeper.takes === undefined ? connector.pinSingleBlocks : undefined
+  return async (pins, options) => {
+    await connector.pinLocal?.(pins.map(({ cid }) => cid), options)
+    return pins.map(() => true)
+  }
+}
+
 export interface PinBatcherComponents {
   readonly operations: Operations
-  readonly pinLocal: (cids: readonly CID[], options: AbortOptions) => Promise<void>
+  /** Returns for each pin whether it is now pinned. */
+  readonly pinAll: PinAll
   /** Returns the current version of the operation's pin, or undefined if this peer should no longer pin it. */
   readonly wanted: (operation: Operation) => Promise<Pin | undefined>
   /**
@@ -53,7 +72,7 @@ export class PinBatcher {
 
   /** Pins a batch. Operations that are not pinned are re-queued to run individually. Never rejects. */
   async run (taken: readonly Operation[]): Promise<void> {
-    const { operations, pinLocal, pinned, log } = this.#components
+    const { operations, pinAll, pinned, log } = this.#components
     const group = taken.filter(fits)
     for (const operation of taken) if (!group.includes(operation)) operations.putBack(operation, operation.alone)
     const ended = Promise.withResolvers<void>()
@@ -61,13 +80,17 @@ export class PinBatcher {
     const abort = new AbortController()
     try {
       const started = await this.#begin(group, abort)
-      if (started.length > 0) await pinLocal(started.map(({ cid }) => cid), { signal: abort.signal })
-      if (started.length > 1) this.#size.succeeded()
-      for (const operation of started) {
+      if (started.length === 0) return
+      const done = await pinAll(started.map(({ pin }) => pin), { signal: abort.signal })
+      if (!done.includes(true)) this.#size.failed()
+      else if (started.length > 1) this.#size.succeeded()
+      const left: Operation[] = []
+      for (const [index, { operation }] of started.entries()) {
         // Check again that the pin can be batched, because its options may have changed during the IPFS call.
-        if (operation.pin === undefined || !isPlain(operation.pin)) operations.putBack(operation, true)
+        if (done[index] !== true || operation.pin === undefined || !isPlain(operation.pin)) left.unshift(operation)
         else if (!operation.cancelled) pinned(operation)
       }
+      for (const operation of left) operations.putBack(operation, true)
     } catch (error) {
       if (!abort.signal.aborted) {
         this.#size.failed()
@@ -83,7 +106,10 @@ export class PinBatcher {
    * Starts the operations that can be batched. If one of them is cancelled, the whole IPFS call is aborted and the
    * other operations are re-queued.
    */
-  async #begin (group: readonly Operation[], abort: AbortController): Promise<readonly Operation[]> {
+  async #begin (
+    group: readonly Operation[],
+    abort: AbortController
+  ): Promise<ReadonlyArray<{ operation: Operation, pin: Pin }>> {
     const { operations, wanted, keeps, clock } = this.#components
     const known = await Promise.all(group.map(async (operation) => ({ operation, pin: await wanted(operation) })))
     return known.flatMap(({ operation, pin }) => {
@@ -93,7 +119,7 @@ export class PinBatcher {
       else {
         const signal = operations.begin(operation, pin, clock.now())
         abortWith(abort, signal)
-        return signal === undefined ? [] : [operation]
+        return signal === undefined ? [] : [{ operation, pin }]
       }
       return []
     })

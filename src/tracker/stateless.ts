@@ -40,6 +40,7 @@ export interface StatelessTrackerComponents {
       IpfsConnector,
       | 'pin'
       | 'pinLocal'
+      | 'pinSingleBlocks'
       | 'unpin'
       | 'mayHold'
       | 'pinStatus'

@@ -15,7 +15,7 @@ import type { Keeper } from './keeper.ts'
 import { Leftovers } from './leftovers.ts'
 import type { Operation, OperationState, OperationType } from './operation.ts'
 import type { Operations } from './operations.ts'
-import { gather, PinBatcher } from './pin-batcher.ts'
+import { gather, pinAllOf, PinBatcher } from './pin-batcher.ts'
 import type { Reports } from './reports.ts'
 import { RetainedError, type Retention } from './retention.ts'
 import type { SpaceReclaimer } from './space-reclaimer.ts'
@@ -25,7 +25,10 @@ import type { QueueOrder } from './waiting.ts'
 export interface WorkersComponents {
   readonly peerId: PeerId
   readonly pinset: Pick<PinsetReader, 'get'>
-  readonly connector: Pick<IpfsConnector, 'pin' | 'pinLocal' | 'unpin' | 'pinStatus' | 'pins' | 'pinnedKeys'>
+  readonly connector: Pick<
+    IpfsConnector,
+    'pin' | 'pinLocal' | 'pinSingleBlocks' | 'unpin' | 'pinStatus' | 'pins' | 'pinnedKeys'
+  >
   readonly keeper: Keeper
   readonly operations: Operations
   readonly reports: Reports
@@ -71,10 +74,10 @@ export class Workers {
     const { connector, operations, clock, log } = components
     this.#leftovers = new Leftovers({ connector, clock, log })
     this.#stalls = new Stalls(components, options.concurrentPins)
-    const pinLocal = connector.pinLocal?.bind(connector)
-    if (pinLocal !== undefined) {
+    const pinAll = pinAllOf(connector, components.keeper)
+    if (pinAll !== undefined) {
       this.#batcher = new PinBatcher({
-        pinLocal,
+        pinAll,
         operations,
         clock,
         log,

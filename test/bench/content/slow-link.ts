@@ -14,7 +14,7 @@ const smallPinSize = 4096
 /** The measurement starts when the links have carried this many bytes, which is more than the handshakes need. */
 const handshakeBytes = 32_768
 /** The measurement of small pins ends after this time in ms, even if some are missing. */
-const timeLimit = 40_000
+const timeLimit = 30_000
 
 interface Holder {
   readonly peer: PeerProcess
