@@ -1,7 +1,14 @@
 /** Fuzz targets for the responses of DHT servers and delegated routers. */
 import { multiaddr } from '@multiformats/multiaddr'
-import { decodeDialResponse, decodeProviders, decodeValue, encodeAddProvider } from '../../node/ipfs/dht/messages.ts'
+import {
+  decodeCloser,
+  decodeDialResponse,
+  decodeProviders,
+  decodeValue,
+  encodeAddProvider
+} from '../../node/ipfs/dht/messages.ts'
 import { decodeProviders as decodeRouted } from '../../node/ipfs/public/providers.ts'
+import { concat } from '../../src/encoding/bytes.ts'
 import { MessageWriter } from '../../src/encoding/protobuf.ts'
 import type { Decoder } from './decoder.ts'
 
@@ -16,6 +23,12 @@ const routed = {
 const errors = ['DecodeError']
 
 export const dhtDecoders: readonly Decoder[] = [
+  {
+    name: 'dht-closer',
+    errors,
+    seeds: () => [field(8, concat([field(1, bytes), field(2, bytes)]))],
+    decode: decodeCloser
+  },
   { name: 'dht-value', errors, seeds: () => [field(3, field(2, bytes))], decode: decodeValue },
   { name: 'dht-providers', errors, seeds: () => [encodeAddProvider(bytes, field(1, bytes))], decode: decodeProviders },
   { name: 'routed-providers', errors, seeds: () => [Buffer.from(JSON.stringify(routed))], decode: decodeRouted },

@@ -24,7 +24,7 @@ export class PathNotFoundError extends Error {
 /** Splits a path into its root CID and segments. The path starts with `/ipfs/`, `/ipld/` or a bare CID. */
 export function parsePath (path: string): { readonly root: CID, readonly segments: readonly string[] } {
   const [first = '', ...rest] = path.split('/').filter((segment) => segment !== '')
-  if (first === 'ipns') throw new InvalidValueError('path', `${path}: pin names through a server peer`)
+  if (first === 'ipns') throw new InvalidValueError('path', `${path}: a name can only be pinned, through a server peer`)
   const [root = '', ...segments] = first === 'ipfs' || first === 'ipld' ? rest : [first, ...rest]
   try {
     return { root: plainCid(root), segments }
