@@ -3,7 +3,7 @@ import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { abortWith, startTimer } from '../../../src/async/signals.ts'
 import type { ComponentLogger } from '../../../src/component.ts'
-import { systemClock } from '../../../src/component.ts'
+import { systemClock, timeSince } from '../../../src/component.ts'
 import { bitswapLink } from '../../../src/exchange/bitswap-link.ts'
 import type { LocalBlocks } from '../../../src/ipfs/block-exchange.ts'
 import type { ContentNetwork, NetworkFetchOptions } from '../../../src/ipfs/embedded/remote-blocks.ts'
@@ -34,6 +34,9 @@ interface OpenSession {
 
 /** Time in ms for which a session without requests keeps its providers. */
 const sessionIdle = 10_000
+/** How many providers that were found while resolving paths are kept, and for how many ms. */
+const maxPathProviders = 4
+const pathProviderTime = 600_000
 /** Protects a provider's connection when the node has too many. */
 const providerTag = { provider: { value: 50, ttl: 3_600_000 } }
 
@@ -62,15 +65,27 @@ export async function publicNetwork (
   const log = logger.forComponent('ipfs-network')
   const link = await bitswapLink(libp2p, { logger, blocks, serves: async (_, cid) => await isPublic(cid) })
   const http = new HttpClient([...routers, ...gateways])
-  const components: SessionComponents = {
+  // The target of a path is often not announced, so the pin that follows also tries the providers of the path's root.
+  let ofPaths: ReadonlyArray<{ readonly provider: Provider, readonly foundAt: number }> = []
+  const componentsFor = (root: CID | undefined): SessionComponents => ({
     http,
     log,
     gateways,
     clock: systemClock,
-    findProviders: async (...args) => await findProviders({ dht: libp2p.services.dht, http, routers, log }, ...args),
+    findProviders: async (cid, onProvider, signal) => {
+      for (const { provider, foundAt } of root === undefined ? [] : ofPaths) {
+        if (timeSince(systemClock, foundAt) < pathProviderTime) onProvider(provider)
+      }
+      await findProviders({ dht: libp2p.services.dht, http, routers, log }, cid, (provider) => {
+        if (root === undefined) {
+          ofPaths = [...ofPaths, { provider, foundAt: systemClock.now() }].slice(-maxPathProviders)
+        }
+        onProvider(provider)
+      }, signal)
+    },
     dial: async (...args) => await dialProvider(libp2p, ...args),
     want: async (cid, from, signal) => await link.get(cid, { from, signal })
-  }
+  })
   const sessions = new Map<string, OpenSession>()
 
   const fromOutside = async (cid: CID, root: CID | undefined, signal: AbortSignal): Promise<Uint8Array> => {
@@ -78,7 +93,8 @@ export async function publicNetwork (
     let open = sessions.get(key)
     if (open === undefined) {
       const stopped = new AbortController()
-      sessions.set(key, open = { session: new Session(components, root, stopped.signal), stopped, fetches: 0 })
+      open = { session: new Session(componentsFor(root), root, stopped.signal), stopped, fetches: 0 }
+      sessions.set(key, open)
     }
     const { session, stopped } = open
     open.cancelExpiry?.()
