@@ -140,7 +140,9 @@ describe('the used space after a crash', () => {
     const { store, resume } = pausedStore()
     const blocks = await FileBlocks.open(folder, BigInt(4 * gibibyte), log, { store })
     await blocks.put(await numberedBlock(1, 5000))
-    await Promise.all([blocks.close(), resume()])
+    const closing = blocks.close()
+    resume()
+    await closing
     expect(existsSync(join(folder, 'size'))).toBe(false)
     expect(await readFile(join(folder, 'size-estimate'), 'utf8')).toBe(String(2 * gibibyte + 5000))
   })
