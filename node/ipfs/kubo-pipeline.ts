@@ -1,14 +1,15 @@
 /**
- * Sends small requests to kubo with HTTP pipelining, which takes a third of the work of separate requests. This is safe
- * because Go's HTTP server responds in order, and does not abort a request when more requests follow on the connection.
+ * Sends a batch of small, idempotent requests to kubo in one write, with HTTP pipelining. This is safe because Go's HTTP
+ * server responds in order, and does not abort a request when more requests follow on the connection. Every pin needs
+ * such a request, and an HTTP library would take several times the CPU time.
  */
-import type { Dispatcher } from 'undici'
-import { Pool } from 'undici'
+import { connect, isIP, type Socket } from 'node:net'
+import { connect as connectSecurely } from 'node:tls'
 import { onAbort } from '../../src/async/signals.ts'
 import { asError } from '../../src/component.ts'
-import { concat } from '../../src/encoding/bytes.ts'
 import type { KuboPostAll, KuboReply } from '../../src/ipfs/kubo/http.ts'
-import { headersOf, unixProtocol } from '../../src/ipfs/kubo/http.ts'
+import { unixProtocol } from '../../src/ipfs/kubo/http.ts'
+import { parseReply } from './kubo-reply.ts'
 
 export interface KuboPipeline {
   readonly ask: KuboPostAll
@@ -16,116 +17,128 @@ export interface KuboPipeline {
   readonly close: () => void
 }
 
-/**
- * Connection pool settings. Uses several connections with short pipelines, because a slow response blocks all later
- * responses on its connection.
- */
-const settings = { connections: 4, pipelining: 16, headersTimeout: 0, bodyTimeout: 0 }
-const closing = new Set(['ECONNRESET', 'EPIPE', 'UND_ERR_SOCKET'])
-/** Maximum response size in bytes. */
-const maxBodySize = 64 * 1024
+/** An unused connection is closed after this many ms, before a firewall or proxy would drop it. */
+const idleTimeout = 4000
+const closing = new Set(['ECONNRESET', 'EPIPE'])
 
-export function nodeKuboPipeline (): KuboPipeline {
-  const pools = new Map<string, Pool>()
-  let closed = false
-  const poolOf = ({ protocol, host, origin }: URL): Pool => {
-    if (closed) throw new Error('the connections to IPFS are closed')
-    const key = `${protocol}//${host}`
-    let pool = pools.get(key)
-    if (pool === undefined) {
-      pool = protocol === unixProtocol
-        ? new Pool('http://localhost', { ...settings, socketPath: decodeURIComponent(host) })
-        : new Pool(origin, settings)
-      pools.set(key, pool)
-    }
-    return pool
+function open ({ protocol, host, hostname, port }: URL): Socket {
+  if (protocol === unixProtocol) return connect(decodeURIComponent(host))
+  const name = hostname.replaceAll(/[[\]]/g, '')
+  if (protocol !== 'https:') return connect({ host: name, port: Number(port || 80) })
+  return connectSecurely({ host: name, port: Number(port || 443), ...isIP(name) === 0 && { servername: name } })
+}
+
+/** A connection that serves one batch at a time. */
+class Connection {
+  readonly origin: string
+  readonly socket: Socket
+  #batch: PromiseWithResolvers<void> & { readonly replies: KuboReply[], missing: number } | undefined
+  #received = ''
+
+  constructor (origin: string) {
+    this.origin = origin
+    this.socket = open(new URL(origin)).setNoDelay().setTimeout(idleTimeout)
+      .on('data', (data: Buffer) => this.#read(data.toString('latin1'), false))
+      .on('end', () => this.#read('', true))
+      .on('error', (error) => this.#batch?.reject(error))
+      .on('close', () => this.#batch?.reject(Object.assign(new Error('EOF'), { code: 'ECONNRESET' })))
+      .on('timeout', () => this.#batch ?? this.socket.destroy())
   }
-  return {
-    ask: async (urls, { authorization, signal }) => {
-      const targets = urls.map((url) => new URL(url))
-      const [first] = targets
-      if (first === undefined) return []
-      const pool = poolOf(first)
-      const headers = headersOf({ authorization, signal })
-      return await dispatchAll(
-        pool,
-        targets.map(({ pathname, search }) => ({
-          path: pathname + search,
-          method: 'POST',
-          idempotent: true,
-          blocking: false,
-          headers
-        })),
-        signal
-      )
-    },
-    close: () => {
-      closed = true
-      for (const pool of pools.values()) pool.destroy().catch(() => {})
-      pools.clear()
+
+  /** Sends the requests, and appends their responses to `replies` as they arrive. */
+  async send (requests: readonly string[], replies: KuboReply[], signal: AbortSignal): Promise<void> {
+    const batch = this.#batch = { ...Promise.withResolvers<void>(), replies, missing: requests.length }
+    const unsubscribe = onAbort(signal, (reason) => this.socket.destroy(asError(reason)))
+    this.socket.ref().write(requests.join(''), 'latin1')
+    try {
+      await batch.promise
+    } finally {
+      unsubscribe()
+      this.#batch = undefined
+      // Restart the idle timer, which may have expired during a slow batch.
+      if (!this.socket.destroyed) this.socket.unref().setTimeout(idleTimeout)
+    }
+  }
+
+  #read (text: string, isEnded: boolean): void {
+    const batch = this.#batch
+    this.#received += text
+    try {
+      while (batch !== undefined && batch.missing > 0) {
+        const reply = parseReply(this.#received, isEnded)
+        if (reply === undefined) return
+        this.#received = this.#received.slice(reply.end)
+        batch.replies.push({ status: reply.status, body: Buffer.from(reply.body, 'latin1') })
+        batch.missing--
+      }
+      batch?.resolve()
+      // Data that nobody requested would be taken for the next response.
+      if (isEnded || this.#received !== '') this.socket.destroy()
+    } catch (error) {
+      this.socket.destroy(asError(error))
     }
   }
 }
 
-/** Resolves with all responses, or rejects with the first failure and aborts the other requests. */
-async function dispatchAll (
-  pool: Pool,
-  requests: readonly Dispatcher.DispatchOptions[],
-  signal: AbortSignal
-): Promise<readonly KuboReply[]> {
-  signal.throwIfAborted()
-  const { promise, resolve, reject } = Promise.withResolvers<readonly KuboReply[]>()
-  const responses: KuboReply[] = []
-  const running = new Set<Dispatcher.DispatchController>()
-  let missing = requests.length
-  let failure: Error | undefined
-  const fail = (error: Error): void => {
-    failure ??= error
-    reject(failure)
-    for (const controller of running) controller.abort(failure)
-  }
-  const unsubscribe = onAbort(signal, (reason) => {
-    fail(asError(reason))
+/** Formats the requests for URLs that have the same origin. */
+function requestsOf (origin: string, urls: readonly string[], authorization: string | undefined): readonly string[] {
+  if (/[^\x20-\x7e]/.test(authorization ?? '')) throw new Error('invalid character in the authorization header')
+  // Over a Unix socket, send `localhost` as the host, because kubo accepts only local host names.
+  const host = origin.startsWith(unixProtocol) ? 'localhost' : origin.slice(origin.indexOf('//') + 2)
+  const credentials = authorization === undefined ? '' : `Authorization: ${authorization}\r\n`
+  const rest = ` HTTP/1.1\r\nHost: ${host}\r\nContent-Length: 0\r\n${credentials}\r\n`
+  return urls.map((url) => {
+    if (/[^\x21-\x7e]/.test(url)) throw new Error('invalid character in the URL')
+    return `POST ${url.slice(origin.length)}${rest}`
   })
-  const send = (request: Dispatcher.DispatchOptions, index: number, retry: boolean): void => {
-    const parts: Buffer[] = []
-    let status = 0
-    let length = 0
-    pool.dispatch(request, {
-      onRequestStart: (controller) => {
-        if (failure === undefined) running.add(controller)
-        else controller.abort(failure)
-      },
-      onResponseStart: (_, code) => {
-        status = code
-        // Discard any data received so far, because undici resends a request with a partly received response when
-        // another request is cancelled.
-        parts.length = length = 0
-      },
-      onResponseData: (_, part) => {
-        parts.push(part)
-        length += part.length
-        if (length > maxBodySize) fail(new Error(`IPFS response exceeds the limit of ${maxBodySize} bytes`))
-      },
-      onResponseEnd: (controller) => {
-        running.delete(controller)
-        responses[index] = { status, body: concat(parts) }
-        if (--missing === 0) resolve(responses)
-      },
-      onResponseError: (controller, error: NodeJS.ErrnoException) => {
-        running.delete(controller)
-        // The connection was stale, for example because kubo restarted. Retry once: kubo may be up again.
-        if (retry && failure === undefined && closing.has(error.code ?? '')) send(request, index, false)
-        else fail(error)
-      }
+}
+
+export function nodeKuboPipeline (): KuboPipeline {
+  const all = new Set<Connection>()
+  const idle = new Set<Connection>()
+  let isClosed = false
+  const create = (origin: string): Connection => {
+    if (isClosed) throw new Error('the connections to IPFS are closed')
+    const connection = new Connection(origin)
+    all.add(connection)
+    connection.socket.once('close', () => {
+      all.delete(connection)
+      idle.delete(connection)
     })
+    return connection
   }
-  requests.forEach((request, index) => {
-    send(request, index, true)
-  })
-  try {
-    return await promise
-  } finally {
-    unsubscribe()
+  const reuse = (origin: string): Connection | undefined => {
+    const connection = [...idle].find((each) => each.origin === origin && each.socket.writable)
+    if (connection !== undefined) idle.delete(connection)
+    return connection
+  }
+  return {
+    ask: async (urls, { authorization, signal }) => {
+      const origin = /^[^/]*\/\/[^/]*/.exec(urls[0] ?? '')?.[0] ?? ''
+      const requests = requestsOf(origin, urls, authorization)
+      const replies: KuboReply[] = []
+      for (let [isFirst, depth] = [true, Infinity]; replies.length < requests.length; isFirst = false) {
+        signal.throwIfAborted()
+        const answered = replies.length
+        const reused = isFirst || depth === 1 ? reuse(origin) : undefined
+        const connection = reused ?? create(origin)
+        try {
+          await connection.send(requests.slice(answered, answered + depth), replies, signal)
+          if (!connection.socket.destroyed) idle.add(connection)
+        } catch (error) {
+          if (!closing.has((error as NodeJS.ErrnoException).code ?? '')) throw error
+          // Send the remaining requests again if the connection was stale, or if the server limits its requests.
+          if (reused !== undefined || replies.length > answered) continue
+          if (depth === 1) throw error
+          // A proxy that does not support pipelining may reset the connection.
+          depth = 1
+        }
+      }
+      return replies
+    },
+    close: () => {
+      isClosed = true
+      for (const { socket } of all) socket.destroy()
+    }
   }
 }

@@ -7,7 +7,7 @@ import { Agent, request as httpRequest } from 'node:http'
 import { Agent as SecureAgent, request as httpsRequest } from 'node:https'
 import type { KuboPost, KuboPostAll, KuboRequest } from '../../src/ipfs/kubo/http.ts'
 import { headersOf, unixProtocol } from '../../src/ipfs/kubo/http.ts'
-import type { KuboPipeline } from './kubo-pipeline.ts'
+import { nodeKuboPipeline } from './kubo-pipeline.ts'
 
 export interface KuboPoster {
   readonly post: KuboPost
@@ -20,7 +20,7 @@ export function nodeKuboPost (): KuboPoster {
   const settings = { keepAlive: true, timeout: 0 }
   const agent = new Agent(settings)
   const secureAgent = new SecureAgent(settings)
-  let pipeline: Promise<KuboPipeline> | undefined
+  const pipeline = nodeKuboPipeline()
   const attempt = async (url: string, init: KuboRequest, retry: boolean): Promise<IncomingMessage> => {
     const { body = [], signal } = init
     const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>()
@@ -62,17 +62,11 @@ export function nodeKuboPost (): KuboPoster {
         streamError: () => response.trailers['x-stream-error']
       }
     },
-    ask: async (urls, request) => {
-      // Imported lazily, because undici is slow to load.
-      pipeline ??= import('./kubo-pipeline.ts').then(({ nodeKuboPipeline }) => nodeKuboPipeline())
-      return await (await pipeline).ask(urls, request)
-    },
+    ask: pipeline.ask,
     close: () => {
       agent.destroy()
       secureAgent.destroy()
-      void pipeline?.then(({ close }) => {
-        close()
-      })
+      pipeline.close()
     }
   }
 }

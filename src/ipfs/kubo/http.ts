@@ -141,6 +141,7 @@ export interface KuboCall extends AbortOptions {
 /** Maximum size of a response line or error message, in bytes. */
 const maxLine = 1024 * 1024
 const throttleInterval = 1000
+const textDecoder = new TextDecoder()
 
 export class KuboHttp {
   readonly #base: string
@@ -218,7 +219,7 @@ export class KuboHttp {
 
   /** Returns the response as a single JSON value. */
   async value (path: string, call: KuboCall): Promise<unknown> {
-    const text = new TextDecoder().decode(await this.all(path, call, maxResponse))
+    const text = textDecoder.decode(await this.all(path, call, maxResponse))
     return text.trim() === '' ? undefined : parse(text)
   }
 
@@ -237,7 +238,7 @@ export class KuboHttp {
       )
       return responses.map(({ status, body }) => {
         if (status !== 200) return { status, refused: this.#withAuthHint(status, reasonIn(body)) }
-        const text = new TextDecoder().decode(body)
+        const text = textDecoder.decode(body)
         return { value: text.trim() === '' ? undefined : parse(text) }
       })
     } catch (error) {
@@ -393,7 +394,7 @@ const isStreamError = (value: unknown): value is { readonly Message: string } =>
 
 /** Extracts the message from an error body. kubo sends `{"Message":…}`, but a proxy may send anything. */
 function reasonIn (bytes: Uint8Array): string {
-  const text = new TextDecoder().decode(bytes).trim()
+  const text = textDecoder.decode(bytes).trim()
   try {
     const value = JSON.parse(text) as unknown
     if (typeof value === 'object' && value !== null && 'Message' in value && typeof value.Message === 'string') {

@@ -6,10 +6,11 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { once } from 'node:events'
 import type { RequestListener } from 'node:http'
 import { createServer } from 'node:http'
-import type { AddressInfo, Socket } from 'node:net'
+import { type AddressInfo, createServer as createRawServer, type Socket } from 'node:net'
 import { expect, it, onTestFinished } from 'vitest'
 import { nodeKuboPipeline } from '../../../../node/ipfs/kubo-pipeline.ts'
 import { nodeKuboPost } from '../../../../node/ipfs/kubo-post.ts'
+import { parseReply } from '../../../../node/ipfs/kubo-reply.ts'
 import { silentLogger } from '../../../../src/component.ts'
 import { KuboConnector } from '../../../../src/ipfs/kubo/kubo.ts'
 import { pinWith } from '../../../../src/pin/pin.ts'
@@ -183,28 +184,44 @@ it('aborts pending pin/ls requests when the caller aborts', async () => {
   expect(added).toEqual([])
 })
 
-it('retries a pipelined request if cancelling another request cuts off its response', async () => {
-  const controller = new AbortController()
-  let tries = 0
-  const server = createServer(({ url }, response) => {
-    if (url !== '/kept') return
-    if (++tries > 1) return response.end('whole')
-    response.write('wh')
-    setTimeout(() => {
-      controller.abort(new Error('nobody waits for it'))
-    }, 100)
-  }).listen(0, '127.0.0.1')
-  await once(server, 'listening')
+/** Sends three pipelined requests to a server that writes these bytes to each connection and then closes it. */
+async function askRaw (responses: string): Promise<readonly string[]> {
+  const server = createRawServer((socket) => socket.on('error', () => {}).once('data', () => socket.end(responses)))
+  await once(server.listen(0, '127.0.0.1'), 'listening')
   const { ask, close } = nodeKuboPipeline()
   onTestFinished(() => {
     close()
     server.close()
   })
-  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
-  const kept = ask([`${url}/kept`], { signal: new AbortController().signal })
-  // Send enough requests that at least one shares a connection with the `/kept` request.
-  const others = Array.from({ length: 16 }, () => `${url}/cancelled`)
-  await expect(ask(others, { signal: controller.signal })).rejects.toThrow('nobody waits for it')
-  expect((await kept).map(({ body }) => Buffer.from(body).toString())).toEqual(['whole'])
-  expect(tries).toBe(2)
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
+  const replies = await ask([url, url, url], { signal: new AbortController().signal })
+  return replies.map(({ body }) => Buffer.from(body).toString())
+}
+
+it('completes a batch through a proxy that closes the connection after each response', async () => {
+  expect(await askRaw('HTTP/1.0 200 OK\r\n\r\né')).toEqual(['é', 'é', 'é'])
+})
+
+it.each([
+  ['', 'EOF'],
+  ['HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nwh', 'EOF'],
+  ['SSH-2.0\r\n\r\n', 'invalid status line'],
+  ['HTTP/1.1 200 OK\r\nContent-Length: -1\r\n\r\n', 'invalid length'],
+  ['HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\nab\r\n0\r\n\r\n', 'invalid chunk end'],
+  [`HTTP/1.1 200 OK\r\n\r\n${'a'.repeat(100_000)}`, 'exceeds the limit']
+].map(([bytes = '', message = '']) => ({ bytes, message })))(
+  'fails a batch with $message',
+  async ({ bytes, message }) => {
+    await expect(askRaw(bytes)).rejects.toThrow(message)
+  }
+)
+
+it.each([
+  'Content-Length: 6\r\n\r\na\r\n\r\nb',
+  'Transfer-Encoding: chunked\r\n\r\n3;x=y\r\na\r\n\r\n3\r\n\r\nb\r\n0\r\n\r\n',
+  'transfer-encoding: chunked\r\n\r\n6\r\na\r\n\r\nb\r\n0\r\nX-Stream-Error: \r\n\r\n'
+])('parses a response only when it is complete: %j', (rest) => {
+  const text = `HTTP/1.1 500 Internal Server Error\r\n${rest}`
+  for (let length = 0; length < text.length; length++) expect(parseReply(text.slice(0, length), true)).toBeUndefined()
+  expect(parseReply(text + text, false)).toEqual({ status: 500, body: 'a\r\n\r\nb', end: text.length })
 })
