@@ -101,3 +101,40 @@ export async function onConnections (
     for (const connection of connections) connection.close()
   }
 }
+
+export interface Listing {
+  readonly lines: number
+  /** Milliseconds until the first and the last byte. */
+  readonly firstByte: number
+  readonly total: number
+}
+
+/**
+ * Reads a listing and counts its lines. It does not decode the chunked encoding, because a Go peer sends each line as a
+ * separate chunk. `onStart` is called at the first byte.
+ */
+export async function readListing (base: string, path: string, onStart?: () => void): Promise<Listing> {
+  const { hostname, port, host } = new URL(base)
+  const buffer = Buffer.alloc(1 << 18)
+  const start = performance.now()
+  let [lines, firstByte, status, lastByte] = [0, 0, '', 0]
+  const callback = (length: number): boolean => {
+    const data = buffer.subarray(0, length)
+    if (firstByte === 0) {
+      firstByte = performance.now() - start
+      status = data.toString('latin1', 9, 12)
+      onStart?.()
+    }
+    // HTTP's own lines end with CR LF.
+    for (let at = data.indexOf(10); at >= 0; at = data.indexOf(10, at + 1)) {
+      if ((data[at - 1] ?? lastByte) !== 13) lines++
+    }
+    lastByte = data[length - 1] ?? 0
+    return true
+  }
+  const socket = connect({ port: Number(port), host: hostname, onread: { buffer, callback } })
+  socket.write(`GET ${path} HTTP/1.1\r\nHost: ${host}\r\nConnection: close\r\n\r\n`)
+  await once(socket, 'close')
+  if (status !== '200') throw new Error(`GET ${path} on ${base} returned ${status}`)
+  return { lines, firstByte, total: performance.now() - start }
+}

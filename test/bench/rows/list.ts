@@ -1,5 +1,5 @@
 /** Measures full listings read by one client. */
-import { call } from '../load.ts'
+import { readListing } from '../connection.ts'
 import { costOf, withCosts } from '../proc.ts'
 import type { ServerRow } from './row.ts'
 
@@ -16,13 +16,18 @@ export const list: ServerRow = {
     const times = settings.profile === undefined ? 1 : 10
     for (const [path, first, total] of listings.flatMap((listing) => Array.from({ length: times }, () => listing))) {
       if (settings.onlyTargets && total !== 'local') continue
-      const { result: response, seconds } = await withCosts({ server: pid }, async () => await call(base, 'GET', path))
+      const { result: response, seconds } = await withCosts(
+        { server: pid, client: () => process.pid },
+        async () => await readListing(base, path)
+      )
       if (kind.controlled ? response.lines !== pins : response.lines < accepted) {
         throw new Error(`GET ${path} on ${base} returned ${response.lines} lines for ${pins} pins`)
       }
       note(first, response.firstByte)
       note(total, response.total)
-      if (total === 'local') note('localProcessor', costOf(seconds, 1, 'server'))
+      if (total !== 'local') continue
+      note('localProcessor', costOf(seconds, 1, 'server'))
+      note('localClientProcessor', costOf(seconds, 1, 'client'))
     }
   }
 }

@@ -2,21 +2,24 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { end } from '../../processes.ts'
 import { onConnections } from '../connection.ts'
 import { median, quantile } from '../load.ts'
 import type { ServerRow } from './row.ts'
 
 /** Duration of a run in ms. Long enough to cover several listings and the gaps between them. */
-const span = 3000
+const span = 2000
 
-async function times (base: string, cid: string): Promise<number[]> {
+/** Sends one request at a time, with `pause` ms between them. */
+async function times (base: string, cid: string, pause = 0): Promise<number[]> {
   const all: number[] = []
   await onConnections(base, 1, async (connection) => {
     for (const end = performance.now() + span; performance.now() < end;) {
       const { status, total } = await connection.request('GET', `/allocations/${cid}`)
       if (status !== 200) throw new Error(`GET /allocations/${cid} returned ${status}`)
       all.push(total)
+      if (pause > 0) await sleep(pause)
     }
   })
   return all
@@ -35,6 +38,7 @@ export const one: ServerRow = {
       const busy = await times(base, sample)
       note('oneBusy', median(busy))
       note('oneBusyWorst', quantile(busy, 0.99))
+      note('onePaced', median(await times(base, sample, 10)))
     } finally {
       await end(reader)
     }
