@@ -14,6 +14,8 @@ export interface TurnsOptions {
 
 /** Maximum number of chunks per event loop turn, across all streamed responses. */
 const chunksPerTurn = 4
+/** A request that begins within this many ms after another one has ended is part of a sequence. */
+const sequenceGap = 3
 
 /** Tracks pending requests and delays streamed responses in their favor. */
 export class ResponseScheduler {
@@ -27,6 +29,10 @@ export class ResponseScheduler {
    */
   #last: { readonly reached: Promise<void>, slots: number } | undefined
   #newest = 0
+  #endedAt = -Infinity
+  /** Whether a request of a sequence has begun since streamed responses last paused. */
+  #hasSequence = false
+  #pause: Promise<void> | undefined
 
   constructor ({ patience = 2, short = 25 }: TurnsOptions = {}) {
     this.#maxWait = patience
@@ -42,7 +48,9 @@ export class ResponseScheduler {
   begin (): () => void {
     this.#running++
     this.#newest = performance.now()
+    this.#hasSequence = this.#newest - this.#endedAt < sequenceGap
     return () => {
+      this.#endedAt = performance.now()
       if (--this.#running > 0) return
       for (const resume of this.#waiting) resume()
     }
@@ -69,8 +77,22 @@ export class ResponseScheduler {
     if (this.#last === last) this.#last = undefined
   }
 
+  /** Waits for the shortest time that a timer allows. All streamed responses share one pause. */
+  async #paused (): Promise<void> {
+    await (this.#pause ??= new Promise((resolve) => {
+      setTimeout(() => {
+        this.#pause = undefined
+        this.#hasSequence = false
+        resolve()
+      }, 1)
+    }))
+  }
+
   /** Resolves when a streamed response may produce its next chunk. */
   async next (): Promise<void> {
+    // A client that waits for each response has no request running between two chunks. Without a pause, it would get
+    // only one response per chunk.
+    if (this.#hasSequence) await this.#paused()
     await this.#slot()
     if (this.#running === 0 || performance.now() - this.#newest > this.#shortRequestTime) return
     await new Promise<void>((resolve) => {

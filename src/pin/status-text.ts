@@ -28,16 +28,16 @@ const isEmpty = (object: Readonly<Record<string, string>>): boolean => {
   return true
 }
 
+/** These two avoid `stringifyGo` for the most common values, because each call has a high fixed cost. */
+const quoted = (text: string): string => /^[\w .-]*$/.test(text) ? `"${text}"` : stringifyGo(text)
+const listText = (list: readonly string[] | null): string => list?.length ? stringifyGo(list) : '[]'
+
 /** Builds a pin's summary fragment from its stored JSON. `now` (Unix ms) is used if the pin has no timestamp. */
 export function summaryOfLine ({ cid, name, allocations, origins, timestamp, metadata }: PinJson, now: number): string {
-  return unclosed(stringifyGo({
-    cid,
-    name,
-    allocations: allocations ?? [],
-    origins: origins ?? [],
-    created: timestamp === unset ? formatGoTime(now) : timestamp,
-    metadata: metadata === null || isEmpty(metadata) ? null : metadata
-  }))
+  const created = timestamp === unset ? formatGoTime(now) : timestamp
+  return `{"cid":"${cid}","name":${quoted(name)},"allocations":${listText(allocations)},"origins":${
+    listText(origins)
+  },"created":"${created}","metadata":${metadata === null || isEmpty(metadata) ? null : stringifyGo(metadata)}`
 }
 
 const unset = formatGoTime(undefined)
@@ -90,7 +90,7 @@ export class ShortTexts {
    */
   settled (status: string, timestamp: string, error: string): string {
     return `${this.#before}${status}","timestamp":"${timestamp}","error":${
-      stringifyGo(error)
+      quoted(error)
     },"attempt_count":0,"priority_pin":false}`
   }
 }

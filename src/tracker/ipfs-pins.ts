@@ -12,11 +12,6 @@ const words = 4
 const tailLength = words * 4
 /** Matches the keys of common SHA-256 CIDs (v0, or v1 with raw, dag-pb or dag-cbor), which need no decoding. */
 const commonKey = /^\/(?:CIQ[A-Z2-7]{53}|AF(?:KREI|YBEI|YREI)[A-Z2-7]{52})$/
-/**
- * Maps the key prefix of each common CID type to a number. The number is mixed into the 16 bytes that identify a CID,
- * so that CIDs with the same digest but different types stay distinct.
- */
-const kindLetters: Readonly<Record<string, number>> = { '/CIQ': 0, '/AFK': 1, '/AFYB': 2, '/AFYR': 3 }
 /** Number of base32 characters per word (30 bits). */
 const charactersPerWord = 6
 
@@ -69,7 +64,8 @@ export class IpfsPins {
    */
   #loadKey (key: string): boolean {
     if (!commonKey.test(key)) return this.#fingerprint(keyToCid(key))
-    const kind = kindLetters[key.slice(0, 4)] ?? kindLetters[key.slice(0, 5)] ?? 0
+    // Tell apart CIDs that have the same digest: the keys start with /CIQ, /AFK, /AFYB or /AFYR.
+    const kind = key[3] === 'Q' ? 0 : key[3] === 'K' ? 1 : key[4] === 'B' ? 2 : 3
     let at = key.length - words * charactersPerWord
     for (let index = 0; index < words; index++) {
       let word = index === 0 ? kind : 0
@@ -118,12 +114,16 @@ export class IpfsPins {
   #grow (): void {
     const keys = this.#keys
     const kinds = this.#kinds
+    const key = new Uint32Array(words)
     this.#capacity *= 2
     this.#size = 0
     this.#keys = new Uint32Array(this.#capacity * words)
     this.#kinds = new Uint8Array(this.#capacity)
-    for (const [slot, kind] of kinds.entries()) {
-      if (kind !== 0) this.#insert(keys.subarray(slot * words, (slot + 1) * words), kind)
+    for (let slot = 0; slot < kinds.length; slot++) {
+      const kind = kinds[slot] ?? 0
+      if (kind === 0) continue
+      for (let index = 0; index < words; index++) key[index] = keys[slot * words + index] ?? 0
+      this.#insert(key, kind)
     }
   }
 }

@@ -106,7 +106,7 @@ export class StatusService {
     if (local === true) {
       const peer = self.toString()
       for await (const chunk of listLocal({ signal })) {
-        yield chunk.map(({ summary, short }) => globalText(summary, [[peer, short]]))
+        yield chunk.map(({ summary, short }) => `${summary},"peer_map":{"${peer}":${short}}}`)
       }
       return
     }

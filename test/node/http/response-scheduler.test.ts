@@ -1,5 +1,5 @@
 /** Checks that short requests take priority over streamed responses, and that streamed responses still complete. */
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import type { TurnsOptions } from '../../../node/http/response-scheduler.ts'
 import { ResponseScheduler } from '../../../node/http/response-scheduler.ts'
 import type { ApiRequest } from '../../../src/api/http/response.ts'
@@ -57,6 +57,25 @@ test('a streamed response waits for short requests only up to a time limit, and 
   const used = new ResponseScheduler({ patience: long, short: -1 })
   used.begin()
   await used.next()
+})
+
+test('a streamed response pauses once for requests that follow each other, but not for isolated ones', async () => {
+  vi.useFakeTimers({ toFake: ['performance', 'setTimeout'] })
+  onTestFinished(() => void vi.useRealTimers())
+  const turns = new ResponseScheduler()
+  turns.begin()()
+  vi.advanceTimersByTime(20)
+  turns.begin()()
+  await turns.next()
+
+  turns.begin()()
+  const resumed = vi.fn()
+  const going = turns.next().then(resumed)
+  for (let count = 0; count < 5; count++) await nextTick()
+  expect(resumed).not.toHaveBeenCalled()
+  vi.advanceTimersByTime(1)
+  await going
+  await turns.next()
 })
 
 /**
