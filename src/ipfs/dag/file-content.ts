@@ -21,7 +21,7 @@ const readAhead = 8
 interface Step extends FilePart {
   /** Offset of this part in the file. */
   readonly at: bigint
-  block?: Promise<Uint8Array>
+  block?: Promise<Uint8Array> | undefined
 }
 
 export async function* fileContent (
@@ -44,6 +44,8 @@ export async function* fileContent (
       const step = stack.pop()
       if (step?.block === undefined) continue
       const { bytes, children } = contentOf(step, await step.block)
+      // A step is usually in V8's old generation, from which it would keep its block alive until a full collection.
+      step.block = undefined
       if (bytes.length > 0) yield* within(bytes, step.at, span)
       stack.push(
         ...children.filter(({ at, size }) => size > 0n && at < span.end && at + size > span.start).toReversed()
