@@ -2,7 +2,7 @@
 export class Channel<T> implements AsyncIterable<T> {
   readonly #sizeOf: (item: T) => number
   readonly #limit: number
-  #items: T[] = []
+  #items: Array<T | undefined> = []
   /** Index of the oldest item. */
   #next = 0
   #held = 0
@@ -70,9 +70,11 @@ export class Channel<T> implements AsyncIterable<T> {
    */
   takeReady (): T | undefined {
     if (this.#next === this.#items.length) return undefined
-    const item = this.#items[this.#next++] as T
-    if (this.#next === this.#items.length) {
-      this.#items = []
+    const item = this.#items[this.#next] as T
+    // Release the item now, because the queue of a slow reader may never become empty.
+    this.#items[this.#next++] = undefined
+    if (2 * this.#next >= this.#items.length) {
+      this.#items = this.#items.slice(this.#next)
       this.#next = 0
     }
     this.#held -= this.#sizeOf(item)
