@@ -142,7 +142,11 @@ export async function publicNetwork (
       }
       await Promise.all([...sessions.values()].map(async ({ session }) => await session.idle()))
       http.close()
-      await Promise.all([cluster.stop(), link.stop().finally(node.stop)])
+      try {
+        await Promise.all([cluster.stop(), link.stop()])
+      } finally {
+        await node.stop()
+      }
     }
   }
 }

@@ -283,5 +283,8 @@ try {
     }
   }
 } finally {
-  for (const daemon of daemons.toReversed()) await daemon.stop().finally(daemon.remove)
+  for (const daemon of daemons.toReversed()) {
+    await daemon.stop()
+    await daemon.remove()
+  }
 }
