@@ -34,6 +34,8 @@ const gatherTime = 2
 const presenceBytes = 5
 /** Weight of the latest block in the moving averages. */
 const weight = 1 / 8
+/** Longest time that counts for one block, in ms. The limit bounds the effect of a jump of the clock. */
+const maxBlockTime = 10_000
 /** Rate limit for corrupt blocks received from the peer. If the peer exceeds it, all requests of the session fail. */
 const damagedBlocks = { perSecond: 1 / 30, burst: 3 }
 /** Maximum delay before requesting a corrupt block from this peer again, in ms. */
@@ -153,6 +155,8 @@ export class ContentSession {
 
   #fail (reason: Error): void {
     clearTimeout(this.#timer)
+    clearTimeout(this.#gathering)
+    this.#gathering = undefined
     this.#stream?.abort(reason)
     this.#stream = undefined
     for (const request of [...this.#outstanding.splice(0), ...this.#queue.splice(0)]) request.result.reject(reason)
@@ -195,8 +199,9 @@ export class ContentSession {
     try {
       const response = decodeResponse(body)
       if (response.here && response.bytes !== undefined) {
+        const time = Math.min(timeSince(this.#clock, this.#waitingSince), maxBlockTime)
         this.#blockSize += weight * (body.length - this.#blockSize)
-        this.#blockTime += weight * (Math.min(timeSince(this.#clock, this.#waitingSince), maxBackoff) - this.#blockTime)
+        this.#blockTime += weight * (time - this.#blockTime)
       }
       this.#waitingSince = this.#clock.now()
       const isValid = !response.here || request.want === 'have'

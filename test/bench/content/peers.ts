@@ -96,7 +96,13 @@ export class Peers {
 
   async close (): Promise<void> {
     await Promise.all(
-      this.#daemons.splice(0).map(async (daemon) => await daemon.stop().finally(async () => await daemon.remove()))
+      this.#daemons.splice(0).map(async (daemon) => {
+        try {
+          await daemon.stop()
+        } finally {
+          await daemon.remove()
+        }
+      })
     )
   }
 }
