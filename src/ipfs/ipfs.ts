@@ -57,8 +57,10 @@ export interface PinProgressOptions extends AbortOptions {
 }
 
 export interface ResolveOptions extends AbortOptions {
-  /** Whether the embedded store may request the path's blocks on the public IPFS network. @default false */
+  /** Whether the embedded store may request missing blocks on the public IPFS network. @default false */
   external?: boolean | undefined
+  /** The root of the DAG that is being read, whose providers probably have its other blocks too. */
+  root?: CID | undefined
 }
 
 export interface GcOptions extends AbortOptions {
@@ -171,5 +173,5 @@ export interface IpfsConnector extends Startable {
    */
   blockGetLocal: (cid: CID, options?: AbortOptions) => Promise<Uint8Array | undefined>
   /** Returns a block from the local repository or the network. */
-  blockGet: (cid: CID, options?: AbortOptions) => Promise<Uint8Array>
+  blockGet: (cid: CID, options?: ResolveOptions) => Promise<Uint8Array>
 }

@@ -11,7 +11,7 @@ import { describe, expect, it, vi } from 'vitest'
 import { PriorityQueue } from '../../src/collections/priority-queue.ts'
 import type { Clock } from '../../src/component.ts'
 import { systemClock } from '../../src/component.ts'
-import type { Block } from '../../src/ipfs/ipfs.ts'
+import type { Block, IpfsConnector } from '../../src/ipfs/ipfs.ts'
 import { cidKey } from '../../src/pin/keys.ts'
 import type { Pin } from '../../src/pin/pin.ts'
 import { pinWith } from '../../src/pin/pin.ts'
@@ -134,6 +134,19 @@ describe('a peer with a storage budget', () => {
       { peerId: testPeer(2) }
     )
     await holds(first(parts.blocks, 10, testPeer(2)))
+  })
+
+  it('may ask the public network for the size of an external pin, but of no other', async () => {
+    const components = await network(2)
+    const [added, external] = components.blocks.map(({ cid }) => cid) as [CID, CID]
+    components.pinset.put({ ...everywhere(external), external: true })
+    const blockGet = vi.spyOn(components.connector as IpfsConnector, 'blockGet')
+    const { tracker } = await open(components, 1000)
+    for await (const pin of components.pinset.pins()) tracker.track(pin)
+    await vi.waitFor(() => {
+      const asked = blockGet.mock.calls.map(([cid, options]) => [String(cid), options?.external === true] as const)
+      expect(new Map(asked)).toEqual(new Map([[String(added), false], [String(external), true]]))
+    })
   })
 
   it('keeps the same pins across a restart, and evicts or fetches pins when the budget changes', async () => {

@@ -91,13 +91,17 @@ export class BlockFetcher {
   }
 
   /** Fetches a block without storing it. Throws BlockNotFoundError after `timeout` ms. */
-  async fetchWithin (timeout: number, cid: CID, { signal: outer, external }: ResolveOptions): Promise<Uint8Array> {
+  async fetchWithin (
+    timeout: number,
+    cid: CID,
+    { signal: outer, external, root }: ResolveOptions
+  ): Promise<Uint8Array> {
     try {
       return await withTimeout(
         this.#components.clock,
         timeout,
         { signal: outer },
-        async (options) => await this.#components.fetch(cid, { ...options, external })
+        async (options) => await this.#components.fetch(cid, { ...options, external, root })
       )
     } catch (error) {
       if (error instanceof TimeoutError && outer?.aborted !== true) throw new BlockNotFoundError(cid, { cause: error })

@@ -334,7 +334,7 @@ class ShareKeeper implements Keeper {
         this.#components.clock,
         rootTimeout,
         { signal },
-        async (options) => await this.#components.connector.blockGet(cid, options)
+        async (options) => await this.#components.connector.blockGet(cid, { ...options, external: pin.external })
       )
       this.#later.delete(key)
       const stated = pin.maxDepth === 0 ? root.length : dagSize(cid, root) ?? root.length
