@@ -61,7 +61,7 @@ import { lockFolder } from './folder/lock.ts'
 import { readStateReset } from './folder/state-reset.ts'
 import type { HttpServer } from './http/server.ts'
 import { openConnector } from './ipfs/open-connector.ts'
-import { isExternal } from './ipfs/public/external-content.ts'
+import { isExternal, reachesAllServers } from './ipfs/public/external-content.ts'
 import { JoinPage } from './join-page/join-page.ts'
 import { joinPageRoutes } from './join-page/routes.ts'
 import { serverAlerting } from './observations/alerting.ts'
@@ -197,9 +197,10 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
         adder: createAdder,
         pinEditor: pinEditor(),
         admission: () => rewards?.standings,
-        isExternal: publicNode && (async (content, abort): Promise<boolean> => {
+        isExternal: publicNode && (async (...args): Promise<boolean> => {
           const { pinset } = peer.consensus.log
-          return await isExternal({ pinset, connector, members, clock: systemClock }, content, abort)
+          const reachesAll = (): boolean => reachesAllServers(transport, peer.members())
+          return await isExternal({ pinset, connector, members, reachesAll, clock: systemClock }, ...args)
         }),
         bootstrap: new Bootstrap({ transport, logger }, { ...bootstrapOptions(config), knownAddresses }),
         addressBook: transport,

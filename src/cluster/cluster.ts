@@ -125,8 +125,11 @@ export interface Cluster {
   add: (entries: AsyncIterable<AddEntry>, options: AddOptions) => AsyncIterable<Added>
   /** Reads the content at /ipfs/<cid>[/path]. */
   content: (path: string, options?: AbortOptions) => Promise<ContentNode>
-  /** Reads one block. This method is optional: if it is missing, the REST API refuses the `raw` and `car` formats. */
-  block?: ((cid: CID, options?: AbortOptions) => Promise<Uint8Array>) | undefined
+  /**
+   * Reads one block of the DAG under `root`, which defaults to the block itself. This method is optional: if it is
+   * missing, the REST API refuses the `raw` and `car` formats.
+   */
+  block?: ((cid: CID, options?: AbortOptions & { readonly root?: CID | undefined }) => Promise<Uint8Array>) | undefined
 
   graph: (options?: AbortOptions) => Promise<ConnectGraph>
   alerts: () => readonly Alert[]

@@ -134,10 +134,12 @@ export interface PeerComponents {
   /** With rewards, returns which peers may receive allocations. If omitted, admission is not required. */
   readonly admission?: (() => Admission | undefined) | undefined
   /**
-   * On the public IPFS network, returns true if a CID or path that is to be pinned comes from outside the cluster. If
-   * omitted, this peer creates no external pins.
+   * On the public IPFS network, returns true if a CID or path that is to be pinned or read comes from outside the
+   * cluster. If omitted, this peer creates no external pins.
    */
-  readonly isExternal?: ((content: CID | string, options: AbortOptions) => Promise<boolean>) | undefined
+  readonly isExternal?:
+    | ((content: CID | string, use: 'pin' | 'read', options: AbortOptions) => Promise<boolean>)
+    | undefined
   /** Traces this peer's operations and those of its consensus. If omitted, tracing is disabled. */
   readonly tracing?: PeerTracing | undefined
   readonly clock?: Clock | undefined

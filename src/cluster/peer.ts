@@ -9,6 +9,7 @@ import type { Consensus } from '../consensus/consensus.ts'
 import { FollowerModeError, PinNotFoundError } from '../errors.ts'
 import type { ContentNode } from '../ipfs/dag/content-reader.ts'
 import { readContent } from '../ipfs/dag/content-reader.ts'
+import { parsePath } from '../ipfs/dag/resolve.ts'
 import type { RepoStat } from '../ipfs/ipfs.ts'
 import type { Alert, Metric } from '../monitor/metric.ts'
 import { traced, tracedEach } from '../observations/tracer.ts'
@@ -256,11 +257,18 @@ export class ClusterPeer implements Peer {
   }
 
   async content (path: string, options?: AbortOptions): Promise<ContentNode> {
-    return await readContent(path, async (cid, abort) => await this.block(cid, abort), options)
+    const { root } = parsePath(path)
+    return await readContent(path, async (cid, abort) => await this.block(cid, { ...abort, root }), options)
   }
 
-  async block (cid: CID, options?: AbortOptions): Promise<Uint8Array> {
-    return await this.context.connector.blockGet(cid, options)
+  async block (
+    cid: CID,
+    { signal, root = cid }: AbortOptions & { readonly root?: CID | undefined } = {}
+  ): Promise<Uint8Array> {
+    const { connector, isExternal } = this.context
+    if (isExternal === undefined) return await connector.blockGet(cid, { signal })
+    return await connector.blockGetLocal(cid, { signal })
+      ?? await connector.blockGet(cid, { signal, root, external: await isExternal(root, 'read', { signal }) })
   }
 
   async graph (options?: AbortOptions): Promise<ConnectGraph> {

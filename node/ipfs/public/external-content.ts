@@ -1,18 +1,30 @@
-/** Decides whether a request to pin a CID asks for content from outside the cluster (docs/public-ipfs.md). */
+/** Decides whether a request to pin or read a CID asks for content from outside the cluster (docs/public-ipfs.md). */
 import type { CID } from 'multiformats/cid'
 import { TimeoutError, within } from '../../../src/async/signals.ts'
+import type { Member } from '../../../src/cluster/types.ts'
 import type { AbortOptions, Clock } from '../../../src/component.ts'
 import { linksOf, versionsOf } from '../../../src/ipfs/block.ts'
 import { parsePath } from '../../../src/ipfs/dag/resolve.ts'
 import type { MemberBlocks } from '../../../src/ipfs/embedded/remote-blocks.ts'
 import type { IpfsConnector } from '../../../src/ipfs/ipfs.ts'
 import type { PinsetReader } from '../../../src/pinset/pinset.ts'
+import type { Transport } from '../../../src/transport/transport.ts'
 
 export interface ExternalContentComponents {
   readonly pinset: Pick<PinsetReader, 'get'>
   readonly connector: Pick<IpfsConnector, 'blockGetLocal'>
   readonly members: Pick<MemberBlocks, 'fetchNow'>
+  /** Returns true if this peer is connected to all other servers. */
+  readonly reachesAll: () => boolean
   readonly clock: Clock
+}
+
+export function reachesAllServers (
+  transport: Pick<Transport, 'peerId' | 'connectedPeers'>,
+  members: ReadonlyArray<Pick<Member, 'id' | 'kind'>>
+): boolean {
+  const reached = new Set([transport.peerId, ...transport.connectedPeers()].map(String))
+  return members.every(({ id, kind }) => kind === 'tab' || reached.has(id.toString()))
 }
 
 /** Limits of the search for a missing block, in bytes and in ms. */
@@ -51,10 +63,14 @@ async function isIncomplete (
   }
 }
 
-/** Returns true if the root of the CID or path is an external pin, or is neither pinned nor stored in the cluster. */
+/**
+ * Returns true if the root of the CID or path is an external pin, or is neither pinned nor stored in the cluster. A read
+ * asks the servers for each block first, so it only needs all of them to be connected.
+ */
 export async function isExternal (
   components: ExternalContentComponents,
   content: CID | string,
+  use: 'pin' | 'read',
   abort: AbortOptions = {}
 ): Promise<boolean> {
   // The target of a name is already published.
@@ -62,5 +78,5 @@ export async function isExternal (
   const root = typeof content === 'string' ? parsePath(content).root : content
   const pins = await Promise.all(versionsOf(root).map(async (cid) => await components.pinset.get(cid, abort)))
   if (pins.some((pin) => pin !== undefined)) return pins.some((pin) => pin?.external === true)
-  return await isIncomplete(components, root, abort)
+  return use === 'read' ? components.reachesAll() : await isIncomplete(components, root, abort)
 }

@@ -19,7 +19,7 @@ export function publicNetworkNotice (settings: HeliaConfig): readonly string[] {
     ...roles.length > 0 ? [`This peer is ${roles.join(' and ')} for other nodes.`] : [],
     fetch === 'all'
       ? 'The CIDs of all missing blocks, also those of added content, are sent to:'
-      : 'Added content is never requested from outside. For pins by CID, missing CIDs are sent to:',
+      : 'Added content is never requested from outside. For pins and reads by CID, missing CIDs are sent to:',
     ...asked.flatMap(([kind, hosts]) => hosts.length === 0 ? [] : [`- ${kind} ${hostsOf(hosts)}`]),
     '- connected IPFS nodes and providers'
   ]

@@ -6,6 +6,7 @@ import * as raw from 'multiformats/codecs/raw'
 import { create } from 'multiformats/hashes/digest'
 import { concat } from '../../encoding/bytes.ts'
 import { maxBlockSize } from '../../ipfs/block.ts'
+import { parsePath } from '../../ipfs/dag/resolve.ts'
 import { hashNamed, hasLength } from '../../ipfs/hashes.ts'
 import { ApiResponse } from '../http/response.ts'
 import type { Part } from '../multipart/parser.ts'
@@ -15,9 +16,13 @@ import { pathOf, rawStream } from './embedded-content.ts'
 import { KuboApiError, kuboJson, kuboLines, notSupported } from './responses.ts'
 
 async function blockOf (context: EmbeddedContext): Promise<{ readonly cid: CID, readonly bytes: Uint8Array }> {
-  const { connector, query, signal } = context
-  const cid = await connector.resolve(pathOf(context), { signal })
-  if (query.get('offline') !== 'true') return { cid, bytes: await connector.blockGet(cid, { signal }) }
+  const { cluster, connector, query, signal } = context
+  const path = pathOf(context)
+  const cid = await connector.resolve(path, { signal })
+  if (query.get('offline') !== 'true') {
+    const root = path.startsWith('/ipns/') ? cid : parsePath(path).root
+    return { cid, bytes: await (cluster.block?.(cid, { signal, root }) ?? connector.blockGet(cid, { signal })) }
+  }
   const bytes = await connector.blockGetLocal(cid, { signal })
   if (bytes === undefined) {
     throw new KuboApiError(500, `block was not found locally (offline): ipld: could not find ${cid.toString()}`)

@@ -4,7 +4,7 @@ import type { IpfsConnector } from '../../ipfs/ipfs.ts'
 import type { ApiRequest, ApiResponse } from '../http/response.ts'
 
 export interface EmbeddedContext {
-  readonly cluster: Pick<Cluster, 'content'>
+  readonly cluster: Pick<Cluster, 'content' | 'block'>
   readonly connector: Pick<IpfsConnector, 'id' | 'resolve' | 'blockGet' | 'blockGetLocal' | 'blockPutStream'>
   readonly request: ApiRequest
   readonly query: URLSearchParams

@@ -18,7 +18,7 @@ import { bytesOfName } from '../../encoding/file-names.ts'
 import { parseDuration } from '../../encoding/go/duration.ts'
 import type { ContentNode } from '../../ipfs/dag/content-reader.ts'
 import type { BlockGet } from '../../ipfs/dag/resolve.ts'
-import { resolvePath } from '../../ipfs/dag/resolve.ts'
+import { parsePath, resolvePath } from '../../ipfs/dag/resolve.ts'
 import { ApiError, badRequest } from '../errors.ts'
 import { disposition } from '../http/disposition.ts'
 import { carType, contentTypeOf, directoryType, rawType, symlinkType } from '../http/media-types.ts'
@@ -142,8 +142,10 @@ async function blockResponse (
   context: RouteContext,
   signal: AbortSignal
 ): Promise<ApiResponse> {
-  const blockGet: BlockGet | undefined = context.cluster.block?.bind(context.cluster)
-  if (blockGet === undefined) throw new ApiError(406, `this peer cannot serve the format ${format.name}`)
+  const block = context.cluster.block?.bind(context.cluster)
+  if (block === undefined) throw new ApiError(406, `this peer cannot serve the format ${format.name}`)
+  const { root } = parsePath(path)
+  const blockGet: BlockGet = async (cid, options) => await block(cid, { ...options, root })
   if (format.name === 'car') {
     const { cid, body } = await carOf(path, format, blockGet, { signal })
     const name = context.query.get('filename') ?? `${cid}.car`

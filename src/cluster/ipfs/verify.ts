@@ -309,7 +309,7 @@ class Verification {
    * Fetches and stores the missing blocks of a pin, and queues replacements for its corrupt blocks. Returns the CIDs of
    * the corrupt blocks.
    */
-  async #fetch ({ cid: root, maxDepth }: Pin): Promise<readonly CID[]> {
+  async #fetch ({ cid: root, maxDepth, external }: Pin): Promise<readonly CID[]> {
     const { connector, clock } = this.#components
     const replaced: CID[] = []
     await walkDag(root, async (cid, options) => {
@@ -318,7 +318,8 @@ class Verification {
       // Give up if the block exists but cannot be read. It may be intact, and storing a fetched copy would not
       // overwrite it anyway.
       if (local !== undefined && !isCorrupt(local)) throw local
-      const bytes = await within(clock, blockTimeout, options, async (abort) => await connector.blockGet(cid, abort))
+      const get = async ({ signal }: AbortOptions) => await connector.blockGet(cid, { signal, external, root })
+      const bytes = await within(clock, blockTimeout, options, get)
         .catch((cause: unknown) => {
           if (!isCorrupt(cause)) throw cause
           throw new Error(

@@ -44,11 +44,11 @@ export class PinPipeline {
   async pin (cid: CID, options: Partial<PinOptions> = {}, abort: AbortOptions = {}): Promise<Pin> {
     const { isExternal } = this.#components
     const pin = pinWith(cid, options)
-    return await this.#pin(isExternal && await isExternal(cid, abort) ? { ...pin, external: true } : pin, abort)
+    return await this.#pin(isExternal && await isExternal(cid, 'pin', abort) ? { ...pin, external: true } : pin, abort)
   }
 
   async pinPath (path: string, options?: Partial<PinOptions>, abort: AbortOptions = {}): Promise<Pin> {
-    const external = await this.#components.isExternal?.(path, abort)
+    const external = await this.#components.isExternal?.(path, 'pin', abort)
     const cid = await this.#resolve(path, { ...abort, external })
     return await (external === true ? this.pin(cid, options, abort) : this.#pin(pinWith(cid, options), abort))
   }

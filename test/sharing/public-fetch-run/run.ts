@@ -134,7 +134,7 @@ async function httpProvider (peer: PeerProcess): Promise<string> {
 }
 
 async function paths (peer: PeerProcess): Promise<string> {
-  const [file, read] = [await dag(3), await dag(0)]
+  const [file, read] = [await dag(3), await dag(3)]
   const bytes = dagPb.encode({ Data: Uint8Array.of(8, 1), Links: [{ Hash: file[0].cid, Name: 'file' }] })
   const cid = CID.createV1(dagPb.code, await sha256.digest(bytes))
   const provider = await mock(publicIp, serving([{ cid, bytes }, ...file, ...read]))
@@ -143,10 +143,9 @@ async function paths (peer: PeerProcess): Promise<string> {
   }
   await call(peer.base, `pins/ipfs/${cid}/file`, 'POST')
   await untilStatus(peer, file[0].cid.toString(), '"pinned"')
-  const mirror = await publicPeer('mirror', { CLUSTER_SECRET: newSecret(), CLUSTER_HELIA_FETCH: 'all' })
-  await call(mirror.base, `ipfs/${read[0].cid}?format=raw`)
-  await mirror.stop()
-  return 'pinned a file inside an outside directory, and read a block with fetch: "all"'
+  await call(peer.base, `ipfs/${read[0].cid}?format=car`)
+  assert.ok(read.every(({ cid }) => provider.requests.includes(cid.toString())))
+  return 'pinned a file inside an outside directory, and read an outside DAG'
 }
 
 async function roles (peer: PeerProcess): Promise<string> {
@@ -224,6 +223,8 @@ async function addedContent (peer: PeerProcess): Promise<string> {
   await until('the holder', async () => (await call(holder.base, 'monitor/metrics/freespace')).includes(id))
   const [added, next] = [await add(holder.base, only), await add(holder.base, only)]
   await until('the pins', async () => (await fetch(`${peer.base}/allocations/${next}`)).ok)
+  const root = await (await fetch(`${holder.base}/ipfs/${added}?format=raw`)).bytes()
+  const leaf = String(dagPb.decode(root).Links[0]?.Hash)
   await holder.stop()
   await peer.stop()
   await peer.start()
@@ -235,9 +236,8 @@ async function addedContent (peer: PeerProcess): Promise<string> {
   await call(peer.base, `pins/${CID.parse(added).toV0()}?${everywhere}`, 'POST')
   await call(peer.base, `pins/${external.cid}?${everywhere}`, 'POST')
   await call(peer.base, `pins/${next}?pin-update=${external.cid}`, 'POST')
-  for (const [path, method] of [[`ipfs/${added}`, 'GET'], [`pins/ipfs/${added}/file`, 'POST']] as const) {
-    void fetch(`${peer.base}/${path}`, { method }).catch(() => {})
-  }
+  void fetch(`${peer.base}/pins/ipfs/${added}/file`, { method: 'POST' }).catch(() => {})
+  for (const cid of [added, leaf]) void fetch(`${peer.base}/ipfs/${cid}`).catch(() => {})
   await untilStatus(peer, added, 'set-metadata pinswarm.external')
   const asked = async (): Promise<string[]> => {
     const { Keys } = JSON.parse(await kubo.call(`bitswap/wantlist?peer=${ipfs.id}`)) as { Keys: Array<{ '/': string }> }
@@ -245,10 +245,13 @@ async function addedContent (peer: PeerProcess): Promise<string> {
   }
   // The external pin shows that the router, the gateway and kubo would have been asked by now.
   await until('the external pin', async () => gateway.requests.includes(external.cid.toString()))
-  assert.deepEqual((await asked()).filter((cid) => cid === added || cid === next), [])
+  assert.deepEqual((await asked()).filter((cid) => [added, next, leaf].includes(cid)), [])
   assert.equal((await peer.ctl('pin', 'set', '--set-metadata', `pinswarm.external=${added}`, added)).code, 0)
   await until('the marked pin', async () => router.requests.includes(added))
-  return 'not requested after a restart, pin add, pin update and reads, until the pin was marked'
+  const mirror = await publicPeer('mirror', { CLUSTER_HELIA_FETCH: 'all' }, '--bootstrap', address)
+  await until('the mirror', async () => router.requests.includes(next))
+  await mirror.stop()
+  return 'not requested after a restart, pin add, pin update and reads, except when marked or with fetch: "all"'
 }
 
 async function goPeer (peer: PeerProcess): Promise<string> {

@@ -1,7 +1,7 @@
 /** Tests which pins are external, and that the mark survives every encoding without appearing in the output. */
 import type { CID } from 'multiformats/cid'
 import { expect, it } from 'vitest'
-import { isExternal } from '../../../../node/ipfs/public/external-content.ts'
+import { isExternal, reachesAllServers } from '../../../../node/ipfs/public/external-content.ts'
 import { systemClock } from '../../../../src/component.ts'
 import { makeCommand, readCommand } from '../../../../src/consensus/raft/wire/commands.ts'
 import { decode, encode } from '../../../../src/encoding/msgpack/msgpack.ts'
@@ -12,13 +12,34 @@ import type { Pin } from '../../../../src/pin/pin.ts'
 import { pinWith } from '../../../../src/pin/pin.ts'
 import { pin as pinSchema } from '../../../../src/rpc/types.ts'
 import { sampleDag } from '../../../contract/ipfs-connector.ts'
+import { testPeer } from '../../../contract/values.ts'
 
 const { root, blocks } = await sampleDag('external')
 const added = pinWith(root.cid, { metadata: { a: 'b' } })
 const external: Pin = { ...added, external: true }
 const from = (stored: readonly Block[]) => async (cid: CID) => stored.find((block) => block.cid.equals(cid))?.bytes
 
-it.each<[string, boolean, { pins?: Pin[], local?: readonly Block[], remote?: readonly Block[] }]>([
+interface Situation {
+  readonly pins?: readonly Pin[]
+  readonly local?: readonly Block[]
+  readonly remote?: readonly Block[]
+  readonly connected?: readonly number[]
+}
+
+/** This is peer 1. Peer 2 is another server, and peer 3 is a tab. */
+const componentsOf = ({ pins = [], local = [], remote = [], connected = [2] }: Situation) => ({
+  pinset: { get: async (cid: CID) => pins.find((pin) => pin.cid.equals(cid)) },
+  connector: { blockGetLocal: from(local) },
+  members: { fetchNow: from(remote) },
+  reachesAll: () =>
+    reachesAllServers(
+      { peerId: testPeer(1), connectedPeers: () => connected.map((number) => testPeer(number)) },
+      (['server', 'server', 'tab'] as const).map((kind, index) => ({ id: testPeer(index + 1), kind }))
+    ),
+  clock: systemClock
+})
+
+it.each<[string, boolean, Situation]>([
   ['unknown content', true, {}],
   ['the rest of an interrupted fetch', true, { local: blocks.slice(1) }],
   ['an external pin', true, { pins: [external], local: blocks }],
@@ -26,15 +47,18 @@ it.each<[string, boolean, { pins?: Pin[], local?: readonly Block[], remote?: rea
   ['the other CID version of an added pin', false, { pins: [pinWith(root.cid.toV1())] }],
   ['content that is stored here without a pin', false, { local: blocks }],
   ['content that another peer stores without a pin', false, { remote: blocks }]
-])('treats %s as external: %s', async (_, expected, { pins = [], local = [], remote = [] }) => {
-  const components = {
-    pinset: { get: async (cid: CID) => pins.find((pin) => pin.cid.equals(cid)) },
-    connector: { blockGetLocal: from(local) },
-    members: { fetchNow: from(remote) },
-    clock: systemClock
-  }
-  expect(await isExternal(components, root.cid)).toBe(expected)
-  expect(await isExternal(components, `/ipfs/${root.cid}/file`)).toBe(expected)
+])('treats a pin of %s as external: %s', async (_, expected, situation) => {
+  expect(await isExternal(componentsOf(situation), root.cid, 'pin')).toBe(expected)
+  expect(await isExternal(componentsOf(situation), `/ipfs/${root.cid}/file`, 'pin')).toBe(expected)
+})
+
+it.each<[string, boolean, Situation]>([
+  ['unknown content', true, {}],
+  ['unknown content while a server is offline', false, { connected: [3] }],
+  ['an external pin while a server is offline', true, { pins: [external], connected: [] }],
+  ['an added pin', false, { pins: [added] }]
+])('treats a read of %s as external: %s', async (_, expected, situation) => {
+  expect(await isExternal(componentsOf(situation), root.cid, 'read')).toBe(expected)
 })
 
 it.each<[string, (pin: Pin) => Pin]>([
