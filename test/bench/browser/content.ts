@@ -1,5 +1,5 @@
 /**
- * Measures how fast content is transferred into a browser tab's IndexedDB. The source is first a Node.js peer, and then
+ * Measures how fast a browser tab reads content from another peer. The source is first a Node.js peer, and then
  * another tab over WebRTC, with the relay peer stopped.
  */
 import type { Page } from 'playwright'
@@ -25,20 +25,18 @@ async function addUnpinned (base: string, mebibytes: number): Promise<string> {
   return cid
 }
 
-/** Pins a CID on all peers and waits until this tab has pinned it. Returns the elapsed time in ms. */
-const fetchIntoTab = async (page: Page, cid: string): Promise<number> =>
-  await page.evaluate(async (given) => {
+/**
+ * Reads a file in this tab, and returns the elapsed time in ms. A pin would measure the tab's throttle instead, and a
+ * tab does not copy more than `copyMax`.
+ */
+const fetchIntoTab = async (page: Page, cid: string, mebibytes: number): Promise<number> =>
+  await page.evaluate(async ([given, size]) => {
     const start = performance.now()
-    await lab.peer.client.pin(given, { replicationFactorMin: -1, replicationFactorMax: -1 })
-    const self = lab.peer.peerId.toString()
-    for (;;) {
-      const { peerMap } = await lab.peer.client.status(given, { local: true })
-      const info = peerMap.get(self)
-      if (info?.status === 'pinned') return performance.now() - start
-      if (info?.status === 'pin_error') throw new Error(info.error)
-      await new Promise((resolve) => setTimeout(resolve, 100))
-    }
-  }, cid)
+    let length = 0
+    for await (const part of lab.peer.client.cat(given)) length += part.length
+    if (length !== size) throw new Error(`read ${length} of ${size} bytes`)
+    return performance.now() - start
+  }, [cid, mebibytes << 20] as const)
 
 async function joined (page: Page, join: string): Promise<void> {
   await page.evaluate(async (link) => {
@@ -64,9 +62,9 @@ export async function benchContent (
     const took = await profiled(
       page,
       profile === undefined ? undefined : `${profile}/content-node.cpuprofile`,
-      async () => await fetchIntoTab(page, cid)
+      async () => await fetchIntoTab(page, cid, mebibytes)
     )
-    figures.note(`${mebibytes} MiB from a Node peer into IndexedDB, MiB/s`, mebibytes / took * 1000)
+    figures.note(`${mebibytes} MiB read in a tab from a Node peer, MiB/s`, mebibytes / took * 1000)
     await browser.close()
     await peer.stop()
   }
@@ -117,7 +115,7 @@ export async function benchTabs (
     const took = await profiled(
       other,
       profile === undefined ? undefined : `${profile}/content-tab.cpuprofile`,
-      async () => await fetchIntoTab(other, cid.root)
+      async () => await fetchIntoTab(other, cid.root, mebibytes)
     )
     figures.note(`${mebibytes} MiB tab to tab over WebRTC, MiB/s`, mebibytes / took * 1000)
     await browser.close()
