@@ -25,11 +25,11 @@ export async function threePeers (peers: Peers, { mebibytes }: ContentSettings, 
   }
 
   await sleep(2000)
-  record('memoryIdle', total(residentMemory))
+  record('stackIdle', total(residentMemory))
   await measure('replicate', async () => await pinEverywhere(new TestFile(mebibytes), 'local=true'))
   const file = new TestFile(mebibytes)
   const cid = await measure('addToThree', async () => await pinEverywhere(file, 'local=false'))
   const checksum = await measure('download', async () => await download(`${gateway}/ipfs/${cid}`))
   if (checksum !== file.checksum()) throw new Error('the download differs from the upload')
-  record('memoryAfter', total(residentMemory))
+  record('stackAfter', total(residentMemory))
 }
