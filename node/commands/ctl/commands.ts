@@ -45,22 +45,22 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
     pin: {
       summary: 'Manage the pinset',
       commands: {
-        add: lazy('Pin a CID or path', async () => (await import('./commands/pin-add.ts')).pinAdd),
-        rm: lazy('Unpin a CID or path', async () => (await import('./commands/pin-rm.ts')).pinRm),
-        set: lazy('Change some options of pins', async () => (await import('./commands/pin-set.ts')).pinSet),
+        add: lazy('Pin a CID or path', async () => (await import('./commands/pin/add.ts')).pinAdd),
+        rm: lazy('Unpin a CID or path', async () => (await import('./commands/pin/rm.ts')).pinRm),
+        set: lazy('Change some options of pins', async () => (await import('./commands/pin/set.ts')).pinSet),
         restore: lazy(
           'List or restore removed pins',
-          async () => (await import('./commands/pin-restore.ts')).pinRestore
+          async () => (await import('./commands/pin/restore.ts')).pinRestore
         ),
         import: lazy(
           'Import the pins of a pinning service',
-          async () => (await import('./commands/pin-import.ts')).pinImport
+          async () => (await import('./commands/pin/import.ts')).pinImport
         ),
         update: lazy(
           'Pin new content with the options of an existing pin',
-          async () => (await import('./commands/pin-update.ts')).pinUpdate
+          async () => (await import('./commands/pin/update.ts')).pinUpdate
         ),
-        ls: lazy('List the pinset', async () => (await import('./commands/pin-ls.ts')).pinLs)
+        ls: lazy('List the pinset', async () => (await import('./commands/pin/ls.ts')).pinLs)
       }
     },
     status: lazy('Show the status of pins on each peer', async () => (await import('./commands/status.ts')).status),
@@ -74,43 +74,43 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
       commands: {
         graph: lazy(
           'Print a Graphviz graph of peer connections',
-          async () => (await import('./commands/health-graph.ts')).healthGraph
+          async () => (await import('./commands/health/graph.ts')).healthGraph
         ),
         metrics: lazy(
           'List the metric names, or the values of a metric',
-          async () => (await import('./commands/health-metrics.ts')).healthMetrics
+          async () => (await import('./commands/health/metrics.ts')).healthMetrics
         ),
         alerts: lazy(
           'List recent alerts, such as lost peers',
-          async () => (await import('./commands/health-alerts.ts')).healthAlerts
+          async () => (await import('./commands/health/alerts.ts')).healthAlerts
         ),
         problems: lazy(
           'List the alerts that are still active',
-          async () => (await import('./commands/health-history.ts')).healthProblems
+          async () => (await import('./commands/health/history.ts')).healthProblems
         ),
         history: lazy(
           'List past events, such as added pins and outages',
-          async () => (await import('./commands/health-history.ts')).healthHistory
+          async () => (await import('./commands/health/history.ts')).healthHistory
         ),
         bandwidth: lazy(
           'Show network traffic by protocol',
-          async () => (await import('./commands/health-bandwidth.ts')).healthBandwidth
+          async () => (await import('./commands/health/bandwidth.ts')).healthBandwidth
         ),
         replication: lazy(
           'Check that every pin has enough online holders',
-          async () => (await import('./commands/health-replication.ts')).healthReplication
+          async () => (await import('./commands/health/replication.ts')).healthReplication
         ),
         retained: lazy(
           'List or unpin leftover copies of pins that moved to other peers',
-          async () => (await import('./commands/health-retained.ts')).healthRetained
+          async () => (await import('./commands/health/retained.ts')).healthRetained
         ),
         sync: lazy(
           'Show the progress of pinset synchronization',
-          async () => (await import('./commands/health-sync.ts')).healthSync
+          async () => (await import('./commands/health/sync.ts')).healthSync
         ),
         raft: lazy(
           'Show the Raft leader and the log position of each voter',
-          async () => (await import('./commands/health-raft.ts')).healthRaft
+          async () => (await import('./commands/health/raft.ts')).healthRaft
         )
       }
     },

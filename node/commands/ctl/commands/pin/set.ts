@@ -1,16 +1,16 @@
 /** `ipfs-cluster-ctl pin set`. */
-import type { SelectionRequest } from '../../../../src/api/client/query.ts'
-import type { JsonObject } from '../../../../src/encoding/go/json.ts'
-import { asObject, asText } from '../../../../src/encoding/go/json.ts'
-import type { PinEdit } from '../../../../src/pin/editing.ts'
-import type { Flag, Values } from '../command.ts'
-import { command, integer, optional, repeated, toggle, UsageError } from '../command.ts'
-import { printResults, withProgress } from '../editing.ts'
-import { formatPin } from '../format/pin.ts'
-import { parseCid } from '../ids.ts'
-import { askToConfirm, failOn, plural, requireTerminal } from '../lists/lists.ts'
-import { duration, metadataOf } from '../pin-options.ts'
-import { filterFlags, filterOf } from '../selection.ts'
+import type { SelectionRequest } from '../../../../../src/api/client/query.ts'
+import type { JsonObject } from '../../../../../src/encoding/go/json.ts'
+import { asObject, asText } from '../../../../../src/encoding/go/json.ts'
+import type { PinEdit } from '../../../../../src/pin/editing.ts'
+import type { Flag, Values } from '../../command.ts'
+import { command, integer, optional, repeated, toggle, UsageError } from '../../command.ts'
+import { printResults, withProgress } from '../../editing.ts'
+import { formatPin } from '../../format/pin.ts'
+import { parseCid } from '../../ids.ts'
+import { askToConfirm, failOn, plural, requireTerminal } from '../../lists/lists.ts'
+import { duration, metadataOf } from '../../pin-options.ts'
+import { filterFlags, filterOf } from '../../selection.ts'
 
 const factor = (help: string, name: string): Flag<number | undefined> => ({
   ...integer(help, name),

@@ -1,8 +1,8 @@
 /** `ipfs-cluster-ctl health replication`. */
-import { replicationFromJson } from '../../../../src/replication/report-json.ts'
-import { replicationStates } from '../../../../src/replication/report.ts'
-import { command, DamageError, optional, UsageError } from '../command.ts'
-import { formatPinReplication, formatReplication, pinCount } from '../format/replication.ts'
+import { replicationFromJson } from '../../../../../src/replication/report-json.ts'
+import { replicationStates } from '../../../../../src/replication/report.ts'
+import { command, DamageError, optional, UsageError } from '../../command.ts'
+import { formatPinReplication, formatReplication, pinCount } from '../../format/replication.ts'
 
 const states = replicationStates.join(', ')
 

@@ -1,12 +1,12 @@
 /** `ipfs-cluster-ctl pin restore`. */
-import type { JsonObject } from '../../../../src/encoding/go/json.ts'
-import { asObject, asText } from '../../../../src/encoding/go/json.ts'
-import { command, text, toggle, UsageError } from '../command.ts'
-import { printResults, supported } from '../editing.ts'
-import { parseCid } from '../ids.ts'
-import { failOn, plural } from '../lists/lists.ts'
-import { duration } from '../pin-options.ts'
-import { filterFlags, filterOf } from '../selection.ts'
+import type { JsonObject } from '../../../../../src/encoding/go/json.ts'
+import { asObject, asText } from '../../../../../src/encoding/go/json.ts'
+import { command, text, toggle, UsageError } from '../../command.ts'
+import { printResults, supported } from '../../editing.ts'
+import { parseCid } from '../../ids.ts'
+import { failOn, plural } from '../../lists/lists.ts'
+import { duration } from '../../pin-options.ts'
+import { filterFlags, filterOf } from '../../selection.ts'
 
 const formatRemoved = ({ cid, name, removed_at: time }: JsonObject): string =>
   `${asText(cid, 'cid')} | ${asText(name, 'name')} | Removed: ${asText(time, 'removed_at').slice(0, 19)}Z\n`

@@ -1,6 +1,6 @@
 /** `ipfs-cluster-ctl health bandwidth`. */
-import { command } from '../command.ts'
-import { formatBandwidth } from '../format/health.ts'
+import { command } from '../../command.ts'
+import { formatBandwidth } from '../../format/health.ts'
 
 export const healthBandwidth = command({
   description:

@@ -1,11 +1,11 @@
 /** `ipfs-cluster-ctl pin add`. */
-import { listedRequest } from '../../../../src/input/list/request.ts'
-import type { PinRequest } from '../../../../src/pin/pin.ts'
-import { command, integer, text, UsageError } from '../command.ts'
-import { parseTargets } from '../ids.ts'
-import { checkListFlags, failOn, listFlags, pinMissing, problemsOf, readList } from '../lists/lists.ts'
-import { factorsOf, pinFlags, pinRequest } from '../pin-options.ts'
-import { printChanges, waitFlags } from '../wait.ts'
+import { listedRequest } from '../../../../../src/input/list/request.ts'
+import type { PinRequest } from '../../../../../src/pin/pin.ts'
+import { command, integer, text, UsageError } from '../../command.ts'
+import { parseTargets } from '../../ids.ts'
+import { checkListFlags, failOn, listFlags, pinMissing, problemsOf, readList } from '../../lists/lists.ts'
+import { factorsOf, pinFlags, pinRequest } from '../../pin-options.ts'
+import { printChanges, waitFlags } from '../../wait.ts'
 
 export const pinAdd = command({
   usage: '<CID|path>…',

@@ -1,6 +1,6 @@
 /** `ipfs-cluster-ctl health history` and `health problems`. */
-import { historyCalls } from '../../../../src/api/client/history-calls.ts'
-import { command, DamageError, integer } from '../command.ts'
+import { historyCalls } from '../../../../../src/api/client/history-calls.ts'
+import { command, DamageError, integer } from '../../command.ts'
 
 const timeText = (time: string): string => `${time.slice(0, 19)}Z`
 

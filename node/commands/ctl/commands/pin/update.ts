@@ -1,8 +1,8 @@
 /** `ipfs-cluster-ctl pin update`. */
-import { command } from '../command.ts'
-import { parseCid, parseTarget } from '../ids.ts'
-import { pinFlags, pinRequest } from '../pin-options.ts'
-import { printOutcome, waitFlags } from '../wait.ts'
+import { command } from '../../command.ts'
+import { parseCid, parseTarget } from '../../ids.ts'
+import { pinFlags, pinRequest } from '../../pin-options.ts'
+import { printOutcome, waitFlags } from '../../wait.ts'
 
 export const pinUpdate = command({
   usage: '<existing CID> <new CID|path>',

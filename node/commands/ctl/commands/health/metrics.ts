@@ -1,6 +1,6 @@
 /** `ipfs-cluster-ctl health metrics`. */
-import { command } from '../command.ts'
-import { formatMetric } from '../format/health.ts'
+import { command } from '../../command.ts'
+import { formatMetric } from '../../format/health.ts'
 
 export const healthMetrics = command({
   usage: '[name]',

@@ -1,9 +1,9 @@
 /** `ipfs-cluster-ctl pin rm`. */
-import { absent } from '../../../../src/api/client/many.ts'
-import { pinReplicationFromJson } from '../../../../src/replication/report-json.ts'
-import type { PinReplication } from '../../../../src/replication/report.ts'
-import { command, type CtlContext, toggle, UsageError } from '../command.ts'
-import { parseTargets } from '../ids.ts'
+import { absent } from '../../../../../src/api/client/many.ts'
+import { pinReplicationFromJson } from '../../../../../src/replication/report-json.ts'
+import type { PinReplication } from '../../../../../src/replication/report.ts'
+import { command, type CtlContext, toggle, UsageError } from '../../command.ts'
+import { parseTargets } from '../../ids.ts'
 import {
   askToConfirm,
   checkListFlags,
@@ -13,8 +13,8 @@ import {
   problemsOf,
   processItems,
   readList
-} from '../lists/lists.ts'
-import { printChanges, waitFlags } from '../wait.ts'
+} from '../../lists/lists.ts'
+import { printChanges, waitFlags } from '../../wait.ts'
 
 async function removeReappeared (context: CtlContext, isConfirmed: boolean): Promise<void> {
   const { client, err, signal } = context

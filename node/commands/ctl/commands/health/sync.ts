@@ -1,6 +1,6 @@
 /** `ipfs-cluster-ctl health sync`. */
-import { command } from '../command.ts'
-import { formatSync } from '../format/health.ts'
+import { command } from '../../command.ts'
+import { formatSync } from '../../format/health.ts'
 
 export const healthSync = command({
   description:

@@ -1,6 +1,6 @@
 /** `ipfs-cluster-ctl health raft`. */
-import { type RaftJson, raftSummary } from '../../../../src/api/json/raft.ts'
-import { command } from '../command.ts'
+import { type RaftJson, raftSummary } from '../../../../../src/api/json/raft.ts'
+import { command } from '../../command.ts'
 
 function formatRaft (raft: RaftJson): string {
   const width = Math.max(0, ...raft.voters.map(({ peername }) => peername.length))

@@ -1,6 +1,6 @@
 /** `ipfs-cluster-ctl health alerts`. */
-import { command } from '../command.ts'
-import { formatAlert } from '../format/health.ts'
+import { command } from '../../command.ts'
+import { formatAlert } from '../../format/health.ts'
 
 export const healthAlerts = command({
   description:

@@ -1,8 +1,8 @@
 /** `ipfs-cluster-ctl health graph`. */
 import { writeFile } from 'node:fs/promises'
-import { command, text, toggle } from '../command.ts'
-import { formatGraph } from '../format/graph.ts'
-import { printableJson } from '../output.ts'
+import { command, text, toggle } from '../../command.ts'
+import { formatGraph } from '../../format/graph.ts'
+import { printableJson } from '../../output.ts'
 
 export const healthGraph = command({
   description:
