@@ -49,7 +49,7 @@ test('the library example in the docs runs', async () => {
 })
 
 test('every npm script in the docs exists', () => {
-  const scripts = commands.flatMap((command) => /^npm (?:run (?:-s )?)?([a-z:]+)/.exec(command)?.[1] ?? []).filter((
+  const scripts = commands.flatMap((command) => /^npm (?:run (?:-s )?)?([a-z:-]+)/.exec(command)?.[1] ?? []).filter((
     script
   ) => !['ci', 'install'].includes(script))
   expect(scripts).toEqual(expect.arrayContaining(['test', 'check', 'bench', 'size']))
