@@ -136,7 +136,10 @@ export class Reachability implements Startable {
       if (failures >= 2 * concurrency) break
     }
     if (failures < quorum) {
-      return { reachability: 'unknown', advice: 'Too few DHT servers agreed to test it. The check is repeated.' }
+      return {
+        reachability: 'unknown',
+        advice: 'Too few DHT servers gave the same result. The check will be repeated.'
+      }
     }
     const port = [...new Set([...ports].map((each) => each.split('/')[2]))].join(' or ')
     return this.#unreachable(

@@ -3,8 +3,15 @@ import type { HeliaConfig } from '../../../src/config/sections/helia.ts'
 
 const hostsOf = (hosts: ReadonlyArray<string | undefined>): string => [...new Set(hosts)].join(', ')
 
+function announceNotice ({ announce, bootstrap }: HeliaConfig): string {
+  if (!announce) return 'Nothing is announced, so other nodes cannot find these pins by CID alone.'
+  return bootstrap.length === 0
+    ? 'To announce these pins, this peer must join the DHT, but ipfs_connector.helia.bootstrap is empty.'
+    : 'These pins are announced in the DHT. `pinswarm share --status` shows the progress.'
+}
+
 export function publicNetworkNotice (settings: HeliaConfig): readonly string[] {
-  const { serve, fetch, announce, bootstrap, delegatedRouters, fallbackGateways, dhtServer, relayServer } = settings
+  const { serve, fetch, bootstrap, delegatedRouters, fallbackGateways, dhtServer, relayServer } = settings
   const asked = [
     ['the DHT, joined through', bootstrap.map((address) => address.getComponents()[0]?.value)],
     ['the routers', delegatedRouters.map((url) => new URL(url).host)],
@@ -13,9 +20,7 @@ export function publicNetworkNotice (settings: HeliaConfig): readonly string[] {
   const roles = [...dhtServer ? ['a DHT server'] : [], ...relayServer ? ['a relay'] : []]
   return [
     `embedded store, public: anyone can fetch ${serve === 'all' ? 'all' : 'shared'} pins from this peer.`,
-    announce
-      ? 'These pins are announced in the DHT.'
-      : 'Nothing is announced, so other nodes cannot find these pins by CID alone.',
+    announceNotice(settings),
     ...roles.length > 0 ? [`This peer is ${roles.join(' and ')} for other nodes.`] : [],
     fetch === 'all'
       ? 'The CIDs of all missing blocks, also those of added content, are sent to:'

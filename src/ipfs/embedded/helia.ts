@@ -240,6 +240,8 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
       this.#measures.pinErrors++
       if (fault !== undefined && error instanceof PinTimeoutError) {
         error.message += `; the stored copy is incomplete: ${fault}`
+      } else if (pin.external === true && error instanceof PinTimeoutError) {
+        error.message += '; no provider delivered the content. Check the CID, and that a reachable IPFS node has it'
       }
       throw error
     } finally {

@@ -134,6 +134,7 @@ it('times out a pin only when blocks stop arriving', async () => {
   await expect(without.pin(pinWith(root.cid))).rejects.toThrow(
     `context canceled: pinning ${root.cid} made no progress for 0.05 s`
   )
+  await expect(without.pin({ ...pinWith(root.cid), external: true })).rejects.toThrow('; no provider delivered')
 })
 
 it('follows links only to the depth of the pin', async () => {
