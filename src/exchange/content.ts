@@ -55,7 +55,7 @@ interface Candidate {
   readonly peer: PeerId
   readonly isNamed: boolean
   readonly isProvider: boolean
-  /** The estimated time for a block, in ms. */
+  /** The estimated time until this peer delivers a block that is requested now, in ms. */
   readonly wait: number
 }
 

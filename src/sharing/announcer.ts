@@ -215,7 +215,7 @@ export class Announcer implements Startable {
     return added
   }
 
-  /** Returns the listed roots that still belong in the list, and removes the others. */
+  /** Returns the roots that this peer still holds and may announce. Removes the others from the stored list. */
   async #held (roots: readonly Root[]): Promise<readonly Root[]> {
     const [held, others] = await this.#partition(roots)
     await this.#roots.remove(others)

@@ -1,6 +1,6 @@
 /**
- * The libp2p node on the public IPFS network, with its DHT client. It has no AutoNAT and no random walk
- * (docs/contributors/design.md). Only peers with `network: "public"` load this module.
+ * The libp2p node on the public IPFS network, with its DHT client. It runs neither libp2p's AutoNAT service nor its
+ * random walk (docs/contributors/design.md). Only peers with `network: "public"` load this module.
  */
 import { circuitRelayServer, circuitRelayTransport } from '@libp2p/circuit-relay-v2'
 import { dcutr } from '@libp2p/dcutr'
