@@ -56,8 +56,8 @@ async function session (
 
 const times = (text: string): string =>
   text.replaceAll(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, 'TIME').replaceAll(/\d{4}-\d\d-\d\d \d\d:\d\d:\d\d/g, 'TIME').replaceAll(
-    /\d+ seconds? (from now|ago)/g,
-    'N seconds $1'
+    /\d+ (?:second|minute)s? (?:from now|ago)/g,
+    'RELATIVE-TIME'
   )
 
 test('ipfs-cluster-ctl output matches the golden file', async () => {

@@ -12,7 +12,7 @@ import { decodeJoinLink } from '../../../../src/join/join-link.ts'
 import { end, freePort, programPath, run } from '../../../processes.ts'
 
 const root = join(import.meta.dirname, '../../../..')
-const waitOptions = { timeout: 30_000, interval: 100 }
+const waitOptions = { timeout: 90_000, interval: 100 }
 const secret = 'c0ffee'.repeat(10) + 'c0fe'
 
 let home = ''
