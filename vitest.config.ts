@@ -39,7 +39,7 @@ const portable = process.env['ALL_IN_CHROMIUM'] === '1' ? [] : [
   'replication/**',
   'encoding/parse-address.test.ts',
   'encoding/msgpack/**',
-  'ipfs/kubo/responses.test.ts',
+  'ipfs/kubo/{http,responses}.test.ts',
   'replica/**',
   'pinset/**',
   'exchange/**',
@@ -47,7 +47,7 @@ const portable = process.env['ALL_IN_CHROMIUM'] === '1' ? [] : [
   'adder/shards.test.ts',
   'api/openapi-requests.test.ts',
   'input/pin-list-{random,shapes}.test.ts',
-  'transport/libp2p/patches/yamux-window.test.ts',
+  'transport/libp2p/{stream,patches/yamux-window}.test.ts',
   'transport/{memory,stream-scheduler}.test.ts'
 ].map((files) => `test/${files}`)
 
@@ -59,14 +59,15 @@ const inFirefox = [
 /** Tests that use `vi.mock`. They need isolation, because a module that another test file has loaded is not mocked. */
 const withModuleMocks = ['test/node/commands/ctl/get.test.ts']
 
-/** Timeouts only end tests that hang. They are long, because three test files share two cores and one disk. */
-const waitTimeout = 30_000
+/** Timeouts only end tests that hang. They are long, because several test files share two cores and one disk. */
+const waitTimeout = 60_000
+const stepTimeout = 300_000
 const common = {
   setupFiles: ['test/setup.ts'],
   provide: { waitTimeout },
   expect: { poll: { timeout: waitTimeout } },
-  testTimeout: 120_000,
-  hookTimeout: 120_000
+  testTimeout: stepTimeout,
+  hookTimeout: stepTimeout
 }
 
 export default defineConfig({
@@ -97,8 +98,7 @@ export default defineConfig({
         test: {
           ...common,
           name: 'e2e',
-          include: ['test/e2e/**/*.test.ts', 'test/chaos/processes/**/*.test.ts', ...withModuleMocks],
-          testTimeout: 300_000
+          include: ['test/e2e/**/*.test.ts', 'test/chaos/processes/**/*.test.ts', ...withModuleMocks]
         }
       },
       {
@@ -112,8 +112,7 @@ export default defineConfig({
           sequence: { groupOrder: 1 },
           maxWorkers: 32,
           maxConcurrency: 32,
-          testTimeout: (15 + Number(process.env['NETWORK_SOAK_MINUTES'] ?? 0)) * 60_000,
-          hookTimeout: 300_000
+          testTimeout: (15 + Number(process.env['NETWORK_SOAK_MINUTES'] ?? 0)) * 60_000
         }
       },
       {
@@ -137,6 +136,7 @@ export default defineConfig({
           browser: {
             enabled: true,
             headless: true,
+            connectTimeout: stepTimeout,
             screenshotFailures: false,
             provider: playwright({ launchOptions: chromiumOptions }),
             instances: [

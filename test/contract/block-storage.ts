@@ -119,8 +119,7 @@ export function blockStorageContract (name: string, create: (storageMax?: bigint
       }
       expect(gone.sort()).toEqual(blocks.map(({ cid }) => cid.toString()).sort())
       expect([await storage.size(), await names(storage)]).toEqual([0n, []])
-      // The long timeout is for IndexedDB, where each of the 1,100 deletions is a separate transaction.
-    }, 300_000)
+    })
 
     it('behaves like a Map under random operations', async () => {
       const storage = await open(2000n)

@@ -47,7 +47,7 @@ describe.runIf(has('go'))(
       await vi.waitFor(async () => {
         expect(await pinsOf(go.base)).toBe(2 * pins)
       }, wait)
-    }, 180_000)
+    })
 
     test('a killed pinswarm peer keeps all pins and rejoins without a bootstrap address', async () => {
       await pinswarm.stop('SIGKILL')

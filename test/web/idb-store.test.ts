@@ -68,7 +68,7 @@ it('yields each unchanged key once and in order, even if the store is written to
     ),
     { numRuns: 5 }
   )
-}, 180_000)
+})
 
 it('fails only the bad batch when several batches share a transaction', async () => {
   const store = await open()

@@ -99,7 +99,7 @@ describe.runIf(present).each(
         await cluster.close()
         await rm(folder, { recursive: true, force: true })
       }
-    }, 240_000)
+    })
 
     test('`peers ls` and `health graph` show the whole cluster on every peer', async () => {
       await vi.waitFor(async () => {

@@ -250,7 +250,7 @@ describe('a follower', () => {
     const larger = launch('--max-storage', '1.3MB')
     expect(await waitForPins(6, larger.log)).toEqual(expect.arrayContaining([...share]))
     await larger.stop()
-  }, 240_000)
+  })
 
   test(
     'does not wait for kubo if configured with the embedded store, and reloads the source on SIGHUP',

@@ -117,4 +117,4 @@ test('never exposes secrets in logs or responses, for any endpoint and credentia
       false
     )
   }
-}, 180_000)
+})
