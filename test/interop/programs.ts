@@ -226,16 +226,13 @@ export async function createGoPeer (
     host: `${local}${rest}`,
     ...peer,
     start: async (args) => {
-      for (let attempt = 1;; attempt++) {
-        const from = peer.log().length
-        try {
-          await peer.start(args)
-          break
-        } catch (error) {
-          // The Go API listens briefly before it is ready, and a request in that window crashes the process.
-          if (attempt === 5 || !peer.log().includes('(*Client).makeCall(0x0', from)) throw error
-        }
-      }
+      const from = peer.log().length
+      await peer.start(args).catch(async (error: unknown) => {
+        // Starts the peer again if it crashed during startup. The Go API listens briefly before it is ready, and a
+        // request in that window crashes the process.
+        if (!peer.log().includes('(*Client).makeCall(0x0', from)) throw error
+        await peer.start(args)
+      })
       peerId = (await id()).id
     },
     addresses: {
