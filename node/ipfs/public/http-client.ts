@@ -5,7 +5,7 @@ import * as http from 'node:http'
 import * as https from 'node:https'
 import type { LookupFunction } from 'node:net'
 import { isIP } from 'node:net'
-import { isPublicIp } from './address-guard.ts'
+import { isPublicIp } from '../dht/address-guard.ts'
 
 export interface GetOptions {
   readonly accept: string

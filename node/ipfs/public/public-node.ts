@@ -30,12 +30,11 @@ import { leftoverTimers } from '../../../src/transport/libp2p/patches/leftover-t
 import { muxer } from '../../../src/transport/libp2p/patches/yamux-window.ts'
 import { ownAddresses } from '../../../src/transport/own-addresses.ts'
 import { noiseCrypto } from '../../transport/noise-crypto.ts'
-import { type AddressGuard, addressGuard, mayBePublic } from './address-guard.ts'
+import { type AddressGuard, addressGuard, mayBePublic } from '../dht/address-guard.ts'
+import { dhtProtocol } from '../dht/messages.ts'
 import type { SavedServers } from './bootstrap.ts'
 import { stayConnected } from './bootstrap.ts'
 import { publicNetworkNotice } from './notice.ts'
-
-export const dhtProtocol = '/ipfs/kad/1.0.0'
 
 export type PublicLibp2p = Libp2p<{ dht: KadDHT }>
 

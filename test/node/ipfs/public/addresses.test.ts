@@ -1,7 +1,7 @@
 /** Tests the handling of addresses without any network access. `npm run test:public-fetch` covers names and redirects. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect, it } from 'vitest'
-import { addressGuard } from '../../../../node/ipfs/public/address-guard.ts'
+import { addressGuard } from '../../../../node/ipfs/dht/address-guard.ts'
 import { stayConnected } from '../../../../node/ipfs/public/bootstrap.ts'
 import { decodeProviders } from '../../../../node/ipfs/public/providers.ts'
 import { silentLogger } from '../../../../src/component.ts'
