@@ -228,8 +228,8 @@ export async function createGoPeer (
     start: async (args) => {
       const from = peer.log().length
       await peer.start(args).catch(async (error: unknown) => {
-        // Starts the peer again if it crashed during startup. The Go API listens briefly before it is ready, and a
-        // request in that window crashes the process.
+        // Starts the peer again if it crashed during startup. A Go peer crashes if its API gets a request, or a Go
+        // leader sends it a Raft entry, before it has set up RPC.
         if (!peer.log().includes('(*Client).makeCall(0x0', from)) throw error
         await peer.start(args)
       })

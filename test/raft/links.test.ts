@@ -6,8 +6,10 @@ import { replacing } from '../../src/collections/override-methods.ts'
 import type { Clock } from '../../src/component.ts'
 import { origin } from '../../src/consensus/raft/core/messages.ts'
 import { RaftClient } from '../../src/consensus/raft/wire/client.ts'
+import { forwardProtocol } from '../../src/consensus/raft/wire/forward-frames.ts'
+import { rpcProtocol } from '../../src/rpc/rpc.ts'
 import { peerOf } from '../../src/transport/addresses.ts'
-import { DialError } from '../../src/transport/errors.ts'
+import { DialError, UnsupportedProtocolError } from '../../src/transport/errors.ts'
 import type { ByteStream, Transport } from '../../src/transport/transport.ts'
 import { testPin } from '../contract/consensus.ts'
 import { confirmedNames, MemoryCluster, type MemoryMember, put, type WrappedTransport } from './in-memory.ts'
@@ -162,4 +164,27 @@ describe('on a slow uplink', () => {
     // twice.
     expect(sent).toBeLessThan(1.3 * (founder.storage.files.get(52)?.length ?? 0))
   })
+})
+
+it('a leader sends no entries to a Go peer until that peer serves RPC', async () => {
+  const cluster = new MemoryCluster()
+  let missing: readonly string[] = []
+  cluster.wrap = (inner) => ({
+    transport: replacing(inner, {
+      openStream: async (peer, protocol, options) => {
+        if (peer.equals(cluster.members[0]?.peerId) && missing.includes(protocol)) throw new UnsupportedProtocolError()
+        return await inner.openStream(peer, protocol, options)
+      }
+    })
+  })
+  await cluster.found(3)
+  const [starting, ...others] = cluster.members as [MemoryMember, MemoryMember, MemoryMember]
+  await starting.stop()
+  await put(others[0], 1)
+  missing = [forwardProtocol, rpcProtocol]
+  await starting.start()
+  await cluster.clock.sleep(5000)
+  expect(starting.hookCalls).toEqual([])
+  missing = [forwardProtocol]
+  await cluster.until(() => starting.hookCalls.length > 0)
 })

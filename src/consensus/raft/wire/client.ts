@@ -1,8 +1,11 @@
 /** Sends Raft requests to other members. */
+import type { PeerId } from '@libp2p/interface'
 import { onAbort } from '../../../async/signals.ts'
 import type { AbortOptions, Clock } from '../../../component.ts'
 import { decode, encode } from '../../../encoding/msgpack/msgpack.ts'
 import { peerIdOfText } from '../../../encoding/parse-address.ts'
+import { createRpcClient } from '../../../rpc/client.ts'
+import type { RpcClient } from '../../../rpc/rpc.ts'
 import type { Transport } from '../../../transport/transport.ts'
 import type { Position, Request, Response, SnapshotRequest } from '../core/messages.ts'
 import { isHeartbeat, origin } from '../core/messages.ts'
@@ -13,6 +16,7 @@ import { RpcPipeline } from './pipeline.ts'
 
 export class RaftClient {
   readonly #transport: Transport
+  readonly #rpc: RpcClient
   readonly #self: string
   readonly #clock: Clock
   readonly #timeout: number
@@ -20,6 +24,7 @@ export class RaftClient {
 
   constructor (transport: Transport, clock: Clock, networkTimeout: number) {
     this.#transport = transport
+    this.#rpc = createRpcClient({ transport, clock, local: {} })
     this.#self = transport.peerId.toString()
     this.#clock = clock
     this.#timeout = networkTimeout
@@ -86,17 +91,32 @@ export class RaftClient {
     const open = this.#pipelines.get(name)
     if (open?.hasEnded === false) return open
     for (const [key, { hasEnded }] of this.#pipelines) if (hasEnded) this.#pipelines.delete(key)
-    const pipeline = this.#open(to, protocol)
+    const pipeline = this.#open(to, protocol, purpose === 'append')
     this.#pipelines.set(name, pipeline)
     return pipeline
   }
 
-  #open (to: string, protocol: string): RpcPipeline {
-    return new RpcPipeline(
-      this.#clock,
-      this.#timeout,
-      async (options) => await this.#transport.openStream(peerIdOfText(to), protocol, options)
-    )
+  #open (to: string, protocol: string, isForEntries = false): RpcPipeline {
+    return new RpcPipeline(this.#clock, this.#timeout, async (options) => {
+      const peer = peerIdOfText(to)
+      if (isForEntries) await this.#requireStarted(peer, options)
+      return await this.#transport.openStream(peer, protocol, options)
+    })
+  }
+
+  /**
+   * Rejects while a Go peer is starting. It serves Raft before it has set up RPC, and crashes if it applies an entry in
+   * between. That period lasts seconds if one of its peers is unreachable.
+   */
+  async #requireStarted (peer: PeerId, options: AbortOptions): Promise<void> {
+    try {
+      // Only pinswarm peers have this protocol.
+      const stream = await this.#transport.openStream(peer, forwardProtocol, options)
+      await stream.closeWrite(options)
+    } catch (error) {
+      if (!(error instanceof Error && error.name === 'UnsupportedProtocolError')) throw error
+      await this.#rpc.call(peer, 'Cluster.Version', {}, options)
+    }
   }
 }
 
