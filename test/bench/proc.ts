@@ -15,6 +15,8 @@ const field = (pid: number, name: string): number | undefined => {
 export const residentMemory = (pid: number): number | undefined => field(pid, 'VmRSS')
 /** Returns a process's peak resident memory in MB. */
 export const peakMemory = (pid: number): number | undefined => field(pid, 'VmHWM')
+/** Returns a process's resident memory in MB without mapped files, which the kernel can drop at any time. */
+export const privateMemory = (pid: number): number | undefined => field(pid, 'RssAnon')
 
 /** Returns the CPU seconds used by all threads of a process, or NaN if it does not exist. Linux counts in 1/100 s. */
 export function cpuTime (pid: number): number {

@@ -1,9 +1,9 @@
 /** The HTTP client of the content rows. */
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import type { IncomingMessage } from 'node:http'
+import type { ClientRequest, IncomingMessage } from 'node:http'
 import { request } from 'node:http'
-import { Readable } from 'node:stream'
+import { connect } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { crc32 } from 'node:zlib'
@@ -11,10 +11,16 @@ import { crc32 } from 'node:zlib'
 export const mebibyte = 2 ** 20
 const boundary = 'bench-boundary'
 
+/** Waits until each chunk is sent, so that the form may reuse its buffer. */
+async function upload (outgoing: ClientRequest, form: Iterable<Uint8Array | string>): Promise<void> {
+  for (const chunk of form) await new Promise((resolve) => outgoing.write(chunk, resolve))
+  outgoing.end()
+}
+
 async function send (method: string, url: string, form?: Iterable<Uint8Array | string>): Promise<IncomingMessage> {
   const headers = form === undefined ? {} : { 'content-type': `multipart/form-data; boundary=${boundary}` }
   const outgoing = request(url, { method, headers })
-  Readable.from(form ?? [], { objectMode: false }).pipe(outgoing)
+  void upload(outgoing, form ?? [])
   const [response] = await once(outgoing, 'response') as [IncomingMessage]
   if ((response.statusCode ?? 500) < 300) return response
   throw new Error(`${method} ${url} returned ${response.statusCode}: ${await text(response)}`)
@@ -47,9 +53,10 @@ export class TestFile {
     this.size = mebibytes * mebibyte
   }
 
+  /** Yields the same buffer each time. */
   *chunks (): Generator<Buffer> {
+    const chunk = Buffer.from(this.#random)
     for (let index = 0; index < this.size / mebibyte; index++) {
-      const chunk = Buffer.from(this.#random)
       for (let at = 0; at < mebibyte; at += 4096) chunk.writeUInt32LE(index, at)
       yield chunk
     }
@@ -78,12 +85,29 @@ export async function add (base: string, query: string, files: Iterable<Iterable
   return added.filter(({ name }) => name !== '').map(({ cid }) => cid)
 }
 
-/** Downloads a file, and returns its CRC-32. */
+/** Downloads a file, and returns its CRC-32. Node's HTTP client would need more CPU time than the server. */
 export async function download (url: string): Promise<number> {
+  const { hostname: host, port, pathname } = new URL(url)
   let sum = 0
-  const response = await send('GET', url)
-  response.on('data', (chunk: Buffer) => void (sum = crc32(chunk, sum)))
-  await once(response, 'end')
+  let head: string | undefined = ''
+  const buffer = Buffer.alloc(mebibyte)
+  const callback = (length: number): boolean => {
+    let start = 0
+    if (head !== undefined) {
+      const before = head.length
+      head += buffer.toString('latin1', 0, length)
+      const end = head.indexOf('\r\n\r\n')
+      if (end < 0) return true
+      if (!/^HTTP\/1\.. 200/.test(head)) socket.destroy(new Error(`GET ${url} returned ${head.slice(0, end)}`))
+      start = end + 4 - before
+      head = undefined
+    }
+    sum = crc32(buffer.subarray(start, length), sum)
+    return true
+  }
+  const socket = connect({ host, port: Number(port), onread: { buffer, callback } })
+  socket.write(`GET ${pathname} HTTP/1.1\r\nHost: ${host}:${port}\r\nConnection: close\r\n\r\n`)
+  await once(socket.resume(), 'close')
   return sum
 }
 

@@ -19,7 +19,7 @@ import { newSecret } from '../../interop/programs.ts'
 import { createPeerProcess, editConfig, type PeerProcess } from '../../processes.ts'
 import { builtProgram } from '../kinds.ts'
 import { median } from '../load.ts'
-import { cpuTime, peakMemory, residentMemory } from '../proc.ts'
+import { cpuTime, privateMemory, residentMemory } from '../proc.ts'
 import { BlockWriter, fill } from './fill.ts'
 
 const { values: flags } = parseArgs({
@@ -74,12 +74,19 @@ async function markClosed (folder: string, bytes: number): Promise<void> {
 /** Records the CPU time, the peak memory and the longest stall of the daemon during `work`. */
 async function measure ({ peer, record }: Run, name: string, work: () => Promise<void>): Promise<void> {
   const [logged, cpu] = [peer.log().length, cpuTime(peer.pid())]
-  await work()
+  let [ownPeak, residentPeak] = [0, 0]
+  // Take samples, because the kernel's own peak includes the start, at which LevelDB reads the log of the new store.
+  const sampling = setInterval(() => {
+    ownPeak = Math.max(ownPeak, privateMemory(peer.pid()) ?? 0)
+    residentPeak = Math.max(residentPeak, residentMemory(peer.pid()) ?? 0)
+  }, 50)
+  await work().finally(() => clearInterval(sampling))
   // Let the probe report a stall at the end of the work.
   await sleep(200)
   const stalls = [...peer.log().slice(logged).matchAll(/^stall (\d+) ms$/gm)]
   record(`${name}: CPU time, s`, cpuTime(peer.pid()) - cpu)
-  record(`${name}: peak memory, MB`, peakMemory(peer.pid()) ?? Number.NaN)
+  record(`${name}: peak memory, MB`, ownPeak)
+  record(`${name}: peak memory with mapped files, MB`, residentPeak)
   record(`${name}: longest stall, ms`, stalls.reduce((longest, [, ms]) => Math.max(longest, Number(ms)), 0))
 }
 
