@@ -1,6 +1,7 @@
 /** Exposes a request body to the API as an async iterable. */
 import { once } from 'node:events'
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import { largeChunks } from '../system/large-chunks.ts'
 
 const proxyHeaders = ['via', 'forwarded', 'x-forwarded-for'] as const
 
@@ -22,11 +23,11 @@ export class Upload implements AsyncIterable<Uint8Array> {
   [Symbol.asyncIterator] (): AsyncIterator<Uint8Array> {
     if (!this.#isStarted) this.#sendContinue?.()
     this.#isStarted = true
-    const chunks = this.#incoming.iterator({ destroyOnReturn: false }) as AsyncIterator<Uint8Array>
+    const chunks = largeChunks(this.#incoming)
     return {
       next: async () => await chunks.next(),
       return: async () => {
-        await chunks.return?.()
+        await chunks.return(undefined)
         this.#incoming.resume()
         return { done: true, value: undefined }
       }
@@ -73,14 +74,14 @@ const maxDrainTime = 5000
 export async function drainUpload (incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
   const { promise: enough, resolve } = Promise.withResolvers<void>()
   let read = 0
+  // Remove the listener of a consumer that stopped early, because it would pause the stream again.
+  incoming.removeAllListeners('data')
   incoming.on('data', (data: Uint8Array) => {
     if ((read += data.length) > maxDrain) resolve()
   })
   incoming.once('end', resolve)
   incoming.once('close', resolve)
   outgoing.once('close', resolve)
-  // Remove any `readable` listener left by a consumer that stopped early, because it would make `resume` a no-op.
-  incoming.removeAllListeners('readable')
   incoming.resume()
   const timer = setTimeout(resolve, maxDrainTime)
   await enough

@@ -6,11 +6,15 @@
  * `multipasta` 0.2.8 loses the end of a body whose closing `--` is split across chunks, and drops part names that are
  * plain UTF-8.
  */
+import { systemClock } from '../../component.ts'
+import { finderOf } from '../../encoding/byte-search.ts'
 import { nameOfBytes } from '../../encoding/file-names.ts'
 import { DecodeError } from '../../errors.ts'
 
 const maxHeaderBytes = 16_384
 const maxPreambleBytes = 65_536
+/** Number of small parts after which the parser lets other requests run. */
+const maxGroup = 512
 const cr = 13
 
 export interface Part {
@@ -28,24 +32,6 @@ export function boundaryOf (contentType: string | null): string | undefined {
   const [, quoted, token] = /;\s*boundary=(?:"([^"]+)"|([^;\s]+))/i.exec(contentType) ?? []
   const boundary = quoted ?? token
   return boundary !== undefined && boundary.length <= 200 ? boundary : undefined
-}
-
-/** Builds the Boyer-Moore-Horspool skip table, which lets the search skip most of the content. */
-function skipsOf (needle: Uint8Array): Uint8Array {
-  const skips = new Uint8Array(256).fill(Math.min(needle.length, 255))
-  for (let i = 0; i < needle.length - 1; i++) skips[needle[i] as number] = Math.min(needle.length - 1 - i, 255)
-  return skips
-}
-
-/** Index of `needle` in `haystack`, or -1. */
-function indexOf (haystack: Uint8Array, needle: Uint8Array, skips: Uint8Array): number {
-  const end = needle.length - 1
-  for (let at = end; at < haystack.length; at += skips[haystack[at] as number] as number) {
-    let i = end
-    while (i >= 0 && haystack[at - end + i] === needle[i]) i--
-    if (i < 0) return at - end
-  }
-  return -1
 }
 
 /** Returns the length of the longest suffix of `bytes` that is a prefix of `needle`. */
@@ -72,7 +58,7 @@ function concat (a: Uint8Array, b: Uint8Array): Uint8Array {
 
 const endOfHeaders = new TextEncoder().encode('\r\n\r\n')
 const endOfLine = endOfHeaders.subarray(0, 2)
-const [headersSkips, lineSkips] = [skipsOf(endOfHeaders), skipsOf(endOfLine)]
+const [findEndOfHeaders, findEndOfLine] = [finderOf(endOfHeaders), finderOf(endOfLine)]
 
 function parseHeaders (block: Uint8Array): ReadonlyMap<string, string> {
   const headers = new Map<string, string>()
@@ -90,7 +76,7 @@ function parseHeaders (block: Uint8Array): ReadonlyMap<string, string> {
 class MultipartReader {
   readonly #source: AsyncIterator<Uint8Array>
   readonly #delimiter: Uint8Array
-  readonly #skips: Uint8Array
+  readonly #findDelimiter: (bytes: Uint8Array) => number
   // Start with a CRLF, because the parser expects one before every delimiter, and the first delimiter may be at the
   // very start of the body.
   #buffer: Uint8Array = new Uint8Array([cr, 10])
@@ -98,7 +84,7 @@ class MultipartReader {
   constructor (source: AsyncIterator<Uint8Array>, boundary: string) {
     this.#source = source
     this.#delimiter = new TextEncoder().encode(`\r\n--${boundary}`)
-    this.#skips = skipsOf(this.#delimiter)
+    this.#findDelimiter = finderOf(this.#delimiter)
   }
 
   async #more (): Promise<void> {
@@ -110,7 +96,7 @@ class MultipartReader {
   /** Yields everything before the next delimiter, and consumes the delimiter. */
   async *#untilDelimiter (): AsyncGenerator<Uint8Array> {
     for (;;) {
-      const at = indexOf(this.#buffer, this.#delimiter, this.#skips)
+      const at = this.#findDelimiter(this.#buffer)
       const end = at >= 0 ? at : this.#buffer.length - partialMatch(this.#buffer, this.#delimiter)
       const found = this.#buffer.subarray(0, end)
       this.#buffer = this.#buffer.subarray(at >= 0 ? end + this.#delimiter.length : end)
@@ -124,12 +110,12 @@ class MultipartReader {
   #headers (): ReadonlyMap<string, string> | null | undefined {
     if (this.#buffer.length < 2) return undefined
     if (this.#buffer[0] === 45 && this.#buffer[1] === 45) return null
-    const at = indexOf(this.#buffer, endOfHeaders, headersSkips)
+    const at = findEndOfHeaders(this.#buffer)
     if (at > maxHeaderBytes || (at < 0 && this.#buffer.length > maxHeaderBytes)) {
       throw new DecodeError(`multipart: part header too large: the limit is ${maxHeaderBytes} bytes`)
     }
     if (at < 0) return undefined
-    const line = indexOf(this.#buffer, endOfLine, lineSkips)
+    const line = findEndOfLine(this.#buffer)
     for (const byte of this.#buffer.subarray(0, line)) {
       if (byte !== 32 && byte !== 9) throw new DecodeError('multipart: malformed boundary')
     }
@@ -142,7 +128,7 @@ class MultipartReader {
 
   /** Returns the part's body if it is fully buffered, consuming its delimiter. Otherwise returns undefined. */
   #whole (): Uint8Array | undefined {
-    const at = indexOf(this.#buffer, this.#delimiter, this.#skips)
+    const at = this.#findDelimiter(this.#buffer)
     if (at < 0) return undefined
     const whole = this.#buffer.subarray(2, at)
     this.#buffer = this.#buffer.subarray(at + this.#delimiter.length)
@@ -172,6 +158,9 @@ class MultipartReader {
             }
           }
         })
+        if (group.length < maxGroup) continue
+        yield group.splice(0)
+        await systemClock.sleep(0)
         continue
       }
       if (group.length > 0) yield group
