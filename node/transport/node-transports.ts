@@ -11,6 +11,10 @@ import type { FullServicesOptions } from '../../src/transport/libp2p/full-servic
 import { fullServices } from '../../src/transport/libp2p/full-services.ts'
 import type { Libp2pComponents } from '../../src/transport/libp2p/libp2p.ts'
 import type { DirectCertificate } from '../../src/transport/webrtc/webrtc.ts'
+import type { Registrar } from './data-connections/service.ts'
+import { DataConnections } from './data-connections/service.ts'
+import { TlsSockets } from './data-connections/sockets.ts'
+import type { Rates } from './data-connections/stream.ts'
 import { lazyWebRtc } from './lazy-webrtc.ts'
 import { noiseCrypto } from './noise-crypto.ts'
 import type { WebSocketInlet } from './websocket-inlet.ts'
@@ -27,6 +31,8 @@ export interface NodeTransportOptions extends FullServicesOptions {
   readonly certificate?: DirectCertificate | undefined
   /** Receives the WebSockets of the join page. @default none */
   readonly inlet?: WebSocketInlet | undefined
+  /** When streams use a data connection. @default defaultRates */
+  readonly rates?: Rates | undefined
   /** @default nothing is logged */
   readonly logger?: ComponentLogger | undefined
 }
@@ -44,21 +50,25 @@ const listenOnly =
  * listens on loopback.
  */
 export function nodeTransports (
-  { listen, secret, tls, certificate, inlet, mdnsInterval = 10_000, logger = silentLogger, ...full }:
+  { listen, secret, tls, certificate, inlet, rates, mdnsInterval = 10_000, logger = silentLogger, ...full }:
     NodeTransportOptions
 ): Pick<Libp2pComponents, 'transports' | 'peerDiscovery' | 'services' | 'noiseCrypto'> {
   const isExposed = listen.some((address) => !isLoopback(address) && !isRelayed(address) && !isWebRtc(address))
-  const [webRtc, direct] = lazyWebRtc({ listen, certificate, log: logger.forComponent('cluster') })
+  const log = logger.forComponent('cluster')
+  const [webRtc, direct] = lazyWebRtc({ listen, certificate, log })
+  const sockets = new TlsSockets()
   const ws = webSockets(tls === undefined ? {} : { https: tls })
   return {
     // Never dial webrtc-direct: peers that listen on it also listen on TCP, which is faster.
-    transports: [tcp(), inlet?.attach(ws) ?? ws, webRtc, listenOnly(direct)],
+    transports: [sockets.attach(tcp()), inlet?.attach(ws) ?? ws, webRtc, listenOnly(direct)],
     noiseCrypto,
     ...mdnsInterval > 0 && isExposed
       ? { peerDiscovery: [mdns({ serviceTag: '_ipfs-cluster-discovery._udp.local', interval: mdnsInterval })] }
       : {},
     services: {
       ...fullServices({ ...full, dht: full.dht ?? secret !== '' }),
+      dataConnections: ({ registrar }: { readonly registrar: Registrar }) =>
+        new DataConnections({ registrar, sockets, log }, rates),
       ...isExposed
         ? { portMapping: uPnPNAT({ portMappingDescription: 'pinswarm', autoConfirmAddress: true }) }
         : {}

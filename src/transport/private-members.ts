@@ -4,6 +4,7 @@
 export const testedVersions = {
   '@libp2p/circuit-relay-v2': '4.2.13',
   '@libp2p/gossipsub': '17.2.2',
+  '@libp2p/tcp': '11.0.30',
   '@libp2p/webrtc': '6.0.33',
   '@libp2p/websockets': '10.1.21',
   '@libp2p/yamux': '8.0.3',

@@ -10,6 +10,7 @@ import { parseReply } from '../../node/ipfs/kubo-reply.ts'
 import { readManifest } from '../../node/store/level-manifest.ts'
 import { readTable as readLevelTable } from '../../node/store/level-table.ts'
 import { uncompress } from '../../node/store/snappy.ts'
+import { decodeProposal, encodeProposal } from '../../node/transport/data-connections/proposal.ts'
 import { readCar } from '../../src/adder/car.ts'
 import { decodeTokens, encodeTokens } from '../../src/api/auth/tokens.ts'
 import { carRequest } from '../../src/api/gateway/car.ts'
@@ -698,6 +699,13 @@ const texts: readonly Decoder[] = [
 export const decoders: readonly Decoder[] = [
   ...wire,
   ...dhtDecoders,
+  {
+    name: 'data-connection-proposal',
+    errors: decodeError,
+    seeds: () => [encodeProposal({ key: new Uint8Array(32).fill(7), offset: 2 ** 40, stream: '17' })],
+    decode: decodeProposal,
+    encode: encodeProposal
+  },
   ...raftDecoders,
   ...relayDecoders,
   ...rewardsDecoders,

@@ -1,7 +1,7 @@
 /**
  * Implements the private network on libp2p 3, using relays and the platform's transports, such as TCP and WebSocket.
  */
-import type { Libp2p, PeerDiscovery, PeerId, PeerInfo } from '@libp2p/interface'
+import type { Connection, Libp2p, PeerDiscovery, PeerId, PeerInfo, Stream } from '@libp2p/interface'
 import { KEEP_ALIVE } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { LruMap } from '../../collections/bounded-map.ts'
@@ -24,6 +24,7 @@ import { leftoverTimers } from './patches/leftover-timers.ts'
 import { PeerBans } from './peer-bans.ts'
 import { GossipPubSub } from './pubsub.ts'
 import { StreamWatch } from './stream-limits.ts'
+import type { StreamWrapper } from './stream.ts'
 import { Libp2pByteStream } from './stream.ts'
 
 export type { Libp2pComponents, Libp2pTransportOptions } from '../libp2p-options.ts'
@@ -91,6 +92,7 @@ class NodeTransport implements Libp2pTransport {
   readonly #watch: SecretWatch
   readonly #bans: PeerBans
   readonly #streams: StreamWatch
+  readonly #wrapper: StreamWrapper | undefined
   readonly #log: Logger
   readonly #dialler: Dialler
   readonly #autoDialer: AutoDialer
@@ -117,6 +119,7 @@ class NodeTransport implements Libp2pTransport {
     this.node = node
     this.#clearTimers = leftoverTimers(node)
     this.#retained = new RetainedAddresses(node)
+    this.#wrapper = node.services.dataConnections
     this.#log = log
     this.#watch = watch
     this.#bans = bans
@@ -298,7 +301,13 @@ class NodeTransport implements Libp2pTransport {
       runOnLimitedConnection: true,
       ...signal === undefined ? {} : { signal }
     })
-    return new Libp2pByteStream(stream, peer, this.#counters.counter(protocol))
+    return this.#byteStream(stream, connection, protocol)
+  }
+
+  #byteStream (stream: Stream, connection: Connection, protocol: string): ByteStream {
+    const counter = this.#counters.counter(protocol)
+    const inner = new Libp2pByteStream(stream, connection.remotePeer, counter)
+    return this.#wrapper?.wrap(inner, stream, connection, counter) ?? inner
   }
 
   async handle (
@@ -306,8 +315,8 @@ class NodeTransport implements Libp2pTransport {
     handler: (stream: ByteStream) => void,
     { maxInboundStreams = 1024 }: StreamHandlerOptions = {}
   ): Promise<void> {
-    await this.node.handle(protocol, (stream, { remotePeer }) => {
-      handler(new Libp2pByteStream(stream, remotePeer, this.#counters.counter(protocol)))
+    await this.node.handle(protocol, (stream, connection) => {
+      handler(this.#byteStream(stream, connection, protocol))
       stream.addEventListener('message', () => {
         this.#streams.touch()
       })

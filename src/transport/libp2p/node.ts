@@ -23,13 +23,14 @@ import { boundDatastore } from './patches/bounded-datastore.ts'
 import { muxer } from './patches/yamux-window.ts'
 import type { PeerBans } from './peer-bans.ts'
 import { gossipOptions } from './pubsub.ts'
+import type { StreamWrapper } from './stream.ts'
 
 /** Maximum receive window and read buffer size of one stream, in bytes. */
 const streamWindow = 2_097_152
 const streamBuffer = 8_388_608
 const day = 86_400_000
 
-export type PeerNode = Libp2p<{ pubsub: GossipSub, identify: Identify }>
+export type PeerNode = Libp2p<{ pubsub: GossipSub, identify: Identify, dataConnections?: StreamWrapper }>
 
 /** Creates the node without starting it. */
 export async function createNode (

@@ -1,5 +1,5 @@
 /** Adapts a push-based libp2p stream to a pull-based ByteStream with backpressure in both directions. */
-import type { PeerId, Stream } from '@libp2p/interface'
+import type { Connection, PeerId, Stream } from '@libp2p/interface'
 import type { Uint8ArrayList } from 'uint8arraylist'
 import { raceSignal } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
@@ -20,6 +20,11 @@ const unread = new WeakMap<Stream, () => number>()
 
 /** Returns the number of bytes that libp2p has delivered but the consumer has not read. */
 export const unreadBytes = (stream: Stream): number => unread.get(stream)?.() ?? 0
+
+/** A libp2p service that changes how streams carry their bytes. `counter` is for the bytes that bypass `inner`. */
+export interface StreamWrapper {
+  wrap: (inner: ByteStream, stream: Stream, connection: Connection, counter: ByteCounter) => ByteStream
+}
 
 export class Libp2pByteStream implements ByteStream {
   readonly remotePeer: PeerId

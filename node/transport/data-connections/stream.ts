@@ -1,0 +1,220 @@
+/**
+ * A libp2p stream whose bytes travel over a TLS socket while they are written quickly. See "Data connections" in
+ * docs/contributors/protocol.md.
+ */
+import type { PeerId } from '@libp2p/interface'
+import type { Duplex } from 'node:stream'
+import type { Uint8ArrayList } from 'uint8arraylist'
+import { Mutex } from '../../../src/async/mutex.ts'
+import { onAbort, raceSignal } from '../../../src/async/signals.ts'
+import type { AbortOptions } from '../../../src/component.ts'
+import { asError } from '../../../src/component.ts'
+import { DecodeError } from '../../../src/errors.ts'
+import type { ByteCounter } from '../../../src/transport/bandwidth.ts'
+import { StreamResetError } from '../../../src/transport/errors.ts'
+import type { ByteStream } from '../../../src/transport/transport.ts'
+import { largeChunks } from '../../system/large-chunks.ts'
+
+/** A data connection that the peers have agreed on. `socket` resolves to undefined if it cannot be opened. */
+export interface Detour {
+  /** The number of bytes that the libp2p stream carries before the marker. */
+  readonly offset: number
+  readonly socket: Promise<Duplex | undefined>
+}
+
+/** `bytes` within `time` ms. */
+interface Rate {
+  readonly bytes: number
+  readonly time: number
+}
+
+/**
+ * The rates at which a stream moves to a data connection, and back. A data connection has no send window, so on a slow
+ * link it would fill the router's queue and delay heartbeats.
+ */
+export interface Rates {
+  readonly leave: Rate
+  readonly return: Rate
+}
+
+export const defaultRates: Rates = { leave: { bytes: 4 << 20, time: 250 }, return: { bytes: 8 << 20, time: 2000 } }
+
+export interface StreamComponents {
+  readonly counter: ByteCounter
+  /** Proposes a data connection. Returns undefined if the remote peer has not agreed. */
+  readonly propose: (offset: number) => Promise<Detour | undefined>
+  readonly rates: Rates
+}
+
+const markers = { stay: 0, leave: 1 } as const
+
+export class DivertibleStream implements ByteStream {
+  readonly remotePeer: PeerId
+  readonly source: AsyncIterable<Uint8Array>
+  readonly #inner: ByteStream
+  readonly #components: StreamComponents
+  /** Positions in the libp2p stream. They do not include the bytes on data connections. */
+  #written = 0
+  #read = 0
+  #sample = { written: 0, at: performance.now() }
+  #incoming: Detour | undefined
+  #outgoing: { readonly socket: Duplex, readonly timer: NodeJS.Timeout, sent: number } | undefined
+  /** Orders the writes. It is created with the first proposal, so that other streams do not pay for it. */
+  #writes: Mutex | undefined
+
+  constructor (inner: ByteStream, components: StreamComponents) {
+    this.remotePeer = inner.remotePeer
+    this.#inner = inner
+    this.#components = components
+    this.source = this.#readAll()
+  }
+
+  get closed (): AbortSignal {
+    return this.#inner.closed
+  }
+
+  abort (reason: Error): void {
+    this.#inner.abort(reason)
+  }
+
+  async write (bytes: Uint8Array | Uint8ArrayList, options: AbortOptions = {}): Promise<void> {
+    if (this.#writes === undefined && !this.#isFast()) return await this.#writeInner(bytes, options)
+    const isFirst = this.#writes === undefined
+    await this.#inOrder(options, async () => {
+      if (isFirst || this.#isFast()) await this.#leave()
+      await (this.#outgoing === undefined ? this.#writeInner(bytes) : this.#writeSocket(this.#outgoing, bytes))
+    })
+  }
+
+  async closeWrite (options: AbortOptions = {}): Promise<void> {
+    if (this.#writes !== undefined) await this.#inOrder(options, async () => await this.#return())
+    await this.#inner.closeWrite(options)
+  }
+
+  /** Registers the data connection that the remote peer has proposed. Throws if it does not fit this stream. */
+  expect (offset: number, open: () => Detour['socket']): void {
+    if (this.#incoming !== undefined || offset < this.#read) throw new DecodeError('data connection: invalid offset')
+    this.#incoming = { offset, socket: this.#own(open()) }
+  }
+
+  /** Destroys the socket when the stream closes. */
+  async #own (opening: Detour['socket']): Detour['socket'] {
+    const socket = await opening
+    socket?.once('close', onAbort(this.closed, () => socket.destroy()))
+    return socket
+  }
+
+  /** Runs `work` after earlier writes. A failure resets the stream, because the reader's position is then unknown. */
+  async #inOrder ({ signal }: AbortOptions, work: () => Promise<void>): Promise<void> {
+    signal?.throwIfAborted()
+    const running = (this.#writes ??= new Mutex()).run(work).catch((cause: unknown) => {
+      this.abort(asError(cause))
+      throw new StreamResetError(undefined, { cause })
+    })
+    await raceSignal(running, signal)
+  }
+
+  #isFast (): boolean {
+    const { bytes, time } = this.#components.rates.leave
+    const { written, at } = this.#sample
+    if (this.#written - written < bytes) return false
+    this.#sample = { written: this.#written, at: performance.now() }
+    return this.#sample.at - at <= time
+  }
+
+  async #writeInner (bytes: Uint8Array | Uint8ArrayList, options?: AbortOptions): Promise<void> {
+    this.#written += bytes.byteLength
+    try {
+      await this.#inner.write(bytes, options)
+    } catch (error) {
+      // It is unknown how much was written, so no offset can be proposed any more.
+      this.#sample.written = Infinity
+      throw error
+    }
+  }
+
+  async #leave (): Promise<void> {
+    const detour = await this.#components.propose(this.#written)
+    if (detour === undefined) return
+    const socket = await this.#own(detour.socket)
+    await this.#writeInner(Uint8Array.of(socket === undefined ? markers.stay : markers.leave))
+    if (socket === undefined) return
+    const { bytes, time } = this.#components.rates.return
+    let before = 0
+    const timer = setInterval(() => {
+      if (outgoing.sent - before < bytes) {
+        clearInterval(timer)
+        // A failure has reset the stream, which its next read or write reports.
+        this.#inOrder({}, async () => await this.#return()).catch(() => {})
+      }
+      before = outgoing.sent
+    }, time).unref()
+    const outgoing = this.#outgoing = { socket, timer, sent: 0 }
+  }
+
+  async #writeSocket (
+    outgoing: { readonly socket: Duplex, sent: number },
+    bytes: Uint8Array | Uint8ArrayList
+  ): Promise<void> {
+    const { socket } = outgoing
+    const parts = bytes instanceof Uint8Array ? [bytes] : [...bytes]
+    outgoing.sent += bytes.byteLength
+    this.#components.counter.out(bytes.byteLength)
+    await new Promise<void>((resolve, reject) => {
+      socket.cork()
+      for (const part of parts.slice(0, -1)) socket.write(part)
+      socket.write(parts.at(-1) ?? '', (error) => error == null ? resolve() : reject(error))
+      socket.uncork()
+    })
+  }
+
+  /** Ends the data connection, and checks that all bytes have arrived. TLS in Node does not detect truncation. */
+  async #return (): Promise<void> {
+    if (this.#outgoing === undefined) return
+    const { socket, timer, sent } = this.#outgoing
+    this.#outgoing = undefined
+    clearInterval(timer)
+    const expected = receiptFor(sent)
+    let receipt = ''
+    for await (const chunk of socket.end()) {
+      receipt += String(chunk)
+      if (receipt.length >= expected.length) break
+    }
+    if (receipt !== expected) throw new Error('the data connection has lost bytes')
+  }
+
+  async *#readAll (): AsyncGenerator<Uint8Array> {
+    for await (let chunk of this.#inner.source) {
+      const start = this.#read
+      this.#read += chunk.length
+      const detour = this.#incoming
+      if (detour !== undefined && detour.offset < this.#read) {
+        const at = detour.offset - start
+        if (at > 0) yield chunk.subarray(0, at)
+        if (chunk[at] === markers.leave) yield* this.#readSocket(await detour.socket)
+        else void detour.socket.then((socket) => socket?.destroy())
+        this.#incoming = undefined
+        chunk = chunk.subarray(at + 1)
+      }
+      if (chunk.length > 0) yield chunk
+    }
+  }
+
+  async *#readSocket (socket: Duplex | undefined): AsyncGenerator<Uint8Array> {
+    let received = 0
+    try {
+      if (socket === undefined) throw new Error('the data connection could not be opened')
+      for await (const chunk of largeChunks(socket)) {
+        received += chunk.length
+        this.#components.counter.in(chunk.length)
+        yield chunk
+      }
+      socket.end(receiptFor(received))
+    } catch (cause) {
+      this.abort(asError(cause))
+      throw new StreamResetError(undefined, { cause })
+    }
+  }
+}
+
+const receiptFor = (bytes: number): string => `${bytes}\n`
