@@ -16,15 +16,18 @@ const youngLimit = '--max-semi-space-size'
  */
 const countBuffers = '--external-memory-accounted-in-global-limit'
 /**
- * V8 flag that starts a minor garbage collection after twice this many MiB of new buffers, instead of 64 MiB. Buffers of
- * a transfer are then freed before they cause a full collection. `youngLimit` overrides the flag's other effect.
+ * V8 flags with which a transfer causes no full collections. The first starts a minor collection after twice this many
+ * MiB of new buffers: by then most blocks are written, so they are not promoted. `youngLimit` overrides its other
+ * effect. The second leaves room for those buffers in the limit of the heap.
  */
-const collectBuffers = '--scavenger-max-new-space-capacity-mb=4'
+const collectBuffers = ['--scavenger-max-new-space-capacity-mb=16', '--initial-old-space-size=96']
 /**
  * Environment variable that limits the number of glibc's arenas (per-thread heaps). Other C libraries ignore it. The
  * peer's threads allocate so little memory that sharing an arena does not slow them down.
  */
 const arenaLimit = 'MALLOC_ARENA_MAX'
+/** Environment variable for the size of Node's thread pool. Syncing blocks can occupy all of its default 4 threads. */
+const poolSize = 'UV_THREADPOOL_SIZE'
 
 /**
  * Re-executes this process with V8 memory limits, keeping its process ID. `percent` is how far the old generation may
@@ -38,11 +41,12 @@ export function leanHeap (percent = 100): void {
     `${youngLimit}=16`,
     `--heap-growing-percent=${percent}`,
     ...startupFlags,
-    ...process.versions.node.startsWith('24.') ? [countBuffers, collectBuffers] : []
+    ...process.versions.node.startsWith('24.') ? [countBuffers, ...collectBuffers] : []
   ]
   try {
     process.execve?.(process.execPath, [process.execPath, ...flags, ...process.execArgv, ...process.argv.slice(1)], {
       [arenaLimit]: '2',
+      [poolSize]: '16',
       ...process.env
     })
   } catch { /* execve is unavailable on Windows and in some sandboxes: keep V8's defaults */ }

@@ -8,7 +8,7 @@ import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { decode } from 'multiformats/hashes/digest'
 import { access, constants, mkdir, readdir, rm } from 'node:fs/promises'
-import { join } from 'node:path'
+import { join, resolve, sep } from 'node:path'
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { forEachConcurrently } from '../../src/async/concurrently.ts'
 import { Semaphore } from '../../src/async/semaphore.ts'
@@ -34,11 +34,6 @@ const countConcurrency = 8
 const blocksPerTurn = 500
 /** Maximum number of open files. A batch may contain thousands of blocks, and file descriptors are limited. */
 const maxOpenFiles = 64
-/**
- * Number of files awaiting fsync at which a sync starts automatically. Only pins and uploads call `sync`, so blocks
- * that are fetched but never pinned would otherwise stay unsynced.
- */
-const maxUnsynced = 4096
 /** Error codes for a full disk and for an exceeded user quota. */
 const fullCodes: ReadonlySet<string | undefined> = new Set(['ENOSPC', 'EDQUOT'])
 const isMissing = (error: unknown): boolean => codeOf(error) === 'ENOENT'
@@ -99,7 +94,7 @@ export class FileBlocks implements BlockStorage {
   readonly #files = new Semaphore(maxOpenFiles)
 
   private constructor (folder: string, storageMax: bigint, log: Logger, { sync = true, store }: FileBlocksOptions) {
-    this.#folder = folder
+    this.#folder = resolve(folder)
     this.storageMax = storageMax
     this.#log = log
     this.#used = new UsedSpace(folder, log)
@@ -145,8 +140,8 @@ export class FileBlocks implements BlockStorage {
   }
 
   #path (key: string): { readonly folder: string, readonly file: string } {
-    const folder = join(this.#folder, key.slice(-3, -1))
-    return { folder, file: join(folder, key) }
+    const folder = `${this.#folder}${sep}${key.slice(-3, -1)}`
+    return { folder, file: `${folder}${sep}${key}` }
   }
 
   onDamage (handler: DamageHandler): void {
@@ -246,8 +241,7 @@ export class FileBlocks implements BlockStorage {
         await writeFile(partial, bytes)
         await rename(partial, file)
       })
-      this.#unsynced?.add(folder, file)
-      if (this.#unsynced !== undefined && this.#unsynced.size >= maxUnsynced) await this.#unsynced.run()
+      await this.#unsynced?.add(folder, file)
     } catch (error) {
       await this.#removeTemporary(partial)
       throw this.#mapError(error)
@@ -322,6 +316,7 @@ export class FileBlocks implements BlockStorage {
     await this.#used.close(async () => {
       await Promise.allSettled(this.#writing.values())
       await this.#small?.idle()
+      await this.#unsynced?.idle()
     })
   }
 }

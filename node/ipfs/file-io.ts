@@ -8,11 +8,11 @@ import { promisify } from 'node:util'
 
 const open = promisify(fs.open)
 const read = promisify(fs.read)
+const write = promisify(fs.write)
 const fdatasync = promisify(fs.fdatasync)
 export const rename = promisify(fs.rename)
 export const stat = promisify(fs.stat)
 export const unlink = promisify(fs.unlink)
-export const writeFile = promisify(fs.writeFile)
 
 /** Reads a whole file into a buffer of its own. */
 export async function readFile (path: string): Promise<Uint8Array> {
@@ -26,6 +26,15 @@ export async function readFile (path: string): Promise<Uint8Array> {
       length += bytesRead
     }
     return bytes
+  } finally {
+    fs.closeSync(descriptor)
+  }
+}
+
+export async function writeFile (path: string, bytes: Uint8Array): Promise<void> {
+  const descriptor = await open(path, 'w')
+  try {
+    for (let length = 0; length < bytes.length;) length += (await write(descriptor, bytes, length)).bytesWritten
   } finally {
     fs.closeSync(descriptor)
   }

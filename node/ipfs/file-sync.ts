@@ -6,50 +6,81 @@ import { codeOf } from '../system/files.ts'
 import { syncFolder } from '../system/fsync-directory.ts'
 import { syncFile } from './file-io.ts'
 
-/** Number of files synced concurrently. Node's thread pool is small, so more would only block other work. */
-const concurrency = 4
+/** Number of files synced concurrently. A large thread pool keeps four threads for other work. */
+const concurrency = Math.max(4, (Number(process.env['UV_THREADPOOL_SIZE']) || 0) - 4)
+/** Number of waiting files at which a batch starts by itself, so that the disk works while the transfer continues. */
+const earlyBatch = 64
+const maxWaiting = 4096
 
 export class FileSync {
   readonly #root: string
-  #files = new Map<string, string>()
+  #files = new Set<string>()
+  #folders = new Set<string>()
   #running: Promise<void> = Promise.resolve()
   #next: Promise<void> | undefined
+  /** The error of an early batch, for the next `run`. Linux reports a failed write to only one sync. */
+  #failure: { readonly error: unknown } | undefined
 
   /** @param root the parent of the folders that hold the files */
   constructor (root: string) {
     this.#root = root
   }
 
-  /** Number of files waiting to be synced. */
-  get size (): number {
-    return this.#files.size
-  }
-
-  /** Registers a file that was written and renamed into `folder`. */
-  add (folder: string, file: string): void {
-    this.#files.set(file, folder)
+  /** Registers a file that was written and renamed into `folder`. Waits if the disk is far behind. */
+  async add (folder: string, file: string): Promise<void> {
+    this.#files.add(file)
+    this.#folders.add(folder)
+    if (this.#files.size >= maxWaiting) await this.run()
+    else if (this.#files.size === earlyBatch && this.#next === undefined) this.#startEarly()
   }
 
   /** Resolves when all previously added files are on disk. */
   async run (): Promise<void> {
-    this.#next ??= this.#running.catch(() => {}).then(async () => {
-      this.#next = undefined
-      this.#running = this.#round()
-      await this.#running
-    })
+    if (this.#next === undefined) {
+      this.#next = this.#running.then(async () => {
+        this.#next = undefined
+        await this.#syncAll()
+      })
+      this.#running = this.#next.catch(() => {})
+    }
     await this.#next
   }
 
-  async #round (): Promise<void> {
+  /** Resolves when no batch is running. Never rejects. */
+  async idle (): Promise<void> {
+    await this.#running
+  }
+
+  /** Syncs only the files. Their folders wait for `run`, because most of them will change again. */
+  #startEarly (): void {
+    this.#running = this.#running.then(async () => await this.#syncFiles()).catch((error: unknown) => {
+      this.#failure = { error }
+    })
+  }
+
+  async #syncFiles (): Promise<void> {
     const files = this.#files
-    if (files.size === 0) return
-    this.#files = new Map()
+    this.#files = new Set()
     try {
-      await forEachConcurrently(files.keys(), concurrency, syncIfPresent)
-      await forEachConcurrently([this.#root, ...new Set(files.values())], concurrency, syncFolder)
+      await forEachConcurrently(files, concurrency, syncIfPresent)
     } catch (error) {
       // Keep the files for the next attempt.
-      this.#files = new Map([...files, ...this.#files])
+      this.#files = new Set([...files, ...this.#files])
+      throw error
+    }
+  }
+
+  async #syncAll (): Promise<void> {
+    const [folders, failure] = [this.#folders, this.#failure]
+    this.#failure = undefined
+    if (failure !== undefined) throw failure.error
+    if (folders.size === 0) return
+    this.#folders = new Set()
+    try {
+      await this.#syncFiles()
+      await forEachConcurrently([this.#root, ...folders], concurrency, syncFolder)
+    } catch (error) {
+      this.#folders = new Set([...folders, ...this.#folders])
       throw error
     }
   }
