@@ -8,8 +8,9 @@ import { join } from 'node:path'
 import type { AbortOptions, ComponentLogger } from '../../src/component.ts'
 import type { HeliaConfig } from '../../src/config/sections/helia.ts'
 import type { HeliaOptions } from '../../src/ipfs/embedded/helia.ts'
-import { HeliaConnector } from '../../src/ipfs/embedded/helia.ts'
+import type { HeliaConnector } from '../../src/ipfs/embedded/helia.ts'
 import type { ContentNetwork, MemberBlocks } from '../../src/ipfs/embedded/remote-blocks.ts'
+import { BatchingConnector } from '../../src/ipfs/embedded/single-block-pins.ts'
 import type { Measures } from '../../src/observations/measures.ts'
 import { openLevelStore } from '../store/level-store.ts'
 import { contentNode } from './content-node.ts'
@@ -94,7 +95,7 @@ export async function openHelia (
       const [names, { DhtClient }] = await Promise.all([import('./names/names.ts'), import('./dht/dht-client.ts')])
       return await names.resolveName(path, { dht: publicNode && new DhtClient(publicNode.libp2p) }, abort)
     }
-    return new HeliaConnector({ storage, store, network, members, resolveName, measures, logger }, options)
+    return new BatchingConnector({ storage, store, network, members, resolveName, measures, logger }, options)
   } catch (error) {
     await store.close()
     throw error

@@ -3,10 +3,8 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
 import { onStop } from '../../src/cluster/assembly/stop-stack.ts'
 import type { ComponentLogger, Startable } from '../../src/component.ts'
-import { systemClock } from '../../src/component.ts'
 import type { Config } from '../../src/config/config.ts'
 import type { ContentExchange } from '../../src/exchange/content.ts'
-import { singleBlockPins } from '../../src/ipfs/embedded/single-block-pins.ts'
 import type { IpfsConnector } from '../../src/ipfs/ipfs.ts'
 import { KuboConnector } from '../../src/ipfs/kubo/kubo.ts'
 import { withMembers } from '../../src/ipfs/kubo/member-fetch.ts'
@@ -54,7 +52,6 @@ export async function openConnector (
     const onPublicNode = (node: PublicNode): void => void (publicNode = node)
     const components = { logger, measures, members, onOpen, onPublicNode }
     const connector = await openHelia(folder.at(ipfs.helia.folder), components, options)
-    Object.assign(connector, { pinSingleBlocks: singleBlockPins({ connector, members, clock: systemClock }) })
     return { connector, services: [], publicNode, setStorageMax: (bytes) => void (limit.storageMax = bytes) }
   }
   const { ipfshttp } = ipfs

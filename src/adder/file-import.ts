@@ -11,6 +11,7 @@ import { bytesOfName } from '../encoding/file-names.ts'
 import { InvalidValueError } from '../errors.ts'
 import type { CidMaker } from './cid-maker.ts'
 import type { Linked, PutBlock } from './directory.ts'
+import { encodeFile } from './pb-node.ts'
 
 export interface FileImport {
   readonly put: PutBlock
@@ -32,25 +33,32 @@ const maxTarget = 4096
 const bytesBelow = ({ cid, size, unixfs }: Node): bigint =>
   cid.code === raw.code ? size : unixfs?.data === undefined ? unixfs?.fileSize() ?? 0n : BigInt(unixfs.data.length)
 
+async function store (
+  code: typeof dagPb.code | typeof raw.code,
+  bytes: Uint8Array,
+  unixfs: UnixFS | undefined,
+  { put, cidOf }: FileImport
+): Promise<Node> {
+  const cid = await cidOf(code, bytes)
+  await put({ cid, bytes })
+  return { cid, size: BigInt(bytes.length), ...unixfs === undefined ? {} : { unixfs } }
+}
+
+/** Stores one chunk of a file. Unlike Helia's importer, it copies the chunk at most once. */
+export async function storeLeaf (chunk: Uint8Array, options: FileImport): Promise<Node> {
+  const { rawLeaves, leafType: type } = options
+  return await (rawLeaves
+    ? store(raw.code, chunk, undefined, options)
+    : store(dagPb.code, encodeFile(chunk, type), new UnixFS({ type, data: chunk }), options))
+}
+
 export async function importFile (content: AsyncIterable<Uint8Array>, options: FileImport): Promise<Linked> {
-  const { put, cidOf, layout, rawLeaves, leafType } = options
-  const store = async (
-    code: typeof dagPb.code | typeof raw.code,
-    bytes: Uint8Array,
-    unixfs?: UnixFS
-  ): Promise<Node> => {
-    const cid = await cidOf(code, bytes)
-    await put({ cid, bytes })
-    return { cid, size: BigInt(bytes.length), ...unixfs === undefined ? {} : { unixfs } }
-  }
+  const { layout } = options
   let count = 0
   const leaves = async function* (): AsyncGenerator<Node> {
     for await (const chunk of options.chunker(content)) {
       count++
-      const unixfs = rawLeaves ? undefined : new UnixFS({ type: leafType, data: chunk })
-      yield unixfs === undefined
-        ? await store(raw.code, chunk)
-        : await store(dagPb.code, dagPb.encode({ Data: unixfs.marshal(), Links: [] }), unixfs)
+      yield await storeLeaf(chunk, options)
     }
   }
   const root = await layout(leaves(), async (nodes) => {
@@ -67,7 +75,8 @@ export async function importFile (content: AsyncIterable<Uint8Array>, options: F
           Links: full.map(({ cid, size }) => ({ Name: '', Tsize: Number(size), Hash: cid }))
         })
       ),
-      unixfs
+      unixfs,
+      options
     )
     return { ...stored, size: full.reduce((sum, { size }) => sum + size, stored.size) }
   })

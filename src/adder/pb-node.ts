@@ -63,12 +63,12 @@ export function encodeDirectory (data: Uint8Array, links: readonly NodeLink[]): 
   return writer.bytes
 }
 
-/** Encodes a file that fits in a single node. */
-export function encodeFile (content: Uint8Array): Uint8Array {
+/** Encodes a node without links: a file that fits in a single node, or a leaf of a larger file. */
+export function encodeFile (content: Uint8Array, type: 'file' | 'raw' = 'file'): Uint8Array {
   const unixfs = 2 + (content.length === 0 ? 0 : fieldSize(content)) + 1 + sizeOf(content.length)
   const writer = new Writer(1 + sizeOf(unixfs) + unixfs)
   writer.number(0x0a, unixfs)
-  writer.number(0x08, 2)
+  writer.number(0x08, type === 'file' ? 2 : 0)
   if (content.length > 0) writer.field(0x12, content)
   writer.number(0x18, content.length)
   return writer.bytes

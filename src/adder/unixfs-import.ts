@@ -5,6 +5,7 @@
 import { unixfs } from '@helia/unixfs'
 import type { ImporterOptions, ImportResult } from 'ipfs-unixfs-importer'
 import type { CID } from 'multiformats/cid'
+import * as raw from 'multiformats/codecs/raw'
 import { DecodeError } from '../errors.ts'
 import type { AddEntry, AddOptions } from './adder.ts'
 import { chunkerNamed, chunkSizeOf } from './chunkers/chunker.ts'
@@ -12,7 +13,7 @@ import type { CidMaker } from './cid-maker.ts'
 import { cidMaker } from './cid-maker.ts'
 import type { Linked, PutBlock } from './directory.ts'
 import type { FileImport } from './file-import.ts'
-import { importFile, importLink } from './file-import.ts'
+import { importFile, importLink, storeLeaf } from './file-import.ts'
 import { balanced, trickle } from './layouts.ts'
 import { MfsBlocks } from './mfs-blocks.ts'
 import { bufferUpTo, importSmall, smallBlock } from './small-file.ts'
@@ -52,8 +53,15 @@ function layoutOptions (
   }
 }
 
-const importerOptions = (options: AddOptions, layout: Layout): ImportOptions => ({
-  ...layout,
+const importerOptions = (options: AddOptions, file: FileImport): ImportOptions => ({
+  chunker: file.chunker,
+  layout: file.layout,
+  reduceSingleLeafToSelf: file.reduceSingleLeafToSelf,
+  chunkValidator: (content) => content,
+  bufferImporter: async function* ({ content }) {
+    // The importer uses `block` only to add a mode or a modification time.
+    for await (const chunk of content) yield async () => ({ ...await storeLeaf(chunk, file), block: chunk })
+  },
   cidVersion: options.cidVersion ?? 0,
   fieldOrder: 'links-first',
   fileImportConcurrency: 1,
@@ -89,8 +97,9 @@ export class UnixFsImport {
     this.#cidOf = cidMaker(options)
     this.#layout = layoutOptions(options)
     this.#smallSize = options.layout === 'trickle' ? undefined : chunkSizeOf(options.chunker ?? '')
+    // A raw block may be a view of the caller's buffer, which could change before the block is stored.
+    this.#put = ({ cid, bytes }, size) => put({ cid, bytes, isVerified: cid.code !== raw.code }, size)
     this.#mfs = options.shard === true ? new MfsBlocks(put, this.#cidOf, options) : undefined
-    this.#put = put
     this.#emit = emit
   }
 
@@ -168,10 +177,10 @@ export class UnixFsImport {
     const counted = this.#options.progress === true ? this.#counted(entry.content, segments) : entry.content
     const content = this.#smallSize === undefined ? counted : await bufferUpTo(this.#smallSize, counted)
     if (content instanceof Uint8Array) return await importSmall(content, into)
-    return isDefaultHash(this.#options) ? await this.#importByHelia(content) : await importFile(content, into)
+    return isDefaultHash(this.#options) ? await this.#importByHelia(content, into) : await importFile(content, into)
   }
 
-  async #importByHelia (content: AsyncIterable<Uint8Array>): Promise<Linked> {
+  async #importByHelia (content: AsyncIterable<Uint8Array>, file: FileImport): Promise<Linked> {
     const put = async (cid: CID, bytes: Uint8Array): Promise<CID> => {
       await this.#put({ cid, bytes })
       return cid
@@ -180,7 +189,7 @@ export class UnixFsImport {
     for await (
       const { cid, size } of unixfs({ blockstore: { put } as never }).addAll(
         [{ content }],
-        importerOptions(this.#options, this.#layout)
+        importerOptions(this.#options, file)
       )
     ) return { cid, size: Number(size) }
     throw new Error('the UnixFS importer returned no result for a file')

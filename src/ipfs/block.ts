@@ -1,11 +1,11 @@
 /** Verifies a block against its CID and decodes its links. */
 import * as dagCbor from '@ipld/dag-cbor'
 import * as dagPb from '@ipld/dag-pb'
-import { base32 } from 'multiformats/bases/base32'
 import { equals } from 'multiformats/bytes'
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { sha256 } from 'multiformats/hashes/sha2'
+import { base32Of } from '../encoding/base32.ts'
 import { DecodeError } from '../errors.ts'
 import { gitLinks, gitRawCode } from './git-links.ts'
 import { digestOf, hashOf } from './hashes.ts'
@@ -79,7 +79,7 @@ function dagJoseLinks (bytes: Uint8Array): CID[] {
 function distinct (cids: readonly CID[]): readonly CID[] {
   if (cids.length < 2) return cids
   const seen = new Map<string, CID>()
-  for (const cid of cids) if (!seen.has(cid.toString())) seen.set(cid.toString(), cid)
+  for (const cid of cids) seen.set(base32Of(cid.bytes), cid)
   return [...seen.values()]
 }
 
@@ -128,7 +128,7 @@ function dagJsonLinks (bytes: Uint8Array): CID[] {
 }
 
 /** Returns the storage key of a block: its multihash in base32. */
-export const blockKey = (cid: CID): string => base32.encode(cid.multihash.bytes)
+export const blockKey = (cid: CID): string => base32Of(cid.multihash.bytes)
 
 /** Returns the CID and, if there is one, the equivalent CID of the other version. */
 export function versionsOf (cid: CID): readonly CID[] {

@@ -33,6 +33,8 @@ export type IpfsPinStatus = 'recursive' | 'direct' | 'indirect' | 'unpinned'
 export interface Block {
   readonly cid: CID
   readonly bytes: Uint8Array
+  /** Set if this process has computed the CID from the bytes. It is never sent to other peers. @internal */
+  readonly isVerified?: boolean | undefined
 }
 
 export interface PinProgressOptions extends AbortOptions {

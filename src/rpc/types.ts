@@ -118,11 +118,14 @@ export const repoStat: Schema<RepoStat> = struct<RepoStat>('IPFSRepoStat', {
   storageMax: ['s', uint64, 'always']
 })
 
-export const nodeWithMeta: Schema<NodeWithMeta> = struct<NodeWithMeta>('NodeWithMeta', {
-  bytes: ['d', bytes],
-  cid: ['c', cid],
-  cumulativeSize: ['s', uint64]
-})
+export const nodeWithMeta: Schema<Omit<NodeWithMeta, 'isVerified'>> = struct<Omit<NodeWithMeta, 'isVerified'>>(
+  'NodeWithMeta',
+  {
+    bytes: ['d', bytes],
+    cid: ['c', cid],
+    cumulativeSize: ['s', uint64]
+  }
+)
 
 /** Identifies the method being called. */
 export interface ServiceId {

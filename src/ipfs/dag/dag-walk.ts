@@ -30,11 +30,8 @@ export interface WalkStep {
 /** Number of blocks that a walk remembers before it starts to forget the blocks without links. */
 export const maxRemembered = 10_000
 
-/**
- * Includes the codec, because the same bytes have different links under different codecs. `join` copies the key, which
- * V8 would otherwise keep as a chain of single characters that takes 1.5 kB.
- */
-const nodeOf = (cid: CID, key: string): string => [cid.code, key].join('/')
+/** Includes the codec, because the same bytes have different links under different codecs. */
+const nodeOf = (cid: CID, key: string): string => `${cid.code}/${key}`
 
 /**
  * Walks a DAG and stops at the first failure. The walk is depth first, to keep the queue of blocks short. `get` loads

@@ -32,6 +32,12 @@ export class BlockFetcher {
     this.#components = components
   }
 
+  /** Returns true if the block is stored, and no garbage collection is deleting it. */
+  async isStored (cid: CID): Promise<boolean> {
+    await this.#components.guard.deleted(blockKey(cid))
+    return await this.#components.storage.has(cid)
+  }
+
   /** Returns a block that is needed for `pin`. If the block is not stored yet, it is fetched and stored. */
   async forPin (
     pin: Pick<Pin, 'cid' | 'allocations' | 'origins' | 'external'>,

@@ -6,27 +6,19 @@ import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
 import { batches } from '../../async/batches.ts'
+import type { FingerprintSet } from '../../collections/fingerprint-set.ts'
 import type { AbortOptions, Clock, ComponentLogger, Logger } from '../../component.ts'
 import { systemClock } from '../../component.ts'
 import type { Measures } from '../../observations/measures.ts'
 import { newMeasures } from '../../observations/measures.ts'
 import type { Pin } from '../../pin/pin.ts'
 import type { Store } from '../../store/store.ts'
-import { blockKey, inlineBlock, isSupportedCodec, matchesCid, maxBlockSize } from '../block.ts'
-import { walkDag } from '../dag/dag-walk.ts'
+import { blockKey, inlineBlock, matchesCid, maxBlockSize } from '../block.ts'
 import { resolvePath } from '../dag/resolve.ts'
 import { withinDisk } from '../disk-space.ts'
-import {
-  BlockMismatchError,
-  BlockNotFoundError,
-  PinTimeoutError,
-  StorageFullError,
-  UnpinDisabledError,
-  UnsupportedCodecError
-} from '../errors.ts'
+import { BlockMismatchError, BlockNotFoundError, StorageFullError, UnpinDisabledError } from '../errors.ts'
 import type { IpfsId, RepoGcKey, RepoStat, ResolveOptions } from '../ipfs.ts'
 import type { Block, GcOptions, IpfsConnector, IpfsPinStatus, PinProgressOptions } from '../ipfs.ts'
-import { ProgressWatch } from '../progress-watch.ts'
 import { AppRecords } from './app-records.ts'
 import type { HeliaBackend } from './backend.ts'
 import { BlockFetcher } from './block-fetcher.ts'
@@ -37,6 +29,7 @@ import { collectGarbage, type GcComponents } from './gc.ts'
 import { type LocalBackend, localBackend } from './local-backend.ts'
 import { type IncompletePinListener, type IncompletePinSource, PinCheck } from './pin-check.ts'
 import { PinRecords } from './pin-records.ts'
+import { Pinner } from './pinner.ts'
 import { type ContentNetwork, fetchRemote, type MemberBlocks } from './remote-blocks.ts'
 import { Uploads } from './uploads.ts'
 
@@ -70,7 +63,9 @@ export interface HeliaOptions {
 const defaultPinTimeout = 120_000
 const defaultRequestTimeout = 300_000
 /** Maximum bytes of blocks written concurrently. */
-const putBatch = 8 * 1024 * 1024
+const putBatch = 4 * 1024 * 1024
+/** Maximum bytes that an upload writes while its earlier blocks are being synced. */
+const syncBatch = 64 * 1024 * 1024
 /**
  * Timeout in ms for fetching a missing block of a pin during garbage collection. `pinTimeout` applies instead if it is
  * shorter.
@@ -85,6 +80,8 @@ const statusOf = (maxDepth: number, isIncomplete: boolean): IpfsPinStatus =>
   isIncomplete ? 'indirect' : maxDepth === 0 ? 'direct' : 'recursive'
 
 export class HeliaConnector implements IpfsConnector, IncompletePinSource {
+  /** @internal */
+  protected readonly pinner: Pinner
   readonly #storage: BlockStorage
   readonly #store: Store
   readonly #pins: PinRecords
@@ -137,11 +134,26 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
       log: this.#log,
       signal: this.#stopped.signal
     })
+    this.pinner = new Pinner({
+      storage,
+      records: this.#pins,
+      guard: this.#guard,
+      check: this.#check,
+      fetcher: this.#fetcher,
+      uploads: this.#uploads,
+      measures,
+      put: (block) => this.#put(block),
+      pinTimeout: options.pinTimeout ?? defaultPinTimeout,
+      concurrency: options.concurrency
+    })
     storage.onDamage?.((remove) => this.#check.request(remove))
     this.#local = localBackend({
       ...this.#gcComponents(true),
       fetcher: this.#fetcher,
-      write: (blocks) => this.storeBlocks(blocks),
+      write: async (blocks) => {
+        await this.storeBlocks(blocks)
+        await storage.sync?.()
+      },
       freeSpace: () => this.#freeSpace(),
       stopped: this.#stopped.signal,
       pinTimeout: options.pinTimeout ?? defaultPinTimeout,
@@ -193,61 +205,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
   }
 
   async pin (pin: Pin, options: PinProgressOptions = {}): Promise<void> {
-    const { maxDepth: held, fault } = await this.#pins.get(pin.cid)
-    if (held !== undefined && held < 0 && pin.maxDepth === 0) {
-      throw new Error(`pin: ${pin.cid} already pinned recursively`)
-    }
-    const maxDepth = held !== undefined && held < 0 ? held : pin.maxDepth
-    if (held === maxDepth && fault === undefined) return
-    this.#measures.pinRequests++
-    const progress = new ProgressWatch(pin.cid, this.#options.pinTimeout ?? defaultPinTimeout, options.signal)
-    const release = this.#guard.protect()
-    const { pace } = options
-    const checks = this.#check.requests
-    let bytes = 0
-    let unsupported: UnsupportedCodecError | undefined
-    try {
-      const onBytes = (): void => {
-        progress.moved()
-        options.onBytes?.()
-      }
-      await walkDag(pin.cid, (cid, { signal }, followsLinks) => {
-        if (followsLinks && !isSupportedCodec(cid)) unsupported ??= new UnsupportedCodecError(cid)
-        const onUnavailable = fault === undefined && cid.equals(pin.cid) ? options.onUnavailable : undefined
-        return this.#fetcher.forPin(pin, cid, { signal, onBytes, onUnavailable, pace })
-      }, {
-        maxDepth,
-        concurrency: pace === undefined ? this.#options.concurrency : 1,
-        signal: progress.signal,
-        onVisit: release.visited,
-        onBlock: (blocks, block) => {
-          bytes += block.length
-          if (progress.grew(blocks)) options.onProgress?.(blocks, bytes)
-        }
-      })
-      progress.signal.throwIfAborted()
-      // Sync the blocks to disk before writing the pin record.
-      await this.#storage.sync?.()
-      // Write the pin record even if an unsupported codec makes the pin fail, so that the blocks fetched so far are
-      // protected.
-      await this.#pins.put(pin.cid, maxDepth, unsupported?.message ?? (fault === undefined ? undefined : null))
-      if (held === undefined) this.#measures.ipfsPins++
-      // If an integrity check was requested while this DAG was being fetched, request another one. The first check
-      // skipped this pin, which had no record yet, so it would not have noticed if one of the pin's blocks was lost.
-      if (this.#check.requests !== checks) await this.#check.request()
-      if (unsupported !== undefined) throw unsupported
-    } catch (error) {
-      this.#measures.pinErrors++
-      if (fault !== undefined && error instanceof PinTimeoutError) {
-        error.message += `; the stored copy is incomplete: ${fault}`
-      } else if (pin.external === true && error instanceof PinTimeoutError) {
-        error.message += '; no provider delivered the content. Check the CID, and that a reachable IPFS node has it'
-      }
-      throw error
-    } finally {
-      progress.clear()
-      release.done()
-    }
+    await this.pinner.pin(pin, options)
   }
 
   async #put (block: Block): Promise<void> {
@@ -346,13 +304,11 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     const keys = this.#uploads.begin()
     this.#measures.blockPuts++
     try {
-      for await (const batch of batches(blocks, ({ bytes }) => bytes.length, putBatch)) {
-        signal?.throwIfAborted()
-        for (const { cid } of batch) keys.add(blockKey(cid))
-        await this.uploadBlocks(batch)
-        for (const { cid, bytes } of batch) {
+      for await (const batch of batches(this.#written(blocks, keys, signal), ({ size }) => size, syncBatch)) {
+        await this.#storage.sync?.()
+        for (const { cid, size } of batch) {
           this.#measures.blocksAdded++
-          this.#measures.bytesAdded += bytes.length
+          this.#measures.bytesAdded += size
           yield cid
         }
       }
@@ -366,18 +322,34 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     }
   }
 
-  /** Stores the next blocks of an upload. @internal */
+  /** Writes the blocks of an upload, and yields them before they are synced. */
+  async *#written (
+    blocks: AsyncIterable<Block>,
+    keys: FingerprintSet,
+    signal?: AbortSignal
+  ): AsyncGenerator<{ readonly cid: CID, readonly size: number }> {
+    for await (const batch of batches(blocks, ({ bytes }) => bytes.length, putBatch)) {
+      signal?.throwIfAborted()
+      for (const { cid } of batch) keys.add(blockKey(cid))
+      await this.uploadBlocks(batch)
+      for (const block of batch) this.#uploads.stored(block)
+      yield* batch.map(({ cid, bytes }) => ({ cid, size: bytes.length }))
+    }
+  }
+
+  /** Writes the next blocks of an upload. @internal */
   protected async uploadBlocks (blocks: readonly Block[]): Promise<void> {
     await this.storeBlocks(blocks)
   }
 
-  /** Verifies blocks that were created on this peer or sent to it, and stores them durably. @internal */
+  /** Verifies and writes blocks that were created on this peer or sent to it. The caller syncs them. @internal */
   protected async storeBlocks (blocks: readonly Block[]): Promise<void> {
-    await Promise.all(blocks.map(async ({ cid, bytes }) => {
-      if (bytes.length > maxBlockSize || !await matchesCid(cid, bytes)) throw new BlockMismatchError(cid)
+    await Promise.all(blocks.map(async ({ cid, bytes, isVerified = false }) => {
+      if (bytes.length > maxBlockSize || !(isVerified || await matchesCid(cid, bytes))) {
+        throw new BlockMismatchError(cid)
+      }
       await this.#put({ cid, bytes })
     }))
-    await this.#storage.sync?.()
     this.#fetcher.uploaded(blocks)
   }
 

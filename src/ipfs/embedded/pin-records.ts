@@ -95,6 +95,12 @@ export class PinRecords {
     await this.#store.batch(operations)
   }
 
+  async putRecursive (cids: readonly CID[]): Promise<void> {
+    const keys = cids.map(keyOf)
+    for (const key of keys) this.#keys?.add(key)
+    await this.#store.batch(keys.map((key) => putText(key, '-1')))
+  }
+
   /** Marks a pin as incomplete. Returns false if the CID is not pinned or is already marked. */
   async markIncomplete (cid: CID, reason: string): Promise<boolean> {
     const { maxDepth, fault } = await this.get(cid)

@@ -3,44 +3,53 @@
  */
 import { withTimeout } from '../../async/signals.ts'
 import type { AbortOptions, Clock } from '../../component.ts'
+import { systemClock } from '../../component.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { isSupportedCodec, linksOf } from '../block.ts'
-import type { IpfsConnector } from '../ipfs.ts'
-import type { HeliaConnector } from './helia.ts'
+import { isStorageFull } from '../errors.ts'
+import type { Block } from '../ipfs.ts'
+import type { HeliaComponents, HeliaOptions } from './helia.ts'
+import { HeliaConnector } from './helia.ts'
 import type { MemberBlocks } from './remote-blocks.ts'
 
-/** Time limit for one call, in ms. The tracker cannot tell whether a batch is making progress. */
+/** Time limit for the fetches of one call, in ms. The tracker cannot tell whether a batch is making progress. */
 const timeLimit = 10_000
 
-interface Components {
-  readonly connector: Pick<HeliaConnector, 'pin' | 'blockGetLocal' | 'backend'>
-  readonly members: Pick<MemberBlocks, 'fetchNow'>
-  readonly clock: Clock
-}
+/** The embedded store with `IpfsConnector.pinSingleBlocks`. */
+export class BatchingConnector extends HeliaConnector {
+  readonly #members: MemberBlocks | undefined
+  readonly #clock: Clock
 
-/** Implements `IpfsConnector.pinSingleBlocks` for the embedded store. */
-export function singleBlockPins (
-  { connector, members, clock }: Components
-): NonNullable<IpfsConnector['pinSingleBlocks']> {
-  async function pinOne (pin: Pin, options: AbortOptions): Promise<boolean> {
-    const { cid, allocations: from } = pin
-    if (!isSupportedCodec(cid)) return false
-    let bytes = await connector.blockGetLocal(cid)
-    if (bytes === undefined) {
-      bytes = await members.fetchNow(cid, { ...options, from })
-      if (bytes === undefined) return false
-      await connector.backend.cache({ cid, bytes }, options)
-    }
-    if (linksOf(cid, bytes).length > 0) return false
-    await connector.pin(pin, options)
-    return true
+  constructor (components: HeliaComponents, options?: HeliaOptions) {
+    super(components, options)
+    this.#members = components.members
+    this.#clock = components.clock ?? systemClock
   }
 
-  return async (pins, outer = {}) =>
-    await withTimeout(clock, timeLimit, outer, async (options) => {
-      // Wait for all of them, so that no pin completes after its caller has moved on.
-      const results = await Promise.allSettled(pins.map(async (pin) => await pinOne(pin, options)))
-      options.signal?.throwIfAborted()
-      return results.map((result) => result.status === 'fulfilled' && result.value)
+  readonly pinSingleBlocks = async (pins: readonly Pin[], outer: AbortOptions = {}): Promise<readonly boolean[]> => {
+    const leaves = await withTimeout(this.#clock, timeLimit, outer, async (options) => {
+      const results = await Promise.allSettled(pins.map(async (pin) => await this.#leafOf(pin, options)))
+      options.signal.throwIfAborted()
+      return results.map((result) => result.status === 'fulfilled' ? result.value : undefined)
     })
+    try {
+      await this.pinner.pinLeaves(leaves.filter((leaf) => leaf !== undefined))
+    } catch (error) {
+      if (isStorageFull(error)) return pins.map(() => false)
+      throw error
+    }
+    return leaves.map((leaf) => leaf !== undefined)
+  }
+
+  /** Returns the root block of a new pin, if it has no links and is available now. */
+  async #leafOf ({ cid, allocations: from }: Pin, options: AbortOptions): Promise<Block | undefined> {
+    if (!isSupportedCodec(cid) || await this.pinner.isRecorded(cid)) return undefined
+    const local = await this.blockGetLocal(cid)
+    const bytes = local ?? await this.#members?.fetchNow(cid, { ...options, from })
+    if (bytes === undefined) return undefined
+    if (linksOf(cid, bytes).length === 0) return { cid, bytes }
+    // Keep the block for the pin's own attempt.
+    if (local === undefined) await this.backend.cache({ cid, bytes }, options)
+    return undefined
+  }
 }

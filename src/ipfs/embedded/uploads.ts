@@ -1,15 +1,36 @@
-/** Tracks the blocks of uploads that no pin references yet, so that garbage collection keeps them. */
+/**
+ * Tracks the blocks of uploads that no pin references yet, so that garbage collection keeps them, and so that their pin
+ * need not read them again.
+ */
+import type { CID } from 'multiformats/cid'
+import { LruMap } from '../../collections/bounded-map.ts'
 import { FingerprintSet } from '../../collections/fingerprint-set.ts'
 import type { Clock } from '../../component.ts'
+import { timeSince } from '../../component.ts'
+import { blockKey, repeatedLinksOf } from '../block.ts'
+import type { Block } from '../ipfs.ts'
 
 /** Time in ms for which the blocks of a finished upload count as recently stored. */
 const putGrace = 60_000
+/** Limits for the remembered leaves: their number, their age in ms, and the size below which reading is as cheap. */
+const leafLimits = { count: 32_768, age: 600_000, minSize: 16_384 }
+
+const leafKey = (cid: CID): string => `${cid.code}/${blockKey(cid)}`
+
+function isLeaf ({ cid, bytes }: Block): boolean {
+  try {
+    return repeatedLinksOf(cid, bytes).length === 0
+  } catch {
+    return false
+  }
+}
 
 export class Uploads {
   readonly #clock: Clock
   readonly #stopped: AbortSignal
   readonly #running = new Set<FingerprintSet>()
   readonly #recent = new Set<FingerprintSet>()
+  readonly #leaves = new LruMap<string, { readonly size: number, readonly storedAt: number }>(leafLimits.count)
 
   constructor (clock: Clock, stopped: AbortSignal) {
     this.#clock = clock
@@ -21,6 +42,23 @@ export class Uploads {
     const keys = new FingerprintSet()
     this.#running.add(keys)
     return keys
+  }
+
+  /** Records a block that an upload has verified and stored. */
+  stored (block: Block): void {
+    const size = block.bytes.length
+    if (size >= leafLimits.minSize && isLeaf(block)) {
+      this.#leaves.set(leafKey(block.cid), { size, storedAt: this.#clock.now() })
+    }
+  }
+
+  /** Returns the size of a recently uploaded block without links, and forgets it. Returns undefined for other blocks. */
+  takeLeaf (cid: CID): number | undefined {
+    if (this.#leaves.size === 0) return undefined
+    const key = leafKey(cid)
+    const leaf = this.#leaves.get(key)
+    this.#leaves.delete(key)
+    return leaf !== undefined && timeSince(this.#clock, leaf.storedAt) < leafLimits.age ? leaf.size : undefined
   }
 
   /** Ends the protection of a failed upload. */

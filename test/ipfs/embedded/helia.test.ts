@@ -1,6 +1,6 @@
 import { peerIdFromString } from '@libp2p/peer-id'
 import type { CID } from 'multiformats/cid'
-import { expect, it, vi } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { Channel } from '../../../src/async/bounded-queue.ts'
 import { silentLogger } from '../../../src/component.ts'
 import { MemoryBlockStorage } from '../../../src/ipfs/embedded/block-storage.ts'
@@ -323,4 +323,61 @@ it('`mayHold` reports whether a CID may be pinned, including after a restart', a
   const third = open()
   await third.start()
   expect(third.mayHold(root.cid)).toBe(false)
+})
+
+describe('a pin after an upload', () => {
+  async function upload () {
+    const [storage, clock] = [new MemoryBlockStorage(), new ManualClock()]
+    const leaf = await rawBlock('leaf'.repeat(5000))
+    const root = await nodeBlock([leaf])
+    const requested: string[] = []
+    const ipfs = helia({ storage, clock, members: membersWith([leaf], requested) })
+    await putAll(ipfs, [leaf, root])
+    const get = vi.spyOn(storage, 'get')
+    return { storage, clock, ipfs, leaf, root, requested, read: () => get.mock.calls.map(([cid]) => cid) }
+  }
+
+  it('counts the leaves without reading them again', async () => {
+    const { ipfs, leaf, root, read } = await upload()
+    const onProgress = vi.fn<(blocks: number, bytes?: number) => void>()
+    await ipfs.pin(pinWith(root.cid), { onProgress })
+    expect(read()).toEqual([root.cid])
+    expect(onProgress).toHaveBeenLastCalledWith(2, root.bytes.length + leaf.bytes.length)
+  })
+
+  it('fetches a leaf that was deleted in the meantime', async () => {
+    const { storage, ipfs, leaf, root, requested } = await upload()
+    await storage.delete(leaf.cid)
+    await ipfs.pin(pinWith(root.cid))
+    expect(requested).toEqual([String(leaf.cid)])
+  })
+
+  it('verifies the leaves of an upload that is no longer recent', async () => {
+    const { clock, ipfs, leaf, root, read } = await upload()
+    await clock.advance(600_000)
+    await ipfs.pin(pinWith(root.cid))
+    expect(read()).toEqual([root.cid, leaf.cid])
+  })
+})
+
+it('writes the next blocks of an upload while earlier ones are synced, and reports them only afterwards', async () => {
+  const synced = Promise.withResolvers<void>()
+  const sync = vi.fn<() => Promise<void>>(async () => await synced.promise)
+  const storage = Object.assign(new MemoryBlockStorage(), { sync })
+  const [first, second] = [await rawBlock('first'), await rawBlock('second')]
+  const blocks = new Channel<Block>(2)
+  const reported: CID[] = []
+  const uploading = (async () => {
+    for await (const cid of helia({ storage }).blockPutStream(blocks)) reported.push(cid)
+  })()
+  await blocks.push(first)
+  await vi.waitFor(() => expect(sync).toHaveBeenCalledOnce())
+  await blocks.push(second)
+  await expect.poll(async () => await storage.has(second.cid)).toBe(true)
+  expect(reported).toEqual([])
+  synced.resolve()
+  blocks.end()
+  await uploading
+  expect(reported).toEqual([first.cid, second.cid])
+  expect(sync).toHaveBeenCalledTimes(2)
 })

@@ -1,9 +1,8 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { silentLogger } from '../../../src/component.ts'
 import { MemoryBlockStorage } from '../../../src/ipfs/embedded/block-storage.ts'
-import { HeliaConnector } from '../../../src/ipfs/embedded/helia.ts'
 import type { MemberBlocks } from '../../../src/ipfs/embedded/remote-blocks.ts'
-import { singleBlockPins } from '../../../src/ipfs/embedded/single-block-pins.ts'
+import { BatchingConnector } from '../../../src/ipfs/embedded/single-block-pins.ts'
 import type { Block } from '../../../src/ipfs/ipfs.ts'
 import { pinWith } from '../../../src/pin/pin.ts'
 import { MemoryStore } from '../../../src/store/memory.ts'
@@ -18,10 +17,16 @@ function setup (fetchNow: MemberBlocks['fetchNow'], storage = new MemoryBlockSto
   const clock = new ManualClock()
   const members: MemberBlocks = { fetchNow, fetch: async (_, options) => await untilAborted(options) }
   const store = new MemoryStore()
-  const connector = new HeliaConnector({ storage, store, members, network: silentNetwork, logger: silentLogger })
+  const connector = new BatchingConnector({
+    storage,
+    store,
+    members,
+    clock,
+    network: silentNetwork,
+    logger: silentLogger
+  })
   onTestFinished(async () => await connector.stop())
-  const pinSingleBlocks = singleBlockPins({ connector, members, clock })
-  return { clock, connector: Object.assign(connector, { pinSingleBlocks }) }
+  return { clock, connector }
 }
 
 const from = (blocks: readonly Block[]): MemberBlocks['fetchNow'] => async (cid) =>
