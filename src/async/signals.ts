@@ -7,6 +7,7 @@
 import { anySignal } from 'any-signal'
 import { raceSignal } from 'race-signal'
 import type { AbortOptions, Clock } from '../component.ts'
+import { longestTimer, systemClock } from '../component.ts'
 
 /**
  * `anySignal` combines several signals into one; call its `clear()` to remove the listeners. `raceSignal` settles like
@@ -26,6 +27,8 @@ export class TimeoutError extends Error {
  * The abort reason that all cancelled timers share. Reusing one error avoids capturing a stack trace on every abort.
  */
 const cancelled = new Error('the timer was cancelled')
+
+const systemSleep = systemClock.sleep
 
 /**
  * Calls `listener` when the signal aborts, or immediately if it already has. Returns a function that stops listening.
@@ -49,6 +52,11 @@ export const abortWith = (controller: AbortController, signal: AbortSignal | und
 
 /** Calls `onTimeout` after `ms`. Returns a function that cancels the timer. */
 export function startTimer (clock: Clock, ms: number, onTimeout: () => void): () => void {
+  // Most timers are cancelled, and a plain timer needs no signal for that.
+  if (clock.sleep === systemSleep) {
+    const timer = setTimeout(onTimeout, Math.min(ms, longestTimer))
+    return () => clearTimeout(timer)
+  }
   const stopped = new AbortController()
   void clock.sleep(ms, { signal: stopped.signal }).then(() => {
     if (!stopped.signal.aborted) onTimeout()

@@ -3,6 +3,8 @@ import { DecodeError } from '../errors.ts'
 import { concat } from './bytes.ts'
 
 const headerLength = 4
+/** A body of this size is not copied if it lies within one chunk. A smaller one would keep too much of the chunk alive. */
+const largeBody = 65_536
 
 /** Returns the parts of a body, preceded by its header. */
 export function frameParts (parts: readonly Uint8Array[]): Uint8Array[] {
@@ -35,6 +37,11 @@ export async function* framesOf (
         const length = new DataView(header.buffer).getUint32(0)
         if (length === 0 || length > limit) {
           throw new DecodeError(`invalid frame length ${length}: must be 1 to ${limit} bytes`)
+        }
+        if (length >= largeBody && offset + length <= chunk.length) {
+          yield chunk.subarray(offset, offset += length)
+          headerFilled = 0
+          continue
         }
         body = new Uint8Array(length)
         bodyFilled = 0

@@ -8,7 +8,7 @@ import type { Clock } from '../component.ts'
 import { asError, timeSince } from '../component.ts'
 import { framesOf } from '../encoding/frames.ts'
 import type { FetchOptions } from '../ipfs/block-exchange.ts'
-import { matchesCid } from '../ipfs/block.ts'
+import { blockKey, matchesCid } from '../ipfs/block.ts'
 import { BlockMismatchError } from '../ipfs/errors.ts'
 import type { ByteStream, Transport } from '../transport/transport.ts'
 import type { ContentResponse, Want } from './content-frames.ts'
@@ -28,8 +28,11 @@ interface PendingRequest {
  */
 const outstanding = { min: 32, max: 512, bytes: 4_194_304 }
 const minRequest = 8
-/** While responses are outstanding, new requests wait this long for others to share their frame, in ms. */
-const gatherTime = 2
+/**
+ * While responses are outstanding, new requests wait for others to share their frame: for `min` ms, or for `max` ms if
+ * the peer has more than twice as many left to answer.
+ */
+const gatherTime = { min: 2, max: 50 }
 /** Size in bytes of a response without a block. */
 const presenceBytes = 5
 /** Weight of the latest block in the moving averages. */
@@ -70,7 +73,7 @@ export class ContentSession {
   /** When the oldest outstanding request became the oldest. */
   #waitingSince = 0
   #timer: ReturnType<typeof setTimeout> | undefined
-  #gathering: ReturnType<typeof setTimeout> | undefined
+  #gathering: { readonly timer: ReturnType<typeof setTimeout>, readonly time: number } | undefined
 
   constructor (transport: Transport, peer: PeerId, clock: Clock, options: SessionOptions) {
     this.#transport = transport
@@ -101,7 +104,7 @@ export class ContentSession {
     { signal, onBytes }: Pick<FetchOptions, 'signal' | 'onBytes'> = {}
   ): Promise<ContentResponse> {
     signal?.throwIfAborted()
-    if (this.#damaged.isWaiting(cid.toString())) return { here: false }
+    if (this.#damaged.isWaiting(blockKey(cid))) return { here: false }
     const request: PendingRequest = {
       cid,
       want,
@@ -155,7 +158,7 @@ export class ContentSession {
 
   #fail (reason: Error): void {
     clearTimeout(this.#timer)
-    clearTimeout(this.#gathering)
+    clearTimeout(this.#gathering?.timer)
     this.#gathering = undefined
     this.#stream?.abort(reason)
     this.#stream = undefined
@@ -221,7 +224,7 @@ export class ContentSession {
    * intact.
    */
   #refuse ({ cid, result }: PendingRequest): void {
-    this.#damaged.failed(cid.toString())
+    this.#damaged.failed(blockKey(cid))
     if (!this.#damageLimit.take(1)) throw new Error('the peer sent too many corrupt blocks')
     result.reject(new BlockMismatchError(cid))
   }
@@ -244,10 +247,14 @@ export class ContentSession {
   #sendSoon (): void {
     if (this.#outstanding.length === 0) this.#send()
     else if (this.#queue.length > 0) {
-      this.#gathering ??= setTimeout(() => {
+      const time = this.#outstanding.length > 2 * this.#queue.length ? gatherTime.max : gatherTime.min
+      if (this.#gathering !== undefined && this.#gathering.time <= time) return
+      clearTimeout(this.#gathering?.timer)
+      const timer = setTimeout(() => {
         this.#gathering = undefined
         this.#send()
-      }, gatherTime)
+      }, time)
+      this.#gathering = { timer, time }
     }
   }
 

@@ -10,8 +10,11 @@ import { cidKey, keyToCid } from '../pin/keys.ts'
 const bits = { recursive: 1, direct: 2, indirect: 4, unpinned: 0 } as const satisfies Record<IpfsPinStatus, number>
 const words = 4
 const tailLength = words * 4
-/** Matches the keys of common SHA-256 CIDs (v0, or v1 with raw, dag-pb or dag-cbor), which need no decoding. */
-const commonKey = /^\/(?:CIQ[A-Z2-7]{53}|AF(?:KREI|YBEI|YREI)[A-Z2-7]{52})$/
+/**
+ * Matches the keys of common SHA-256 CIDs (v0, or v1 with raw, dag-pb or dag-cbor), which need no decoding. Keys are
+ * known to be base32, and checking that again would be slow.
+ */
+const commonKey = /^\/(?:CIQ.{53}|AF(?:KREI|YBEI|YREI).{52})$/s
 /** Number of base32 characters per word (30 bits). */
 const charactersPerWord = 6
 
@@ -70,8 +73,9 @@ export class IpfsPins {
     for (let index = 0; index < words; index++) {
       let word = index === 0 ? kind : 0
       for (const end = at + charactersPerWord; at < end; at++) {
-        const code = key.charCodeAt(at)
-        word = word << 5 | (code < 65 ? code - 24 : code - 65)
+        // Digits follow the letters in base32. A branch would be mispredicted for every fifth character.
+        const letter = key.charCodeAt(at) - 65
+        word = word << 5 | letter + (letter >> 31 & 41)
       }
       this.#scratch[index] = word
     }
