@@ -26,7 +26,7 @@ export class FileSync {
     this.#root = root
   }
 
-  /** Registers a file that was written and renamed into `folder`. Waits if the disk is far behind. */
+  /** Registers a file that was written and renamed into `folder`. Waits for a sync at `maxWaiting` files. */
   async add (folder: string, file: string): Promise<void> {
     this.#files.add(file)
     this.#folders.add(folder)

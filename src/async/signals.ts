@@ -52,7 +52,7 @@ export const abortWith = (controller: AbortController, signal: AbortSignal | und
 
 /** Calls `onTimeout` after `ms`. Returns a function that cancels the timer. */
 export function startTimer (clock: Clock, ms: number, onTimeout: () => void): () => void {
-  // Most timers are cancelled, and a plain timer needs no signal for that.
+  // Use `setTimeout` directly: most timers are cancelled, and `clearTimeout` is cheaper than aborting a signal.
   if (clock.sleep === systemSleep) {
     const timer = setTimeout(onTimeout, Math.min(ms, longestTimer))
     return () => clearTimeout(timer)

@@ -3,7 +3,7 @@ import { DecodeError } from '../errors.ts'
 import { concat } from './bytes.ts'
 
 const headerLength = 4
-/** A body of this size is not copied if it lies within one chunk. A smaller one would keep too much of the chunk alive. */
+/** Minimum size of a body that is returned as a view of its chunk. Smaller ones are copied, to release the chunk. */
 const largeBody = 65_536
 
 /** Returns the parts of a body, preceded by its header. */

@@ -1,6 +1,6 @@
 /**
- * Tracks the blocks of uploads that no pin references yet, so that garbage collection keeps them, and so that their pin
- * need not read them again.
+ * Tracks uploaded blocks that are not pinned yet. Garbage collection keeps them, and pinning does not read their leaves
+ * again.
  */
 import type { CID } from 'multiformats/cid'
 import { LruMap } from '../../collections/bounded-map.ts'
