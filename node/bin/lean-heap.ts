@@ -16,9 +16,9 @@ const youngLimit = '--max-semi-space-size'
  */
 const countBuffers = '--external-memory-accounted-in-global-limit'
 /**
- * V8 flags with which a transfer causes no full collections. The first starts a minor collection after twice this many
- * MiB of new buffers: by then most blocks are written, so they are not promoted. `youngLimit` overrides its other
- * effect. The second leaves room for those buffers in the limit of the heap.
+ * V8 flags that reduce full garbage collections during transfers. The first triggers a minor collection after 32 MiB of
+ * new buffers, when most blocks are already written; `youngLimit` overrides its other effect. The second raises the
+ * initial heap limit to make room for those buffers.
  */
 const collectBuffers = ['--scavenger-max-new-space-capacity-mb=16', '--initial-old-space-size=96']
 /**

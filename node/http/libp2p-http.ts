@@ -30,9 +30,7 @@ const protocol = '/libp2p-http'
 const maxConnections = 256
 const maxStreams = 256
 
-const uncounted = { in: () => {}, out: () => {} }
-const socketOf = (stream: Stream, peer: PeerId): Duplex =>
-  new StreamSocket(new Libp2pByteStream(stream, peer, uncounted))
+const socketOf = (stream: Stream, peer: PeerId): Duplex => new StreamSocket(new Libp2pByteStream(stream, peer))
 
 const baseOptions = (): Libp2pOptions => ({
   start: false,

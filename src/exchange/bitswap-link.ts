@@ -78,8 +78,6 @@ export async function bitswapLink (
   }
 }
 
-const uncounted = { in: (): void => {}, out: (): void => {} }
-
 /** Adapts a libp2p node to the subset of Transport that bitswap uses. */
 function streamsOf (node: Libp2p): BitswapComponents['transport'] {
   const listen = (event: 'peer:connect' | 'peer:disconnect', listener: (peer: PeerId) => void): () => void => {
@@ -101,13 +99,12 @@ function streamsOf (node: Libp2p): BitswapComponents['transport'] {
       if (connection === undefined) throw new Error(`${peer.toString()} is not connected`)
       return new Libp2pByteStream(
         await connection.newStream(protocol, options?.signal === undefined ? {} : { signal: options.signal }),
-        peer,
-        uncounted
+        peer
       )
     },
     handle: async (protocol, handler, { maxInboundStreams = 1024 } = {}) => {
       await node.handle(protocol, (stream, { remotePeer }) => {
-        handler(new Libp2pByteStream(stream, remotePeer, uncounted))
+        handler(new Libp2pByteStream(stream, remotePeer))
       }, { maxInboundStreams })
     },
     unhandle: async (protocol) => {

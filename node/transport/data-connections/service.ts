@@ -28,7 +28,6 @@ const limits = { perConnection: 4, total: 32 }
 const timeouts = { writer: 3000, reader: 10_000 }
 const replies = { declined: 0, accepted: 1 } as const
 const negotiated = new Error('the negotiation has ended')
-const uncounted: ByteCounter = { in: () => {}, out: () => {} }
 
 export interface Registrar {
   readonly handle: (protocol: string, handler: StreamHandler, options: StreamHandlerOptions) => Promise<void>
@@ -68,7 +67,7 @@ export class DataConnections implements Startable, StreamWrapper {
 
   async start (): Promise<void> {
     await this.#components.registrar.handle(dataProtocol, async (stream, connection) => {
-      await this.#answer(new Libp2pByteStream(stream, connection.remotePeer, uncounted), connection)
+      await this.#answer(new Libp2pByteStream(stream, connection.remotePeer), connection)
     }, { maxInboundStreams: 2 * limits.perConnection })
   }
 
@@ -103,7 +102,7 @@ export class DataConnections implements Startable, StreamWrapper {
       if (!closed.aborted) this.#unusable.add(connection)
       return undefined
     }
-    const control = new Libp2pByteStream(opened, connection.remotePeer, uncounted)
+    const control = new Libp2pByteStream(opened, connection.remotePeer)
     const cancel = new AbortController()
     const connect = async (): Detour['socket'] =>
       await this.#connect(connection, proposal.key, timeouts.writer, cancel.signal)

@@ -13,7 +13,7 @@ import { DecodeError } from '../../errors.ts'
 
 const maxHeaderBytes = 16_384
 const maxPreambleBytes = 65_536
-/** Number of small parts after which the parser lets other requests run. */
+/** Maximum number of buffered parts to parse before yielding to the event loop. */
 const maxGroup = 512
 const cr = 13
 

@@ -16,6 +16,7 @@ const writeSize = 5 * 65_519 - 12
 const readHigh = 262_144
 const readLow = 65_536
 
+const uncounted: ByteCounter = { in: () => {}, out: () => {} }
 const unread = new WeakMap<Stream, () => number>()
 
 /** Returns the number of bytes that libp2p has delivered but the consumer has not read. */
@@ -41,7 +42,7 @@ export class Libp2pByteStream implements ByteStream {
   #failure: Error | undefined
   #changed = Promise.withResolvers<void>()
 
-  constructor (stream: Stream, remotePeer: PeerId, counter: ByteCounter) {
+  constructor (stream: Stream, remotePeer: PeerId, counter = uncounted) {
     this.#stream = stream
     this.remotePeer = remotePeer
     this.#counter = counter
