@@ -8,7 +8,7 @@ import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { decode } from 'multiformats/hashes/digest'
 import { access, constants, mkdir, readdir, rm } from 'node:fs/promises'
-import { join, resolve, sep } from 'node:path'
+import { basename, join, resolve, sep } from 'node:path'
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { forEachConcurrently } from '../../src/async/concurrently.ts'
 import { Semaphore } from '../../src/async/semaphore.ts'
@@ -231,7 +231,8 @@ export class FileBlocks implements BlockStorage {
     const { folder, file } = this.#path(key)
     const present = await stat(file).catch(() => undefined)
     // Skip the write if the file already has the right content. A damaged file is overwritten.
-    if (present?.size === bytes.length && await hasBytes(file, bytes)) return
+    const isIntact = present?.size === bytes.length && await hasBytes(file, bytes)
+    if (isIntact && this.#unsynced?.failures.has(file) !== true) return
     const growth = bytes.length - (present?.size ?? 0)
     this.#requireSpace(growth)
     const partial = join(this.#folder, `${this.#serial++}${temporary}`)
@@ -248,8 +249,24 @@ export class FileBlocks implements BlockStorage {
     }
   }
 
+  /** First writes the files again whose sync has failed. Their content is usually still in the page cache. */
   async sync (): Promise<void> {
-    await this.#unsynced?.run()
+    if (this.#unsynced === undefined) return
+    const { failures } = this.#unsynced
+    const lost: unknown[] = []
+    for (const [file, error] of [...failures]) {
+      const cid = cidOf(basename(file))
+      // `get` reports a corrupt or unreadable block as damage, so the pins that need it fetch it again.
+      const bytes = await this.get(cid)
+      if (bytes !== undefined) await this.put({ cid, bytes })
+      else if (failures.delete(file)) lost.push(error)
+    }
+    try {
+      if (lost.length > 0) throw lost[0]
+      await this.#unsynced.run()
+    } catch (error) {
+      throw this.#mapError(error)
+    }
   }
 
   async #makeFolder (folder: string): Promise<void> {

@@ -13,13 +13,16 @@ const earlyBatch = 64
 const maxWaiting = 4096
 
 export class FileSync {
+  /**
+   * The error of each file whose sync has failed. Such a file must be written again: Linux drops the pending write, and
+   * reports success to the next sync. `add` removes an entry, and the owner removes the entry of a file that is lost.
+   */
+  readonly failures = new Map<string, unknown>()
   readonly #root: string
   #files = new Set<string>()
   #folders = new Set<string>()
   #running: Promise<void> = Promise.resolve()
   #next: Promise<void> | undefined
-  /** The error of an early batch, for the next `run`. Linux reports a failed write to only one sync. */
-  #failure: { readonly error: unknown } | undefined
 
   /** @param root the parent of the folders that hold the files */
   constructor (root: string) {
@@ -28,13 +31,18 @@ export class FileSync {
 
   /** Registers a file that was written and renamed into `folder`. Waits for a sync at `maxWaiting` files. */
   async add (folder: string, file: string): Promise<void> {
+    this.failures.delete(file)
     this.#files.add(file)
     this.#folders.add(folder)
-    if (this.#files.size >= maxWaiting) await this.run()
-    else if (this.#files.size === earlyBatch && this.#next === undefined) this.#startEarly()
+    const isFull = this.#files.size >= maxWaiting
+    if (isFull || this.#files.size === earlyBatch && this.#next === undefined) {
+      // The folders wait for `run`, because most of them will change again.
+      this.#running = this.#running.then(async () => await this.#syncFiles())
+    }
+    if (isFull) await this.#running
   }
 
-  /** Resolves when all previously added files are on disk. */
+  /** Resolves when all previously added files are on disk. Rejects for as long as there are `failures`. */
   async run (): Promise<void> {
     if (this.#next === undefined) {
       this.#next = this.#running.then(async () => {
@@ -51,46 +59,27 @@ export class FileSync {
     await this.#running
   }
 
-  /** Syncs only the files. Their folders wait for `run`, because most of them will change again. */
-  #startEarly (): void {
-    this.#running = this.#running.then(async () => await this.#syncFiles()).catch((error: unknown) => {
-      this.#failure = { error }
-    })
-  }
-
+  /** Never rejects. Ignores the files that have since been removed. */
   async #syncFiles (): Promise<void> {
     const files = this.#files
     this.#files = new Set()
-    try {
-      await forEachConcurrently(files, concurrency, syncIfPresent)
-    } catch (error) {
-      // Keep the files for the next attempt.
-      this.#files = new Set([...files, ...this.#files])
-      throw error
-    }
+    await forEachConcurrently(files, concurrency, async (file) => {
+      await syncFile(file).catch((error: unknown) => {
+        if (codeOf(error) !== 'ENOENT') this.failures.set(file, error)
+      })
+    })
   }
 
   async #syncAll (): Promise<void> {
-    const [folders, failure] = [this.#folders, this.#failure]
-    this.#failure = undefined
-    if (failure !== undefined) throw failure.error
-    if (folders.size === 0) return
+    const folders = this.#folders
     this.#folders = new Set()
     try {
       await this.#syncFiles()
-      await forEachConcurrently([this.#root, ...folders], concurrency, syncFolder)
+      if (this.failures.size > 0) throw this.failures.values().next().value
+      if (folders.size > 0) await forEachConcurrently([this.#root, ...folders], concurrency, syncFolder)
     } catch (error) {
       this.#folders = new Set([...folders, ...this.#folders])
       throw error
     }
-  }
-}
-
-/** Syncs a file's data to disk. Ignores a file that has since been removed. */
-async function syncIfPresent (file: string): Promise<void> {
-  try {
-    await syncFile(file)
-  } catch (error) {
-    if (codeOf(error) !== 'ENOENT') throw error
   }
 }

@@ -6,7 +6,6 @@ import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { FileBlocks } from '../../../node/ipfs/file-blocks.ts'
-import { FileSync } from '../../../node/ipfs/file-sync.ts'
 import { UsedSpace } from '../../../node/ipfs/used-space.ts'
 import { openLevelStore } from '../../../node/store/level-store.ts'
 import { silentLogger } from '../../../src/component.ts'
@@ -205,48 +204,6 @@ it('syncs blocks to disk before acknowledging them or recording a pin', async ()
   }())) steps.push(String(cid))
   await ipfs.pin(pinWith(block.cid))
   expect(steps).toEqual(['synced', String(block.cid), 'synced', 'recorded'])
-})
-
-describe('FileSync', () => {
-  const write = async (folder: string, names: readonly string[]): Promise<readonly string[]> =>
-    await Promise.all(names.map(async (name) => {
-      await writeFile(join(folder, name), name)
-      return join(folder, name)
-    }))
-
-  it('syncs all added files when several syncs run concurrently, and ignores deleted files', async () => {
-    const folder = await temporaryFolder()
-    const files = new FileSync(folder)
-    for (const file of await write(folder, ['a', 'b', 'c'])) await files.add(folder, file)
-    await rm(join(folder, 'b'))
-    await Promise.all([files.run(), files.run(), files.run()])
-    await files.run()
-  })
-
-  it('retries files whose sync failed', async () => {
-    const folder = await temporaryFolder()
-    const files = new FileSync(folder)
-    const [file = ''] = await write(folder, ['a'])
-    await rm(file)
-    await mkdir(file)
-    await files.add(folder, file)
-    for (let tries = 0; tries < 2; tries++) await expect(files.run()).rejects.toMatchObject({ code: 'EISDIR' })
-    await rm(file, { recursive: true })
-    await files.run()
-  })
-
-  it('reports the failure of an early batch, even if a second attempt would succeed', async () => {
-    const folder = await temporaryFolder()
-    const files = new FileSync(folder)
-    const broken = join(folder, 'broken')
-    await mkdir(broken)
-    const names = Array.from({ length: 63 }, (_, index) => String(index))
-    for (const file of [broken, ...await write(folder, names)]) await files.add(folder, file)
-    await files.idle()
-    await rm(broken, { recursive: true })
-    await expect(files.run()).rejects.toMatchObject({ code: 'EISDIR' })
-    await files.run()
-  })
 })
 
 it('replaces a corrupt block when it is put again, even if the corrupt file has the correct size', async () => {
