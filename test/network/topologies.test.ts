@@ -129,6 +129,20 @@ describe.runIf(has('network')).concurrent(`network topologies${needs('network')}
     }, allTimers)
   )
 
+  it(
+    'transfers large content to and from a home peer behind NAT, without a failed data connection',
+    scenario('crdt', async (cluster, internet) => {
+      const server = await cluster.startFirst((await internet.server('server')).host)
+      const home = await cluster.join(await (await internet.lan('router')).host('home'), server)
+      await cluster.formed()
+      // Only a fast stream moves to a data connection, so the transfers wait for an idle CPU.
+      return async () => {
+        for (const daemon of [server, home]) await cluster.verify(await cluster.add(daemon, 40, '--local'))
+        expect(server.log + home.log).not.toContain('cannot open a data connection')
+      }
+    }, 0)
+  )
+
   describe.for(['crdt', 'raft'] as const)('%s', (consensus) => {
     // Raft clusters are not kept running after the steps, because an idle Raft peer needs much more CPU time. The CRDT
     // runs already cover libp2p's timers, which do not depend on the consensus.
