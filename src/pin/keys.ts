@@ -1,6 +1,7 @@
 /** Conversion between CIDs and pinset keys. */
 import { base32upper } from 'multiformats/bases/base32'
 import { CID } from 'multiformats/cid'
+import { base32Of } from '../encoding/base32.ts'
 import { cidOfBytes } from '../encoding/cid-bytes.ts'
 import { decoding } from '../encoding/decoding.ts'
 import { DecodeError } from '../errors.ts'
@@ -11,7 +12,7 @@ const maxKeyLength = 1024
  * Returns the pinset key for a CID: `/` followed by the CID's bytes in uppercase, unpadded base32. The CID is used
  * exactly as it was pinned, without normalization.
  */
-export const cidKey = (cid: CID): string => '/' + base32upper.baseEncode(cid.bytes)
+export const cidKey = (cid: CID): string => '/' + base32Of(cid.bytes).slice(1).toUpperCase()
 
 /** Decodes the CID in a pin's key. Throws DecodeError. */
 export function keyToCid (key: string): CID {

@@ -7,6 +7,7 @@ import type { Clock } from '../../src/component.ts'
 import { origin } from '../../src/consensus/raft/core/messages.ts'
 import { RaftClient } from '../../src/consensus/raft/wire/client.ts'
 import { forwardProtocol } from '../../src/consensus/raft/wire/forward-frames.ts'
+import { createRpcClient } from '../../src/rpc/client.ts'
 import { rpcProtocol } from '../../src/rpc/rpc.ts'
 import { peerOf } from '../../src/transport/addresses.ts'
 import { DialError, UnsupportedProtocolError } from '../../src/transport/errors.ts'
@@ -157,7 +158,8 @@ describe('on a slow uplink', () => {
     const founder = await founderWithSnapshot(cluster)
     const newcomer = await cluster.add({ joinThrough: founder.addresses })
     await cluster.until(() => sent > 0)
-    const client = new RaftClient(newcomer.transport, cluster.clock, 1000)
+    const rpc = createRpcClient({ transport: newcomer.transport, clock: cluster.clock, local: {} })
+    const client = new RaftClient(newcomer.transport, rpc, cluster.clock, 1000)
     await client.call(`${founder.peerId}`, { kind: 'vote', term: 9, last: origin, isTransfer: true })
     await newcomer.peer.ready()
     // The snapshot must be sent only about once. If the interrupted transfer had continued, it would have been sent

@@ -80,6 +80,7 @@ export class RaftConsensus implements Consensus {
   constructor ({ logger, tracer, random = Math.random, ...components }: RaftConsensusComponents, options: RaftOptions) {
     const { transport, storage, clock } = components
     const log = logger.forComponent('raft')
+    const rpc = createRpcClient({ transport, clock, local: {} })
     const shared = {
       ...components,
       self: transport.peerId.toString(),
@@ -90,8 +91,8 @@ export class RaftConsensus implements Consensus {
       limitedLog: limitedLog(log, clock.now, { perSecond: 1 / 60, burst: 1, perMessage: true }),
       snapshots: storage.snapshots,
       conditions: new Conditions(),
-      client: new RaftClient(transport, clock, options.networkTimeout),
-      rpc: createRpcClient({ transport, clock, local: {} }),
+      client: new RaftClient(transport, rpc, clock, options.networkTimeout),
+      rpc,
       onEnd: this.#end.resolve
     }
     const voter = new Voter(shared)

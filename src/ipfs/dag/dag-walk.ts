@@ -30,8 +30,8 @@ export interface WalkStep {
 /** Number of blocks that a walk remembers before it starts to forget the blocks without links. */
 export const maxRemembered = 10_000
 
-/** Includes the codec, because the same bytes have different links under different codecs. */
-const nodeOf = (cid: CID, key: string): string => `${cid.code}/${key}`
+/** Identifies a node of a DAG. Includes the codec, because the same bytes have different links under different codecs. */
+export const nodeOf = (cid: CID, key = blockKey(cid)): string => `${cid.code}/${key}`
 
 /**
  * Walks a DAG and stops at the first failure. The walk is depth first, to keep the queue of blocks short. `get` loads

@@ -82,6 +82,8 @@ const statusOf = (maxDepth: number, isIncomplete: boolean): IpfsPinStatus =>
 export class HeliaConnector implements IpfsConnector, IncompletePinSource {
   /** @internal */
   protected readonly pinner: Pinner
+  /** @internal */
+  protected members: MemberBlocks | undefined
   readonly #storage: BlockStorage
   readonly #store: Store
   readonly #pins: PinRecords
@@ -97,7 +99,6 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
   readonly #app: AppRecords
   readonly #local: LocalBackend
   readonly #stopped = new AbortController()
-  #members: MemberBlocks | undefined
   #awaited: () => Iterable<CID> = () => []
   #onIncomplete: IncompletePinListener | undefined
   #collecting: Promise<void> | undefined
@@ -112,7 +113,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     this.#store = store
     this.#pins = new PinRecords(store)
     this.#network = network
-    this.#members = members
+    this.members = members
     this.#resolveName = resolveName
     this.#measures = measures
     this.#uploads = new Uploads(clock, this.#stopped.signal)
@@ -123,7 +124,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
       storage,
       guard: this.#guard,
       clock,
-      fetch: (cid, wanted) => fetchRemote(this.#members, network, cid, wanted),
+      fetch: (cid, wanted) => fetchRemote(this.members, network, cid, wanted),
       put: (block) => this.#put(block)
     })
     this.#check = new PinCheck({
@@ -171,7 +172,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
    * exchange serves this connector's blocks and is therefore created later.
    */
   useMembers (members: MemberBlocks): void {
-    this.#members = members
+    this.members = members
   }
 
   async start (options?: AbortOptions): Promise<void> {

@@ -10,19 +10,16 @@ import { isStorageFull } from '../errors.ts'
 import type { Block } from '../ipfs.ts'
 import type { HeliaComponents, HeliaOptions } from './helia.ts'
 import { HeliaConnector } from './helia.ts'
-import type { MemberBlocks } from './remote-blocks.ts'
 
 /** Time limit for the fetches of one call, in ms. The tracker cannot tell whether a batch is making progress. */
 const timeLimit = 10_000
 
 /** The embedded store with `IpfsConnector.pinSingleBlocks`. */
 export class BatchingConnector extends HeliaConnector {
-  readonly #members: MemberBlocks | undefined
   readonly #clock: Clock
 
   constructor (components: HeliaComponents, options?: HeliaOptions) {
     super(components, options)
-    this.#members = components.members
     this.#clock = components.clock ?? systemClock
   }
 
@@ -45,7 +42,7 @@ export class BatchingConnector extends HeliaConnector {
   async #leafOf ({ cid, allocations: from }: Pin, options: AbortOptions): Promise<Block | undefined> {
     if (!isSupportedCodec(cid) || await this.pinner.isRecorded(cid)) return undefined
     const local = await this.blockGetLocal(cid)
-    const bytes = local ?? await this.#members?.fetchNow(cid, { ...options, from })
+    const bytes = local ?? await this.members?.fetchNow(cid, { ...options, from })
     if (bytes === undefined) return undefined
     if (linksOf(cid, bytes).length === 0) return { cid, bytes }
     // Keep the block for the pin's own attempt.

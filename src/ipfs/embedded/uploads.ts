@@ -7,15 +7,14 @@ import { LruMap } from '../../collections/bounded-map.ts'
 import { FingerprintSet } from '../../collections/fingerprint-set.ts'
 import type { Clock } from '../../component.ts'
 import { timeSince } from '../../component.ts'
-import { blockKey, repeatedLinksOf } from '../block.ts'
+import { repeatedLinksOf } from '../block.ts'
+import { nodeOf } from '../dag/dag-walk.ts'
 import type { Block } from '../ipfs.ts'
 
 /** Time in ms for which the blocks of a finished upload count as recently stored. */
 const putGrace = 60_000
 /** Limits for the remembered leaves: their number, their age in ms, and the size below which reading is as cheap. */
 const leafLimits = { count: 32_768, age: 600_000, minSize: 16_384 }
-
-const leafKey = (cid: CID): string => `${cid.code}/${blockKey(cid)}`
 
 function isLeaf ({ cid, bytes }: Block): boolean {
   try {
@@ -48,14 +47,14 @@ export class Uploads {
   stored (block: Block): void {
     const size = block.bytes.length
     if (size >= leafLimits.minSize && isLeaf(block)) {
-      this.#leaves.set(leafKey(block.cid), { size, storedAt: this.#clock.now() })
+      this.#leaves.set(nodeOf(block.cid), { size, storedAt: this.#clock.now() })
     }
   }
 
   /** Returns the size of a recently uploaded block without links, and forgets it. Returns undefined for other blocks. */
   takeLeaf (cid: CID): number | undefined {
     if (this.#leaves.size === 0) return undefined
-    const key = leafKey(cid)
+    const key = nodeOf(cid)
     const leaf = this.#leaves.get(key)
     this.#leaves.delete(key)
     return leaf !== undefined && timeSince(this.#clock, leaf.storedAt) < leafLimits.age ? leaf.size : undefined

@@ -4,7 +4,6 @@ import { onAbort } from '../../../async/signals.ts'
 import type { AbortOptions, Clock } from '../../../component.ts'
 import { decode, encode } from '../../../encoding/msgpack/msgpack.ts'
 import { peerIdOfText } from '../../../encoding/parse-address.ts'
-import { createRpcClient } from '../../../rpc/client.ts'
 import type { RpcClient } from '../../../rpc/rpc.ts'
 import type { Transport } from '../../../transport/transport.ts'
 import type { Position, Request, Response, SnapshotRequest } from '../core/messages.ts'
@@ -22,9 +21,9 @@ export class RaftClient {
   readonly #timeout: number
   readonly #pipelines = new Map<string, RpcPipeline>()
 
-  constructor (transport: Transport, clock: Clock, networkTimeout: number) {
+  constructor (transport: Transport, rpc: RpcClient, clock: Clock, networkTimeout: number) {
     this.#transport = transport
-    this.#rpc = createRpcClient({ transport, clock, local: {} })
+    this.#rpc = rpc
     this.#self = transport.peerId.toString()
     this.#clock = clock
     this.#timeout = networkTimeout
