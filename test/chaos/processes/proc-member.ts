@@ -18,6 +18,8 @@ export interface Program {
   readonly stop: (signal?: NodeJS.Signals) => Promise<void>
   readonly log: () => string
   readonly remove: () => Promise<void>
+  /** Runs the service program on the peer's folder. Only a Go peer has it. */
+  readonly service?: (...args: string[]) => string
 }
 
 export interface ProcMemberOptions {
@@ -166,6 +168,12 @@ export class ProcMember {
     this.#life = 'down'
     await this.#program.stop(signal)
     await this.#starting
+  }
+
+  /** Stops a Go peer and deletes its state, so that it syncs the whole pinset at its next start. */
+  async resetState (): Promise<void> {
+    await this.stop()
+    this.#program.service?.('state', 'cleanup', '--force')
   }
 
   pause (): void {

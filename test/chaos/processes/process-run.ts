@@ -22,6 +22,11 @@ import { type Listed, nameOf, pin, pinset, unpin } from './rest.ts'
  */
 const convergeTimeout = 240_000
 /**
+ * The time in ms after which a Go peer that was killed must sync again. If the kill interrupted a sync, it never fetches
+ * the rest (see "Behavior of Go peers" in docs/contributors/protocol.md).
+ */
+const resyncTimeout = 60_000
+/**
  * Marks a Go peer's operations in the ledger as never durable, because a Go peer may lose acknowledged writes when it
  * is killed.
  */
@@ -32,6 +37,7 @@ export const runProcesses = async (seed: number): Promise<Outcome> => await new 
 class ProcessRun {
   readonly #seed: number
   readonly #dice: RandomSource
+  readonly #killedGoPeers = new Set<ProcMember>()
   readonly #ledger = new Ledger()
   readonly #members: ProcMember[] = []
   readonly #work = new Set<Promise<void>>()
@@ -217,7 +223,9 @@ class ProcessRun {
     if (!member.isUp) return
     this.#note(`kill ${member.name}`)
     await member.stop('SIGKILL')
-    if (member.isGo) this.#ledger.lose(member.name, 0)
+    if (!member.isGo) return
+    this.#ledger.lose(member.name, 0)
+    this.#killedGoPeers.add(member)
   }
 
   #write (member: ProcMember): void {
@@ -276,10 +284,18 @@ class ProcessRun {
     let pinsets: ReadonlyArray<readonly Listed[] | undefined> = []
     const texts = (pins: readonly Listed[] | undefined): string =>
       pins === undefined ? 'no response' : pins.map(({ text }) => text).join('\n')
-    const same = await within(convergeTimeout, async () => {
+    const areEqual = async (): Promise<boolean> => {
       pinsets = await Promise.all(this.#members.map(async ({ base }) => await pinset(base)))
       return pinsets[0] !== undefined && new Set(pinsets.map(texts)).size === 1
-    })
+    }
+    for (const member of this.#killedGoPeers) {
+      if (await within(resyncTimeout, areEqual)) break
+      this.#note(`reset the state of ${member.name}`)
+      await member.resetState()
+      this.#ledger.lose(member.name, 0)
+      await this.#bringUp(member)
+    }
+    const same = await within(convergeTimeout, areEqual)
     const agreedAfter = performance.now() - begun
     if (!same) this.#fail('the pinsets did not converge')
     for (const [index, { name }] of this.#members.entries()) {
