@@ -8,7 +8,7 @@ interface Waiting<K, V> {
   readonly reject: (error: unknown) => void
 }
 
-const maxSyncReads = 8
+const maxSyncReads = 64
 /**
  * Threshold in ms above which a synchronous read is assumed to have waited for the disk. After such a read, all reads
  * go to worker threads for `asyncPeriod` ms.
@@ -21,6 +21,11 @@ export class GroupedGets<K, V> {
   readonly #getMany: (keys: K[]) => Promise<readonly V[]>
   /** Reads deferred to the end of this event loop iteration. Undefined until the iteration's first read. */
   #waiting: Array<Waiting<K, V>> | undefined
+  /**
+   * Whether the last iteration had several reads. The first read then waits for the others, so that their requests stay
+   * together: a pin that ran ahead would get a commit and an IPFS call of its own.
+   */
+  #wasBusy = false
   #isSlow = false
 
   /**
@@ -40,7 +45,7 @@ export class GroupedGets<K, V> {
       })
     }
     this.#waiting ??= []
-    if (isFirst && !this.#isSlow) return this.#timed(key)
+    if (isFirst && !this.#isSlow && !this.#wasBusy) return this.#timed(key)
     const { promise, resolve, reject } = Promise.withResolvers<V>()
     this.#waiting.push({ key, resolve, reject })
     return await promise
@@ -49,14 +54,16 @@ export class GroupedGets<K, V> {
   #flush (): void {
     const group = this.#waiting ?? []
     this.#waiting = undefined
-    if (this.#isSlow || group.length > maxSyncReads) void this.#readMany(group)
-    else {
-      for (const { key, resolve, reject } of group) {
-        try {
-          resolve(this.#timed(key))
-        } catch (error) {
-          reject(error)
-        }
+    this.#wasBusy = group.length > 1
+    for (const [at, { key, resolve, reject }] of group.entries()) {
+      if (this.#isSlow || group.length > maxSyncReads) {
+        void this.#readMany(group.slice(at))
+        return
+      }
+      try {
+        resolve(this.#timed(key))
+      } catch (error) {
+        reject(error)
       }
     }
   }
@@ -76,7 +83,6 @@ export class GroupedGets<K, V> {
   }
 
   async #readMany (group: ReadonlyArray<Waiting<K, V>>): Promise<void> {
-    if (group.length === 0) return
     try {
       const values = await this.#getMany(group.map(({ key }) => key))
       for (const [at, { resolve }] of group.entries()) resolve(values[at] as V)

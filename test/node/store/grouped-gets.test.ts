@@ -24,8 +24,24 @@ test('reads a few keys synchronously, and many concurrent keys in one batch on a
   const { batches, all } = setup()
   expect(await all(3)).toEqual(['0 at once', '1 at once', '2 at once'])
   expect(batches).toEqual([])
-  expect(await all(100)).toEqual(['0 at once', ...numbers(100).slice(1).map((key) => `${key} by a thread`)])
-  expect(batches).toEqual([numbers(100).slice(1)])
+  expect(await all(100)).toEqual(numbers(100).map((key) => `${key} by a thread`))
+  expect(batches).toEqual([numbers(100)])
+})
+
+test('defers the first read of an iteration only if the previous iteration had several reads', async () => {
+  let reads = 0
+  const { gets, all } = setup(() => reads++)
+  const isImmediate = async (): Promise<boolean> => {
+    const before = reads
+    const reading = gets.get(0)
+    const result = reads > before
+    await Promise.all([reading, turn()])
+    return result
+  }
+  expect(await isImmediate()).toBe(true)
+  await all(3)
+  expect(await isImmediate()).toBe(false)
+  expect(await isImmediate()).toBe(true)
 })
 
 test('moves all reads to worker threads while the disk is slow', async () => {
@@ -37,7 +53,7 @@ test('moves all reads to worker threads while the disk is slow', async () => {
   const { all } = setup(() => {
     vi.advanceTimersByTime(duration)
   })
-  expect(await all(1)).toEqual(['0 at once'])
+  expect(await all(3)).toEqual(['0 at once', '1 by a thread', '2 by a thread'])
   await turn()
   expect(await all(2)).toEqual(['0 by a thread', '1 by a thread'])
   duration = 0
@@ -55,6 +71,6 @@ test('a failed read affects only the key or the batch that was being read', asyn
   const settled = async (count: number) =>
     (await Promise.allSettled(numbers(count).map((key) => gets.get(key)))).map(({ status }) => status)
   expect(await settled(4)).toEqual(['fulfilled', 'fulfilled', 'rejected', 'fulfilled'])
-  expect(new Set((await settled(100)).slice(1))).toEqual(new Set(['rejected']))
+  expect(new Set(await settled(100))).toEqual(new Set(['rejected']))
   expect(await gets.get(1)).toBe(1)
 })
