@@ -16,6 +16,8 @@ export interface TurnsOptions {
 const chunksPerTurn = 4
 /** A request that begins within this many ms after another one has ended is part of a sequence. */
 const sequenceGap = 3
+/** The longest pause that streamed responses make for a sequence of requests, in ms. */
+const maxPause = 3
 
 /** Tracks pending requests and delays streamed responses in their favor. */
 export class ResponseScheduler {
@@ -33,6 +35,7 @@ export class ResponseScheduler {
   /** Whether a request of a sequence has begun since streamed responses last paused. */
   #hasSequence = false
   #pause: Promise<void> | undefined
+  #resumedAt = -Infinity
 
   constructor ({ patience = 2, short = 25 }: TurnsOptions = {}) {
     this.#maxWait = patience
@@ -77,14 +80,15 @@ export class ResponseScheduler {
     if (this.#last === last) this.#last = undefined
   }
 
-  /** Waits for the shortest time that a timer allows. All streamed responses share one pause. */
+  /** Waits for as long as the streamed responses have run since their last pause. All of them share one pause. */
   async #paused (): Promise<void> {
     await (this.#pause ??= new Promise((resolve) => {
       setTimeout(() => {
         this.#pause = undefined
         this.#hasSequence = false
+        this.#resumedAt = performance.now()
         resolve()
-      }, 1)
+      }, Math.min(maxPause, Math.ceil(performance.now() - this.#resumedAt)))
     }))
   }
 

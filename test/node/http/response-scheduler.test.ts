@@ -73,10 +73,30 @@ test('a streamed response pauses once for requests that follow each other, but n
   const going = turns.next().then(resumed)
   for (let count = 0; count < 5; count++) await nextTick()
   expect(resumed).not.toHaveBeenCalled()
-  vi.advanceTimersByTime(1)
+  vi.advanceTimersByTime(3)
   await going
   await turns.next()
 })
+
+test.for([[0.4, 1], [2, 2], [50, 3]] as const)(
+  'after a chunk that took %s ms, the pause is %s ms',
+  async ([chunk, pause]) => {
+    vi.useFakeTimers({ toFake: ['performance', 'setTimeout'] })
+    onTestFinished(() => void vi.useRealTimers())
+    const turns = new ResponseScheduler()
+    const pauseAfterSequence = async (): Promise<number> => {
+      turns.begin()()
+      turns.begin()()
+      const [begin, going] = [performance.now(), turns.next()]
+      vi.runAllTimers()
+      await going
+      return Math.round(performance.now() - begin)
+    }
+    await pauseAfterSequence()
+    vi.advanceTimersByTime(chunk)
+    expect(await pauseAfterSequence()).toBe(pause)
+  }
+)
 
 /**
  * Starts a test server. `/long` streams chunks until `mayEnd` returns true. Any other path responds once `respond`
