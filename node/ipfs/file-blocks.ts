@@ -254,7 +254,7 @@ export class FileBlocks implements BlockStorage {
     if (this.#unsynced === undefined) return
     const { failures } = this.#unsynced
     const lost: unknown[] = []
-    for (const [file, error] of [...failures]) {
+    for (const [file, error] of new Map(failures)) {
       const cid = cidOf(basename(file))
       // `get` reports a corrupt or unreadable block as damage, so the pins that need it fetch it again.
       const bytes = await this.get(cid)
