@@ -74,7 +74,10 @@ export async function pinUnderFaults (cluster: RaftProcesses, count: number): Pr
         isPaused = false
         starting = undefined
         await pinAt(member)
-        await eventually(() => cids.length >= enough)
+        // The rate depends on the machine, so only a lack of progress is a failure.
+        for (let before = cids.length; before < enough; before = cids.length) {
+          await eventually(() => cids.length > before)
+        }
       }
     }
   } finally {
