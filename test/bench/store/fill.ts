@@ -32,18 +32,15 @@ export class BlockWriter {
   /** The entries that belong in the key-value store. */
   readonly entries: StoreOperation[] = []
   readonly #folder: string
-  readonly #writesLeaves: boolean
   readonly #made = new Set<string>()
   readonly #leaf = Buffer.alloc(leafSize)
 
-  constructor (folder: string, writesLeaves = true) {
-    this.#writesLeaves = writesLeaves
+  constructor (folder: string) {
     this.#folder = join(folder, 'helia', 'blocks')
   }
 
   /** Writes a raw block that starts with `name`. */
   leaf (name: string): CID {
-    if (!this.#writesLeaves) return cidOf(raw.code, Buffer.from(name))
     this.#leaf.write(name.padEnd(64))
     const cid = cidOf(raw.code, this.#leaf)
     const descriptor = openSync(this.#path(cid), 'w')
@@ -80,8 +77,8 @@ export class BlockWriter {
 }
 
 /** Creates `helia` and `leveldb` in `folder`, as a peer leaves them at a graceful shutdown. Returns the bytes in use. */
-export async function fill (folder: string, files: number, writesLeaves: boolean): Promise<number> {
-  const writer = new BlockWriter(folder, writesLeaves)
+export async function fill (folder: string, files: number): Promise<number> {
+  const writer = new BlockWriter(folder)
   const roots = [writer.dag('large', Math.ceil(files / 2))]
   for (let left = Math.floor(files / 2); left > 0; left -= leavesPerPin) {
     roots.push(writer.dag(`pin ${left}`, Math.min(left, leavesPerPin)))

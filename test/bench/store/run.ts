@@ -1,13 +1,11 @@
 /**
  * Measures a daemon whose embedded store holds many block files: startup, the recount after a crash, garbage
- * collection and scrubbing. Prints a Markdown table with a linear extrapolation to 8 million files. Linux only.
+ * collection and scrubbing. Prints a Markdown table. Smaller stores are extrapolated to 8 million files. Linux only.
  *
  * node test/bench/store/run.ts [--files 100000,1000000] [--only start,recount,gc,scrub] [--program DAEMON]
- *   [--keep FOLDER] [--no-leaves]
+ *   [--keep FOLDER]
  *
- * With `--keep`, the stores stay in that folder, and later runs reuse them. `--no-leaves` omits the files of
- * the pinned leaves. Garbage collection marks these blocks without reading them, so `--only gc` can then measure the
- * memory for more blocks than the disk holds.
+ * With `--keep`, the stores stay in that folder, and later runs reuse them.
  */
 import { cp, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -27,8 +25,7 @@ const { values: flags } = parseArgs({
     files: { type: 'string', default: '100000,1000000' },
     only: { type: 'string', default: 'start,recount,gc,scrub' },
     program: { type: 'string', default: builtProgram },
-    keep: { type: 'string' },
-    'no-leaves': { type: 'boolean', default: false }
+    keep: { type: 'string' }
   }
 })
 const sizes = flags.files.split(',').map(Number)
@@ -145,7 +142,7 @@ async function scrub (run: Run): Promise<void> {
 
 async function measureStore (folder: string, files: number, record: Run['record']): Promise<void> {
   const filled = join(folder, 'bytes')
-  const bytes = Number(await readIfExists(filled) ?? await fill(folder, files, !flags['no-leaves']))
+  const bytes = Number(await readIfExists(filled) ?? await fill(folder, files))
   await writeFile(filled, String(bytes))
   for (const [name, phase] of Object.entries({ start, recount, gc, scrub })) {
     if (!flags.only.split(',').includes(name)) continue
@@ -190,7 +187,7 @@ try {
 } finally {
   if (flags.keep === undefined) await rm(root, { recursive: true, force: true })
 }
-const hasTrend = sizes.length > 1
+const hasTrend = sizes.length > 1 && Math.max(...sizes) < targetFiles
 const columns = [...sizes, ...hasTrend ? [targetFiles] : []].map((files) => files.toLocaleString('en'))
 console.log(`| Block files | ${columns.join(' | ')}${hasTrend ? ', extrapolated' : ''} |`)
 console.log(`|---|${'---|'.repeat(columns.length)}`)
