@@ -66,6 +66,8 @@ export class Upload implements AsyncIterable<Uint8Array> {
 /** Maximum number of upload bytes to drain after the response is sent, so that the client can read the response. */
 const maxDrain = 16 * 2 ** 20
 const maxDrainTime = 5000
+/** Time in ms for which the connection stays open, without being read, after `maxDrain` bytes. */
+const lingerTime = 1000
 
 /**
  * Reads and discards the rest of an upload, for a limited time, when the response is ready before the upload ends.
@@ -74,16 +76,21 @@ const maxDrainTime = 5000
 export async function drainUpload (incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
   const { promise: enough, resolve } = Promise.withResolvers<void>()
   let read = 0
+  let timer = setTimeout(resolve, maxDrainTime)
   // Remove the listener of a consumer that stopped early, because it would pause the stream again.
   incoming.removeAllListeners('data')
   incoming.on('data', (data: Uint8Array) => {
-    if ((read += data.length) > maxDrain) resolve()
+    if ((read += data.length) <= maxDrain) return
+    // Make the client's writes block first. Until they do, nginx does not look for a response, and it would report the
+    // closed connection as 502.
+    incoming.pause()
+    clearTimeout(timer)
+    timer = setTimeout(resolve, lingerTime)
   })
   incoming.once('end', resolve)
   incoming.once('close', resolve)
   outgoing.once('close', resolve)
   incoming.resume()
-  const timer = setTimeout(resolve, maxDrainTime)
   await enough
   clearTimeout(timer)
   if (!incoming.complete) {

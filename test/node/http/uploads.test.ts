@@ -7,7 +7,8 @@ import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http'
 import { request } from 'node:http'
 import { connect } from 'node:net'
 import { text } from 'node:stream/consumers'
-import { describe, expect, test, vi } from 'vitest'
+import { setImmediate as turn } from 'node:timers/promises'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { nodeTransport } from '../../../node/http/client-transport.ts'
 import type { Api } from '../../../src/api/api.ts'
 import { createApi } from '../../../src/api/api.ts'
@@ -224,6 +225,26 @@ test('sends a single response at the end if stream-channels is false', async () 
   await expect(
     collect(client.add(entries, { streamChannels: false, replicationFactorMin: 9, replicationFactorMax: 9 }))
   ).rejects.toMatchObject({ code: 500, message: expect.stringContaining('not enough peers') as string })
+})
+
+test('delivers an early error to a client that reads only when its writes block, and then disconnects it', async () => {
+  const { port } = await serve()
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
+  onTestFinished(() => {
+    vi.useRealTimers()
+  })
+  const socket = connect(port, '127.0.0.1').on('error', () => {})
+  await once(socket, 'connect')
+  socket.write(`POST /add?layout=zigzag HTTP/1.0\r\nContent-Type: ${type}\r\nContent-Length: 1000000000\r\n\r\n`)
+  while (socket.writableLength === 0 && !socket.destroyed) {
+    socket.write(Buffer.alloc(32_768))
+    await turn()
+  }
+  expect(socket.errored).toBeNull()
+  expect(String((await once(socket, 'data'))[0])).toMatch(/^HTTP\/1\.1 400 /)
+  const closed = new Promise((resolve) => socket.once('close', resolve))
+  vi.advanceTimersByTime(5000)
+  await closed
 })
 
 test('with Expect: 100-continue, refuses an unauthorized upload up front and accepts an authorized one', async () => {
