@@ -5,7 +5,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { PeerProcess } from '../processes.ts'
-import { addFile, expectAccessible, expectInside, goTo, isLive, rowOf, textFile } from './support/dashboard.ts'
+import { addFile, expectAccessible, expectInside, goTo, isLive, rowOf, taskOf, textFile } from './support/dashboard.ts'
 import { ctl, expect, idOf, test } from './support/fixtures.ts'
 
 const png = Buffer.from(
@@ -91,7 +91,7 @@ test("shows a warning in every view when this peer's disk or another peer's disk
   await small.start(bootstrap)
   for (const { base } of [node, small]) {
     await page.goto(`${base}/webui/`)
-    const task = page.getByRole('listitem').filter({ hasText: 'small is full' })
+    const task = taskOf(page, 'small is full')
     await expect(task).toContainText('It has no free space')
     await expect(task.getByRole('link')).toHaveText(base === small.base ? 'Raise the limit' : 'Show its files')
     for (const view of ['Files', 'Add', 'Settings']) {

@@ -2,7 +2,7 @@
 import { pathToFileURL } from 'node:url'
 import { run } from '../processes.ts'
 import { pagePath } from '../raft/page/build.ts'
-import { errorsOf, expectAccessible, expectInside } from './support/dashboard.ts'
+import { errorsOf, expectAccessible, expectInside, taskOf } from './support/dashboard.ts'
 import { expect, idOf, test } from './support/fixtures.ts'
 
 test('the dashboard shows the Raft voters, and a tab cannot join a Raft cluster', async ({ page, browser, cluster, tabs }) => {
@@ -19,7 +19,7 @@ test('the dashboard shows the Raft voters, and a tab cannot join a Raft cluster'
   await expect(voters.getByRole('row', { name: /second/ })).toBeVisible()
   await second.stop('SIGKILL')
   await page.setViewportSize({ width: 390, height: 800 })
-  await expect(page.getByRole('listitem').filter({ hasText: 'Files cannot be added or removed' }))
+  await expect(taskOf(page, 'Files cannot be added or removed'))
     .toContainText('There is no leader, so nothing can be pinned or unpinned. 1 of 2 voters')
   await expect(voters.getByRole('row', { name: /second unreachable/ })).toBeVisible()
   await expectInside(page)

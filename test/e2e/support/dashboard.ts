@@ -48,6 +48,9 @@ export function errorsOf (page: Page): readonly string[] {
 export const rowOf = (page: Page, text: string): Locator =>
   page.getByRole('grid', { name: 'Files' }).getByRole('row').filter({ hasText: text })
 
+/** Locates an entry under "Needs attention" in the overview. The history may have an entry with the same text. */
+export const taskOf = (page: Page, text: string): Locator => page.locator('.tasks > li').filter({ hasText: text })
+
 /** Locates a machine's card in the overview. */
 export const machineOf = (page: Page, text: string): Locator =>
   page.getByRole('list', { name: 'Machines' }).locator('> li').filter({ hasText: text })
