@@ -98,7 +98,7 @@ export class FileBlocks implements BlockStorage {
     this.storageMax = storageMax
     this.#log = log
     this.#used = new UsedSpace(folder, log)
-    this.#unsynced = sync ? new FileSync(folder) : undefined
+    this.#unsynced = sync ? new FileSync(folder, async (file) => await this.#discard(file)) : undefined
     this.#small = store === undefined ? undefined : new SmallBlocks(store, {
       sync,
       reserve: (bytes) => {
@@ -229,10 +229,14 @@ export class FileBlocks implements BlockStorage {
 
   async #write (key: string, bytes: Uint8Array): Promise<void> {
     const { folder, file } = this.#path(key)
+    const loss = this.#unsynced?.lastLoss
     const present = await stat(file).catch(() => undefined)
     // Skip the write if the file already has the right content. A damaged file is overwritten.
-    const isIntact = present?.size === bytes.length && await hasBytes(file, bytes)
-    if (isIntact && this.#unsynced?.failures.has(file) !== true) return
+    if (present?.size === bytes.length && await hasBytes(file, bytes)) {
+      // The file may have been discarded while it was read.
+      if (this.#unsynced?.lastLoss !== loss) await this.#write(key, bytes)
+      return
+    }
     const growth = bytes.length - (present?.size ?? 0)
     this.#requireSpace(growth)
     const partial = join(this.#folder, `${this.#serial++}${temporary}`)
@@ -249,24 +253,27 @@ export class FileBlocks implements BlockStorage {
     }
   }
 
-  /** First writes the files again whose sync has failed. Their content is usually still in the page cache. */
   async sync (): Promise<void> {
-    if (this.#unsynced === undefined) return
-    const { failures } = this.#unsynced
-    const lost: unknown[] = []
-    for (const [file, error] of new Map(failures)) {
-      const cid = cidOf(basename(file))
-      // `get` reports a corrupt or unreadable block as damage, so the pins that need it fetch it again.
-      const bytes = await this.get(cid)
-      if (bytes !== undefined) await this.put({ cid, bytes })
-      else if (failures.delete(file)) lost.push(error)
-    }
-    try {
-      if (lost.length > 0) throw lost[0]
-      await this.#unsynced.run()
-    } catch (error) {
+    await this.#unsynced?.run().catch((error: unknown) => {
       throw this.#mapError(error)
+    })
+  }
+
+  beginWrites (): () => Promise<void> {
+    const before = this.#unsynced?.lastLoss
+    return async () => {
+      await this.sync()
+      const loss = this.#unsynced?.lastLoss
+      if (loss !== before) throw this.#mapError(loss?.error)
     }
+  }
+
+  async #discard (file: string): Promise<void> {
+    const cid = cidOf(basename(file))
+    await this.#onDamage(async () => {
+      await this.delete(cid)
+    })
+    this.#log.warn('removed block %s, which the disk failed to sync', cid)
   }
 
   async #makeFolder (folder: string): Promise<void> {

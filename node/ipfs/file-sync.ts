@@ -12,26 +12,39 @@ const concurrency = Math.max(4, (Number(process.env['UV_THREADPOOL_SIZE']) || 0)
 const earlyBatch = 64
 const maxWaiting = 4096
 
+interface SyncLoss {
+  readonly error: unknown
+}
+
 export class FileSync {
-  /**
-   * The error of each file whose sync has failed. Such a file must be written again: Linux drops the pending write, and
-   * reports success to the next sync. `add` removes an entry, and the owner removes the entry of a file that is lost.
-   */
-  readonly failures = new Map<string, unknown>()
   readonly #root: string
+  readonly #discard: (file: string) => Promise<void>
   #files = new Set<string>()
   #folders = new Set<string>()
-  #running: Promise<void> = Promise.resolve()
+  /** The errors of the files that have yet to be discarded. */
+  readonly #failed = new Map<string, unknown>()
+  #lastLoss: SyncLoss | undefined
+  #reportedLoss: SyncLoss | undefined
+  #running: Promise<unknown> = Promise.resolve()
   #next: Promise<void> | undefined
 
-  /** @param root the parent of the folders that hold the files */
-  constructor (root: string) {
+  /**
+   * @param root the parent of the folders that hold the files
+   * @param discard removes a file whose sync has failed. A retry would not help: Linux drops the pending write, and
+   *   reports success to the next sync.
+   */
+  constructor (root: string, discard: (file: string) => Promise<void>) {
     this.#root = root
+    this.#discard = discard
+  }
+
+  /** Changes after each file that is discarded. */
+  get lastLoss (): SyncLoss | undefined {
+    return this.#lastLoss
   }
 
   /** Registers a file that was written and renamed into `folder`. Waits for a sync at `maxWaiting` files. */
   async add (folder: string, file: string): Promise<void> {
-    this.failures.delete(file)
     this.#files.add(file)
     this.#folders.add(folder)
     const isFull = this.#files.size >= maxWaiting
@@ -42,7 +55,7 @@ export class FileSync {
     if (isFull) await this.#running
   }
 
-  /** Resolves when all previously added files are on disk. Rejects for as long as there are `failures`. */
+  /** Resolves when all previously added files are on disk. Rejects if a file was discarded since the last call. */
   async run (): Promise<void> {
     if (this.#next === undefined) {
       this.#next = this.#running.then(async () => {
@@ -59,23 +72,44 @@ export class FileSync {
     await this.#running
   }
 
-  /** Never rejects. Ignores the files that have since been removed. */
-  async #syncFiles (): Promise<void> {
+  /** Never rejects. Returns the errors of the files that remain for the next batch. */
+  async #syncFiles (): Promise<readonly unknown[]> {
     const files = this.#files
     this.#files = new Set()
+    const errors: unknown[] = []
     await forEachConcurrently(files, concurrency, async (file) => {
-      await syncFile(file).catch((error: unknown) => {
-        if (codeOf(error) !== 'ENOENT') this.failures.set(file, error)
+      await this.#syncOrDiscard(file).catch((error: unknown) => {
+        this.#files.add(file)
+        errors.push(error)
       })
     })
+    return errors
+  }
+
+  /** Ignores a file that has since been removed. Rejects if the file cannot be opened or discarded. */
+  async #syncOrDiscard (file: string): Promise<void> {
+    try {
+      if (!this.#failed.has(file)) return await syncFile(file)
+    } catch (error) {
+      if (codeOf(error) === 'ENOENT') return
+      if ((error as NodeJS.ErrnoException).syscall !== 'fdatasync') throw error
+      this.#failed.set(file, error)
+    }
+    await this.#discard(file)
+    this.#lastLoss = { error: this.#failed.get(file) }
+    this.#failed.delete(file)
   }
 
   async #syncAll (): Promise<void> {
     const folders = this.#folders
     this.#folders = new Set()
     try {
-      await this.#syncFiles()
-      if (this.failures.size > 0) throw this.failures.values().next().value
+      const errors = await this.#syncFiles()
+      if (errors.length > 0) throw errors[0]
+      if (this.#lastLoss !== this.#reportedLoss) {
+        this.#reportedLoss = this.#lastLoss
+        throw this.#lastLoss?.error
+      }
       if (folders.size > 0) await forEachConcurrently([this.#root, ...folders], concurrency, syncFolder)
     } catch (error) {
       this.#folders = new Set([...folders, ...this.#folders])

@@ -29,6 +29,11 @@ export interface BlockStorage {
    * if every `put` is already durable, or if it cannot provide durability.
    */
   readonly sync?: (() => Promise<void>) | undefined
+  /**
+   * Returns a `sync` function for one upload or pin. It also rejects if the storage has failed to sync a block since
+   * this call, even if another caller has already received that error. @default `sync`
+   */
+  readonly beginWrites?: (() => () => Promise<void>) | undefined
   /** Deletes a block. Returns true if it existed. */
   delete: (cid: CID) => Promise<boolean>
   /** Yields every block as a raw CIDv1 of its multihash. */
@@ -89,6 +94,10 @@ export class MemoryBlockStorage implements BlockStorage {
   }
   async close (): Promise<void> {}
 }
+
+/** Call this before storing blocks, and the returned function to make them durable. */
+export const beginWrites = (storage: BlockStorage): () => Promise<void> =>
+  storage.beginWrites?.() ?? (async () => await storage.sync?.())
 
 /** Returns a block from the storage, or from the CID itself if it is an identity CID. */
 export const localBlock = async (storage: Pick<BlockStorage, 'get'>, cid: CID): Promise<Uint8Array | undefined> =>

@@ -22,7 +22,7 @@ import type { Block, GcOptions, IpfsConnector, IpfsPinStatus, PinProgressOptions
 import { AppRecords } from './app-records.ts'
 import type { HeliaBackend } from './backend.ts'
 import { BlockFetcher } from './block-fetcher.ts'
-import { type BlockStorage, localBlock } from './block-storage.ts'
+import { beginWrites, type BlockStorage, localBlock } from './block-storage.ts'
 import { evictUnpinned } from './evict.ts'
 import { GcGuard } from './gc-guard.ts'
 import { collectGarbage, type GcComponents } from './gc.ts'
@@ -152,8 +152,9 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
       ...this.#gcComponents(true),
       fetcher: this.#fetcher,
       write: async (blocks) => {
+        const sync = beginWrites(storage)
         await this.storeBlocks(blocks)
-        await storage.sync?.()
+        await sync()
       },
       freeSpace: () => this.#freeSpace(),
       stopped: this.#stopped.signal,
@@ -303,10 +304,11 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
 
   async *blockPutStream (blocks: AsyncIterable<Block>, { signal }: AbortOptions = {}): AsyncGenerator<CID> {
     const keys = this.#uploads.begin()
+    const sync = beginWrites(this.#storage)
     this.#measures.blockPuts++
     try {
       for await (const batch of batches(this.#written(blocks, keys, signal), ({ size }) => size, syncBatch)) {
-        await this.#storage.sync?.()
+        await sync()
         for (const { cid, size } of batch) {
           this.#measures.blocksAdded++
           this.#measures.bytesAdded += size

@@ -9,7 +9,7 @@ import type { Block, RepoGcKey } from '../ipfs.ts'
 import { ProgressWatch } from '../progress-watch.ts'
 import type { AppPin, HeliaBackend } from './backend.ts'
 import type { BlockFetcher } from './block-fetcher.ts'
-import { localBlock } from './block-storage.ts'
+import { beginWrites, localBlock } from './block-storage.ts'
 import { collectGarbage, deleteUnpinned, type GcComponents, visitStored } from './gc.ts'
 
 export interface LocalBackendComponents extends GcComponents {
@@ -140,6 +140,7 @@ async function fetchAndPin (
 ): Promise<readonly CID[]> {
   const progress = new ProgressWatch(pin.cid, pinTimeout, options.signal)
   const protection = guard.protect()
+  const sync = beginWrites(storage)
   const blocks: CID[] = []
   try {
     await walkDag(pin.cid, async (cid, { signal }, followsLinks) => {
@@ -153,7 +154,7 @@ async function fetchAndPin (
       onVisit: protection.visited,
       onBlock: (count) => progress.grew(count)
     })
-    await storage.sync?.()
+    await sync()
     await app.putPin(pin)
     return blocks
   } finally {

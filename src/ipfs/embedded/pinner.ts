@@ -8,7 +8,7 @@ import { PinTimeoutError, UnsupportedCodecError } from '../errors.ts'
 import type { Block, PinProgressOptions } from '../ipfs.ts'
 import { ProgressWatch } from '../progress-watch.ts'
 import type { BlockFetcher } from './block-fetcher.ts'
-import type { BlockStorage } from './block-storage.ts'
+import { beginWrites, type BlockStorage } from './block-storage.ts'
 import type { GcGuard, Protection } from './gc-guard.ts'
 import type { PinCheck } from './pin-check.ts'
 import type { PinRecords } from './pin-records.ts'
@@ -47,8 +47,9 @@ export class Pinner {
     try {
       const unsupported = await this.#protected(async (protection) => {
         const wanted = fault === undefined ? options : { ...options, onUnavailable: undefined }
+        const sync = beginWrites(storage)
         const unsupported = await this.#fetchDag({ ...pin, maxDepth }, protection, wanted)
-        await storage.sync?.()
+        await sync()
         // Write the record even if an unsupported codec makes the pin fail, so that the fetched blocks are protected.
         await records.put(pin.cid, maxDepth, unsupported?.message ?? (fault === undefined ? undefined : null))
         if (held === undefined) measures.ipfsPins++
@@ -76,8 +77,9 @@ export class Pinner {
     const { storage, records, measures, put } = this.#components
     await this.#protected(async (protection) => {
       for (const { cid } of blocks) protection.visited(blockKey(cid))
+      const sync = beginWrites(storage)
       await Promise.all(blocks.map(put))
-      await storage.sync?.()
+      await sync()
       await records.putRecursive(blocks.map(({ cid }) => cid))
     })
     measures.pinRequests += blocks.length

@@ -1,83 +1,112 @@
-import { mkdir, readdir, rename, rm, stat, writeFile } from 'node:fs/promises'
+import { mkdir, readdir, rename, rm, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { FileBlocks } from '../../../node/ipfs/file-blocks.ts'
 import { FileSync } from '../../../node/ipfs/file-sync.ts'
 import { silentLogger } from '../../../src/component.ts'
+import { HeliaConnector } from '../../../src/ipfs/embedded/helia.ts'
+import { pinWith } from '../../../src/pin/pin.ts'
+import { MemoryStore } from '../../../src/store/memory.ts'
+import { collect } from '../../contract/values.ts'
+import { silentNetwork } from '../../doubles/silent-network.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
-import { writerBlock } from './helia-blocks.ts'
+import { putAll, writerBlock } from './helia-blocks.ts'
 
-/** Makes the sync of a file fail while `work` runs. A later sync of the file succeeds, as it does after an I/O error. */
-async function whileFailing (file: string, work: () => Promise<void>): Promise<void> {
-  await rename(file, `${file}.away`)
-  await mkdir(file)
-  await work()
-  await rm(file, { recursive: true })
-  await rename(`${file}.away`, file)
+/** Replaces a file with one that can be opened, but not synced. */
+async function breakSync (file: string): Promise<void> {
+  await rm(file)
+  await symlink('/dev/null', file)
 }
+const syncError = { syscall: 'fdatasync' }
 
 describe('FileSync', () => {
-  const write = async (folder: string, count: number): Promise<readonly string[]> =>
-    await Promise.all(Array.from({ length: count }, async (_, index) => {
-      await writeFile(join(folder, String(index)), 'content')
-      return join(folder, String(index))
-    }))
+  async function written (count: number) {
+    const folder = await temporaryFolder()
+    const discard = vi.fn(async (file: string) => await rm(file))
+    const sync = new FileSync(folder, discard)
+    const files = Array.from({ length: count }, (_, index) => join(folder, String(index)))
+    for (const file of files) await writeFile(file, 'content')
+    const addAll = async (): Promise<void> => {
+      for (const file of files) await sync.add(folder, file)
+    }
+    return { sync, discard, addAll, first: join(folder, '0') }
+  }
 
   it('ignores a file that was deleted before its sync', async () => {
-    const folder = await temporaryFolder()
-    const files = new FileSync(folder)
-    for (const file of await write(folder, 3)) await files.add(folder, file)
-    await rm(join(folder, '1'))
-    await expect(Promise.all([files.run(), files.run(), files.run()])).resolves.toHaveLength(3)
+    const { sync, addAll, first } = await written(3)
+    await addAll()
+    await rm(first)
+    await expect(Promise.all([sync.run(), sync.run(), sync.run()])).resolves.toHaveLength(3)
   })
 
-  it('reports the failure of an early batch to every caller, until the file is written again', async () => {
-    const folder = await temporaryFolder()
-    const files = new FileSync(folder)
-    const written = await write(folder, 64)
-    const broken = join(folder, '0')
-    await whileFailing(broken, async () => {
-      for (const file of written) await files.add(folder, file)
-      await files.idle()
-    })
-    for (let caller = 0; caller < 2; caller++) await expect(files.run()).rejects.toMatchObject({ code: 'EISDIR' })
-    await files.add(folder, broken)
-    await expect(files.run()).resolves.toBeUndefined()
+  it('discards a file that fails in an early batch, and reports the error to the next caller', async () => {
+    const { sync, discard, addAll, first } = await written(64)
+    await breakSync(first)
+    await addAll()
+    await sync.idle()
+    expect(discard.mock.calls).toEqual([[first]])
+    await expect(sync.run()).rejects.toMatchObject(syncError)
+    await expect(sync.run()).resolves.toBeUndefined()
+  })
+
+  it('does not trust a later sync of a failed file that could not be discarded', async () => {
+    const { sync, discard, addAll, first } = await written(1)
+    await breakSync(first)
+    await addAll()
+    discard.mockRejectedValueOnce(new Error('read-only'))
+    await expect(sync.run()).rejects.toThrow('read-only')
+    await rm(first)
+    await writeFile(first, 'content')
+    await expect(sync.run()).rejects.toMatchObject(syncError)
+    expect(discard).toHaveBeenCalledTimes(2)
+  })
+
+  it('keeps a file that cannot be opened, and rejects until it is synced', async () => {
+    const { sync, discard, addAll, first } = await written(1)
+    await addAll()
+    await rename(first, `${first}.away`)
+    await mkdir(first)
+    for (let caller = 0; caller < 2; caller++) await expect(sync.run()).rejects.toMatchObject({ code: 'EISDIR' })
+    await rm(first, { recursive: true })
+    await rename(`${first}.away`, first)
+    await expect(sync.run()).resolves.toBeUndefined()
+    expect(discard).not.toHaveBeenCalled()
   })
 })
 
-describe('FileBlocks after a failed sync', async () => {
+describe('the embedded store after a failed sync', async () => {
   const block = await writerBlock(1)
 
-  async function failedSync (): Promise<{ readonly blocks: FileBlocks, readonly file: string }> {
+  /** The sync of the first stored block fails, and an unrelated caller receives that error. */
+  async function failingStore (): Promise<{ readonly ipfs: HeliaConnector, readonly storage: FileBlocks }> {
     const folder = await temporaryFolder()
-    const blocks = await FileBlocks.open(folder, 10_000_000n, silentLogger.forComponent('test'))
-    onTestFinished(() => blocks.close())
-    await blocks.put(block)
-    const file = join(folder, (await readdir(folder, { recursive: true })).find((name) => name.includes('/')) ?? '')
-    await whileFailing(file, async () => await expect(blocks.sync()).rejects.toMatchObject({ code: 'EISDIR' }))
-    return { blocks, file }
+    const storage = await FileBlocks.open(folder, 10_000_000n, silentLogger.forComponent('test'))
+    const put = storage.put.bind(storage)
+    vi.spyOn(storage, 'put').mockImplementationOnce(async (stored) => {
+      await put(stored)
+      await breakSync(join(folder, (await readdir(folder, { recursive: true })).find((name) => /\//.test(name)) ?? ''))
+      await expect(storage.sync()).rejects.toMatchObject(syncError)
+    })
+    const network = { ...silentNetwork, fetch: async () => block.bytes }
+    const ipfs = new HeliaConnector({ storage, store: new MemoryStore(), network, logger: silentLogger })
+    onTestFinished(() => ipfs.stop())
+    return { ipfs, storage }
   }
 
-  it('writes the block to a new file before the next sync succeeds', async () => {
-    const { blocks, file } = await failedSync()
-    const before = await stat(file)
-    await blocks.sync()
-    expect((await stat(file)).ino).not.toBe(before.ino)
-    expect(await blocks.get(block.cid)).toEqual(block.bytes)
-    expect(await blocks.size()).toBe(BigInt(block.bytes.length))
+  it('fails the upload, removes the block, and stores it on the next attempt', async () => {
+    const { ipfs, storage } = await failingStore()
+    await expect(putAll(ipfs, block)).rejects.toMatchObject(syncError)
+    expect(await collect(storage.all())).toEqual([])
+    await putAll(ipfs, block)
+    expect(await storage.get(block.cid)).toEqual(block.bytes)
   })
 
-  it('reports the block as damaged if its content is gone, and then accepts writes again', async () => {
-    const { blocks, file } = await failedSync()
-    const onDamage = vi.fn(async (remove: () => Promise<unknown>) => void await remove())
-    blocks.onDamage(onDamage)
-    await writeFile(file, new Uint8Array(block.bytes.length))
-    await expect(blocks.sync()).rejects.toMatchObject({ code: 'EISDIR' })
-    expect(onDamage).toHaveBeenCalledOnce()
-    expect(await blocks.has(block.cid)).toBe(false)
-    await blocks.put(block)
-    await blocks.sync()
-    expect(await blocks.get(block.cid)).toEqual(block.bytes)
+  it('fails the pin, and fetches the block again on the next attempt', async () => {
+    const { ipfs, storage } = await failingStore()
+    const pin = pinWith(block.cid)
+    await expect(ipfs.pin(pin)).rejects.toMatchObject(syncError)
+    expect(await ipfs.pinStatus(pin)).toBe('unpinned')
+    await ipfs.pin(pin)
+    expect(await storage.get(block.cid)).toEqual(block.bytes)
   })
 })
