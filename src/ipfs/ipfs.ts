@@ -33,7 +33,7 @@ export type IpfsPinStatus = 'recursive' | 'direct' | 'indirect' | 'unpinned'
 export interface Block {
   readonly cid: CID
   readonly bytes: Uint8Array
-  /** Set if this process has computed the CID from the bytes. It is never sent to other peers. @internal */
+  /** True if this process computed the CID from the bytes. This flag is never sent to other peers. @internal */
   readonly isVerified?: boolean | undefined
 }
 

@@ -8,7 +8,7 @@ import type { ServerKind } from './server.ts'
 
 const contentNames = contentRows.map(({ name }) => name)
 const mainNames = ['accept', 'list', 'one', 'memory', 'restart']
-const rowNames = [...mainNames, 'raft', 'newcomer', 'add', 'small', 'api', ...contentNames]
+export const rowNames = [...mainNames, 'raft', 'newcomer', 'add', 'small', 'api', ...contentNames]
 const targetNames = [...mainNames, 'raft', 'add', ...contentNames]
 
 /** The options as returned by `parseArgs`. */

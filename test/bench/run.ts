@@ -1,16 +1,4 @@
-/**
- * npm run bench -- [--pins 20000] [--clients 32] [--rounds 3] [--only accept,list,one,memory,restart,raft,newcomer,add,small,api,…] [--imported 80000] [--add 256] [--content 512] [--small 20000]
- *   [--newcomer-pins 20000] [--newcomer-limit 150] [--url name=http://host:port]… [--pid name=PID]… [--only-urls] [--no-go] [--built | --program FILE] [--report FILE.html] [--profile FOLDER]
- *   Measures a fresh peer with a mock kubo, a Go peer if GO_CLUSTER_BIN is set, and every server given by --url (servers.ts).
- * npm run bench -- --targets   only the measurements that have a target, from the build, with 100,000 pins
- * npm run bench -- --million [--go]   the same with 1,000,000 pins in one round, for pinswarm only unless --go is given; the new peer joins the server that accepted them
- * npm run bench -- --browser [--rounds 3] [--only member,pins,content,tabs,scroll,size] [--pins 20000,100000] [--profile FOLDER]   tabs (browser.ts)
- * npm run bench -- --sync [--rounds 3] [--pins 20000,100000] [--batch 1]   syncs a pinset into a fresh Node peer (sync.ts)
- * npm run bench -- --raft [--pins 20000]   three peers with Raft, pinswarm and Go (raft.ts)
- * npm run bench -- --rewards               audits and settlement; it writes 10 GiB (rewards.ts)
- * npm run bench -- --idle PROGRAM [--pins 2000]   idle peers of this build and of another release (idle.ts)
- * npm run bench -- --costs   baseline costs on this machine: signature, hash, fsync, round trip (costs.ts)
- */
+/** The command line of `npm run bench`. See docs/reference/performance.md. */
 import { mkdir, writeFile } from 'node:fs/promises'
 import { availableParallelism, cpus, loadavg, totalmem } from 'node:os'
 import { parseArgs } from 'node:util'
@@ -20,7 +8,7 @@ import { figures } from './figures.ts'
 import { idleLines } from './idle.ts'
 import { closeAll } from './kinds.ts'
 import type { RawOptions } from './options.ts'
-import { serverBenchOptions } from './options.ts'
+import { rowNames, serverBenchOptions } from './options.ts'
 import { profileLines } from './profile.ts'
 import { raftLines } from './raft.ts'
 import { reportHtml } from './report.ts'
@@ -29,8 +17,48 @@ import { benchServers } from './servers.ts'
 import { syncLines } from './sync.ts'
 import { tableOf, tableText } from './table.ts'
 
+const usage = `Usage: npm run bench -- [options]
+
+Measures pinswarm, and also Go IPFS Cluster if GO_CLUSTER_BIN names the folder with its programs.
+
+Rows:
+  --only NAMES            a comma-separated selection of ${rowNames.join(', ')}
+  --targets               the rows that have a target, from the build, with 100,000 pins
+  --million [--go]        1,000,000 pins in one round; --go includes Go
+  --rounds N              report the medians of N rounds (3)
+
+Load:
+  --pins N                pins to submit (20000)
+  --imported N            pins to import before the start (0)
+  --clients N             concurrent connections (32)
+  --add MIB               size of the upload with the mock kubo (256)
+  --content MIB           size of the file in the content rows (512)
+  --small N               number of small files (20000)
+  --newcomer-pins N       pins that a new peer syncs (20000)
+  --newcomer-limit SECS   time limit for that sync (150)
+
+Servers:
+  --built                 run pinswarm from dist/ instead of the sources
+  --program FILE          run another build of ipfs-cluster-service
+  --no-go                 leave out Go
+  --url NAME=URL          include a running server; --pid NAME=PID adds its CPU time and memory
+  --only-urls             measure only these servers
+
+Output:
+  --report FILE           write an HTML report
+  --profile FOLDER        write CPU profiles
+
+Other benchmarks:
+  --browser [--only member,pins,content,tabs,scroll,size] [--pins 20000,100000]   browser tabs
+  --sync [--pins 20000,100000] [--batch 1]   syncing a pinset to a new peer
+  --raft [--pins 20000]                      three Raft peers
+  --rewards                                  audits and settlement; writes 10 GiB
+  --idle PROGRAM [--pins 2000]               idle peers of this build and of another release
+  --costs                                    signatures, hashes, fsync and round trips on this machine`
+
 const { values } = parseArgs({
   options: {
+    help: { type: 'boolean', short: 'h', default: false },
     pins: { type: 'string' },
     clients: { type: 'string', default: '32' },
     rounds: { type: 'string' },
@@ -98,7 +126,8 @@ async function servers (raw: RawOptions): Promise<void> {
   if (failures.length > 0 || interrupt.signal.aborted) process.exit(1)
 }
 
-if (values.browser) {
+if (values.help) console.log(usage)
+else if (values.browser) {
   const pins = (values.pins ?? '20000,100000').split(',').map(Number)
   const lines = await benchBrowser({
     rounds: Number(values.rounds ?? 3),

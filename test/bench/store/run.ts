@@ -72,7 +72,7 @@ async function markClosed (folder: string, bytes: number): Promise<void> {
 async function measure ({ peer, record }: Run, name: string, work: () => Promise<void>): Promise<void> {
   const [logged, cpu] = [peer.log().length, cpuTime(peer.pid())]
   let [ownPeak, residentPeak] = [0, 0]
-  // Take samples, because the kernel's own peak includes the start, at which LevelDB reads the log of the new store.
+  // Sample the memory, because the kernel's peak value includes startup, when LevelDB replays the new store's log.
   const sampling = setInterval(() => {
     ownPeak = Math.max(ownPeak, privateMemory(peer.pid()) ?? 0)
     residentPeak = Math.max(residentPeak, residentMemory(peer.pid()) ?? 0)

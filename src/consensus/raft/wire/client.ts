@@ -104,8 +104,8 @@ export class RaftClient {
   }
 
   /**
-   * Rejects while a Go peer is starting. It serves Raft before it has set up RPC, and crashes if it applies an entry in
-   * between. That period lasts seconds if one of its peers is unreachable.
+   * Rejects while a Go peer is starting. A Go peer accepts Raft messages before its RPC is ready, and crashes if it
+   * applies an entry during that window. The window lasts several seconds if another peer is unreachable.
    */
   async #requireStarted (peer: PeerId, options: AbortOptions): Promise<void> {
     try {
