@@ -22,8 +22,8 @@ import { type Listed, nameOf, pin, pinset, unpin } from './rest.ts'
  */
 const convergeTimeout = 240_000
 /**
- * The time in ms after which a Go peer that was killed must sync again. If the kill interrupted a sync, it never fetches
- * the rest (see "Behavior of Go peers" in docs/contributors/protocol.md).
+ * The time in ms after which a Go peer must sync again from an empty state. It can diverge permanently after an
+ * interrupted sync or a concurrent merge (see "Behavior of Go peers" in docs/contributors/protocol.md).
  */
 const resyncTimeout = 60_000
 /**
@@ -37,7 +37,6 @@ export const runProcesses = async (seed: number): Promise<Outcome> => await new 
 class ProcessRun {
   readonly #seed: number
   readonly #dice: RandomSource
-  readonly #killedGoPeers = new Set<ProcMember>()
   readonly #ledger = new Ledger()
   readonly #members: ProcMember[] = []
   readonly #work = new Set<Promise<void>>()
@@ -223,9 +222,7 @@ class ProcessRun {
     if (!member.isUp) return
     this.#note(`kill ${member.name}`)
     await member.stop('SIGKILL')
-    if (!member.isGo) return
-    this.#ledger.lose(member.name, 0)
-    this.#killedGoPeers.add(member)
+    if (member.isGo) this.#ledger.lose(member.name, 0)
   }
 
   #write (member: ProcMember): void {
@@ -288,11 +285,11 @@ class ProcessRun {
       pinsets = await Promise.all(this.#members.map(async ({ base }) => await pinset(base)))
       return pinsets[0] !== undefined && new Set(pinsets.map(texts)).size === 1
     }
-    for (const member of this.#killedGoPeers) {
+    for (const member of this.#members.filter(({ isGo }) => isGo)) {
       if (await within(resyncTimeout, areEqual)) break
       this.#note(`reset the state of ${member.name}`)
+      // Its acknowledged changes are still required, because the other peers have had time to fetch them.
       await member.resetState()
-      this.#ledger.lose(member.name, 0)
       await this.#bringUp(member)
     }
     const same = await within(convergeTimeout, areEqual)
