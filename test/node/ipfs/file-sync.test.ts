@@ -101,6 +101,15 @@ describe('the embedded store after a failed sync', async () => {
     expect(await storage.get(block.cid)).toEqual(block.bytes)
   })
 
+  it('reports the removed block as damage', async () => {
+    const { storage } = await failingStore()
+    const onDamage = vi.fn(async (remove: () => Promise<void>) => await remove())
+    storage.onDamage(onDamage)
+    await storage.put(block)
+    expect(onDamage).toHaveBeenCalledOnce()
+    expect(await storage.has(block.cid)).toBe(false)
+  })
+
   it('fails the pin, and fetches the block again on the next attempt', async () => {
     const { ipfs, storage } = await failingStore()
     const pin = pinWith(block.cid)
