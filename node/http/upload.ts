@@ -81,8 +81,8 @@ export async function drainUpload (incoming: IncomingMessage, outgoing: ServerRe
   incoming.removeAllListeners('data')
   incoming.on('data', (data: Uint8Array) => {
     if ((read += data.length) <= maxDrain) return
-    // Make the client's writes block first. Until they do, nginx does not look for a response, and it would report the
-    // closed connection as 502.
+    // Apply backpressure before closing. nginx reads the response only after a write blocks, and returns 502 if the
+    // connection closes first.
     incoming.pause()
     clearTimeout(timer)
     timer = setTimeout(resolve, lingerTime)

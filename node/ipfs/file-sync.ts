@@ -21,7 +21,7 @@ export class FileSync {
   readonly #discard: (file: string) => Promise<void>
   #files = new Set<string>()
   #folders = new Set<string>()
-  /** The errors of the files that have yet to be discarded. */
+  /** Files that failed to sync and are not yet discarded, mapped to their errors. */
   readonly #failed = new Map<string, unknown>()
   #lastLoss: SyncLoss | undefined
   #reportedLoss: SyncLoss | undefined
@@ -38,7 +38,7 @@ export class FileSync {
     this.#discard = discard
   }
 
-  /** Changes after each file that is discarded. */
+  /** The most recent sync failure. Each discarded file creates a new object, so callers can compare it by identity. */
   get lastLoss (): SyncLoss | undefined {
     return this.#lastLoss
   }
@@ -72,7 +72,7 @@ export class FileSync {
     await this.#running
   }
 
-  /** Never rejects. Returns the errors of the files that remain for the next batch. */
+  /** Syncs the pending files. Requeues the files that need a retry, and returns their errors. Never rejects. */
   async #syncFiles (): Promise<readonly unknown[]> {
     const files = this.#files
     this.#files = new Set()

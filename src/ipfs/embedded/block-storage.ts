@@ -95,7 +95,7 @@ export class MemoryBlockStorage implements BlockStorage {
   async close (): Promise<void> {}
 }
 
-/** Call this before storing blocks, and the returned function to make them durable. */
+/** Starts a series of writes. Returns a function that syncs them to disk. */
 export const beginWrites = (storage: BlockStorage): () => Promise<void> =>
   storage.beginWrites?.() ?? (async () => await storage.sync?.())
 
