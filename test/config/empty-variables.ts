@@ -1,6 +1,6 @@
 /**
  * Lists how a Go peer handles each environment variable that is set but empty, as with `VAR: ${UNSET}` in a Compose
- * file. The lists are derived from the Go source code, and test/interop/empty-variables.test.ts verifies them against
+ * file. The lists are derived from the Go source code, and test/interop/go-programs/empty-variables.test.ts verifies them against
  * the Go program.
  */
 import type { Json, JsonObject } from '../../src/config/json.ts'

@@ -5,10 +5,10 @@ import { cp } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createIdentity } from '../../node/folder/identity.ts'
 import type { RaftJson } from '../../src/api/json/raft.ts'
-import { type MockKuboProcess, startMockKuboProcess } from '../bench/mock-kubo-process.ts'
 import { Link } from '../chaos/processes/link.ts'
 import { output, type Side } from '../interop/members.ts'
 import { createGoPeer, type DaemonProcess, newSecret } from '../interop/programs.ts'
+import { type MockKuboProcess, startMockKuboProcess } from '../kubo/mock-process.ts'
 import { createPeerProcess, freePort } from '../processes.ts'
 
 export interface RaftProcess extends DaemonProcess, Endpoint {

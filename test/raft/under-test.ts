@@ -1,7 +1,7 @@
 /** Test helpers for a Raft cluster of real processes. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, onTestFailed, onTestFinished } from 'vitest'
-import { freshCid } from '../bench/load.ts'
+import { freshCid } from '../bench/load/load.ts'
 import { pinnedAt, wait } from '../interop/members.ts'
 import { eventually, type RaftProcess, RaftProcesses } from './processes.ts'
 

@@ -1,5 +1,5 @@
 /** Collects the values of each browser benchmark measurement across rounds. */
-import { median } from '../load.ts'
+import { median } from '../load/load.ts'
 
 export class Figures {
   readonly #values = new Map<string, number[]>()

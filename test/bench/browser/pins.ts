@@ -5,7 +5,7 @@
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { join } from 'node:path'
-import { fillStore } from '../sync.ts'
+import { fillStore } from '../components/sync.ts'
 import type { Figures } from './figures.ts'
 import { benchList } from './list.ts'
 import { profiled } from './profile.ts'

@@ -4,7 +4,7 @@
  * tasks that start within a frame are summed. The result includes a small tracing overhead.
  */
 import type { CDPSession, Page } from 'playwright'
-import { quantile } from '../load.ts'
+import { quantile } from '../load/load.ts'
 import type { Figures } from './figures.ts'
 import { profiled } from './profile.ts'
 import type { BrowserHarness } from './tabs.ts'

@@ -1,5 +1,5 @@
 /** The figures of the content rows. */
-import type { Figure } from '../table.ts'
+import type { Figure } from '../report/table.ts'
 
 export const contentFigures = {
   replicate: { title: '`add --local`, until the other two peers have it, s', better: 'lower', target: 1.5 },

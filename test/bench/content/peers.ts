@@ -3,7 +3,7 @@ import type { DaemonProcess } from '../../interop/programs.ts'
 import { createGoPeer, createKubo, newSecret } from '../../interop/programs.ts'
 import type { PeerProcess } from '../../processes.ts'
 import { createPeerProcess, freePort } from '../../processes.ts'
-import { addressOf, peerEnv } from '../kinds.ts'
+import { addressOf, peerEnv } from '../servers/kinds.ts'
 import type { ContentFigure } from './figures.ts'
 
 export type ScenarioName = 'content' | 'link' | 'link-pins' | 'holders'

@@ -1,6 +1,6 @@
 /** Replication, upload, download and memory of three peers on loopback. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { cpuTime, residentMemory } from '../proc.ts'
+import { cpuTime, residentMemory } from '../process/proc.ts'
 import { add, download, isPinned, TestFile, until, untilPeers } from './client.ts'
 import type { ContentSettings, Peers, RecordFigure } from './peers.ts'
 

@@ -1,7 +1,7 @@
 /** Pins from many concurrent clients, and measures response time, time until kubo has the pins, and CPU per pin. */
-import { pinRun } from '../load.ts'
-import { costOf, withCosts } from '../proc.ts'
-import type { Server } from '../server.ts'
+import { pinRun } from '../load/load.ts'
+import { costOf, withCosts } from '../process/proc.ts'
+import type { Server } from '../servers/server.ts'
 import type { RowContext } from './row.ts'
 
 /** Fills the server with pins, and returns one of their CIDs. */

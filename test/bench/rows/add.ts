@@ -1,10 +1,10 @@
 /** Uploads random bytes to a two-peer cluster with mock kubos, and to a pinswarm peer with its embedded store. */
 import { newSecret } from '../../interop/programs.ts'
-import { addRun, call } from '../load.ts'
-import { costOf, untilIdle, withCosts } from '../proc.ts'
-import { nameProfile } from '../profile.ts'
-import type { Server } from '../server.ts'
-import { withServer } from '../server.ts'
+import { addRun, call } from '../load/load.ts'
+import { costOf, untilIdle, withCosts } from '../process/proc.ts'
+import { nameProfile } from '../process/profile.ts'
+import type { Server } from '../servers/server.ts'
+import { withServer } from '../servers/server.ts'
 import type { OwnRow, RowContext } from './row.ts'
 
 async function untilTwoPeers ({ base }: Server): Promise<void> {

@@ -2,10 +2,10 @@
  * Measures a separately started peer under load from many concurrent clients. The clients first add pins, then read
  * single pins and statuses, and finally read full listings.
  */
-import { onConnections } from '../connection.ts'
-import type { FigureName } from '../figures.ts'
-import { call, pinRun, quantile } from '../load.ts'
-import { withServer } from '../server.ts'
+import { onConnections } from '../load/connection.ts'
+import { call, pinRun, quantile } from '../load/load.ts'
+import type { FigureName } from '../report/figures.ts'
+import { withServer } from '../servers/server.ts'
 import type { OwnRow } from './row.ts'
 
 const clients = 64

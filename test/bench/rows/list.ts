@@ -1,6 +1,6 @@
 /** Measures full listings read by one client. */
-import { readListing } from '../connection.ts'
-import { costOf, withCosts } from '../proc.ts'
+import { readListing } from '../load/connection.ts'
+import { costOf, withCosts } from '../process/proc.ts'
 import type { ServerRow } from './row.ts'
 
 const listings = [

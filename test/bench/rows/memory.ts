@@ -1,5 +1,5 @@
 /** Measures the server's resident memory after the pinning and listing benchmarks, and its peak resident memory. */
-import { peakMemory, residentMemory } from '../proc.ts'
+import { peakMemory, residentMemory } from '../process/proc.ts'
 import type { ServerRow } from './row.ts'
 
 export const memory: ServerRow = {

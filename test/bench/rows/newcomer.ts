@@ -4,9 +4,9 @@
  */
 import { sleep } from '../../contract/waiting.ts'
 import { newSecret } from '../../interop/programs.ts'
-import { call, pinRun } from '../load.ts'
-import type { Server, ServerKind } from '../server.ts'
-import { withServer } from '../server.ts'
+import { call, pinRun } from '../load/load.ts'
+import type { Server, ServerKind } from '../servers/server.ts'
+import { withServer } from '../servers/server.ts'
 import type { OwnRow, RowContext } from './row.ts'
 
 const names = {

@@ -4,8 +4,8 @@ import { once } from 'node:events'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { end } from '../../processes.ts'
-import { onConnections } from '../connection.ts'
-import { median, quantile } from '../load.ts'
+import { onConnections } from '../load/connection.ts'
+import { median, quantile } from '../load/load.ts'
 import type { ServerRow } from './row.ts'
 
 /** Duration of a run in ms. Long enough to cover several listings and the gaps between them. */
@@ -30,7 +30,11 @@ export const one: ServerRow = {
   measure: async ({ record: note }, { base }, sample) => {
     note('one', median(await times(base, sample)))
     // Use a separate process, so that reading the listings does not block the measured client.
-    const reader = spawn(process.execPath, [join(import.meta.dirname, '../list-reader.ts'), base, '/pins?local=true'], {
+    const reader = spawn(process.execPath, [
+      join(import.meta.dirname, '../load/list-reader.ts'),
+      base,
+      '/pins?local=true'
+    ], {
       stdio: ['ignore', 'pipe', 'inherit']
     })
     try {

@@ -1,7 +1,7 @@
 /** Sends the first pins of a new three-peer Raft cluster to its leader. */
-import { pinRun } from '../load.ts'
-import { costOf, untilIdle, withCosts } from '../proc.ts'
-import { leaderAmong, withCluster } from '../raft.ts'
+import { leaderAmong, withCluster } from '../components/raft.ts'
+import { pinRun } from '../load/load.ts'
+import { costOf, untilIdle, withCosts } from '../process/proc.ts'
 import type { OwnRow } from './row.ts'
 
 const maxPins = 5000

@@ -2,8 +2,8 @@
  * Stops the server gracefully, restarts it on the same folder, and measures the time until it reports its IPFS
  * identity.
  */
-import { call } from '../load.ts'
-import { cpuTime } from '../proc.ts'
+import { call } from '../load/load.ts'
+import { cpuTime } from '../process/proc.ts'
 import type { ServerRow } from './row.ts'
 
 export const restart: ServerRow = {

@@ -2,8 +2,8 @@
  * Types for the individual benchmarks, which are called "rows" after the rows of the results table. Each one exercises
  * a server and produces one or more measurements.
  */
-import type { FigureName } from '../figures.ts'
-import type { OpenOptions, Server, ServerKind } from '../server.ts'
+import type { FigureName } from '../report/figures.ts'
+import type { OpenOptions, Server, ServerKind } from '../servers/server.ts'
 
 /** The settings and helpers that are passed to each benchmark. */
 export interface RowContext {

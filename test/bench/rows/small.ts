@@ -1,8 +1,8 @@
 /** Uploads a folder of small files to a single peer, backed by kubo or by pinswarm's embedded store. */
-import { addSmallRun } from '../load.ts'
-import { costText, withCosts } from '../proc.ts'
-import type { Server } from '../server.ts'
-import { withServer } from '../server.ts'
+import { addSmallRun } from '../load/load.ts'
+import { costText, withCosts } from '../process/proc.ts'
+import type { Server } from '../servers/server.ts'
+import { withServer } from '../servers/server.ts'
 import type { OwnRow, RowContext } from './row.ts'
 
 /** Measures one upload, after a smaller run that warms up the peer and its IPFS backend. */

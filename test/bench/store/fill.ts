@@ -15,7 +15,7 @@ import { openLevelStore } from '../../../node/store/level-store.ts'
 import { blockKey } from '../../../src/ipfs/block.ts'
 import { pinWith } from '../../../src/pin/pin.ts'
 import type { StoreOperation } from '../../../src/store/store.ts'
-import { fillStoreWith } from '../sync.ts'
+import { fillStoreWith } from '../components/sync.ts'
 
 const leafSize = 11_000
 const leavesPerPin = 16

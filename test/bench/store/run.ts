@@ -15,9 +15,9 @@ import { parseArgs } from 'node:util'
 import { readIfExists } from '../../../node/system/files.ts'
 import { newSecret } from '../../interop/programs.ts'
 import { createPeerProcess, editConfig, type PeerProcess } from '../../processes.ts'
-import { builtProgram } from '../kinds.ts'
-import { median } from '../load.ts'
-import { cpuTime, privateMemory, residentMemory } from '../proc.ts'
+import { median } from '../load/load.ts'
+import { cpuTime, privateMemory, residentMemory } from '../process/proc.ts'
+import { builtProgram } from '../servers/kinds.ts'
 import { BlockWriter, fill } from './fill.ts'
 
 const { values: flags } = parseArgs({

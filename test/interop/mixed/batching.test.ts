@@ -3,7 +3,7 @@
  * and a graceful shutdown commits the pending batch.
  */
 import { beforeAll, describe, expect, test, vi } from 'vitest'
-import { call, freshCid } from '../../bench/load.ts'
+import { call, freshCid } from '../../bench/load/load.ts'
 import { has, needs } from '../../prerequisites.ts'
 import type { Member, MixedCluster } from '../members.ts'
 import { pinnedAt, startMixed, wait } from '../members.ts'

@@ -3,7 +3,7 @@
  * status from every peer, whichever implementation is queried.
  */
 import { beforeAll, describe, expect, test, vi } from 'vitest'
-import { call, freshCid } from '../../bench/load.ts'
+import { call, freshCid } from '../../bench/load/load.ts'
 import { has, needs } from '../../prerequisites.ts'
 import { run } from '../../processes.ts'
 import type { MixedCluster } from '../members.ts'

@@ -3,8 +3,8 @@
  * peer applies only the writes of peers that it trusts.
  */
 import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { call, freshCid } from '../../bench/load.ts'
-import { startMockKuboProcess } from '../../bench/mock-kubo-process.ts'
+import { call, freshCid } from '../../bench/load/load.ts'
+import { startMockKuboProcess } from '../../kubo/mock-process.ts'
 import { has, needs } from '../../prerequisites.ts'
 import { createPeerProcess, editConfig } from '../../processes.ts'
 import type { MixedCluster } from '../members.ts'

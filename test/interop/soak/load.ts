@@ -2,7 +2,7 @@
  * Generates load for the soak test by sending pins and unpins to one peer at a steady rate, as long as that peer
  * responds.
  */
-import { call, freshCid, quantile } from '../../bench/load.ts'
+import { call, freshCid, quantile } from '../../bench/load/load.ts'
 import type { Member } from '../members.ts'
 import type { SoakLedger } from './ledger.ts'
 

@@ -1,4 +1,4 @@
-/** Runs the `@example` code of the API reference. test/e2e/examples.spec.ts runs the example for browsers. */
+/** Runs the `@example` code of the API reference. test/e2e/examples/library.spec.ts runs the example for browsers. */
 import { execFile } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -2,15 +2,15 @@
  * Tests the benchmark tool: its results table, its report, and a small end-to-end run.
  */
 import { describe, expect, test, vi } from 'vitest'
-import { type FigureName, figures } from '../../bench/figures.ts'
-import type { RawOptions } from '../../bench/options.ts'
-import { serverBenchOptions } from '../../bench/options.ts'
-import { sharesOf } from '../../bench/profile.ts'
-import { reportHtml } from '../../bench/report.ts'
-import type { ServerKind } from '../../bench/server.ts'
-import { benchServers } from '../../bench/servers.ts'
-import type { Results, TableRow } from '../../bench/table.ts'
-import { tableOf, tableText } from '../../bench/table.ts'
+import { sharesOf } from '../../bench/process/profile.ts'
+import { type FigureName, figures } from '../../bench/report/figures.ts'
+import { reportHtml } from '../../bench/report/report.ts'
+import type { Results, TableRow } from '../../bench/report/table.ts'
+import { tableOf, tableText } from '../../bench/report/table.ts'
+import type { RawOptions } from '../../bench/servers/options.ts'
+import { serverBenchOptions } from '../../bench/servers/options.ts'
+import { benchServers } from '../../bench/servers/rounds.ts'
+import type { ServerKind } from '../../bench/servers/server.ts'
 
 const raw = (more: Partial<RawOptions> = {}): RawOptions => ({
   clients: '8',

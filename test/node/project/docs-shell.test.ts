@@ -71,7 +71,7 @@ const placeholders: ReadonlyArray<readonly [RegExp, string]> = [
 
 /** Blocks that are run by other tests, or that start the test suite itself. */
 const excluded: ReadonlyArray<readonly [page: RegExp, begin: RegExp]> = [
-  // These blocks are run by test/interop/from-go.test.ts.
+  // These blocks are run by test/interop/go-programs/from-go.test.ts.
   [/from-go/, /^/],
   [/README/, /^\$GO\//],
   [/README|development/, /^(?:npm (?:test|run (?:check|test|bench|size|fuzz))|GO_CLUSTER_BIN)/]

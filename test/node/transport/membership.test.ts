@@ -1,6 +1,6 @@
 /**
  * Tests a Node peer's webrtc-direct listener without a cluster secret, and its persisted certificate. Refused
- * connections are tested in test/e2e/membership.spec.ts.
+ * connections are tested in test/e2e/tabs/membership.spec.ts.
  */
 import { multiaddr } from '@multiformats/multiaddr'
 import { readFile, stat, writeFile } from 'node:fs/promises'

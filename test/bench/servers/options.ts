@@ -1,0 +1,119 @@
+/** Parses the command line of the server benchmark. */
+import { existsSync } from 'node:fs'
+import { has } from '../../prerequisites.ts'
+import { contentRows } from '../content/rows.ts'
+import type { RowSettings } from '../rows/row.ts'
+import { builtProgram, externalKind, go, pinswarmKind } from './kinds.ts'
+import type { ServerKind } from './server.ts'
+
+const contentNames = contentRows.map(({ name }) => name)
+const mainNames = ['accept', 'list', 'one', 'memory', 'restart']
+export const rowNames = [...mainNames, 'raft', 'newcomer', 'add', 'small', 'api', ...contentNames]
+const targetNames = [...mainNames, 'raft', 'add', ...contentNames]
+
+/** The options as returned by `parseArgs`. */
+export interface RawOptions {
+  readonly pins?: string | undefined
+  readonly clients: string
+  readonly rounds?: string | undefined
+  readonly imported?: string | undefined
+  readonly add: string
+  readonly content?: string | undefined
+  readonly small?: string | undefined
+  readonly only: string
+  readonly url: readonly string[]
+  readonly pid: readonly string[]
+  readonly 'only-urls': boolean
+  readonly 'newcomer-pins'?: string | undefined
+  readonly 'newcomer-limit'?: string | undefined
+  readonly million: boolean
+  readonly go: boolean
+  readonly targets: boolean
+  readonly built: boolean
+  readonly program?: string | undefined
+  readonly 'no-go'?: boolean
+  readonly profile?: string | undefined
+}
+
+export interface ServerBenchOptions {
+  readonly kinds: readonly ServerKind[]
+  readonly pins: number
+  readonly clients: number
+  readonly rounds: number
+  readonly rows: ReadonlySet<string>
+  /** The time after which a row is stopped and reported as failed, in ms. */
+  readonly rowTimeout: number
+  readonly settings: RowSettings
+}
+
+const pair = (text: string): [string, string] => {
+  const at = text.indexOf('=')
+  if (at < 1) throw new Error(`expected name=value, got ${text}`)
+  return [text.slice(0, at), text.slice(at + 1)]
+}
+
+/** Parses a positive integer, or throws an error that names the option. */
+function count (name: string, text: string): number {
+  const value = Number(text)
+  if (!Number.isInteger(value) || value < 1) throw new Error(`--${name} must be a positive integer, got ${text}`)
+  return value
+}
+
+function rowsOf ({ only, million, targets }: RawOptions): ReadonlySet<string> {
+  const defaults = targets ? targetNames : million ? [...mainNames, 'newcomer'] : rowNames
+  const names = only.split(',').filter((name) => name !== '')
+  const known = rowNames.filter((name) => names.includes(name))
+  if (known.length < names.length) throw new Error(`--only accepts ${rowNames.join(', ')}; got ${only}`)
+  return new Set(known.length === 0 ? defaults : known)
+}
+
+/**
+ * Returns the servers to measure: pinswarm, then the Go peer if it is installed and enabled, then the `--url` servers.
+ */
+function kindsOf (options: RawOptions): readonly ServerKind[] {
+  const pids = new Map(options.pid.map(pair))
+  const others = options.url.map(pair).map(([name, base]) =>
+    externalKind(name, base, pids.has(name) ? count('pid', pids.get(name) ?? '') : undefined)
+  )
+  if (options['only-urls']) return others
+  const program = options.program ?? (options.built || options.targets ? builtProgram : undefined)
+  if (program !== undefined && !existsSync(program)) {
+    throw new Error(`${program} does not exist; run \`npm run build\` first`)
+  }
+  // The Go peer takes hours for a million pins, so --million includes it only if --go is given.
+  return [
+    pinswarmKind(program),
+    ...has('go') && options['no-go'] !== true && (!options.million || options.go) ? [go] : [],
+    ...others
+  ]
+}
+
+/** Validates the options. Throws an error that names the invalid option. */
+export function serverBenchOptions (options: RawOptions): ServerBenchOptions {
+  const pins = count('pins', options.pins ?? (options.million ? '1000000' : '20000'))
+  const kinds = kindsOf(options)
+  if (kinds.length === 0) throw new Error('--only-urls requires at least one --url')
+  return {
+    kinds,
+    pins,
+    clients: count('clients', options.clients),
+    rounds: count('rounds', options.rounds ?? (options.million ? '1' : '3')),
+    rows: rowsOf(options),
+    rowTimeout: options.targets ? 180_000 : 86_400_000,
+    settings: {
+      onlyTargets: options.targets,
+      importedPins: options.imported === undefined ? options.targets ? 80_000 : 0 : count('imported', options.imported),
+      contentMebibytes: count('content', options.content ?? '512'),
+      addMebibytes: count('add', options.add),
+      smallFiles: count('small', options.small ?? '20000'),
+      newcomerPins: count(
+        'newcomer-pins',
+        options['newcomer-pins'] ?? String(options.million ? pins : Math.min(pins, 20_000))
+      ),
+      joinRound: options.million,
+      newcomerLimit: count('newcomer-limit', options['newcomer-limit'] ?? (options.million ? '900' : '150')),
+      profile: options.profile,
+      newcomers: kinds.filter((kind) => kind.controlled)
+    }
+  }
+}

@@ -1,0 +1,162 @@
+/** Tests the dashboard with a peer running in the tab, starting from a join link. */
+import type { Page } from '@playwright/test'
+import { join } from 'node:path'
+import type { PeerProcess } from '../../processes.ts'
+import { addFile, drop, errorsOf, expectAccessible, goTo, isLive, rowOf, textFile } from '../support/dashboard.ts'
+import { ctl, expect, idOf, root, statusesOf, test } from '../support/fixtures.ts'
+import { serveFolder } from '../support/static-site.ts'
+
+/** Opens the dashboard that a peer serves, with a join link. */
+const openLink = async (page: Page, node: PeerProcess, fragment: string): Promise<void> => {
+  await page.goto(`${node.base}/webui/#${fragment}`)
+}
+
+test('a tab that joins by link can add and unpin files, and keeps its pins after a reload', async ({ page, cluster }) => {
+  const errors = errorsOf(page)
+  const node = await cluster.peer('node')
+  const link = await cluster.link([node])
+  await openLink(page, node, link)
+  await expect(page.getByRole('heading', { name: 'Join ipfs-cluster' })).toBeVisible()
+  // The secret is removed from the URL and the browser history immediately.
+  expect(page.url()).not.toContain('join=')
+  await expect(page.getByText('Member: can add and remove pins')).toBeVisible()
+  await expect(page.getByText('trusted_peers')).toBeVisible()
+  await expectAccessible(page)
+  await page.getByRole('button', { name: 'Join' }).click()
+  await isLive(page)
+  await goTo(page, 'Files')
+  await expect(page.getByRole('heading', { name: 'Nothing is pinned yet' })).toBeVisible()
+
+  const cid = await addFile(page, textFile('from-tab.txt', 'kept by a tab'))
+  await expect(page.getByText('1 of 1 durable copy, plus 1 browser tab')).toBeVisible()
+  await expect(page.getByRole('region', { name: 'Text of from-tab.txt' })).toHaveText('kept by a tab')
+  await expectAccessible(page)
+  const { id } = await idOf(node)
+  await expect.poll(async () => (await statusesOf(node, cid))[id]).toBe('pinned')
+
+  await goTo(page, 'Files')
+  await expect(rowOf(page, 'from-tab.txt')).toContainText('One copy')
+  await drop(page, [textFile('dropped.txt', 'dropped')])
+  await page.getByRole('button', { name: 'Add dropped.txt' }).click()
+  await expect(page.getByRole('region', { name: 'Uploads' }).getByRole('link')).toHaveCount(2)
+
+  await page.reload()
+  await isLive(page)
+  await goTo(page, 'Files')
+  await expect(rowOf(page, 'from-tab.txt')).toBeVisible()
+  await rowOf(page, 'from-tab.txt').getByRole('link').click()
+  await page.getByRole('button', { name: 'Unpin' }).click()
+  await expect.poll(async () => await ctl(node, 'pin', 'ls')).not.toContain(cid)
+  await page.getByRole('button', { name: 'Undo' }).click()
+  await expect.poll(async () => await ctl(node, 'pin', 'ls')).toContain(cid)
+  expect(errors).toEqual([])
+})
+
+test('asks for the secret if the link omits it, and asks again after a reload unless it was saved', async ({ page, cluster }) => {
+  const node = await cluster.peer('node')
+  const link = await cluster.link([node])
+  const fields = JSON.parse(Buffer.from(link.slice('join='.length), 'base64url').toString()) as Record<string, unknown>
+  delete fields['s']
+  await openLink(page, node, `join=${Buffer.from(JSON.stringify(fields)).toString('base64url')}`)
+  await page.getByLabel('Cluster secret').fill('abc')
+  await page.getByRole('button', { name: 'Join' }).click()
+  await expect(page.getByText('64 characters')).toBeVisible()
+  await page.getByLabel('Cluster secret').fill(cluster.secret)
+  await page.getByLabel('Remember the secret on this device').uncheck()
+  await expectAccessible(page)
+  await page.getByRole('button', { name: 'Join' }).click()
+  await isLive(page)
+
+  await page.reload()
+  await expect(page.getByLabel('Cluster secret')).toBeVisible()
+  await expectAccessible(page)
+  await page.getByLabel('Cluster secret').fill(cluster.secret)
+  await page.getByRole('button', { name: 'Start' }).click()
+  await isLive(page)
+})
+
+test('a second tab shares the first tab’s peer and keeps working after the first tab closes', async ({ page, cluster }) => {
+  const node = await cluster.peer('node')
+  await openLink(page, node, await cluster.link([node]))
+  await page.getByRole('button', { name: 'Join' }).click()
+  await isLive(page)
+  await addFile(page, textFile('first.txt', 'from the first tab'))
+  const second = await page.context().newPage()
+  const errors = errorsOf(second)
+  await second.goto(`${node.base}/webui/#/pins`)
+  await isLive(second)
+  await expect(rowOf(second, 'first.txt')).toBeVisible()
+  const cid = await addFile(second, textFile('second.txt', 'from the second tab'))
+  await expect(second.getByRole('region', { name: 'Text of second.txt' })).toHaveText('from the second tab')
+  await goTo(page, 'Files')
+  await expect(rowOf(page, 'second.txt')).toBeVisible()
+  expect(await ctl(node, 'pin', 'ls')).toContain(cid)
+
+  await page.close()
+  await addFile(second, textFile('third.txt', 'after the first tab closed'))
+  await expect.poll(async () => await ctl(node, 'pin', 'ls')).toContain('third.txt')
+  expect(errors).toEqual([])
+})
+
+test('lists the missing browser requirements on an insecure origin', async ({ cluster, launchOptions, playwright }) => {
+  const node = await cluster.peer('node')
+  // Opens the dashboard under the host name cluster.test, which is insecure: without HTTPS, only localhost is a secure
+  // context.
+  const browser = await playwright.chromium.launch({
+    ...launchOptions,
+    args: [...launchOptions.args ?? [], '--host-resolver-rules=MAP cluster.test 127.0.0.1']
+  })
+  try {
+    const page = await (await browser.newContext()).newPage()
+    await page.goto(`${node.base.replace('127.0.0.1', 'cluster.test')}/webui/#${await cluster.link([node])}`)
+    await expect(page.getByText('a secure context (HTTPS or localhost)')).toBeVisible()
+    await expect(page.getByRole('button', { name: 'Join' })).toBeHidden()
+    await expectAccessible(page)
+  } finally {
+    await browser.close()
+  }
+})
+
+test('reports a damaged join link and offers the other ways to connect', async ({ page, cluster }) => {
+  const node = await cluster.peer('node')
+  await openLink(page, node, 'join=broken')
+  await expect(page.getByText('the join link is damaged')).toBeVisible()
+  await expectAccessible(page)
+  await page.getByLabel('REST API URL').fill(node.base)
+  await page.getByRole('button', { name: 'Connect' }).click()
+  await isLive(page)
+})
+
+test('reports unreachable peers, keeps showing the pinset and reconnects', async ({ page, cluster }) => {
+  const node = await cluster.peer('node')
+  await openLink(page, node, await cluster.link([node]))
+  await page.getByRole('button', { name: 'Join' }).click()
+  await isLive(page)
+  await addFile(page, textFile('stays.txt', 'stays'))
+  await goTo(page, 'Files')
+  await node.stop()
+  await expect(page.getByText('No cluster peer is reachable.')).toBeVisible()
+  await expect(rowOf(page, 'stays.txt')).toBeVisible()
+  await node.start()
+  await isLive(page)
+})
+
+test('does not run scripts in a pinned image when a static server hosts the dashboard', async ({ page }) => {
+  const site = await serveFolder(join(root, 'dist/webui'))
+  try {
+    await page.goto(site.url)
+    await expect(page.getByRole('heading', { name: 'Choose a peer' })).toBeVisible()
+    // Simulates "Open image in new tab" on a preview. The new document has the dashboard's origin, so a script in it
+    // could read the stored cluster secret.
+    const popup = page.waitForEvent('popup')
+    await page.evaluate(() => {
+      const picture =
+        `<svg xmlns="http://www.w3.org/2000/svg"><script>localStorage.setItem('ran', 'yes')</script><text y="20">picture</text></svg>`
+      open(URL.createObjectURL(new Blob([picture], { type: 'image/svg+xml' })))
+    })
+    await expect((await popup).getByText('picture')).toBeVisible()
+    expect(await page.evaluate(() => localStorage.getItem('ran'))).toBeNull()
+  } finally {
+    await site.close()
+  }
+})

@@ -1,0 +1,50 @@
+/**
+ * Checks that a cross-origin page cannot modify a local peer that has no authentication. The test sends the kinds of
+ * request that browsers allow without a CORS preflight.
+ */
+import { freePort } from '../../processes.ts'
+import { ctl, expect, test } from '../support/fixtures.ts'
+
+const cid = 'bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky'
+
+test('a cross-origin page cannot pin or add unless CORS allows its origin', async ({ page, cluster, site }) => {
+  const port = await freePort()
+  const closed = await cluster.peer('closed', {
+    env: { CLUSTER_IPFSPROXY_LISTENMULTIADDRESS: `/ip4/127.0.0.1/tcp/${port}` }
+  })
+  const open = await cluster.peer('open', {
+    env: {
+      CLUSTER_RESTAPI_CORSALLOWEDORIGINS: new URL(site.url).origin,
+      CLUSTER_RESTAPI_CORSALLOWEDMETHODS: 'GET,POST'
+    }
+  })
+  await page.goto(`${site.url}lab/`)
+  const send = async (urls: readonly string[]): Promise<void> => {
+    await page.evaluate(async (all) => {
+      const upload = new FormData()
+      upload.append('file', new Blob(['from a page']), 'a.txt')
+      for (const url of all) {
+        await fetch(url, { method: 'POST', mode: 'no-cors', ...url.includes('/add?') ? { body: upload } : {} })
+      }
+      // Also load the URLs as images, because those requests carry neither an Origin nor a Referer header.
+      for (const url of all) {
+        const image = new Image()
+        image.referrerPolicy = 'no-referrer'
+        await new Promise((resolve) => {
+          image.onload = image.onerror = resolve
+          image.src = url
+        })
+      }
+    }, urls)
+  }
+  const proxy = `http://127.0.0.1:${port}/api/v0`
+  await send([
+    `${closed.base}/pins/${cid}`,
+    `${closed.base}/add?name=x`,
+    `${proxy}/pin/add?arg=${cid}`,
+    `${proxy}/add?name=x`
+  ])
+  expect(await ctl(closed, 'pin', 'ls')).toBe('')
+  await send([`${open.base}/pins/${cid}`])
+  expect(await ctl(open, 'pin', 'ls')).toContain(cid)
+})

@@ -1,0 +1,46 @@
+/** Opens a pinned static website through the gateway, by its share link and on a host of its own. */
+import { mkdir, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { editConfig, freePort } from '../../processes.ts'
+import { ctl, expect, test } from '../support/fixtures.ts'
+
+const files = {
+  'index.html': `<!doctype html><link rel="stylesheet" href="assets/style.css"><h1></h1><img src="assets/dot.svg">
+<script type="module" src="assets/main.js"></script>`,
+  'assets/style.css': 'h1 { color: rgb(0, 128, 0) }',
+  'assets/dot.svg': '<svg xmlns="http://www.w3.org/2000/svg" width="7" height="7"/>',
+  'assets/main.js': `import { title } from './title.js'\ndocument.querySelector('h1').textContent = title`,
+  'assets/title.js': `export const title = await (await fetch('assets/title.txt')).text()`,
+  'assets/title.txt': 'It works',
+  '_redirects': '/old / 302'
+}
+
+test('a website has its styles and scripts, and cannot use the API', async ({ page, cluster }, testInfo) => {
+  const folder = testInfo.outputPath('site')
+  await mkdir(join(folder, 'assets'), { recursive: true })
+  for (const [name, text] of Object.entries(files)) await writeFile(join(folder, name), text)
+  const port = await freePort()
+  const peer = await cluster.peer('one', { env: { CLUSTER_GATEWAY_LISTENMULTIADDRESS: `/ip4/127.0.0.1/tcp/${port}` } })
+  const cid = (await ctl(peer, 'add', '-Q', '-r', folder)).trim()
+
+  const visit = async (url: string, origin: string): Promise<void> => {
+    await page.goto(url)
+    await expect(page.getByRole('heading')).toHaveText('It works')
+    await expect(page.getByRole('heading')).toHaveCSS('color', 'rgb(0, 128, 0)')
+    await expect(page.getByRole('img')).toHaveJSProperty('naturalWidth', 7)
+    const read = async (api: string): Promise<unknown> => [
+      window.origin,
+      await fetch(`${api}/allocations`).then(() => 'read', () => 'blocked')
+    ]
+    expect(await page.evaluate(read, peer.base)).toEqual([origin, 'blocked'])
+  }
+  await page.goto(`${peer.base}/webui/#/pins/${cid}`)
+  await page.getByRole('button', { name: 'Share', exact: true }).click()
+  await page.getByRole('button', { name: 'Create link' }).click()
+  const link = await page.getByRole('dialog').getByRole('link').innerText()
+  await visit(link, 'null')
+
+  await editConfig(peer, 'gateway', { sites: { 'blog.localhost': cid } })
+  await expect.poll(peer.log).toContain('gateway.sites')
+  await visit(`http://blog.localhost:${port}/old`, `http://blog.localhost:${port}`)
+})
