@@ -3,10 +3,11 @@
  * runs, so it lacks the functions that V8 compiles on their first call.
  */
 import { readFileSync } from 'node:fs'
-import { rename, rm, writeFile } from 'node:fs/promises'
+import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Script } from 'node:vm'
 import { crc32 } from 'node:zlib'
+import { rename } from '../system/rename.ts'
 
 /** The time after which a missing cache is written, in ms. By then, the functions that a start needs are compiled. */
 const saveDelay = 5000

@@ -35,6 +35,8 @@ const poolSize = 'UV_THREADPOOL_SIZE'
  * if the system lacks `execve`.
  */
 export function leanHeap (percent = 100): void {
+  // On Windows, `execve` exists, but prints a warning and throws.
+  if (process.platform === 'win32') return
   const chosen = [...process.execArgv, process.env['NODE_OPTIONS'] ?? ''].join(' ')
   if (/--(?:max|min)[-_]semi[-_]space[-_]size/.test(chosen)) return
   const flags = [
@@ -49,5 +51,5 @@ export function leanHeap (percent = 100): void {
       [poolSize]: '16',
       ...process.env
     })
-  } catch { /* execve is unavailable on Windows and in some sandboxes: keep V8's defaults */ }
+  } catch { /* execve is unavailable in some sandboxes: keep V8's defaults */ }
 }

@@ -3,7 +3,6 @@
  * Badger, Raft's BoltDB), and a Go peer's LevelDB has a different layout. The Go peer's data is never modified. If the
  * folder contains such data but no pinswarm state, the peer refuses to start unless `--resync` is given.
  */
-import { rename } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import type { Config } from '../../src/config/config.ts'
 import { foreignEngines } from '../../src/config/sections/datastore.ts'
@@ -11,6 +10,7 @@ import { layoutOf } from '../../src/replica/store/layout.ts'
 import { namesIn } from '../store/level-folder.ts'
 import { openLevelStore } from '../store/level-store.ts'
 import { hasStore } from '../store/replace-store.ts'
+import { rename } from '../system/rename.ts'
 import type { Folder } from './folder.ts'
 
 /** Thrown if the folder contains a Go peer's state but no pinswarm state. */

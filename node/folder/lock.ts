@@ -15,13 +15,14 @@
  * by LevelDB's own lock, which the OS releases when the process exits.
  */
 import { randomBytes } from 'node:crypto'
-import { link, readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
+import { link, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { bootId } from '../system/boot-id.ts'
 import { chownToFolder } from '../system/chown.ts'
 import { codeOf, readIfExists } from '../system/files.ts'
 import { processStart } from '../system/process-start.ts'
+import { rename } from '../system/rename.ts'
 
 /** The folder is in use by another process. */
 export class FolderLockedError extends Error {

@@ -7,6 +7,7 @@ import type { AddressInfo, ListenOptions, Server } from 'node:net'
 import { connect } from 'node:net'
 import { errorText } from '../../src/component.ts'
 import { InvalidConfigError } from '../../src/errors.ts'
+import { socketAddress, socketPath } from '../system/unix-socket.ts'
 
 /** Returns true if any address in `all` listens on IPv4 with the same port as `address`. */
 function sharesPort (address: string, all: readonly string[]): boolean {
@@ -26,10 +27,7 @@ export async function listenOptions (
 ): Promise<ListenOptions> {
   const invalid = (reason: string, cause?: unknown): InvalidConfigError =>
     new InvalidConfigError(key, `${address}: ${reason}`, { cause })
-  if (address.startsWith('/unix/')) {
-    const path = address.slice('/unix'.length)
-    return { path: (/^\/%2f/i.test(path) ? decodeURIComponent(path) : path).replace(/^\/{2,}/, '/') }
-  }
+  if (address.startsWith('/unix/')) return { path: socketPath(address) }
   let components
   try {
     components = multiaddr(address).getComponents()
@@ -88,7 +86,7 @@ export async function listen (server: Server, options: ListenOptions, key: strin
 export function addressOf (server: Server): string | undefined {
   const bound = server.address()
   if (bound === null) return undefined
-  if (typeof bound === 'string') return `/unix${bound}`
+  if (typeof bound === 'string') return socketAddress(bound)
   const { family, address, port }: AddressInfo = bound
   return `/${family === 'IPv6' ? 'ip6' : 'ip4'}/${address}/tcp/${port}`
 }

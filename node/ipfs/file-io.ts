@@ -10,7 +10,6 @@ const open = promisify(fs.open)
 const read = promisify(fs.read)
 const write = promisify(fs.write)
 const fdatasync = promisify(fs.fdatasync)
-export const rename = promisify(fs.rename)
 export const stat = promisify(fs.stat)
 export const unlink = promisify(fs.unlink)
 

@@ -1,7 +1,7 @@
 /**
  * Raft storage in `consensus.raft.data_folder`: one LevelDB for the log, one for the pinset, and the snapshot files.
  */
-import { realpath, rename, rm } from 'node:fs/promises'
+import { realpath, rm } from 'node:fs/promises'
 import { dirname, join, resolve, sep } from 'node:path'
 import type { Logger } from '../../src/component.ts'
 import { errorText } from '../../src/component.ts'
@@ -17,6 +17,7 @@ import { openLevelStore } from '../store/level-store.ts'
 import { makeFolder } from '../system/chown.ts'
 import { readIfExists, writeAtomic } from '../system/files.ts'
 import { syncFolder } from '../system/fsync-directory.ts'
+import { rename } from '../system/rename.ts'
 import { SnapshotFolder } from './snapshot-files.ts'
 
 /**

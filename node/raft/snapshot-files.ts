@@ -3,7 +3,7 @@
  * followed by a CRC-32 checksum.
  */
 import { randomBytes } from 'node:crypto'
-import { type FileHandle, open, rename, rm } from 'node:fs/promises'
+import { type FileHandle, open, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import type { Position } from '../../src/consensus/raft/core/messages.ts'
@@ -13,6 +13,7 @@ import { namesIn } from '../store/level-folder.ts'
 import { chownToFolder, makeFolder } from '../system/chown.ts'
 import { codeOf } from '../system/files.ts'
 import { syncFolder } from '../system/fsync-directory.ts'
+import { rename } from '../system/rename.ts'
 
 const chunkBytes = 64 << 10
 const sumBytes = 4

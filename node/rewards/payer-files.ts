@@ -2,7 +2,7 @@
  * Files of the payer, the peer that calculates rewards. `rewards.json` holds the reward terms, and `rewards/<epoch>/`
  * holds the payout files of one reward period (epoch).
  */
-import { mkdir, rename, rm, stat } from 'node:fs/promises'
+import { mkdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { decodeText, parseJsonText } from '../../src/input/text.ts'
 import type { PayerFiles } from '../../src/rewards/epoch-ends.ts'
@@ -11,6 +11,7 @@ import { readTerms, type Terms } from '../../src/rewards/policy.ts'
 import type { Folder } from '../folder/folder.ts'
 import { exists } from '../folder/setup.ts'
 import { bytesIfExists, readIfExists, writeAtomic } from '../system/files.ts'
+import { rename } from '../system/rename.ts'
 
 export const termsName = 'rewards.json'
 

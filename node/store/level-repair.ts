@@ -4,10 +4,11 @@
  * afterwards.
  */
 import { ClassicLevel } from 'classic-level'
-import { readdir, readFile, rename } from 'node:fs/promises'
+import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { StoreError } from '../../src/store/errors.ts'
 import { makeFolder } from '../system/chown.ts'
+import { rename } from '../system/rename.ts'
 import { damagedError, openError } from './level-errors.ts'
 import { markOpen } from './level-folder.ts'
 import type { Table } from './level-table.ts'

@@ -3,10 +3,11 @@
  * moved up once complete. If the process is killed meanwhile, the next open finishes the replacement. The store's own
  * folder is never renamed, because it could be a symlink or a mount point.
  */
-import { readdir, rename, rm, rmdir } from 'node:fs/promises'
+import { readdir, rm, rmdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { makeFolder } from '../system/chown.ts'
 import { syncFolder } from '../system/fsync-directory.ts'
+import { rename } from '../system/rename.ts'
 import { namesIn } from './level-folder.ts'
 
 /** Name of the subfolder in which the new store is built. This subfolder is discarded after an interruption. */

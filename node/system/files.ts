@@ -1,9 +1,10 @@
 /** Small file system helpers. */
 import { randomBytes } from 'node:crypto'
 import type { FileHandle } from 'node:fs/promises'
-import { open, readFile, rename, rm, stat } from 'node:fs/promises'
+import { open, readFile, rm, stat } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { ownerOf } from './chown.ts'
+import { rename } from './rename.ts'
 
 /** Returns the code of a failed system call, such as `ENOENT` or `EACCES`. */
 export const codeOf = (error: unknown): string | undefined =>

@@ -12,6 +12,7 @@ import { abortWith } from '../../../src/async/signals.ts'
 import { nameOfBytes } from '../../../src/encoding/file-names.ts'
 import type { FileMetadata } from '../../../src/ipfs/dag/unixfs-node.ts'
 import { codeOf } from '../../system/files.ts'
+import { retryWhileInUse } from '../../system/rename.ts'
 import { UsageError } from './command.ts'
 import { onDisk } from './upload-files.ts'
 
@@ -50,11 +51,13 @@ async function writeAtomically (
   try {
     await make(onDisk(partial))
     await restore(partial, node)
-    // Check and rename synchronously, so that no other downloaded file can take the name in between.
-    if (!existed && lstatSync(onDisk(path), { throwIfNoEntry: false }) !== undefined) return false
-    renameSync(onDisk(partial), onDisk(path))
-    isWritten = true
-    return true
+    isWritten = await retryWhileInUse(() => {
+      // Check and rename synchronously, so that no other downloaded file can take the name in between.
+      if (!existed && lstatSync(onDisk(path), { throwIfNoEntry: false }) !== undefined) return false
+      renameSync(onDisk(partial), onDisk(path))
+      return true
+    })
+    return isWritten
   } finally {
     if (!isWritten) await rm(onDisk(partial), { force: true })
   }

@@ -5,6 +5,7 @@ import { isIP } from 'node:net'
 import type { Environment } from '../../../src/config/config.ts'
 import type { Endpoint } from '../../http/client-transport.ts'
 import type { Libp2pHttpClient } from '../../http/libp2p-http.ts'
+import { socketPath } from '../../system/unix-socket.ts'
 import { UsageError } from './command.ts'
 
 /** Options for reaching the API over libp2p, used for hosts that end in /p2p/<peer ID>. */
@@ -89,7 +90,7 @@ async function endpointsAt (
   libp2p: Libp2pOptions | undefined
 ): Promise<readonly Endpoint[]> {
   const protocol = https ? 'https' : 'http'
-  if (text.startsWith('/unix/')) return [{ protocol, socketPath: text.slice('/unix'.length).replace(/^\/{2,}/, '/') }]
+  if (text.startsWith('/unix/')) return [{ protocol, socketPath: socketPath(text) }]
   const { kind, host, port, rest } = partsOf(text, https)
   if (kind === 'p2p' || kind === 'ipfs') throw new UsageError('error : APIAddr only includes a Peer ID')
   if (libp2p !== undefined && (rest.includes('p2p') || rest.includes('ipfs') || kind === 'dnsaddr')) {

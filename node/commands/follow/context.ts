@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import type { Environment } from '../../../src/config/config.ts'
 import type { Folder } from '../../folder/folder.ts'
 import { folderAt } from '../../folder/folder.ts'
+import { socketAddress } from '../../system/unix-socket.ts'
 import type { ProcessContext } from '../service/program.ts'
 
 export interface FollowContext extends ProcessContext {
@@ -34,7 +35,7 @@ export function clusterFolder (base: string, name: string): Folder {
 }
 
 /** Returns the default API listen address of a follower. An environment variable can override it. */
-export const socketAddress = (folder: Folder): string => `/unix${folder.at('api-socket')}`
+export const apiAddress = (folder: Folder): string => socketAddress(folder.at('api-socket'))
 
 /** Prints that the follower is not initialized, and returns the exit code. */
 export function notInitialized ({ name, out }: FollowContext): number {

@@ -16,7 +16,7 @@ import { isObject, lowerFields } from '../../../src/encoding/object-fields.ts'
 import type { Loaded } from '../../folder/folder.ts'
 import { loadFolder, readDocument } from '../../folder/folder.ts'
 import type { FollowContext } from './context.ts'
-import { socketAddress } from './context.ts'
+import { apiAddress } from './context.ts'
 import type { FollowSettings, SettingFlags } from './settings.ts'
 import { settingsOf, storedSettings } from './settings.ts'
 
@@ -86,7 +86,7 @@ export async function loadFollower (
       return withLocalSettings(
         full,
         { ipfs: given.ipfs === 'config' ? kept.ipfs : given.ipfs, maxStorage: kept.maxStorage },
-        socketAddress(folder)
+        apiAddress(folder)
       )
     }
   })

@@ -1,9 +1,9 @@
 /** `ipfs-cluster-service identity new`: gives a copied peer folder its own identity. */
-import { rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Folder } from '../../folder/folder.ts'
 import { createIdentity, saveIdentity } from '../../folder/identity.ts'
 import { exists } from '../../folder/setup.ts'
+import { rename } from '../../system/rename.ts'
 import type { ServiceContext } from './context.ts'
 import { CommandError, doing } from './context.ts'
 import { loadConfig, withLock } from './folder-access.ts'
