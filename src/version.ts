@@ -3,8 +3,11 @@
 /** The Go IPFS Cluster version whose wire format, API and files this peer implements. */
 export const referenceVersion = '1.1.6'
 /** The pinswarm version. A test checks that it matches package.json. */
-export const ownVersion = '0.2.0'
+export const ownVersion = '0.4.0'
 /** The version that the command-line programs and `/version` report. */
 export const version = `${referenceVersion}+pinswarm.${ownVersion}`
-/** Returns true if a peer's reported version is a pinswarm version. */
+/**
+ * Returns true if a peer's reported version is a pinswarm version. The number does not show what a peer supports:
+ * release 0.3.0 reports 0.2.0.
+ */
 export const isOwnVersion = (reported: string): boolean => reported.includes('+pinswarm.')

@@ -38,29 +38,32 @@ async function expectComplete (peer: NodePeer): Promise<void> {
   }, { timeout: 45_000, interval: 100 })
 }
 
-it.for(['0.1.0', '0.2.0'])('keeps the pins and content of version %s through gc and a restart', async (version) => {
-  const folder = await temporaryFolder()
-  await promisify(execFile)('tar', ['-xzf', join(import.meta.dirname, `${version}.tar.gz`), '-C', folder])
-  // Read the pin records first, because a running peer would write lost ones again.
-  const store = await openLevelStore(join(folder, 'helia/pins'))
-  const records = await collect(new PinRecords(store).all())
-  await store.close()
-  expect(records).toMatchObject([{ maxDepth: -1, isIncomplete: false }, { maxDepth: -1, isIncomplete: false }])
+it.for(['0.1.0', '0.2.0', '0.3.0'])(
+  'keeps the pins and content of version %s through gc and a restart',
+  async (version) => {
+    const folder = await temporaryFolder()
+    await promisify(execFile)('tar', ['-xzf', join(import.meta.dirname, `${version}.tar.gz`), '-C', folder])
+    // Read the pin records first, because a running peer would write lost ones again.
+    const store = await openLevelStore(join(folder, 'helia/pins'))
+    const records = await collect(new PinRecords(store).all())
+    await store.close()
+    expect(records).toMatchObject([{ maxDepth: -1, isIncomplete: false }, { maxDepth: -1, isIncomplete: false }])
 
-  const peer = await start(folder)
-  await expectComplete(peer)
+    const peer = await start(folder)
+    await expectComplete(peer)
 
-  const helia = await peer.helia()
-  const storedTexts = async (): Promise<string[]> => {
-    const texts = []
-    for await (const { bytes } of helia.blockstore.getAll()) texts.push(await textOf(bytes))
-    return texts
+    const helia = await peer.helia()
+    const storedTexts = async (): Promise<string[]> => {
+      const texts = []
+      for await (const { bytes } of helia.blockstore.getAll()) texts.push(await textOf(bytes))
+      return texts
+    }
+    const before = await storedTexts()
+    await helia.gc()
+    const after = await storedTexts()
+    expect(before.filter((text) => !after.includes(text))).toEqual([expect.stringContaining(unpinnedText)])
+    await peer.stop()
+
+    await expectComplete(await start(folder))
   }
-  const before = await storedTexts()
-  await helia.gc()
-  const after = await storedTexts()
-  expect(before.filter((text) => !after.includes(text))).toEqual([expect.stringContaining(unpinnedText)])
-  await peer.stop()
-
-  await expectComplete(await start(folder))
-})
+)
