@@ -95,14 +95,15 @@ test('drops events for a client that does not read, and notifies it with events:
     expect(cluster.listeners).toBe(1)
   })
   socket.pause()
-  const before = process.memoryUsage().arrayBuffers
   // Emit 30 MB of events in total, 100 per event loop turn.
   for (let round = 0; round < 3_000; round++) {
     for (let count = 0; count < 100; count++) cluster.emitter.emit('pin:removed', cid)
     await new Promise((resolve) => setImmediate(resolve))
   }
-  expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(8 * 2 ** 20)
-  expect(await until(socket, 'event: events:dropped')).toMatch(/^HTTP\/1\.1 200 OK\r\n/)
+  const received = await until(socket, 'event: events:dropped')
+  expect(received).toMatch(/^HTTP\/1\.1 200 OK\r\n/)
+  // Everything before the notice was buffered, mostly by the operating system.
+  expect(received.length).toBeLessThan(15_000_000)
   socket.destroy()
   await vi.waitFor(() => {
     expect(cluster.listeners).toBe(0)

@@ -68,10 +68,12 @@ it.each([['TCP', {}], ['WebSocket', { listen: webSocketListen }]])(
     const one = await newMember({ ...options, secret: otherSecret }, here.logger)
     const other = await newMember(options, there.logger)
     await start(one, other)
-    for (let attempt = 0; attempt < 3; attempt++) {
-      const before = Date.now()
-      await expect(one.connect(address(other))).rejects.toMatchObject({ name: 'DifferentSecretError' })
-      expect(Date.now() - before).toBeLessThan(2000)
+    // The first dial ends with the refusal, and not with a timeout. The later ones fail without dialing.
+    for (
+      const cause of [expect.objectContaining({ message: expect.stringContaining('secret') }), undefined, undefined]
+    ) {
+      const error = await one.connect(address(other)).catch((reason: unknown) => reason) as Error
+      expect([error.name, error.cause]).toEqual(['DifferentSecretError', cause])
     }
     expect(await one.refusals?.()).toEqual([])
     await one.remember(other.addresses())
