@@ -180,7 +180,8 @@ export class Ledger {
   }
 }
 
-const isOver = ({ state, ended }: Operation, time: number): boolean =>
+/** Returns true if the operation was acknowledged before `time`. */
+export const isOver = ({ state, ended }: Operation, time: number): boolean =>
   state === 'acknowledged' && ended !== undefined && ended < time
 
 const bit = (id: number): bigint => 1n << BigInt(id)

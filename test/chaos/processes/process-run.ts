@@ -8,6 +8,7 @@ import { testCid } from '../../contract/values.ts'
 import { sleep } from '../../contract/waiting.ts'
 import { newSecret } from '../../interop/programs.ts'
 import { has } from '../../prerequisites.ts'
+import { explainDivergence } from '../go-divergence.ts'
 import { Ledger } from '../ledger.ts'
 import type { Outcome } from '../outcome.ts'
 import { RandomSource } from '../simulation/scenario.ts'
@@ -21,11 +22,8 @@ import { type Listed, nameOf, pin, pinset, unpin } from './rest.ts'
  * removed.
  */
 const convergeTimeout = 240_000
-/**
- * The time in ms after which a Go peer must sync again from an empty state. It can diverge permanently after an
- * interrupted sync or a concurrent merge (see "Behavior of Go peers" in docs/contributors/protocol.md).
- */
-const resyncTimeout = 60_000
+/** How long a Go peer that has received a change gets to fetch the earlier ones, in ms. */
+const catchUpTime = 10_000
 /**
  * Marks a Go peer's operations in the ledger as never durable, because a Go peer may lose acknowledged writes when it
  * is killed.
@@ -49,6 +47,9 @@ class ProcessRun {
   readonly #cids: number
   #values = 0
   #pins = 0
+  /** The number of operations that had begun when the Go peer was last killed. */
+  #beforeGoKill = 0
+  #wasReset = false
 
   constructor (seed: number) {
     this.#seed = seed
@@ -85,7 +86,9 @@ class ProcessRun {
       acknowledged: operations.filter(({ state }) => state === 'acknowledged').length,
       text: `${this.#count} pinswarm peers${
         this.#goPeers > 0 ? ` and ${this.#goPeers} Go peer` : ''
-      }, ${this.#steps} steps, ${this.#cids} CIDs, ${disks} small disks`
+      }, ${this.#steps} steps, ${this.#cids} CIDs, ${disks} small disks${
+        this.#wasReset ? '; the Go peer diverged and was reset' : ''
+      }`
     }
   }
 
@@ -131,13 +134,14 @@ class ProcessRun {
     }))
   }
 
+  /** Waits until the peer responds. Only a start that began during the faults may fail, and is then repeated. */
   async #bringUp (member: ProcMember): Promise<void> {
-    if (
-      !await within(convergeTimeout, async () => {
-        member.start()
-        return await member.isResponding()
-      })
-    ) throw new Error(`${member.name} failed to start: ${member.log().slice(-2_000)}`)
+    const isSettled = async (): Promise<boolean> => !member.isUp || await member.isResponding()
+    await within(convergeTimeout, isSettled)
+    member.start()
+    if (!await within(convergeTimeout, isSettled) || !member.isUp) {
+      throw new Error(`${member.name} failed to start: ${member.log().slice(-2_000)}`)
+    }
   }
 
   async #step (): Promise<void> {
@@ -222,7 +226,9 @@ class ProcessRun {
     if (!member.isUp) return
     this.#note(`kill ${member.name}`)
     await member.stop('SIGKILL')
-    if (member.isGo) this.#ledger.lose(member.name, 0)
+    if (!member.isGo) return
+    this.#ledger.lose(member.name, 0)
+    this.#beforeGoKill = this.#ledger.operations.length
   }
 
   #write (member: ProcMember): void {
@@ -278,27 +284,26 @@ class ProcessRun {
 
   async #converge (): Promise<number> {
     const begun = performance.now()
-    let pinsets: ReadonlyArray<readonly Listed[] | undefined> = []
-    const texts = (pins: readonly Listed[] | undefined): string =>
-      pins === undefined ? 'no response' : pins.map(({ text }) => text).join('\n')
-    const areEqual = async (): Promise<boolean> => {
-      pinsets = await Promise.all(this.#members.map(async ({ base }) => await pinset(base)))
-      return pinsets[0] !== undefined && new Set(pinsets.map(texts)).size === 1
-    }
-    for (const member of this.#members.filter(({ isGo }) => isGo)) {
-      if (await within(resyncTimeout, areEqual)) break
-      this.#note(`reset the state of ${member.name}`)
+    let same = await within(convergeTimeout, async () => await agree(this.#members))
+    const go = this.#members.find(({ isGo }) => isGo)
+    if (!same && go !== undefined && await this.#hasDivergedAsDocumented(go)) {
+      this.#note(`reset the state of ${go.name}`)
       // Its acknowledged changes are still required, because the other peers have had time to fetch them.
-      await member.resetState()
-      await this.#bringUp(member)
+      await go.resetState()
+      this.#wasReset = true
+      await this.#bringUp(go)
+      same = await within(convergeTimeout, async () => await agree(this.#members))
     }
-    const same = await within(convergeTimeout, areEqual)
     const agreedAfter = performance.now() - begun
     if (!same) this.#fail('the pinsets did not converge')
+    const pinsets = await pinsetsOf(this.#members)
     for (const [index, { name }] of this.#members.entries()) {
       const pins = pinsets[index]
-      if (!same) this.#note(`final pinset of ${name}: ${pins?.length ?? 'no'} pins\n${texts(pins)}`)
-      if (pins === undefined) continue
+      if (!same) this.#note(`final pinset of ${name}: ${pins?.length ?? 'no'} pins\n${textOf(pins)}`)
+      if (pins === undefined) {
+        this.#fail(`${name} did not list its pins`)
+        continue
+      }
       this.#pins = pins.length
       for (const violation of this.#ledger.checkAll(new Map(pins.map((one) => [one.cid, one.name])))) {
         this.#fail(`final pinset of ${name}: ${violation}`)
@@ -306,6 +311,34 @@ class ProcessRun {
     }
     if (this.#failures.length === 0) await this.#checkKuboPins(pinsets[0] ?? [])
     return agreedAfter
+  }
+
+  /** Returns true if the pinswarm peers agree, and a known fault of the Go peer explains each of its differences. */
+  async #hasDivergedAsDocumented (go: ProcMember): Promise<boolean> {
+    const others = this.#members.filter((member) => member !== go)
+    const [first] = others
+    if (first === undefined || !await agree(others)) {
+      this.#fail('the pinswarm peers do not agree with each other')
+      return false
+    }
+    // Both faults are permanent. If a new change does not reach the Go peer, or makes it catch up, then the earlier
+    // changes were not delivered.
+    const marker = testCid(this.#cids + 1).toString()
+    await this.#change(first, marker, 'pin')
+    const arrived = await within(convergeTimeout, async () => (await nameOf(go.base, marker)).result === 'done')
+    if (!arrived || await within(catchUpTime, async () => await agree([first, go]))) {
+      this.#fail(`${go.name} ${arrived ? 'caught up only after a new change' : 'receives no changes'}`)
+      return false
+    }
+    const [expected, shown] = (await pinsetsOf([first, go])).map((pins) => new Map(pins?.map((one) => [one.cid, one])))
+    for (const cid of new Set([...expected?.keys() ?? [], ...shown?.keys() ?? []])) {
+      if (expected?.get(cid)?.text === shown?.get(cid)?.text) continue
+      const difference = { cid, pinswarm: expected?.get(cid)?.name, go: shown?.get(cid)?.name }
+      const pattern = explainDivergence(difference, this.#ledger.operations, this.#beforeGoKill)
+      if (pattern === undefined) this.#fail(`no known fault of Go peers explains ${JSON.stringify(difference)}`)
+      else this.#note(`${pattern}: ${JSON.stringify(difference)}`)
+    }
+    return this.#failures.length === 0
   }
 
   async #checkKuboPins (pins: readonly Listed[]): Promise<void> {
@@ -341,6 +374,18 @@ class ProcessRun {
       await member.remove()
     }))
   }
+}
+
+const pinsetsOf = async (members: readonly ProcMember[]): Promise<ReadonlyArray<readonly Listed[] | undefined>> =>
+  await Promise.all(members.map(async ({ base }) => await pinset(base)))
+
+const textOf = (pins: readonly Listed[] | undefined): string =>
+  pins?.map(({ text }) => text).join('\n') ?? 'no response'
+
+/** Returns true if all of these peers list the same pins. */
+async function agree (members: readonly ProcMember[]): Promise<boolean> {
+  const pinsets = await pinsetsOf(members)
+  return pinsets[0] !== undefined && new Set(pinsets.map(textOf)).size === 1
 }
 
 /** Polls until the check passes. Returns false on timeout. */
