@@ -3,6 +3,7 @@
  * another tab over WebRTC, with the relay peer stopped.
  */
 import type { Page } from 'playwright'
+import { watchForDirectConnection } from '../../e2e/support/direct-connection.ts'
 import { freshBytes } from './bytes.ts'
 import type { Figures } from './figures.ts'
 import { profiled } from './profile.ts'
@@ -70,16 +71,6 @@ export async function benchContent (
   }
 }
 
-/** Waits until the tab is connected to the other peer. */
-const waitForDirect = async (page: Page, other: string): Promise<void> => {
-  await page.evaluate(async (id) => {
-    for (;;) {
-      for await (const peer of lab.peer.client.peers()) if (peer.id.toString() === id && peer.error === '') return
-      await new Promise((resolve) => setTimeout(resolve, 100))
-    }
-  }, other)
-}
-
 export async function benchTabs (
   stage: BrowserHarness,
   figures: Figures,
@@ -92,8 +83,9 @@ export async function benchTabs (
     const link = await stage.link(relay)
     const browser = await stage.browser()
     const [one, other] = [await openTab(browser, stage.lab), await openTab(browser, stage.lab)]
+    const connectedDirectly = await watchForDirectConnection(one, other)
     for (const page of [one, other]) await joined(page, link)
-    await waitForDirect(other, await one.evaluate(() => lab.peer.peerId.toString()))
+    await connectedDirectly()
     await relay.stop('SIGKILL')
     const cid = await one.evaluate(async (size) => {
       const parts = Array.from({ length: size }, () => {
