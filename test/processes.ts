@@ -4,49 +4,25 @@
  */
 import type { ChildProcess } from 'node:child_process'
 import { spawn } from 'node:child_process'
-import { randomInt } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { isPackageCurrent } from '../node/build/up-to-date.ts'
+import { ensureBuilt, programFolder } from './built.ts'
+import { freePort } from './ports.ts'
 
-const root = join(import.meta.dirname, '..')
-/**
- * The folder and file extension of the project's programs. Uses the built JavaScript if it is up to date, because that
- * starts in half the time. Otherwise uses the TypeScript sources.
- */
-export const programs = await isPackageCurrent()
-  ? { folder: join(root, 'dist/bin'), extension: '.js' }
-  : { folder: join(root, 'node/bin'), extension: '.ts' }
-export const programPath = (name: string): string => join(programs.folder, name + programs.extension)
+ensureBuilt()
+
+export const programPath = (name: string): string => join(programFolder, `${name}.js`)
 
 /**
- * The index of this test worker's port range. Each worker has its own range, so that another worker cannot take a port
- * between the availability check and its use.
+ * Settings for tests that wait for a peer to count as offline, which takes up to 45 s by default. With these, a stall
+ * of 6 s also takes a peer offline, so other tests keep the defaults.
  */
-const slice = Number(process.env['VITEST_POOL_ID'] ?? process.env['TEST_PARALLEL_INDEX'] ?? 0) % 4
-const usedPorts = new Set<number>()
-
-/**
- * Returns a free TCP port. The port is below the ephemeral range, so that the operating system does not assign it to
- * another socket before it is used.
- */
-export async function freePort (): Promise<number> {
-  for (;;) {
-    const port = randomInt(16_384 + 4096 * slice, 16_384 + 4096 * (slice + 1))
-    if (usedPorts.has(port)) continue
-    usedPorts.add(port)
-    if (usedPorts.size === 4096) usedPorts.clear()
-    const server = createServer().listen(port, '127.0.0.1')
-    const isFree = await once(server, 'listening').then(() => true, () => false)
-    if (!isFree) continue
-    server.close()
-    await once(server, 'close')
-    return port
-  }
-}
+export const fastFailureDetection = {
+  CLUSTER_MONITORPINGINTERVAL: '3s',
+  CLUSTER_PUBSUBMON_CHECKINTERVAL: '1s'
+} as const
 
 export async function end (child: ChildProcess, signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null) return
@@ -133,8 +109,6 @@ export async function createPeerProcess (settings: PeerSettings): Promise<PeerPr
     CLUSTER_IPFSPROXY_LISTENMULTIADDRESS: '/ip4/127.0.0.1/tcp/0',
     CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS: '/ip4/127.0.0.1/tcp/0',
     CLUSTER_MDNSINTERVAL: '0s',
-    CLUSTER_MONITORPINGINTERVAL: '1s',
-    CLUSTER_PUBSUBMON_CHECKINTERVAL: '1s',
     ...settings.ipfs === 'helia' ? {} : { CLUSTER_IPFSHTTP_NODEMULTIADDRESS: `/ip4/127.0.0.1/tcp/${settings.ipfs}` },
     ...settings.env
   }

@@ -16,7 +16,7 @@ import { notice } from './licenses.ts'
 import { lightHelia, lightHeliaForBrowsers } from './light-helia.ts'
 import { packagesOf, readPackage } from './packages.ts'
 import { sbom } from './sbom.ts'
-import { isPackageCurrent, lastBuilt } from './up-to-date.ts'
+import { isCurrent, recordBuild } from './up-to-date.ts'
 
 const root = join(import.meta.dirname, '../..')
 const dist = join(root, 'dist')
@@ -204,7 +204,10 @@ async function buildPackage (): Promise<void> {
   await writeFile(join(dist, 'web.js'), webForNode)
   const packages = await packagesOf(bundledModules)
   await writeFile(join(dist, 'sbom.cdx.json'), `${JSON.stringify(sbom(await readPackage(root), packages), null, 2)}\n`)
-  await writeFile(lastBuilt, await notice(packages))
+  await writeFile(join(dist, 'LICENSES.txt'), await notice(packages))
 }
 
-if (!process.argv.includes('--if-changed') || !await isPackageCurrent()) await buildPackage()
+if (!process.argv.includes('--if-changed') || !isCurrent('package')) {
+  process.stderr.write('Building pinswarm…\n')
+  await recordBuild(['package', 'dashboard'], buildPackage)
+}

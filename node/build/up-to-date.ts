@@ -1,33 +1,35 @@
-/** Checks whether a build output is newer than its sources. */
-import { readdir, stat } from 'node:fs/promises'
+/**
+ * Decides whether a build output is up to date, by a hash of the sources. File times would not show a deleted file,
+ * a restored older one, or a wrong clock.
+ */
+import { createHash } from 'node:crypto'
+import { existsSync, globSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-const changedAt = async (path: string): Promise<number> => await stat(path).then(({ mtimeMs }) => mtimeMs, () => 0)
+const root = join(import.meta.dirname, '../..')
+const sources = ['{src,node,web}/**', 'package.json', 'package-lock.json', 'tsconfig*.json', 'vite.config.ts']
 
-async function newestBelow (path: string): Promise<number> {
-  const entries = await readdir(path, { recursive: true, withFileTypes: true }).catch(() => [])
-  const files = entries.filter((entry) => entry.isFile()).map((entry) => join(entry.parentPath, entry.name))
-  return Math.max(...await Promise.all([path, ...files].map(changedAt)))
+/** The files that record the sources of each output. The package includes the dashboard. */
+const stamps = { package: join(root, 'dist/.package-sources'), dashboard: join(root, 'dist/.dashboard-sources') }
+export type Output = keyof typeof stamps
+
+function hashSources (): string {
+  const hash = createHash('sha256')
+  for (const name of globSync(sources, { cwd: root }).toSorted()) {
+    const path = join(root, name)
+    if (statSync(path).isFile()) hash.update(`${name}\0`).update(readFileSync(path))
+  }
+  return hash.digest('hex')
 }
 
-const root = join(import.meta.dirname, '../..')
-const packageSources = [
-  'src',
-  'node',
-  'web',
-  'package.json',
-  'package-lock.json',
-  'tsconfig.json',
-  'tsconfig.build.json',
-  'vite.config.ts'
-].map((path) => join(root, path))
-/** The last file that the package build writes. */
-export const lastBuilt = join(root, 'dist/LICENSES.txt')
+/** Returns true if the output was built from the current sources. */
+export const isCurrent = (output: Output): boolean =>
+  existsSync(stamps[output]) && readFileSync(stamps[output], 'utf8') === hashSources()
 
-/** Returns true if dist/ is up to date. */
-export const isPackageCurrent = async (): Promise<boolean> => await isCurrent(lastBuilt, packageSources)
-
-/** Returns true if `built` is newer than all `sources`, which may be files or folders. */
-export async function isCurrent (built: string, sources: readonly string[]): Promise<boolean> {
-  return await changedAt(built) > Math.max(...await Promise.all(sources.map(newestBelow)))
+/** Runs a build, and records the sources that it started with. An interrupted build leaves no record. */
+export async function recordBuild (outputs: readonly Output[], build: () => Promise<unknown>): Promise<void> {
+  const hash = hashSources()
+  for (const output of outputs) rmSync(stamps[output], { force: true })
+  await build()
+  for (const output of outputs) writeFileSync(stamps[output], hash)
 }

@@ -80,13 +80,8 @@ export const output = async (
   return stdout.toString()
 }
 
-/**
- * Shorter intervals than the defaults: a lost peer is detected in about ten seconds, and an expired pin within two
- * seconds.
- */
+/** Shorter intervals than the defaults, so that a pin expires and a metric changes within seconds. */
 const common: NodeJS.ProcessEnv = {
-  CLUSTER_MONITORPINGINTERVAL: '3s',
-  CLUSTER_PUBSUBMON_CHECKINTERVAL: '1s',
   CLUSTER_STATESYNCINTERVAL: '2s',
   CLUSTER_CRDT_REBROADCASTINTERVAL: '5s',
   CLUSTER_DISK_METRICTTL: '10s',

@@ -13,8 +13,9 @@ import { text } from 'node:stream/consumers'
 import { sleep } from '../contract/waiting.ts'
 import type { KuboConfig } from '../kubo/repository.ts'
 import { initKubo, kuboEnv } from '../kubo/repository.ts'
+import { freePort } from '../ports.ts'
 import { goProgram } from '../prerequisites.ts'
-import { end, freePort } from '../processes.ts'
+import { end } from '../processes.ts'
 
 export interface DaemonProcess {
   readonly stop: (signal?: NodeJS.Signals) => Promise<void>
@@ -173,6 +174,9 @@ export async function goCtl (host: string, ...args: string[]): Promise<string> {
   return stdout
 }
 
+/** A Go peer sends no ping when it connects, so other peers list it only after this interval. The default is 15 s. */
+export const goPingInterval = { CLUSTER_MONITORPINGINTERVAL: '5s' } as const
+
 /** Creates a Go cluster peer backed by the kubo at this API port. Defaults to CRDT consensus on Pebble. */
 export async function createGoPeer (
   options: {
@@ -200,7 +204,7 @@ export async function createGoPeer (
     CLUSTER_SECRET: options.secret,
     CLUSTER_PEERNAME: options.name,
     CLUSTER_MDNSINTERVAL: '0s',
-    CLUSTER_MONITORPINGINTERVAL: '1s',
+    ...goPingInterval,
     CLUSTER_LISTENMULTIADDRESS: `${local}${swarm},${local}${ws}/ws`,
     CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: `${local}${rest}`,
     CLUSTER_IPFSPROXY_LISTENMULTIADDRESS: `${local}${proxy}`,
@@ -218,7 +222,13 @@ export async function createGoPeer (
   const base = `http://127.0.0.1:${rest}`
   const id = async (): Promise<{ id: string, ipfs: { error: string } }> =>
     await (await fetch(`${base}/id`)).json() as { id: string, ipfs: { error: string } }
-  const peer = daemon(service, ['daemon'], env, folder, async () => (await id()).ipfs.error === '')
+  const peer = daemon(service, ['daemon'], env, folder, async () => {
+    // The API opens just before the other components get their RPC client, and `/id` would crash the peer until then.
+    // `/health` uses no other component.
+    await fetch(`${base}/health`)
+    await sleep(20)
+    return (await id()).ipfs.error === ''
+  })
   let peerId = ''
   return {
     folder,
@@ -226,13 +236,7 @@ export async function createGoPeer (
     host: `${local}${rest}`,
     ...peer,
     start: async (args) => {
-      const from = peer.log().length
-      await peer.start(args).catch(async (error: unknown) => {
-        // Starts the peer again if it crashed during startup. A Go peer crashes if its API gets a request, or a Go
-        // leader sends it a Raft entry, before it has set up RPC.
-        if (!peer.log().includes('(*Client).makeCall(0x0', from)) throw error
-        await peer.start(args)
-      })
+      await peer.start(args)
       peerId = (await id()).id
     },
     addresses: {

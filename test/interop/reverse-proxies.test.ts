@@ -10,9 +10,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { certificate } from '../node/http/certificate.ts'
+import { freePort } from '../ports.ts'
 import { has, needs } from '../prerequisites.ts'
 import type { PeerProcess } from '../processes.ts'
-import { createPeerProcess, end, freePort, run } from '../processes.ts'
+import { createPeerProcess, end, run } from '../processes.ts'
 
 const [hasNginx, hasCaddy] = [has('nginx'), has('caddy')]
 const credentials = 'ana:a long password'

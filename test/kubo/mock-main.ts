@@ -110,5 +110,5 @@ const server = createServer({ noDelay: true }, (socket) => {
   serve(socket).catch(() => socket.destroy())
 })
 server.listen(0, '127.0.0.1', () => {
-  console.log((server.address() as AddressInfo).port)
+  process.stdout.write(`${(server.address() as AddressInfo).port}\n`)
 })

@@ -3,7 +3,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { ClusterClient } from '../../src/api/client.ts'
 import { collect } from '../contract/values.ts'
 import { newSecret } from '../interop/programs.ts'
-import { createPeerProcess, type PeerProcess } from '../processes.ts'
+import { createPeerProcess, fastFailureDetection, type PeerProcess } from '../processes.ts'
 import { eventually, startReady } from '../raft/processes.ts'
 import { runCtlAt } from './commands/ctl/peer.ts'
 
@@ -13,7 +13,7 @@ interface Server extends PeerProcess {
 
 async function createServer (consensus: 'crdt' | 'raft', secret: string, name: string): Promise<Server> {
   const env = {
-    CLUSTER_MONITORPINGINTERVAL: '3s',
+    ...fastFailureDetection,
     CLUSTER_REPLICATION_REPAIR: 'true',
     CLUSTER_REPLICATION_GRACEPERIOD: '12s'
   }

@@ -10,7 +10,8 @@ import { createNodePeer } from '../../node/peer.ts'
 import { notifyReady, startedService, startWatchdog } from '../../node/system/systemd.ts'
 import { silentLogger } from '../../src/component.ts'
 import { testPeers } from '../contract/values.ts'
-import { createPeerProcess, freePort } from '../processes.ts'
+import { freePort } from '../ports.ts'
+import { createPeerProcess } from '../processes.ts'
 import { temporaryFolder } from './temporary-folder.ts'
 
 const waitOptions = { timeout: 30_000, interval: 100 }

@@ -9,7 +9,9 @@ import { Link } from '../chaos/processes/link.ts'
 import { output, type Side } from '../interop/members.ts'
 import { createGoPeer, type DaemonProcess, newSecret } from '../interop/programs.ts'
 import { type MockKuboProcess, startMockKuboProcess } from '../kubo/mock-process.ts'
-import { createPeerProcess, freePort } from '../processes.ts'
+import { freePort } from '../ports.ts'
+import { createPeerProcess } from '../processes.ts'
+import { startGoVoter } from './go-startup.ts'
 
 export interface RaftProcess extends DaemonProcess, Endpoint {
   readonly side: Side
@@ -116,7 +118,10 @@ export class RaftProcesses {
     const get = async (path: string): Promise<string> => await (await fetch(peer.base + path)).text()
     const service = async (...args: string[]): Promise<string> =>
       'service' in peer ? peer.service(...args) : await output('ipfs-cluster-service', args, peer.env)
-    const member = { ...peer, side, id, key, port, ipfs, get, service, address: `${local(port)}/p2p/${id}` }
+    const start: DaemonProcess['start'] = side === 'go'
+      ? async (args) => await startGoVoter(peer, async () => await this.#pinswarmLeads(), args)
+      : peer.start
+    const member = { ...peer, start, side, id, key, port, ipfs, get, service, address: `${local(port)}/p2p/${id}` }
     this.members.push(member)
     return member
   }
@@ -135,6 +140,13 @@ export class RaftProcesses {
       const { leader } = await raftOf(pinswarm)
       return this.members.find(({ id }) => id === leader)
     })
+  }
+
+  /** Returns true if a running pinswarm member considers itself the leader. */
+  async #pinswarmLeads (): Promise<boolean> {
+    const leads = async (member: RaftProcess): Promise<boolean> =>
+      await raftOf(member).then(({ leader }) => leader === member.id, () => false)
+    return (await Promise.all(this.members.filter(({ side }) => side === 'ours').map(leads))).includes(true)
   }
 
   /** Blocks all traffic between these members and the others. */

@@ -4,7 +4,6 @@ import { once } from 'node:events'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { chromium, type Page } from 'playwright'
-import { buildWebui } from '../../node/build/build-webui.ts'
 import { ClusterClient } from '../../src/api/client.ts'
 import { decodeJoinLink, encodeJoinFragment } from '../../src/join/join-link.ts'
 import type { Pin } from '../../src/pin/pin.ts'
@@ -138,7 +137,6 @@ async function joinFragment ({ base, env }: PeerProcess): Promise<string> {
 }
 
 async function main (): Promise<void> {
-  await buildWebui()
   const servers = await createServers()
   const [first, fragile] = [servers[0], servers.at(-1)]
   if (first === undefined || fragile === undefined) return

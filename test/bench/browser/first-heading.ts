@@ -2,7 +2,6 @@
 import { randomBytes } from 'node:crypto'
 import { parseArgs } from 'node:util'
 import { chromium } from 'playwright'
-import { buildWebui } from '../../../node/build/build-webui.ts'
 import { ClusterClient } from '../../../src/api/client.ts'
 import { chromiumOptions } from '../../launch-options.ts'
 import { createPeerProcess } from '../../processes.ts'
@@ -16,7 +15,6 @@ const { values } = parseArgs({
 })
 const bytesPerSecond = Number(values.kbits) * 125
 
-await buildWebui()
 await using cleanup = new AsyncDisposableStack()
 const peer = await createPeerProcess({ name: 'nas', secret: randomBytes(32).toString('hex'), ipfs: 'helia' })
 cleanup.defer(peer.remove)

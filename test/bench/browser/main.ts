@@ -3,7 +3,6 @@
  * Each peer is a separate process and each tab has a separate profile. All traffic uses loopback.
  */
 import { mkdir } from 'node:fs/promises'
-import { buildWebui } from '../../../node/build/build-webui.ts'
 import { benchContent, benchTabs } from './content.ts'
 import { Figures } from './figures.ts'
 import { benchMember } from './member.ts'
@@ -31,7 +30,6 @@ export async function benchBrowser ({ rounds, only, pins, profile }: BrowserBenc
     figures.note('peer bundle size, kB gzipped', peer / 1000)
     figures.note('dashboard bundle size without the peer, kB gzipped', dashboard / 1000)
   }
-  if (wants('scroll')) await buildWebui()
   // Do not minify when profiling, so that function names match the sources.
   await withHarness(profile === undefined, async (stage) => {
     if (wants('member')) await benchMember(stage, figures, rounds)

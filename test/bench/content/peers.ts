@@ -1,8 +1,9 @@
 /** Starts the peers of the content rows. */
 import type { DaemonProcess } from '../../interop/programs.ts'
 import { createGoPeer, createKubo, newSecret } from '../../interop/programs.ts'
+import { freePort } from '../../ports.ts'
 import type { PeerProcess } from '../../processes.ts'
-import { createPeerProcess, freePort } from '../../processes.ts'
+import { createPeerProcess } from '../../processes.ts'
 import { addressOf, peerEnv } from '../servers/kinds.ts'
 import type { ContentFigure } from './figures.ts'
 

@@ -88,7 +88,8 @@ async function startServer (
 }
 
 /** The daemon as built by `npm run build`. Users run this version, and it starts faster than the TypeScript sources. */
-export const builtProgram = join(import.meta.dirname, '../../../dist/bin/ipfs-cluster-service.js')
+export const builtProgram = programPath('ipfs-cluster-service')
+const sourceProgram = join(import.meta.dirname, '../../../node/bin/ipfs-cluster-service.ts')
 
 const importPinswarm = importOnce()
 const importGo = importOnce()
@@ -105,13 +106,13 @@ export const pinswarmKind = (program?: string): ServerKind => ({
       name: 'bench',
       secret: opening.secret ?? newSecret(),
       ipfs: standIn?.port ?? 'helia',
-      program,
+      program: program ?? sourceProgram,
       env: { ...peerEnv, ...joining(opening), ...opening.profile === undefined ? {} : profiling(opening.profile) }
     })
     if (opening.unbatched !== undefined) await fillStore(join(peer.folder, 'leveldb'), opening.unbatched, 1)
     if (opening.imported !== undefined && standIn !== undefined) {
       const run = (...args: string[]): unknown =>
-        execFileSync(process.execPath, [program ?? programPath('ipfs-cluster-service'), ...args], {
+        execFileSync(process.execPath, [program ?? sourceProgram, ...args], {
           env: { ...process.env, ...peer.env },
           stdio: 'pipe'
         })

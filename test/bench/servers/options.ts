@@ -78,7 +78,7 @@ function kindsOf (options: RawOptions): readonly ServerKind[] {
   if (options['only-urls']) return others
   const program = options.program ?? (options.built || options.targets ? builtProgram : undefined)
   if (program !== undefined && !existsSync(program)) {
-    throw new Error(`${program} does not exist; run \`npm run build\` first`)
+    throw new Error(`--program: ${program} does not exist`)
   }
   // The Go peer takes hours for a million pins, so --million includes it only if --go is given.
   return [

@@ -5,7 +5,8 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { createGoPeer } from '../../interop/programs.ts'
-import { createPeerProcess, freePort } from '../../processes.ts'
+import { freePort } from '../../ports.ts'
+import { createPeerProcess, fastFailureDetection } from '../../processes.ts'
 import { type FaultyKubo, startFaultyKubo } from './faulty-kubo.ts'
 import { Link } from './link.ts'
 import { idOf } from './rest.ts'
@@ -86,6 +87,7 @@ export class ProcMember {
     const kubo = await startFaultyKubo(random)
     const port = await freePort()
     const settings: NodeJS.ProcessEnv = {
+      ...fastFailureDetection,
       CLUSTER_LISTENMULTIADDRESS: `/ip4/127.0.0.1/tcp/${port}`,
       CLUSTER_ANNOUNCEMULTIADDRESS: nowhere,
       CLUSTER_PINRECOVERINTERVAL: '5s',

@@ -2,7 +2,7 @@
  * Checks that a cross-origin page cannot modify a local peer that has no authentication. The test sends the kinds of
  * request that browsers allow without a CORS preflight.
  */
-import { freePort } from '../../processes.ts'
+import { freePort } from '../../ports.ts'
 import { ctl, expect, test } from '../support/fixtures.ts'
 
 const cid = 'bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky'

@@ -1,7 +1,8 @@
 /** Opens a pinned static website through the gateway, by its share link and on a host of its own. */
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { editConfig, freePort } from '../../processes.ts'
+import { freePort } from '../../ports.ts'
+import { editConfig } from '../../processes.ts'
 import { ctl, expect, test } from '../support/fixtures.ts'
 
 const files = {

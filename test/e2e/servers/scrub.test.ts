@@ -7,9 +7,10 @@ import { expect, it, onTestFinished } from 'vitest'
 import { blockKey } from '../../../src/ipfs/block.ts'
 import { createKubo } from '../../interop/programs.ts'
 import { blockFile } from '../../kubo/peers.ts'
+import { freePort } from '../../ports.ts'
 import { has, needs } from '../../prerequisites.ts'
 import type { PeerProcess } from '../../processes.ts'
-import { createPeerProcess, freePort } from '../../processes.ts'
+import { createPeerProcess } from '../../processes.ts'
 
 const eventually = { timeout: 30_000, interval: 50 }
 

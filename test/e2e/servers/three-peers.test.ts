@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import type { PeerProcess } from '../../processes.ts'
-import { createPeerProcess } from '../../processes.ts'
+import { createPeerProcess, fastFailureDetection } from '../../processes.ts'
 
 /**
  * The size of the big file in bytes. It is large enough to need a DAG with two levels of links: one level holds only
@@ -69,6 +69,7 @@ beforeAll(async () => {
   await writeFile(join(files, 'big'), randomBytes(bigSize))
   const secret = randomBytes(32).toString('hex')
   const env = {
+    ...fastFailureDetection,
     CLUSTER_REPLICATION_REPAIR: 'true',
     CLUSTER_REPLICATION_GRACEPERIOD: '30s',
     CLUSTER_REPLICATIONFACTORMIN: '2',

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { build } from 'vite'
-import { buildWebui } from '../../../node/build/build-webui.ts'
+import { ensureBuilt } from '../../built.ts'
 
 const root = join(import.meta.dirname, '../../..')
 
@@ -31,8 +31,7 @@ export async function buildInto (folder: string, minify = false): Promise<void> 
 export default async function buildPages (): Promise<() => Promise<void>> {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-pages-'))
   await buildInto(folder)
-  // Also builds the dashboard, because the peers started by the tests serve it from the build folder.
-  await buildWebui()
+  ensureBuilt()
   process.env[pagesVariable] = folder
   return async () => {
     await rm(folder, { recursive: true, force: true })

@@ -9,8 +9,8 @@ import { buildHeliaApp, exampleFile, runHeliaApp } from '../../examples/helia-ap
 import type { GoPeer, Kubo } from '../../interop/programs.ts'
 import { createGoPeer, createKubo, newSecret } from '../../interop/programs.ts'
 import { install, pack } from '../../packed.ts'
+import { freePort } from '../../ports.ts'
 import { needs } from '../../prerequisites.ts'
-import { freePort } from '../../processes.ts'
 import { expect, joinTab, test } from '../support/fixtures.ts'
 
 const missing = needs('go', 'kubo')

@@ -7,9 +7,11 @@ import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { freePort } from '../../ports.ts'
 import { goProgram, has, needs } from '../../prerequisites.ts'
-import { end, freePort, programPath } from '../../processes.ts'
+import { end, programPath } from '../../processes.ts'
 import type { Kubo } from '../programs.ts'
+import { goPingInterval } from '../programs.ts'
 import { createKubo, newSecret } from '../programs.ts'
 
 vi.setConfig({ testTimeout: 600_000, hookTimeout: 600_000 })
@@ -82,7 +84,7 @@ async function createHost (name: string, secret: string): Promise<Host> {
     CLUSTER_SECRET: secret,
     CLUSTER_PEERNAME: name,
     CLUSTER_MDNSINTERVAL: '0s',
-    CLUSTER_MONITORPINGINTERVAL: '1s',
+    ...goPingInterval,
     CLUSTER_LISTENMULTIADDRESS: at(swarm),
     CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: at(rest),
     CLUSTER_IPFSPROXY_LISTENMULTIADDRESS: at(proxy),

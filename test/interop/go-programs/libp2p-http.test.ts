@@ -7,9 +7,10 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 
 import { parseHosts, urlOf } from '../../../node/commands/ctl/endpoints.ts'
 import { createIdentity, identityText } from '../../../node/folder/identity.ts'
 import { nodeTransport } from '../../../node/http/client-transport.ts'
+import { freePort } from '../../ports.ts'
 import { has, needs } from '../../prerequisites.ts'
 import type { PeerProcess } from '../../processes.ts'
-import { createPeerProcess, freePort, run } from '../../processes.ts'
+import { createPeerProcess, run } from '../../processes.ts'
 import type { GoPeer, Kubo } from '../programs.ts'
 import { createGoPeer, createKubo, goCtl, newSecret } from '../programs.ts'
 

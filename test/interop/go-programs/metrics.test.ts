@@ -2,8 +2,9 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { Family } from '../../node/observations/metrics-text.ts'
 import { clusterValues, scrape } from '../../node/observations/metrics-text.ts'
+import { freePort } from '../../ports.ts'
 import { has, needs } from '../../prerequisites.ts'
-import { createPeerProcess, freePort } from '../../processes.ts'
+import { createPeerProcess } from '../../processes.ts'
 import { createGoPeer, createKubo, goCtl, newSecret } from '../programs.ts'
 
 interface Served {

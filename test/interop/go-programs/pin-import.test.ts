@@ -5,8 +5,9 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { pinToJson } from '../../../src/pin/pin-json.ts'
 import { pinWith } from '../../../src/pin/pin.ts'
 import { testCid } from '../../contract/values.ts'
+import { freePort } from '../../ports.ts'
 import { has, needs } from '../../prerequisites.ts'
-import { freePort, run } from '../../processes.ts'
+import { run } from '../../processes.ts'
 import { createGoPeer, createKubo, newSecret } from '../programs.ts'
 
 test.runIf(has('go', 'kubo'))(`lists all 2,500 pins of a Go peer${needs('go', 'kubo')}`, async () => {

@@ -9,8 +9,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { certificate } from '../../node/http/certificate.ts'
+import { freePort } from '../../ports.ts'
 import { goProgram, has, needs } from '../../prerequisites.ts'
-import { end, freePort, programPath } from '../../processes.ts'
+import { end, programPath } from '../../processes.ts'
 import { newSecret } from '../programs.ts'
 
 const programs = {

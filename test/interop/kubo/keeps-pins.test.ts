@@ -10,7 +10,7 @@ import { afterEach, beforeAll, describe, expect, test, vi } from 'vitest'
 import { startMockKuboProcess } from '../../kubo/mock-process.ts'
 import { has, needs } from '../../prerequisites.ts'
 import type { PeerProcess } from '../../processes.ts'
-import { createPeerProcess } from '../../processes.ts'
+import { createPeerProcess, fastFailureDetection } from '../../processes.ts'
 import { wait } from '../members.ts'
 import type { Kubo } from '../programs.ts'
 import { createKubo, newSecret } from '../programs.ts'
@@ -84,7 +84,7 @@ describe.runIf(has('kubo'))(
       const env = {
         CLUSTER_REPLICATION_REPAIR: 'true',
         CLUSTER_REPLICATION_GRACEPERIOD: '30s',
-        CLUSTER_MONITORPINGINTERVAL: '2s',
+        ...fastFailureDetection,
         CLUSTER_DISK_METRICTTL: '20s',
         CLUSTER_TAGS_METRICTTL: '20s',
         CLUSTER_CRDT_REBROADCASTINTERVAL: '3s',

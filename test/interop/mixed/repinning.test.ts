@@ -9,6 +9,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, test, vi } from 'vitest'
 import { has, needs } from '../../prerequisites.ts'
+import { fastFailureDetection } from '../../processes.ts'
 import type { Member, MixedCluster } from '../members.ts'
 import { sides, startMixed, statusOf, wait } from '../members.ts'
 
@@ -22,6 +23,7 @@ describe.runIf(has('go', 'kubo'))(
 
     beforeAll(async () => {
       const env = (): NodeJS.ProcessEnv => ({
+        ...fastFailureDetection,
         CLUSTER_REPLICATION_REPAIR: 'true',
         CLUSTER_REPLICATION_GRACEPERIOD: '24s',
         CLUSTER_REPLICATIONFACTORMIN: '2',

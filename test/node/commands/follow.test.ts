@@ -49,7 +49,6 @@ afterAll(async () => {
 const settings = {
   IPFS_CLUSTER_PATH: '',
   CLUSTER_MDNSINTERVAL: '0s',
-  CLUSTER_MONITORPINGINTERVAL: '1s',
   CLUSTER_IPFSHTTP_NODEMULTIADDRESS: '/ip4/127.0.0.1/tcp/1'
 }
 const folder = (): string => join(home, 'followers')

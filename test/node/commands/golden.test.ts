@@ -1,7 +1,7 @@
 /**
  * Snapshot tests of the programs' output. Each command runs as a process, and `golden/*.txt` records its output and
- * exit code. After an intended change, update the files with `npx vitest run --project node
- * test/node/commands/golden.test.ts -u` and review the diff.
+ * exit code. After an intended change, update the files with `npm test -- commands/golden --update`,
+ * and review the diff.
  */
 import { CID } from 'multiformats/cid'
 import { mkdir, writeFile } from 'node:fs/promises'

@@ -12,7 +12,7 @@ import { takenAddresses, withoutTakenPorts, withRandomPorts } from '../../../nod
 import { createNodePeer } from '../../../node/peer.ts'
 import type { Config } from '../../../src/config/config.ts'
 import { defaultConfig } from '../../../src/config/config.ts'
-import { freePort } from '../../processes.ts'
+import { freePort } from '../../ports.ts'
 import { runInProcess } from '../commands/run-in-process.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
 

@@ -16,7 +16,7 @@ import { createNodePeer } from '../../../node/peer.ts'
 import { bytesOf, drain, heliaContract, textOf } from '../../contract/helia.ts'
 import { rawBlock } from '../../contract/ipfs-connector.ts'
 import { collect } from '../../contract/values.ts'
-import { freePort } from '../../processes.ts'
+import { freePort } from '../../ports.ts'
 
 let home = ''
 const started: NodePeer[] = []

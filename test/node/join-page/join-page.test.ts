@@ -13,7 +13,7 @@ import { silentLogger, systemClock } from '../../../src/component.ts'
 import type { Config } from '../../../src/config/config.ts'
 import { defaultConfig } from '../../../src/config/config.ts'
 import { testPeer } from '../../contract/values.ts'
-import { freePort } from '../../processes.ts'
+import { freePort } from '../../ports.ts'
 import { certificate } from '../http/certificate.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
 

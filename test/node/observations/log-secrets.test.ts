@@ -4,8 +4,9 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { endpoints } from '../../../src/api/api.ts'
+import { freePort } from '../../ports.ts'
 import type { PeerProcess } from '../../processes.ts'
-import { createPeerProcess, freePort, run } from '../../processes.ts'
+import { createPeerProcess, run } from '../../processes.ts'
 import { sendRequest } from '../http/send-request.ts'
 
 /** Returns the listen address from the peer's log. */

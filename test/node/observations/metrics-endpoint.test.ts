@@ -2,8 +2,9 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { freePort } from '../../ports.ts'
 import type { PeerProcess } from '../../processes.ts'
-import { createPeerProcess, freePort } from '../../processes.ts'
+import { createPeerProcess } from '../../processes.ts'
 import goMetrics from '../../vectors/observations/go-metrics.json' with { type: 'json' }
 import { clusterValues, scrape } from './metrics-text.ts'
 

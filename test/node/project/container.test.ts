@@ -7,8 +7,9 @@ import type { AddressInfo } from 'node:net'
 import { delimiter, join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { beforeEach, expect, onTestFinished, test } from 'vitest'
+import { programFolder } from '../../built.ts'
 import { hasNamespaces, inNamespace } from '../../namespace.ts'
-import { createPeerProcess, programPath, programs } from '../../processes.ts'
+import { createPeerProcess, programPath } from '../../processes.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
 
 const root = join(import.meta.dirname, '../../..')
@@ -108,7 +109,7 @@ const composeScript = `
 set -e
 cd "$HOME"
 mkdir bin shared
-printf '#!/bin/sh\\nexec "%s" "%s/ipfs-cluster-service%s" "$@"\\n' "$NODE" "$PROGRAMS" "$KIND" > bin/ipfs-cluster-service
+printf '#!/bin/sh\\nexec "%s" "%s/ipfs-cluster-service.js" "$@"\\n' "$NODE" "$PROGRAMS" > bin/ipfs-cluster-service
 chmod +x bin/ipfs-cluster-service
 printf '127.0.0.1 localhost one\\n127.0.0.2 two\\n127.0.0.3 three\\n' > hosts
 mount --bind hosts /etc/hosts
@@ -123,7 +124,7 @@ for name in one two three; do
 done
 seen=0
 for _ in $(seq 60); do
-  "$NODE" "$ROOT/docker/healthcheck.mjs" 2> /dev/null && seen=$("$NODE" "$PROGRAMS/ipfs-cluster-ctl$KIND" peers ls | grep -c '^12D3')
+  "$NODE" "$ROOT/docker/healthcheck.mjs" 2> /dev/null && seen=$("$NODE" "$PROGRAMS/ipfs-cluster-ctl.js" peers ls | grep -c '^12D3')
   [ "$seen" = 3 ] && break
   sleep 0.5
 done || true
@@ -149,8 +150,7 @@ test.skipIf(!hasNamespaces).each(['crdt', 'raft'])(
       NODE: process.execPath,
       IPFS_CLUSTER_CONSENSUS: consensus,
       ROOT: root,
-      PROGRAMS: programs.folder,
-      KIND: programs.extension,
+      PROGRAMS: programFolder,
       IPFS_CLUSTER_IPFS: valuesOf('IPFS_CLUSTER_IPFS')[0]
     })
     expect([stdout.trim(), stderr]).toEqual(['3', ''])

@@ -11,8 +11,8 @@ import { chmod, copyFile, mkdir, readdir, readFile, writeFile } from 'node:fs/pr
 import { delimiter, join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
+import { programFolder } from '../../built.ts'
 import { hasNamespaces, inNamespace } from '../../namespace.ts'
-import { programs as own } from '../../processes.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
 
 const root = join(import.meta.dirname, '../../..')
@@ -31,25 +31,25 @@ init) stop-peer KILL; rm -rf ~/.ipfs-cluster ;;
 state) [ -e ~/peers ] && ipfs-cluster-ctl add ~/README.md && stop-peer ;;
 token) export CLUSTER_RESTAPI_BASICAUTHCREDENTIALS=USER:PASSWORD ;;
 esac
-"$NODE" "$PROGRAMS/ipfs-cluster-service$KIND" "$@" | tee ~/"$1.txt"`,
+"$NODE" "$PROGRAMS/ipfs-cluster-service.js" "$@" | tee ~/"$1.txt"`,
   'ipfs-cluster-ctl': `[ -e ~/peers ] || ipfs-cluster-service daemon
-"$NODE" "$PROGRAMS/ipfs-cluster-ctl$KIND" "$@" | tee ~/"$1.txt"`,
+"$NODE" "$PROGRAMS/ipfs-cluster-ctl.js" "$@" | tee ~/"$1.txt"`,
   pinswarm: `case $1 in
 '' | -c | join) exec run-peer pinswarm "$@" ;;
 --help) ;;
 *) [ -e ~/peers ] || pinswarm ;;
 esac
-"$NODE" "$PROGRAMS/pinswarm$KIND" "$@" | tee ~/"$1.txt"`,
+"$NODE" "$PROGRAMS/pinswarm.js" "$@" | tee ~/"$1.txt"`,
   // `npm ci` is a no-op here, because the dependencies are already installed. The dashboard tests cover the build.
   npm: `case "$1 $2 $3" in
-'ci  ') ;;
+ci\\ *) ;;
 start*) shift; [ "$1" = -- ] && shift; exec run-peer pinswarm "$@" ;;
 'run -s ctl' | 'run -s service') program=ipfs-cluster-$3; shift 4; exec "$program" "$@" ;;
 *) echo "npm $*: say in a comment before the block why it is not run" >&2; exit 1 ;;
 esac`,
   'run-peer': `program=$1; shift
 rm -f ~/ready
-NOTIFY_SOCKET=$HOME "$NODE" "$PROGRAMS/$program$KIND" "$@" > ~/peer.log 2>&1 &
+NOTIFY_SOCKET=$HOME "$NODE" "$PROGRAMS/$program.js" "$@" > ~/peer.log 2>&1 &
 echo $! >> ~/peers
 until [ -e ~/ready ]; do kill -0 $! 2> /dev/null || { cat ~/peer.log >&2; exit 1; }; sleep 0.1; done`,
   'systemd-notify': 'touch ~/ready',
@@ -74,7 +74,7 @@ const excluded: ReadonlyArray<readonly [page: RegExp, begin: RegExp]> = [
   // These blocks are run by test/interop/go-programs/from-go.test.ts.
   [/from-go/, /^/],
   [/README/, /^\$GO\//],
-  [/README|development/, /^(?:npm (?:test|run (?:check|test|bench|size|fuzz))|GO_CLUSTER_BIN)/]
+  [/README|development/, /^(?:(?:npm ci \S+ && )?npm (?:test|run (?:check|test|bench|size|fuzz))|GO_CLUSTER_BIN)/]
 ]
 
 interface Block {
@@ -145,8 +145,7 @@ test.skipIf(!canRun)(
         HOME: home,
         PATH: [join(home, 'bin'), process.env['PATH'] ?? ''].join(delimiter),
         NODE: process.execPath,
-        PROGRAMS: own.folder,
-        KIND: own.extension,
+        PROGRAMS: programFolder,
         NODE_COMPILE_CACHE: join(home, 'compiled')
       }
     })

@@ -3,7 +3,8 @@ import { replicationRoutes } from '../../../../src/api/routes/replication.ts'
 import { watched } from '../../../cluster/replication/watched.ts'
 import { repinning, runningCluster, TestCluster } from '../../../cluster/test-cluster.ts'
 import { testCid } from '../../../contract/values.ts'
-import { createPeerProcess, freePort } from '../../../processes.ts'
+import { freePort } from '../../../ports.ts'
+import { createPeerProcess, fastFailureDetection } from '../../../processes.ts'
 import { startReady } from '../../../raft/processes.ts'
 import { scrape } from '../../observations/metrics-text.ts'
 import { ctlFor } from './peer.ts'
@@ -127,6 +128,7 @@ it('a Raft daemon reports a killed holder', { timeout: 120_000 }, async ({ onTes
   const waitOptions = { timeout: 60_000, interval: 100 }
   const port = await freePort()
   const env = {
+    ...fastFailureDetection,
     // With repair, the report would count the pin from the start, because no peer has its content.
     CLUSTER_REPLICATION_REPAIR: 'false',
     CLUSTER_REPLICATION_GRACEPERIOD: '1s',

@@ -9,7 +9,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { decodeJoinLink } from '../../../../src/join/join-link.ts'
-import { end, freePort, programPath, run } from '../../../processes.ts'
+import { freePort } from '../../../ports.ts'
+import { end, programPath, run } from '../../../processes.ts'
 
 const root = join(import.meta.dirname, '../../../..')
 const waitOptions = { timeout: 90_000, interval: 100 }
@@ -50,7 +51,6 @@ async function makePeer (
     CLUSTER_PEERNAME: name,
     CLUSTER_SECRET: secret,
     CLUSTER_MDNSINTERVAL: '0s',
-    CLUSTER_MONITORPINGINTERVAL: '1s',
     CLUSTER_LISTENMULTIADDRESS: `/ip4/127.0.0.1/tcp/${await freePort()}`,
     CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: `/ip4/127.0.0.1/tcp/${port}`,
     CLUSTER_IPFSPROXY_LISTENMULTIADDRESS: '/ip4/127.0.0.1/tcp/0',

@@ -8,7 +8,8 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { runService } from '../../../../node/commands/service/program.ts'
 import { runStart } from '../../../../node/commands/service/start.ts'
 import { lockFolder } from '../../../../node/folder/lock.ts'
-import { end, freePort, programPath } from '../../../processes.ts'
+import { freePort } from '../../../ports.ts'
+import { end, programPath } from '../../../processes.ts'
 import type { RunResult } from '../run-in-process.ts'
 import { runInProcess } from '../run-in-process.ts'
 
@@ -180,7 +181,6 @@ describe('two previously separate peers', () => {
       const env = {
         IPFS_CLUSTER_PATH: join(home, name),
         CLUSTER_MDNSINTERVAL: '0s',
-        CLUSTER_MONITORPINGINTERVAL: '1s',
         ...listen(await freePort()),
         CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: `/ip4/127.0.0.1/tcp/${rest}`,
         CLUSTER_IPFSPROXY_LISTENMULTIADDRESS: '/ip4/127.0.0.1/tcp/0',

@@ -44,7 +44,8 @@ const waitForLog = async (peer: PeerProcess, text: string | RegExp): Promise<voi
 test("syncs a peer's pins once a reload makes it trusted, and stops when a reload removes the trust", async () => {
   const secret = randomBytes(32).toString('hex')
   const alpha = await create({ name: 'alpha', secret })
-  const beta = await create({ name: 'beta', secret })
+  // The test waits for beta's pings.
+  const beta = await create({ name: 'beta', secret, env: { CLUSTER_MONITORPINGINTERVAL: '3s' } })
   await trustOnly(alpha)
   await alpha.start()
   await beta.start(['--bootstrap', `${alpha.env['CLUSTER_LISTENMULTIADDRESS']?.split(',')[0]}/p2p/${alpha.id}`])
@@ -73,7 +74,7 @@ test("syncs a peer's pins once a reload makes it trusted, and stops when a reloa
   process.kill(alpha.pid(), 'SIGHUP')
   await vi.waitFor(async () => {
     expect(await has(first)).toBe(true)
-  }, { timeout: 5_000, interval: 20 })
+  }, waitOptions)
   expect(alpha.log()).toContain(`consensus.crdt.trusted_peers: now trusted: ${beta.id}`)
 
   const good = await readFile(fileOf(alpha))

@@ -6,7 +6,8 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { initKubo, kuboEnv } from '../../../kubo/repository.ts'
-import { end, freePort } from '../../../processes.ts'
+import { freePort } from '../../../ports.ts'
+import { end } from '../../../processes.ts'
 
 export interface KuboDaemon {
   readonly folder: string
