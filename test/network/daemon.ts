@@ -118,6 +118,11 @@ export class Daemon {
     return peers.map(({ id, peername, error }) => error === '' ? peername : `${id}: ${error}`).toSorted()
   }
 
+  /** Returns the announced addresses, one per line. */
+  async addresses (): Promise<string> {
+    return (await this.get<PeerJson>('/id')).addresses.join('\n')
+  }
+
   async peerId (): Promise<string> {
     return (JSON.parse(await this.file('identity.json')) as { readonly id: string }).id
   }

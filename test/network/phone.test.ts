@@ -3,7 +3,6 @@ import { expect as expectPage } from '@playwright/test'
 import { devices, type Locator } from 'playwright'
 import decodeQR from 'qr/decode.js'
 import { describe, expect, it } from 'vitest'
-import { buildWebui } from '../../node/build/build-webui.ts'
 import { has, needs } from '../prerequisites.ts'
 import { Cluster } from './cluster.ts'
 import { Internet } from './internet.ts'
@@ -31,7 +30,6 @@ async function readCode (code: Locator): Promise<string> {
 
 describe.runIf(has('network'))(`the join page${needs('network')}`, () => {
   it('lets a phone join through one port that has no API, also after a restart', async ({ onTestFinished }) => {
-    await buildWebui()
     const cluster = new Cluster(await Internet.create(), 'crdt')
     onTestFinished(async () => await cluster.remove())
     const lan = await cluster.internet.lan('router')

@@ -1,6 +1,5 @@
 /** Timing and CPU scheduling helpers that the concurrent network scenarios share. */
 import { availableParallelism } from 'node:os'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { vi } from 'vitest'
 import { Semaphore } from '../../src/async/semaphore.ts'
 
@@ -22,12 +21,4 @@ export async function busy<T> (work: () => Promise<T>): Promise<T> {
   } finally {
     cpu.release()
   }
-}
-
-/**
- * Waits until no scenario is running CPU-heavy work. Raft tests need this, because a leader that gets no CPU time for
- * 500 ms triggers an election.
- */
-export async function cpuIsIdle (): Promise<void> {
-  while (!cpu.isIdle) await sleep(1000)
 }

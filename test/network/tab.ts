@@ -1,9 +1,11 @@
 /** A browser tab on a test host. Its page has an https origin, like a deployed web app. */
-import { writeFile } from 'node:fs/promises'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Browser, Page } from 'playwright'
 import { chromium } from 'playwright'
 import { needBrowser } from '../browser.ts'
+import { buildInto } from '../e2e/support/build-pages.ts'
 import type {} from '../e2e/page/main.ts'
 import type { Host } from './host.ts'
 import type { Internet } from './internet.ts'
@@ -18,8 +20,7 @@ export async function launchBrowser (internet: Internet, host: Host): Promise<Br
 }
 
 export class Tab {
-  /** The directory of the built test page. Set it before opening a tab. */
-  static pageFolder = ''
+  static #pageFolder = ''
   readonly name: string
   readonly #browser: Browser
   readonly #page: Page
@@ -30,11 +31,19 @@ export class Tab {
     this.#page = page
   }
 
+  /** Builds the test page. Call this before opening a tab. Returns a function that removes the page. */
+  static async buildPage (this: void): Promise<() => Promise<void>> {
+    const folder = await mkdtemp(join(tmpdir(), 'pinswarm-pages-'))
+    await buildInto(folder)
+    Tab.#pageFolder = join(folder, 'lab')
+    return async () => await rm(folder, { recursive: true })
+  }
+
   static async open (internet: Internet, host: Host): Promise<Tab> {
     const browser = await launchBrowser(internet, host)
     const page = await browser.newPage()
     await page.route('https://app.example/**', async (route) => {
-      await route.fulfill({ path: join(Tab.pageFolder, new URL(route.request().url()).pathname) })
+      await route.fulfill({ path: join(Tab.#pageFolder, new URL(route.request().url()).pathname) })
     })
     await page.goto('https://app.example/index.html')
     return new Tab(host.name, browser, page)
