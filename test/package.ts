@@ -7,14 +7,15 @@
  * - All programs start and all entry points can be imported.
  * - A consumer project type-checks for Node and for bundlers.
  * - The Helia example of the README works as a Vite app, in two browser profiles.
- * - The smoke test passes for this clone, the README's global installation and an installation from git.
+ * - The smoke test passes for this clone, and for the README's global installation.
+ *
+ * With `--from-git`, checks the installations from a git URL instead. Each of them builds the package again.
  */
 import { multiaddr } from '@multiformats/multiaddr'
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { isBuiltin } from 'node:module'
 import { tmpdir } from 'node:os'
-import { delimiter, dirname, join, normalize } from 'node:path'
-import { pathToFileURL } from 'node:url'
+import { basename, delimiter, dirname, join, normalize } from 'node:path'
 import { chromium } from 'playwright'
 import { publint } from 'publint'
 import { formatMessage } from 'publint/utils'
@@ -25,6 +26,7 @@ import { checkContents } from './package-contents.ts'
 import {
   checkInstallation,
   command,
+  gitUrl,
   install,
   installAsDocumented,
   pack,
@@ -160,11 +162,18 @@ async function checkHeliaApp (consumer: string): Promise<void> {
   }
 }
 
-// Start the installation from git first, and run the other checks while it runs. It is the slowest step, because npm
-// clones the repository, installs all dev dependencies and builds there.
-const fromGit = install(folder, `git+${pathToFileURL(root).href}`, { name: 'from-git', flags: ['--prefer-offline'] })
-fromGit.catch(() => {})
-try {
+const prefix = join(folder, 'global')
+const withPrefix = { PATH: `${join(prefix, 'bin')}${delimiter}${process.env['PATH']}` }
+
+async function checkFromGit (): Promise<void> {
+  refuseGlobalFromGit(prefix)
+  await installAsDocumented('docs/usage.md', prefix, folder)
+  await smokeTest('pinswarm', folder, withPrefix)
+  await smokeTest('npx --no -- pinswarm', await install(folder, gitUrl, { flags: ['--prefer-offline'] }))
+  process.stdout.write('The smoke test passed for a global and a local installation from git\n')
+}
+
+async function checkTarball (): Promise<void> {
   const { tarball, files } = pack(folder)
   for (const wanted of [
     'README.md',
@@ -209,15 +218,17 @@ try {
   for (const module of ['nodenext', 'preserve'] as const) await typeCheck(consumer, module)
   await checkHeliaApp(consumer)
   await smokeTest('npm start --', root)
-  const prefix = join(folder, 'global')
-  refuseGlobalFromGit(prefix)
-  await installAsDocumented(prefix, tarball)
-  await smokeTest('pinswarm', folder, { PATH: `${join(prefix, 'bin')}${delimiter}${process.env['PATH']}` })
-  await smokeTest('npx --no -- pinswarm', await fromGit)
+  await installAsDocumented('README.md', prefix, root)
+  // That command leaves a copy of the tarball in the clone.
+  await rm(join(root, basename(tarball)))
+  await smokeTest('pinswarm', folder, withPrefix)
   process.stdout.write(
-    `${files.length} files; publint, arethetypeswrong, programs, entry points, types and the Helia app passed; the smoke test passed for this clone, the README's installation and an installation from git\n`
+    `${files.length} files; publint, arethetypeswrong, programs, entry points, types and the Helia app passed; the smoke test passed for this clone and the README's installation\n`
   )
+}
+
+try {
+  await (process.argv.includes('--from-git') ? checkFromGit() : checkTarball())
 } finally {
-  await fromGit.catch(() => {})
   await rm(folder, { recursive: true, force: true })
 }

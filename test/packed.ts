@@ -1,8 +1,8 @@
 /** Packs the package and installs it into a separate folder, as a user would. */
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
-import { basename, join } from 'node:path'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 
 const root = join(import.meta.dirname, '..')
@@ -64,18 +64,21 @@ export async function install (
   return consumer
 }
 
-const globally = (line: string, prefix: string): { readonly status: number | null, readonly stderr: string } =>
-  spawnSync(line, { shell: true, cwd: root, encoding: 'utf8', env: { ...process.env, npm_config_prefix: prefix } })
+const globally = (
+  line: string,
+  prefix: string,
+  cwd = root
+): { readonly status: number | null, readonly stderr: string } =>
+  spawnSync(line, { shell: true, cwd, encoding: 'utf8', env: { ...process.env, npm_config_prefix: prefix } })
 
-/**
- * Runs the install command from the README, with `prefix` as npm's global prefix. The command leaves a copy of
- * `tarball` in the repository, which this function then removes.
- */
-export async function installAsDocumented (prefix: string, tarball: string): Promise<void> {
-  const [, line] = /^## Install\n[^]*?```sh\n([^]*?)```/m.exec(await readFile(join(root, 'README.md'), 'utf8')) ?? []
-  if (line === undefined) throw new Error('the README has no install command')
-  const { status, stderr } = globally(line, prefix)
-  await rm(join(root, basename(tarball)), { force: true })
+/** The URL of this repository. npm builds its last commit. */
+export const gitUrl = `git+${pathToFileURL(root).href}`
+
+/** Runs the global install command of a documentation page in `cwd`, with `prefix` as npm's global prefix. */
+export async function installAsDocumented (page: string, prefix: string, cwd: string): Promise<void> {
+  const [line] = /^npm install --global .*$/m.exec(await readFile(join(root, page), 'utf8')) ?? []
+  if (line === undefined) throw new Error(`${page} has no install command`)
+  const { status, stderr } = globally(line.replace('GIT_URL', `"${gitUrl}"`), prefix, cwd)
   if (status !== 0) throw new Error(`${line} exited with ${String(status)}: ${stderr}`)
 }
 
@@ -85,7 +88,7 @@ export async function installAsDocumented (prefix: string, tarball: string): Pro
  */
 export function refuseGlobalFromGit (prefix: string): void {
   const { status, stderr } = globally(
-    `npm install --global --allow-git=root --loglevel=error "git+${pathToFileURL(root).href}"`,
+    `npm install --global --allow-git=root --loglevel=error "${gitUrl}"`,
     prefix
   )
   if (status === 0 || !stderr.includes('npm pack')) {

@@ -30,14 +30,17 @@ function isInstallation () {
 if (hasTools()) process.exitCode = run(node, ['node/build/build.ts', '--if-changed'])
 // For `npm pack` in a fresh clone, install the build tools. `npm ci` runs this script again, and that run builds dist/.
 else if (process.env.npm_lifecycle_event === 'prepack') {
-  process.exitCode = run('npm', ['ci', '--include=dev', '--dry-run=false', '--no-audit', '--no-fund'], {
+  process.stderr.write('Installing the build tools. This takes a minute or two…\n')
+  // The log level overrides an inherited `--silent`, which would hide both the progress and the errors.
+  const flags = ['--include=dev', '--dry-run=false', '--no-audit', '--no-fund', '--loglevel=error']
+  process.exitCode = run('npm', ['ci', ...flags], {
     shell: process.platform === 'win32'
   })
 } else if (isInstallation()) {
   process.stderr.write(`pinswarm cannot be installed this way, because npm did not install its build tools.
-npm may also have removed an earlier installation. Clone the repository, and run in the clone:
+npm may also have removed an earlier installation. Run this command instead. In a clone, omit GIT_URL.
 
-  npm install --global "./$(npm pack --silent)"
+  npm install --global "./$(npm pack --silent GIT_URL)"
 `)
   process.exitCode = 1
 } else process.stderr.write('Skipping the build: the development dependencies are not installed.\n')
