@@ -21,10 +21,14 @@ async function runSuite (requires: string, source: string): Promise<{ code: unkn
   const folder = await temporaryFolder()
   await writeFile(join(folder, 'ipfs'), '')
   await writeFile(join(folder, 'suite.test.mjs'), source)
-  const child = spawn(process.execPath, [join(import.meta.dirname, '../../run.ts'), `--root=${folder}`, '--globals'], {
-    // Use Node.js in place of Chromium. The suite starts no browser, so any program that accepts --version is enough.
-    env: { PATH: folder, CHROMIUM_PATH: process.execPath, TEST_REQUIRES: requires }
-  })
+  await writeFile(join(folder, 'vitest.config.mjs'), "export default { test: { name: 'unit', globals: true } }")
+  const child = spawn(
+    process.execPath,
+    [join(import.meta.dirname, '../../run.ts'), '--suite=unit', `--root=${folder}`],
+    {
+      env: { PATH: folder, TEST_REQUIRES: requires }
+    }
+  )
   const [stdout, stderr, [code]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')])
   return { code, output: stdout + stderr }
 }

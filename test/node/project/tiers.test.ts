@@ -1,0 +1,54 @@
+/** Checks the assignment of test files to tiers, and how the arguments of `npm test` select them. */
+import { globSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { select } from '../../runner/selection.ts'
+import { filesOf, findFiles, root, suites, suitesOf } from '../../runner/suites.ts'
+
+test('every test file belongs to a tier', () => {
+  const assigned = new Set(suites.flatMap(filesOf))
+  const files = globSync('{src,node,web,test}/**/*.{test,spec}.*', { cwd: root })
+  expect(files.length).toBeGreaterThan(400)
+  expect(files.filter((file) => !assigned.has(file)), 'add these files to test/runner/suites.ts').toEqual([])
+})
+
+test('every pattern of a suite matches a file', () => {
+  const stale = [...suitesOf('vitest'), ...suitesOf('playwright')].flatMap(({ runner, include, exclude = [] }) =>
+    [...include, ...exclude].filter((pattern) => findFiles(runner, [pattern]).length === 0)
+  )
+  expect(stale).toEqual([])
+})
+
+test('`npm test` needs no root, browser or kubo, and starts daemons in only one test', () => {
+  const needsMore = /import .*(?:\bcreatePeerProcess\b|\/(?:browser|namespace|prerequisites|small-file-system)\.ts')/
+  const files = select([]).flatMap(({ suite }) => filesOf(suite))
+  expect(files.filter((file) => needsMore.test(readFileSync(join(root, file), 'utf8'))))
+    .toEqual(['test/e2e/servers/two-peers.test.ts'])
+})
+
+const namesFor = (...args: string[]): string[] => select(args).map(({ suite }) => suite.name)
+
+test('each tier includes the tiers before it', () => {
+  expect(namesFor()).toEqual(['unit'])
+  expect(namesFor('--tier=ci')).toEqual(expect.arrayContaining(['unit', 'timers', 'lint']))
+  expect(namesFor('--tier=ci')).not.toContain('firefox')
+  expect(namesFor('--tier=all')).toHaveLength(suites.length)
+})
+
+test('a path selects files of any tier, each in one suite, and the options go to its runner', () => {
+  expect(select(['test/join', 'tab-and-tab', '-t', 'title']).map(({ suite, args }) => [suite.name, args])).toEqual([
+    ['unit', ['test/join/join-link.test.ts', '-t', 'title']],
+    ['pages', ['test/e2e/tabs/tab-and-tab.spec.ts', '-t', 'title']]
+  ])
+  expect(namesFor('--suite=chromium', 'test/join')).toEqual(['chromium'])
+})
+
+test.for(
+  [
+    ['--tier=fast', 'no tier "fast"'],
+    ['--suite=unit,units', 'no suite "units"'],
+    ['test/nowhere', 'No test file matches "test/nowhere"']
+  ] as const
+)('%s is an error', ([arg, message]) => {
+  expect(() => select([arg])).toThrow(message)
+})

@@ -1,0 +1,166 @@
+/** Assigns every test file to a suite, and every suite to a tier. vitest and Playwright have one project per suite. */
+import { globSync } from 'node:fs'
+import { join, sep } from 'node:path'
+
+/** `quick` is `npm test`, `ci` is `.ci/run`, and `all` is `npm run test:all`. Each includes the tiers before it. */
+export const tiers = ['quick', 'ci', 'all'] as const
+
+interface Scheduling {
+  readonly name: string
+  readonly tier: typeof tiers[number]
+  /** Starts first, and runs in the background. */
+  readonly mostlyWaits?: boolean
+  /** Runs one file at a time, and nothing in the background. */
+  readonly runsAlone?: boolean
+}
+
+export interface TestSuite extends Scheduling {
+  readonly runner: 'vitest' | 'playwright'
+  /** Glob patterns below `test`, without the suffix `.test.ts` or `.spec.ts`. */
+  readonly include: readonly string[]
+  readonly exclude?: readonly string[]
+  readonly browser?: 'chromium' | 'firefox'
+  /** Loads each module once per worker, which saves half a second per file. `vi.mock` does not work then. */
+  readonly sharesModules?: boolean
+}
+
+/** An npm script that counts as one test. */
+interface Check extends Scheduling {
+  readonly runner: 'npm'
+  readonly script: readonly string[]
+}
+
+export type Suite = TestSuite | Check
+
+/** The tests of `src`, which run in Node.js and in browsers. */
+const core = [
+  'component',
+  '{adder,allocator,api,async,cluster,collections,config,consensus,crdt,encoding,exchange,history}/**/*',
+  '{informer,input,ipfs,join,monitor,observations,pin,pinset,public-api,raft,replica,replication}/**/*',
+  '{rewards,rpc,sharing,store,tracker,transport}/**/*',
+  'chaos/*'
+]
+
+/** The tests of `src` that depend on no platform feature. They take most of the time, so CI runs them only in Node.js. */
+const portable = [
+  '{allocator,chaos,cluster,config,consensus,crdt,exchange,history,monitor,observations,pin,pinset}/**/*',
+  '{public-api,raft,replica,replication,rpc,sharing,tracker}/**/*',
+  'adder/shards',
+  'api/{embedded-proxy,multipart,openapi,openapi-requests,pinsvc,pinsvc-paging,proxy,query,rest-api,vectors,auth/*}',
+  'encoding/{parse-address,msgpack/*}',
+  'input/pin-list-{random,shapes}',
+  'ipfs/{dag/*,kubo/http,kubo/responses}',
+  'transport/{memory,stream-scheduler,libp2p/stream,libp2p/patches/yamux-window}'
+]
+
+/** The tests of `node` that start daemons or other programs, or that need root or kubo. */
+const withProcesses = [
+  'node/{drain,readiness,sharing,stop}',
+  'node/apis/{nftstorage-client,openapi-requests}',
+  'node/commands/{completion,follow,golden,pinswarm,streams}',
+  'node/commands/ctl/{add,editing,health-replication,hosts,lists,progress}',
+  'node/commands/service/{daemon,join,reload,tokens}',
+  'node/folder/{foreign-store,lock,no-hard-links,owner}',
+  'node/http/listen',
+  'node/ipfs/{disk-space,file-blocks,helia,helia-members}',
+  'node/ipfs/kubo/{adder,codecs,corruption,gc,kubo,network}',
+  'node/observations/{log-secrets,metrics-endpoint,tracing}',
+  'node/project/{api-examples,bundle-size,prerequisites,readme}',
+  'node/store/{crdt-durability,level-store}'
+]
+/** The tests of `node` that spend 10 s or more on real connections and timers. */
+const withLongWaits = [
+  'node/{peer,http/slow-clients,rewards/community}',
+  'node/transport/{hostile-member,transport,webrtc}'
+]
+const withModuleMocks = ['node/commands/ctl/get']
+
+/** Long runs, the shell blocks of the docs, and the tests that plant bugs in the simulators. */
+const slow = [
+  'node/project/{bench,container,docs-shell,raft-builds,replication-builds}',
+  'node/{raft,rewards/cheats,rewards/rewards}',
+  'e2e/servers/{faults,full-disk,repair}',
+  'chaos/processes/*'
+]
+
+const mainFlows = ['e2e/dashboard/{remote,tab}', 'e2e/tabs/{tab-and-node,tab-and-tab}', 'e2e/origins/*']
+/** Playwright tests that keep all cores busy. */
+const crowds = ['e2e/tabs/{many-tabs,tab-and-go}']
+
+const vitest = { runner: 'vitest' } as const
+const inChromium = { ...vitest, browser: 'chromium', sharesModules: true } as const
+const playwright = { runner: 'playwright', browser: 'chromium' } as const
+
+/** In the order in which they run. */
+export const suites: readonly Suite[] = [
+  { ...vitest, name: 'timers', tier: 'ci', include: ['network/timers'], mostlyWaits: true },
+  { ...vitest, name: 'topologies', tier: 'ci', include: ['network/topologies'], mostlyWaits: true },
+  { ...vitest, name: 'hosts', tier: 'all', include: ['network/{hosts,relay-limits}'], mostlyWaits: true },
+  { runner: 'npm', name: 'types', tier: 'ci', script: ['types'] },
+  { runner: 'npm', name: 'lint', tier: 'ci', script: ['lint'] },
+  { runner: 'npm', name: 'api', tier: 'ci', script: ['api'] },
+  { runner: 'npm', name: 'package', tier: 'ci', script: ['check:package'] },
+  { runner: 'npm', name: 'from-git', tier: 'all', script: ['check:package', '--', '--from-git'] },
+  {
+    ...vitest,
+    name: 'unit',
+    tier: 'quick',
+    include: [...core, 'node/**/*', 'interop/soak/*', 'e2e/servers/two-peers'],
+    exclude: [...withProcesses, ...withLongWaits, ...withModuleMocks, ...slow],
+    sharesModules: true
+  },
+  {
+    ...vitest,
+    name: 'processes',
+    tier: 'ci',
+    include: [
+      ...withProcesses,
+      ...withLongWaits,
+      'interop/{kubo/*,reverse-proxies}',
+      'e2e/servers/{scrub,three-peers}'
+    ],
+    sharesModules: true
+  },
+  { ...vitest, name: 'mocks', tier: 'ci', include: withModuleMocks },
+  {
+    ...inChromium,
+    name: 'chromium',
+    tier: 'ci',
+    include: ['web/**/*', ...core],
+    exclude: process.env['ALL_IN_CHROMIUM'] === '1' ? [] : portable
+  },
+  { ...playwright, name: 'pages', tier: 'ci', include: mainFlows },
+  { ...vitest, name: 'slow', tier: 'all', include: slow },
+  { ...vitest, name: 'go', tier: 'all', include: ['interop/{go-programs,mixed}/*'], sharesModules: true },
+  { ...playwright, name: 'more-pages', tier: 'all', include: ['e2e/**/*'], exclude: [...mainFlows, ...crowds] },
+  { ...playwright, name: 'crowds', tier: 'all', include: crowds, runsAlone: true },
+  {
+    ...inChromium,
+    name: 'firefox',
+    tier: 'all',
+    browser: 'firefox',
+    include: [process.env['ALL_IN_FIREFOX'] === '1' ? 'web/**/*' : 'web/{helia,idb-*,webrtc-direct}']
+  },
+  { ...playwright, name: 'firefox-pages', tier: 'all', browser: 'firefox', include: ['e2e/**/*'], runsAlone: true },
+  { ...vitest, name: 'network', tier: 'all', include: ['network/{load,phone,privacy}'], runsAlone: true },
+  { ...vitest, name: 'public-ipfs', tier: 'all', include: ['network/public-ipfs/*'], runsAlone: true },
+  { ...vitest, name: 'community', tier: 'all', include: ['network/community/*'], runsAlone: true }
+]
+
+export const root = join(import.meta.dirname, '../..')
+
+export const suitesOf = (runner: TestSuite['runner']): readonly TestSuite[] =>
+  suites.filter((suite): suite is TestSuite => suite.runner === runner)
+
+/** Returns the files that match these patterns, relative to the repository. */
+export function findFiles (runner: TestSuite['runner'], patterns: readonly string[]): readonly string[] {
+  const suffix = runner === 'vitest' ? '.test.{ts,tsx}' : '.spec.ts'
+  return globSync(patterns.map((pattern) => `test/${pattern}${suffix}`), { cwd: root })
+    .map((file) => file.replaceAll(sep, '/')).toSorted()
+}
+
+export function filesOf (suite: Suite): readonly string[] {
+  if (suite.runner === 'npm') return []
+  const excluded = new Set(findFiles(suite.runner, suite.exclude ?? []))
+  return findFiles(suite.runner, suite.include).filter((file) => !excluded.has(file))
+}
