@@ -1,7 +1,7 @@
 /** The built programs, which all tests with processes run, as users do. */
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
-import { isCurrent } from '../node/build/up-to-date.ts'
+import { isCurrent, wholePackage } from '../node/build/up-to-date.ts'
 
 const root = join(import.meta.dirname, '..')
 /** An environment variable that tells child processes, such as test workers, not to check again. */
@@ -11,7 +11,7 @@ export const programFolder = join(root, 'dist/bin')
 
 /** Builds the package unless it is up to date. The test runners call this first, so that their workers never build. */
 export function ensureBuilt (): void {
-  if (process.env[checked] === undefined && !isCurrent('package')) {
+  if (process.env[checked] === undefined && !isCurrent(wholePackage)) {
     execFileSync(process.execPath, [join(root, 'node/build/build.ts')], { stdio: ['ignore', 2, 2] })
   }
   process.env[checked] = '1'

@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { isCurrent, recordBuild } from './up-to-date.ts'
 
-if (!isCurrent('dashboard')) {
+if (!isCurrent(['dashboard'])) {
   process.stderr.write('Building the dashboard…\n')
   const { build } = await import('vite')
   const configFile = join(import.meta.dirname, '../../vite.config.ts')

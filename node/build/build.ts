@@ -16,7 +16,7 @@ import { notice } from './licenses.ts'
 import { lightHelia, lightHeliaForBrowsers } from './light-helia.ts'
 import { packagesOf, readPackage } from './packages.ts'
 import { sbom } from './sbom.ts'
-import { isCurrent, recordBuild } from './up-to-date.ts'
+import { isCurrent, recordBuild, wholePackage } from './up-to-date.ts'
 
 const root = join(import.meta.dirname, '../..')
 const dist = join(root, 'dist')
@@ -207,7 +207,7 @@ async function buildPackage (): Promise<void> {
   await writeFile(join(dist, 'LICENSES.txt'), await notice(packages))
 }
 
-if (!process.argv.includes('--if-changed') || !isCurrent('package')) {
+if (!process.argv.includes('--if-changed') || !isCurrent(wholePackage)) {
   process.stderr.write('Building pinswarm…\n')
-  await recordBuild(['package', 'dashboard'], buildPackage)
+  await recordBuild(wholePackage, buildPackage)
 }

@@ -9,9 +9,10 @@ import { join } from 'node:path'
 const root = join(import.meta.dirname, '../..')
 const sources = ['{src,node,web}/**', 'package.json', 'package-lock.json', 'tsconfig*.json', 'vite.config.ts']
 
-/** The files that record the sources of each output. The package includes the dashboard. */
-const stamps = { package: join(root, 'dist/.package-sources'), dashboard: join(root, 'dist/.dashboard-sources') }
+/** The files that record the sources of each output. */
+const stamps = { code: join(root, 'dist/.code-sources'), dashboard: join(root, 'dist/.dashboard-sources') }
 export type Output = keyof typeof stamps
+export const wholePackage: readonly Output[] = ['code', 'dashboard']
 
 function hashSources (): string {
   const hash = createHash('sha256')
@@ -22,9 +23,11 @@ function hashSources (): string {
   return hash.digest('hex')
 }
 
-/** Returns true if the output was built from the current sources. */
-export const isCurrent = (output: Output): boolean =>
-  existsSync(stamps[output]) && readFileSync(stamps[output], 'utf8') === hashSources()
+/** Returns true if these outputs were built from the current sources. */
+export function isCurrent (outputs: readonly Output[]): boolean {
+  const hash = hashSources()
+  return outputs.every((output) => existsSync(stamps[output]) && readFileSync(stamps[output], 'utf8') === hash)
+}
 
 /** Runs a build, and records the sources that it started with. An interrupted build leaves no record. */
 export async function recordBuild (outputs: readonly Output[], build: () => Promise<unknown>): Promise<void> {
