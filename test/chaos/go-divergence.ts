@@ -11,14 +11,20 @@ export interface Difference {
   readonly go: string | undefined
 }
 
+export interface GoPeer {
+  readonly name: string
+  /** The number of operations that had begun when the peer was last killed. */
+  readonly beforeKill: number
+}
+
 /**
- * Returns the pattern that explains a difference, if there is one. `beforeKill` is the number of operations that had
- * begun when the Go peer was last killed.
+ * Returns the pattern that can explain a difference, if there is one. The ledger does not show when the Go peer merged
+ * another peer's change, so this rules out only the differences that neither pattern can cause.
  */
 export function explainDivergence (
   { cid, pinswarm, go }: Difference,
   operations: readonly Operation[],
-  beforeKill: number
+  { name: goPeer, beforeKill }: GoPeer
 ): 'interrupted sync' | 'concurrent merges' | undefined {
   const changes = operations.filter((operation) => operation.cid === cid && operation.state !== 'refused')
   const [expected, shown] = [pinswarm, go].map((name) =>
@@ -29,9 +35,14 @@ export function explainDivergence (
   // The unpins that can have removed the value that the Go peer still shows.
   const removals = unpins.filter((unpin) => shown !== undefined && !isOver(unpin, shown.begun))
 
-  // The Go peer lacks the winning pin or one of these unpins, which existed when it was killed.
+  // The missing pin or unpin began before the last kill, so its sync may have been interrupted.
   if ([expected ?? [], removals].flat().some(({ id }) => id < beforeKill)) return 'interrupted sync'
-  // A tombstone overwrote the winning value, or the value of a removed pin overwrote its tombstone's result.
-  if ((expected === undefined ? removals : unpins).length > 0) return 'concurrent merges'
-  return undefined
+  // A peer merges its own change before it acknowledges it, so that merge cannot overlap with a later one.
+  const isMergedBefore = (one: Operation, other: Operation): boolean => one.peer === goPeer && isOver(one, other.begun)
+  const mayOverlap = (pin: Operation | undefined, unpin: Operation): boolean =>
+    pin !== undefined && !isMergedBefore(pin, unpin) && !isMergedBefore(unpin, pin)
+  // An unpin overwrote the winning pin, or a removed pin overwrote the result of its unpin.
+  const isRace = unpins.some((unpin) => mayOverlap(expected, unpin))
+    || removals.some((unpin) => mayOverlap(shown, unpin))
+  return isRace ? 'concurrent merges' : undefined
 }

@@ -334,7 +334,10 @@ class ProcessRun {
     for (const cid of new Set([...expected?.keys() ?? [], ...shown?.keys() ?? []])) {
       if (expected?.get(cid)?.text === shown?.get(cid)?.text) continue
       const difference = { cid, pinswarm: expected?.get(cid)?.name, go: shown?.get(cid)?.name }
-      const pattern = explainDivergence(difference, this.#ledger.operations, this.#beforeGoKill)
+      const pattern = explainDivergence(difference, this.#ledger.operations, {
+        name: go.name,
+        beforeKill: this.#beforeGoKill
+      })
       if (pattern === undefined) this.#fail(`no known fault of Go peers explains ${JSON.stringify(difference)}`)
       else this.#note(`${pattern}: ${JSON.stringify(difference)}`)
     }
