@@ -5,6 +5,7 @@
 import type { Page } from '@playwright/test'
 import { join } from 'node:path'
 import { ClusterClient } from '../../../src/api/client.ts'
+import { fastFailureDetection } from '../../processes.ts'
 import { addFile, expectAccessible, goTo, isLive, machineOf, rowOf, textFile } from '../support/dashboard.ts'
 import { ctl, expect, idOf, joinTab, root, test } from '../support/fixtures.ts'
 
@@ -48,13 +49,13 @@ async function expectViews (
 test.setTimeout(240_000)
 
 test('replica counts ignore guest tabs, drop when a server fails and recover when it returns', async ({ browser, page, cluster, tabs }) => {
-  const node = await cluster.peer('node')
+  const node = await cluster.peer('node', { env: fastFailureDetection })
   const { addresses } = await idOf(node)
   const bootstrap = [
     '--bootstrap',
     addresses.find((address) => address.includes('/tcp/') && !address.includes('/ws')) ?? ''
   ]
-  const other = await cluster.peer('other', {}, bootstrap)
+  const other = await cluster.peer('other', { env: fastFailureDetection }, bootstrap)
   const address = `${node.base}/webui/#/pins`
   const notFound: string[] = []
   page.on('response', (response) => response.status() === 404 && notFound.push(response.url()))
