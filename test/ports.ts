@@ -1,7 +1,7 @@
 /**
  * Finds TCP ports for the programs that tests start. A port must stay free until its program binds it, and while that
- * program restarts. So the ports are below the ephemeral range, and each test process uses only blocks of ports that it
- * has reserved, by listening on the first port of the block. That holds for any number of workers and test runs.
+ * program restarts. So the ports are below the ephemeral range. Each process reserves a block of them by listening on
+ * its first port, so concurrent workers and test runs get different ports.
  */
 import { randomInt } from 'node:crypto'
 import { once } from 'node:events'

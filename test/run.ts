@@ -62,9 +62,9 @@ async function main (args: readonly string[]): Promise<boolean> {
   }
   // Throws before the first test if a required prerequisite is missing.
   has(...required())
-  const selected = select(args)
+  const { selected, isFiltered } = select(args)
   ensureBuilt()
-  return summarize(await runSuites(selected), args.some((arg) => /^(?:-t|--testNamePattern)(?:=|$)/.test(arg)))
+  return summarize(await runSuites(selected), isFiltered)
 }
 
 try {

@@ -1,7 +1,8 @@
 /** Runs the program of a suite. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { existsSync } from 'node:fs'
+import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { constants, setPriority, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { root } from './suites.ts'
@@ -40,4 +41,10 @@ export async function withReportFolder<T> (use: (folder: string) => Promise<T>):
   } finally {
     await rm(folder, { recursive: true, force: true })
   }
+}
+
+/** Reads the JSON report of a test runner. */
+export async function readReport<T> (file: string): Promise<T> {
+  if (!existsSync(file)) throw new Error('the runner ended without a report. See its output above')
+  return JSON.parse(await readFile(file, 'utf8')) as T
 }

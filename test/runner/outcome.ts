@@ -54,6 +54,7 @@ export function summarize (outcomes: readonly Outcome[], isFiltered: boolean): b
   if (sum('failed') === 0 && !succeeded) {
     process.stdout.write('No test failed, but a test runner reported an error: see "outside of a test" above.\n')
   }
+  if (succeeded && sum('passed') === 0) process.stdout.write('No test ran.\n')
   process.stdout.write(`${sum('passed')} passed, ${sum('failed')} failed, ${sum('skipped')} skipped\n`)
   return succeeded && skipsAllowed && sum('failed') === 0 && sum('passed') > 0
 }

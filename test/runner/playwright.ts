@@ -1,7 +1,6 @@
 /** Runs Playwright, and reads its report. */
-import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { type CommandOptions, runCommand } from './command.ts'
+import { type CommandOptions, readReport, runCommand } from './command.ts'
 import type { Outcome } from './outcome.ts'
 import { root } from './suites.ts'
 
@@ -42,7 +41,7 @@ export async function runPlaywright (
     [process.execPath, join(root, 'node_modules/@playwright/test/cli.js'), 'test', '--reporter=list,json', ...args],
     { ...options, env: { ...options.env, PLAYWRIGHT_JSON_OUTPUT_NAME: file } }
   )
-  const { stats, errors, suites } = JSON.parse(await readFile(file, 'utf8')) as PlaywrightReport
+  const { stats, errors, suites } = await readReport<PlaywrightReport>(file)
   return {
     passed: stats.expected,
     failed: stats.unexpected + stats.flaky,

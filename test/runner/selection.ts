@@ -1,5 +1,7 @@
 /** Selects suites and test files by the arguments of `npm test`. */
-import { filesOf, type Suite, suites, tiers } from './suites.ts'
+import { relative, resolve } from 'node:path'
+import { parseArgs } from 'node:util'
+import { filesOf, root, type Suite, suites, tiers } from './suites.ts'
 
 export interface Selected {
   readonly suite: Suite
@@ -7,46 +9,78 @@ export interface Selected {
   readonly args: readonly string[]
 }
 
-export const usage = `Usage: npm test -- [--tier=TIER | --suite=NAME,…] [PATH…] [OPTION…]
+const namesIn = (tier: string): string =>
+  suites.filter((suite) => suite.tier === tier).map(({ name }) => name).join(', ')
 
-Without arguments, runs the tier "quick". Each tier includes the tiers before it.
+export const usage = `Usage: npm test -- [OPTION…] [PATH…] [-- ARGUMENT…]
 
-${
-  tiers.map((tier) =>
-    `  ${tier.padEnd(7)}${suites.filter((suite) => suite.tier === tier).map(({ name }) => name).join(', ')}`
-  ).join('\n')
-}
+  PATH                 run the test files whose path contains this, each in the first suite that has it
+  --tier TIER          run this tier and those before it (default: quick; with a PATH, all)
+  --suite NAME,…       run these suites
+  -t, --title PATTERN  run the tests whose title matches
+  -u, --update         rewrite snapshots and generated files
+  ARGUMENT             pass this to vitest or Playwright
 
-PATH selects the test files whose path contains it, in any tier. Each file runs once, in the first suite that has it.
-OPTION and all that follows go to vitest or Playwright, for example: -t 'part of a title'.
+The tiers and their suites:
+${tiers.map((tier) => `  ${tier.padEnd(7)}${namesIn(tier)}`).join('\n')}
 `
 
-function suitesFor (tier: string | undefined, names: readonly string[] | undefined): readonly Suite[] {
-  const unknown = names?.find((name) => !suites.some((suite) => suite.name === name))
-  if (unknown !== undefined) throw new Error(`There is no suite "${unknown}". "npm test -- --help" lists the suites.`)
-  if (names !== undefined) return suites.filter(({ name }) => names.includes(name))
+const options = {
+  tier: { type: 'string' },
+  suite: { type: 'string' },
+  title: { type: 'string', short: 't' },
+  update: { type: 'boolean', short: 'u' }
+} as const
+
+function suitesOfTier (tier: string): readonly Suite[] {
   const included = tiers.slice(0, tiers.findIndex((name) => name === tier) + 1)
   if (included.length === 0) throw new Error(`There is no tier "${tier}". Use one of: ${tiers.join(', ')}.`)
   return suites.filter((suite) => included.includes(suite.tier))
 }
 
-export function select (args: readonly string[]): readonly Selected[] {
-  const valueOf = (name: string): string | undefined =>
-    args.findLast((arg) => arg.startsWith(`--${name}=`))?.split('=')[1]
-  const rest = args.filter((arg) => !/^--(?:tier|suite)=/.test(arg))
-  const firstOption = rest.findIndex((arg) => arg.startsWith('-'))
-  const options = firstOption === -1 ? [] : rest.splice(firstOption)
-  const paths = rest.map((path) => path.replace(/^\.\//, ''))
-  const candidates = suitesFor(valueOf('tier') ?? (paths.length > 0 ? 'all' : 'quick'), valueOf('suite')?.split(','))
-  if (paths.length === 0) return candidates.map((suite) => ({ suite, args: options }))
+function suitesNamed (names: readonly string[]): readonly Suite[] {
+  const unknown = names.find((name) => !suites.some((suite) => suite.name === name))
+  if (unknown !== undefined) throw new Error(`There is no suite "${unknown}". "npm test -- --help" lists the suites.`)
+  return suites.filter(({ name }) => names.includes(name))
+}
 
+/** Returns the suites that have files with these paths. Each suite gets its files as arguments. */
+function withFiles (candidates: readonly Suite[], paths: readonly string[]): readonly Selected[] {
   const taken = new Set<string>()
   const selected = candidates.flatMap((suite) => {
     const files = filesOf(suite).filter((file) => !taken.has(file) && paths.some((path) => file.includes(path)))
     for (const file of files) taken.add(file)
-    return files.length === 0 ? [] : [{ suite, args: [...files, ...options] }]
+    return files.length === 0 ? [] : [{ suite, args: files }]
   })
   const unmatched = paths.find((path) => ![...taken].some((file) => file.includes(path)))
-  if (unmatched !== undefined) throw new Error(`No test file matches "${unmatched}".`)
-  return selected
+  if (unmatched === undefined) return selected
+  throw new Error(`The selected suites have no file that matches "${unmatched}". See test/runner/suites.ts.`)
+}
+
+/** `isFiltered` is true if only some tests of each file run. */
+export function select (
+  args: readonly string[]
+): { readonly selected: readonly Selected[], readonly isFiltered: boolean } {
+  const end = args.includes('--') ? args.indexOf('--') : args.length
+  const { values, positionals } = parseArgs({ args: args.slice(0, end), options, allowPositionals: true })
+  if (values.tier !== undefined && values.suite !== undefined) throw new Error('Use either --tier or --suite.')
+  const paths = positionals.map((path) => relative(root, resolve(root, path)))
+  const candidates = values.suite === undefined
+    ? suitesOfTier(values.tier ?? (paths.length > 0 ? 'all' : 'quick'))
+    : suitesNamed(values.suite.split(','))
+  const chosen = paths.length > 0 ? withFiles(candidates, paths) : candidates.map((suite) => ({ suite, args: [] }))
+  const flagsFor = ({ runner }: Suite): readonly string[] => {
+    const [title, update] = runner === 'playwright'
+      ? ['--grep', '--update-snapshots']
+      : ['--testNamePattern', '--update']
+    return [
+      ...values.title === undefined ? [] : [`${title}=${values.title}`],
+      ...values.update === true ? [update] : [],
+      ...args.slice(end + 1)
+    ]
+  }
+  return {
+    selected: chosen.map(({ suite, args: files }) => ({ suite, args: [...files, ...flagsFor(suite)] })),
+    isFiltered: values.title !== undefined
+  }
 }

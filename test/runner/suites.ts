@@ -41,7 +41,7 @@ const core = [
   'chaos/*'
 ]
 
-/** The tests of `src` that depend on no platform feature. They take most of the time, so CI runs them only in Node.js. */
+/** Platform-independent tests of `src`. They are slow, so Chromium runs them only with ALL_IN_CHROMIUM=1. */
 const portable = [
   '{allocator,chaos,cluster,config,consensus,crdt,exchange,history,monitor,observations,pin,pinset}/**/*',
   '{public-api,raft,replica,replication,rpc,sharing,tracker}/**/*',

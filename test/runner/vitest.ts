@@ -1,8 +1,7 @@
 /** Runs vitest, and reads its report. */
-import { readFile } from 'node:fs/promises'
 import { join, relative } from 'node:path'
 import { missingIn } from '../prerequisites.ts'
-import { type CommandOptions, runCommand } from './command.ts'
+import { type CommandOptions, readReport, runCommand } from './command.ts'
 import { escapedErrorsFile } from './escaped-errors.ts'
 import type { Outcome } from './outcome.ts'
 import { root } from './suites.ts'
@@ -48,8 +47,9 @@ export async function runVitest (folder: string, args: readonly string[], option
     `--reporter=${join(import.meta.dirname, 'escaped-errors.ts')}`,
     ...args
   ], { ...options, env: { ...options.env, [escapedErrorsFile]: escapedFile } })
-  const json: unknown = JSON.parse(await readFile(file, 'utf8'))
-  const { numPassedTests, numFailedTests, numPendingTests, numTodoTests, success, testResults } = json as VitestReport
+  const { numPassedTests, numFailedTests, numPendingTests, numTodoTests, success, testResults } = await readReport<
+    VitestReport
+  >(file)
   const skipped = testResults.flatMap(({ name, assertionResults }) =>
     assertionResults.filter(({ status }) => status !== 'passed' && status !== 'failed').map((
       { ancestorTitles, title }
@@ -66,7 +66,7 @@ export async function runVitest (folder: string, args: readonly string[], option
     skipped: numPendingTests + numTodoTests,
     skippedNames: skipped,
     failedNames: failed,
-    escaped: JSON.parse(await readFile(escapedFile, 'utf8')) as readonly string[],
+    escaped: await readReport<readonly string[]>(escapedFile),
     success: success && exitedWell
   }
 }

@@ -21,25 +21,26 @@ test('every pattern of a suite matches a file', () => {
 
 test('`npm test` needs no root, browser or kubo, and starts daemons in only one test', () => {
   const needsMore = /import .*(?:\bcreatePeerProcess\b|\/(?:browser|namespace|prerequisites|small-file-system)\.ts')/
-  const files = select([]).flatMap(({ suite }) => filesOf(suite))
+  const files = select([]).selected.flatMap(({ suite }) => filesOf(suite))
   expect(files.filter((file) => needsMore.test(readFileSync(join(root, file), 'utf8'))))
     .toEqual(['test/e2e/servers/two-peers.test.ts'])
 })
 
-const namesFor = (...args: string[]): string[] => select(args).map(({ suite }) => suite.name)
+const namesFor = (...args: string[]): string[] => select(args).selected.map(({ suite }) => suite.name)
 
 test('each tier includes the tiers before it', () => {
   expect(namesFor()).toEqual(['unit'])
   expect(namesFor('--tier=ci')).toEqual(expect.arrayContaining(['unit', 'timers', 'lint']))
   expect(namesFor('--tier=ci')).not.toContain('firefox')
-  expect(namesFor('--tier=all')).toHaveLength(suites.length)
+  expect(namesFor('--tier', 'all')).toHaveLength(suites.length)
 })
 
 test('a path selects files of any tier, each in one suite, and the options go to its runner', () => {
-  expect(select(['test/join', 'tab-and-tab', '-t', 'title']).map(({ suite, args }) => [suite.name, args])).toEqual([
-    ['unit', ['test/join/join-link.test.ts', '-t', 'title']],
-    ['pages', ['test/e2e/tabs/tab-and-tab.spec.ts', '-t', 'title']]
-  ])
+  expect(select(['./test/join', '-t', 'title', 'tab-and-tab']).selected.map(({ suite, args }) => [suite.name, args]))
+    .toEqual([
+      ['unit', ['test/join/join-link.test.ts', '--testNamePattern=title']],
+      ['pages', ['test/e2e/tabs/tab-and-tab.spec.ts', '--grep=title']]
+    ])
   expect(namesFor('--suite=chromium', 'test/join')).toEqual(['chromium'])
 })
 
@@ -47,7 +48,8 @@ test.for(
   [
     ['--tier=fast', 'no tier "fast"'],
     ['--suite=unit,units', 'no suite "units"'],
-    ['test/nowhere', 'No test file matches "test/nowhere"']
+    ['test/nowhere', 'no file that matches "test/nowhere"'],
+    ['--teir', "Unknown option '--teir'"]
   ] as const
 )('%s is an error', ([arg, message]) => {
   expect(() => select([arg])).toThrow(message)
