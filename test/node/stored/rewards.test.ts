@@ -12,31 +12,36 @@ import { rewardsAt } from '../../rewards/processes.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
 import { optionsFor } from './content.ts'
 
-it('reproduces the report and the payout files of version 0.2.0 byte for byte, and keeps its rules', async () => {
-  const folder = await temporaryFolder()
-  await promisify(execFile)('tar', ['-xzf', join(import.meta.dirname, 'rewards-0.2.0.tar.gz'), '-C', folder])
-  const read = async (...path: string[]): Promise<string> => await readFile(join(folder, ...path), 'utf8')
-  const anyPort = '/ip4/127.0.0.1/tcp/0'
-  const peer = await createNodePeer({
-    ...optionsFor(folder),
-    restApi: true,
-    environment: {
-      CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: anyPort,
-      CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS: anyPort,
-      CLUSTER_IPFSPROXY_LISTENMULTIADDRESS: anyPort
+it.for(['0.2.0', '0.3.0'])(
+  'reproduces the report and payout files of version %s, and keeps its rules',
+  async (version) => {
+    const folder = await temporaryFolder()
+    await promisify(execFile)('tar', ['-xzf', join(import.meta.dirname, `rewards-${version}.tar.gz`), '-C', folder])
+    const read = async (...path: string[]): Promise<string> => await readFile(join(folder, ...path), 'utf8')
+    const anyPort = '/ip4/127.0.0.1/tcp/0'
+    const peer = await createNodePeer({
+      ...optionsFor(folder),
+      restApi: true,
+      environment: {
+        CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: anyPort,
+        CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS: anyPort,
+        CLUSTER_IPFSPROXY_LISTENMULTIADDRESS: anyPort
+      }
+    })
+    onTestFinished(() => peer.stop())
+    await peer.start()
+    const rewards = rewardsAt({ base: `http://127.0.0.1:${peer.restAddresses()[0]?.split('/')[4]}` })
+
+    const { epoch } = JSON.parse(await read('served', 'report')) as { epoch: number }
+    for (const format of fileFormats) {
+      expect((await rewards.file(epoch, format)).text).toBe(await read('served', format))
     }
-  })
-  onTestFinished(() => peer.stop())
-  await peer.start()
-  const rewards = rewardsAt({ base: `http://127.0.0.1:${peer.restAddresses()[0]?.split('/')[4]}` })
+    expect(await verifyPayout(JSON.parse(await read('served', 'json-signed')))).toContain('match the signed records')
+    expect(await verifyPayout(JSON.parse(await read('served', 'merkle')))).toContain('All 2 proofs')
 
-  const { epoch } = JSON.parse(await read('served', 'report')) as { epoch: number }
-  for (const format of fileFormats) expect((await rewards.file(epoch, format)).text).toBe(await read('served', format))
-  expect(await verifyPayout(JSON.parse(await read('served', 'json-signed')))).toContain('match the signed records')
-  expect(await verifyPayout(JSON.parse(await read('served', 'merkle')))).toContain('All 2 proofs')
-
-  // The unchanged terms file must not lead to a new policy, which the members might be unable to read.
-  const { now, payer } = await rewards.overview()
-  expect(now?.terms).toMatchObject(readTerms(JSON.parse(await read('rewards.json')), payer))
-  expect(now?.terms).not.toHaveProperty('rules')
-})
+    // The unchanged terms file must not lead to a new policy, which the members might be unable to read.
+    const { now, payer } = await rewards.overview()
+    expect(now?.terms).toMatchObject(readTerms(JSON.parse(await read('rewards.json')), payer))
+    expect(now?.terms).not.toHaveProperty('rules')
+  }
+)
