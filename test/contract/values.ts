@@ -46,7 +46,8 @@ interface Timer {
 /** A clock that moves only when `advance` is called. */
 export class ManualClock implements Clock {
   #now: number
-  #timers: Timer[] = []
+  /** Ordered by deadline, and by creation among equal deadlines. */
+  readonly #timers: Timer[] = []
 
   constructor (now = Date.UTC(2026, 10, 22)) {
     this.#now = now
@@ -63,7 +64,7 @@ export class ManualClock implements Clock {
     signal?.throwIfAborted()
     const { promise, resolve, reject } = Promise.withResolvers<void>()
     const timer: Timer = { at: this.#now + ms, wake: resolve }
-    this.#timers.push(timer)
+    this.#timers.splice(this.#timers.findLastIndex(({ at }) => at <= timer.at) + 1, 0, timer)
     const onAbort = (): void => {
       this.#drop(timer)
       reject(signal?.reason as Error)
@@ -81,8 +82,8 @@ export class ManualClock implements Clock {
     const end = this.#now + ms
     for (;;) {
       await settle()
-      const next = this.#timers.filter(({ at }) => at <= end).sort((a, b) => a.at - b.at)[0]
-      if (next === undefined) break
+      const next = this.#timers[0]
+      if (next === undefined || next.at > end) break
       this.#drop(next)
       this.#now = Math.max(this.#now, next.at)
       next.wake()
@@ -92,7 +93,8 @@ export class ManualClock implements Clock {
   }
 
   #drop (timer: Timer): void {
-    this.#timers = this.#timers.filter((other) => other !== timer)
+    const index = this.#timers.indexOf(timer)
+    if (index !== -1) this.#timers.splice(index, 1)
   }
 }
 
