@@ -3,17 +3,19 @@
  */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
+import { createPeer } from '../../../src/cluster/create-peer.ts'
 import type { Clock } from '../../../src/component.ts'
 import type { AbortOptions } from '../../../src/component.ts'
 import type { PinProgressOptions } from '../../../src/ipfs/ipfs.ts'
 import type { Pin } from '../../../src/pin/pin.ts'
 import { MemoryConnector, type MemoryOperation } from '../../doubles/memory-connector.ts'
+import type { SimIpfs, SimProcess } from './sim-member.ts'
 
 export type IpfsFault = 'none' | 'hangs' | 'slow' | 'fails' | 'lies'
 
 const operations: readonly MemoryOperation[] = ['id', 'pin', 'unpin', 'pinStatus', 'pins', 'repoStat']
 
-export class FaultyIpfs extends MemoryConnector {
+export class FaultyIpfs extends MemoryConnector implements SimIpfs {
   readonly #clock: Clock
   readonly #random: () => number
   #fault: IpfsFault = 'none'
@@ -39,6 +41,14 @@ export class FaultyIpfs extends MemoryConnector {
     this.#fault = fault
     this.#faultChanged.resolve()
     this.#faultChanged = Promise.withResolvers<void>()
+  }
+
+  createPeer ({ components, options }: SimProcess): ReturnType<SimIpfs['createPeer']> {
+    return { peer: createPeer({ ...components, connector: this }, options) }
+  }
+
+  heal (): void {
+    this.fault = 'none'
   }
 
   override async pin (pin: Pin, options?: PinProgressOptions): Promise<void> {

@@ -2,9 +2,9 @@
 import type { PeerId } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
 import { createAdder } from '../../../src/adder/unixfs.ts'
-import { createPeer } from '../../../src/cluster/create-peer.ts'
+import type { PeerComponents, PeerOptions } from '../../../src/cluster/components.ts'
 import type { Peer } from '../../../src/cluster/peer.ts'
-import { silentLogger } from '../../../src/component.ts'
+import { type Clock, silentLogger, type Startable, stopAll } from '../../../src/component.ts'
 import type { CrdtConsensus, CrdtConsensusOptions } from '../../../src/consensus/crdt/crdt-consensus.ts'
 import { createCrdtConsensus } from '../../../src/consensus/crdt/crdt-consensus.ts'
 import { bitswapExchange } from '../../../src/exchange/bitswap.ts'
@@ -15,13 +15,28 @@ import type { ManualClock } from '../../contract/values.ts'
 import { testPeer } from '../../contract/values.ts'
 import type { MemoryNetwork } from '../../doubles/memory-network.ts'
 import { seededRandom } from '../../doubles/random.ts'
-import { FaultyIpfs } from './faulty-ipfs.ts'
 import { Disk, FragileStore } from './fragile-store.ts'
 import { FragileTransport } from './fragile-transport.ts'
 import { PeerClock } from './peer-clock.ts'
 import { ProcessState } from './process-state.ts'
 
-export interface SimMemberOptions {
+/** The components of one run of a peer, apart from those of its IPFS. */
+export interface SimProcess {
+  readonly components: Omit<PeerComponents, 'connector'> & { readonly clock: Clock }
+  readonly options: PeerOptions
+  readonly store: FragileStore
+  readonly life: ProcessState
+}
+
+/** The IPFS of a simulated peer. It outlives the peer's process. */
+export interface SimIpfs {
+  /** Creates the peer on this IPFS. `services` start after the peer, and stop before it. */
+  createPeer: (process: SimProcess) => { readonly peer: Peer, readonly services?: readonly Startable[] }
+  /** Ends the injected faults. */
+  heal: () => void
+}
+
+export interface SimMemberOptions<Ipfs extends SimIpfs> {
   readonly number: number
   readonly seed: number
   readonly clock: ManualClock
@@ -29,28 +44,31 @@ export interface SimMemberOptions {
   readonly crdt: CrdtConsensusOptions
   /** The cluster size. Peers are numbered from 1 to this value. */
   readonly members: number
+  readonly ipfs: (context: { readonly number: number, readonly clock: Clock, readonly random: () => number }) => Ipfs
 }
 
-export class SimMember {
+export class SimMember<Ipfs extends SimIpfs> {
   readonly id: PeerId
   readonly name: string
   readonly disk: Disk
-  readonly ipfs: FaultyIpfs
+  readonly ipfs: Ipfs
   readonly clock: PeerClock
   /** True if acknowledged changes may still be buffered in memory. */
   readonly isBatching: boolean
   readonly isSyncing: boolean
-  readonly #options: SimMemberOptions
+  readonly #options: SimMemberOptions<Ipfs>
   readonly #endpoint: Transport
   readonly #random: () => number
   #life = new ProcessState()
   #transport: FragileTransport | undefined
   #peer: Peer | undefined
+  #services: readonly Startable[] = []
+  #isStopping = false
   #consensus: CrdtConsensus | undefined
   /** Resolves when all crashed instances have been cleaned up. */
   #cleanup: Promise<unknown> = Promise.resolve()
 
-  constructor (options: SimMemberOptions) {
+  constructor (options: SimMemberOptions<Ipfs>) {
     const { number, seed, clock, network, crdt } = options
     this.#options = options
     this.#random = seededRandom(seed * 100 + number)
@@ -58,7 +76,7 @@ export class SimMember {
     this.name = `peer ${number}`
     this.clock = new PeerClock(clock, () => this.#life)
     this.disk = new Disk(clock, this.#random)
-    this.ipfs = new FaultyIpfs(testPeer(1000 + number), clock, this.#random)
+    this.ipfs = options.ipfs({ number, clock, random: this.#random })
     this.#endpoint = network.join(this.id)
     this.isBatching = crdt.batching !== undefined
     this.isSyncing = crdt.sync === true
@@ -69,6 +87,11 @@ export class SimMember {
   }
   get isUp (): boolean {
     return this.#peer !== undefined
+  }
+
+  /** True during a graceful shutdown, in which the lock on its folder would keep the peer from starting again. */
+  get isStopping (): boolean {
+    return this.#isStopping
   }
 
   /** The running peer. Throws if it is not running. */
@@ -91,11 +114,13 @@ export class SimMember {
     if (this.#peer !== undefined) return
     this.#life = new ProcessState()
     this.#transport = new FragileTransport(this.#endpoint, this.#life)
-    const peer = this.#create(this.#transport, new FragileStore(this.disk, this.#life))
+    const { peer, services = [] } = this.#create(this.#transport, new FragileStore(this.disk, this.#life))
     this.#peer = peer
+    this.#services = services
     await this.#cleanup
     try {
       await peer.start()
+      for (const service of services) if (this.#peer === peer) await service.start()
     } catch (error) {
       // Mark the peer as down, because a real daemon exits when it fails to start.
       if (this.#peer === peer) this.#peer = undefined
@@ -107,7 +132,13 @@ export class SimMember {
   async stop (): Promise<void> {
     const peer = this.#peer
     this.#peer = undefined
-    await peer?.stop()
+    if (peer === undefined) return
+    this.#isStopping = true
+    try {
+      await stopAll([peer, ...this.#services])
+    } finally {
+      this.#isStopping = false
+    }
   }
 
   /**
@@ -123,7 +154,7 @@ export class SimMember {
     const mark = machine ? await this.disk.cutPower() : await this.disk.kill().then(() => this.disk.mark)
     // Stop the background tasks that the crashed peer left in the test process. They can no longer reach its disk or
     // network.
-    this.#cleanup = Promise.allSettled([this.#cleanup, peer?.stop()])
+    this.#cleanup = Promise.allSettled([this.#cleanup, peer && stopAll([peer, ...this.#services])])
     return mark
   }
 
@@ -131,7 +162,7 @@ export class SimMember {
     await this.#cleanup
   }
 
-  #create (transport: FragileTransport, store: FragileStore): Peer {
+  #create (transport: FragileTransport, store: FragileStore): ReturnType<SimIpfs['createPeer']> {
     const { clock } = this
     const { crdt, members, number } = this.#options
     const logger = silentLogger
@@ -147,13 +178,15 @@ export class SimMember {
       random,
       blocks: { get: async (cid, abort) => await consensus?.blocks.get(cid, abort) }
     })
-    return createPeer(
-      {
+    return this.ipfs.createPeer({
+      store,
+      life: this.#life,
+      options: { peername: this.name, connectSwarmsDelay: 0 },
+      components: {
         transport,
         clock,
         random,
         logger,
-        connector: this.ipfs,
         informers: [informers.disk(), informers.tags({ tags: { group: `group ${number}` } })],
         adder: createAdder,
         services: [exchange],
@@ -178,8 +211,7 @@ export class SimMember {
           this.#consensus = consensus
           return consensus
         }
-      },
-      { peername: this.name, connectSwarmsDelay: 0 }
-    )
+      }
+    })
   }
 }
