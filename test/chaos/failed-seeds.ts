@@ -12,10 +12,10 @@ export async function failedSeeds (): Promise<FailedSeeds> {
   try {
     text = await readFile(path, 'utf8')
   } catch {
-    return { sim: [], processes: [] }
+    return { sim: [], processes: [], content: [] }
   }
   const kept = JSON.parse(text) as { readonly [Key in Suite]?: unknown }
-  return { sim: seedsOf(kept.sim), processes: seedsOf(kept.processes) }
+  return { sim: seedsOf(kept.sim), processes: seedsOf(kept.processes), content: seedsOf(kept.content) }
 }
 
 export async function keepFailedSeed (suite: Suite, seed: number): Promise<void> {

@@ -1,7 +1,8 @@
 /** Command line of `npm run test:chaos`. */
 import { parseArgs } from 'node:util'
+import { type Feature, features } from './content/simulation.ts'
 
-export type Suite = 'sim' | 'processes'
+export type Suite = 'sim' | 'processes' | 'content'
 
 export interface ChaosOptions {
   /** Number of seeds per suite. */
@@ -13,12 +14,14 @@ export interface ChaosOptions {
   readonly from: number
   /** Keeps starting new seeds until this many minutes have passed. */
   readonly minutes: number | undefined
+  /** The features of the content suite. Undefined lets each seed draw its own. */
+  readonly features: readonly Feature[] | undefined
   /** Prints the trace of each seed. */
   readonly trace: boolean
 }
 
 export const usage =
-  `npm run test:chaos -- [--seeds 200] [--processes 20] [--seed N] [--from N] [--only sim|processes] [--minutes M] [--trace]`
+  `npm run test:chaos -- [--seeds 200] [--processes 20] [--seed N] [--from N] [--only sim|processes|content] [--features A,B] [--minutes M] [--trace]`
 
 export function readOptions (args: readonly string[]): ChaosOptions {
   const { values } = parseArgs({
@@ -29,22 +32,32 @@ export function readOptions (args: readonly string[]): ChaosOptions {
       seed: { type: 'string' },
       from: { type: 'string' },
       only: { type: 'string' },
+      features: { type: 'string' },
       minutes: { type: 'string' },
       trace: { type: 'boolean' }
     }
   })
   const { only } = values
-  if (only !== undefined && only !== 'sim' && only !== 'processes') {
-    throw new Error(`--only ${only}: expected sim or processes`)
+  if (only !== undefined && only !== 'sim' && only !== 'processes' && only !== 'content') {
+    throw new Error(`--only ${only}: expected sim, processes or content`)
   }
+  if (values.features !== undefined && only !== 'content') throw new Error('--features needs --only content')
+  const seeds = whole('seeds', values.seeds) ?? 200
   return {
-    seeds: { sim: whole('seeds', values.seeds) ?? 200, processes: whole('processes', values.processes) ?? 20 },
+    seeds: { sim: seeds, content: seeds, processes: whole('processes', values.processes) ?? 20 },
     suites: only === undefined ? ['sim', 'processes'] : [only],
     seed: whole('seed', values.seed),
     from: whole('from', values.from) ?? 1,
     minutes: whole('minutes', values.minutes),
+    features: values.features?.split(',').filter((name) => name !== '').map(featureOf),
     trace: values.trace ?? false
   }
+}
+
+function featureOf (name: string): Feature {
+  const feature = features.find((each) => each === name)
+  if (feature === undefined) throw new Error(`--features ${name}: expected some of ${features.join(', ')}`)
+  return feature
 }
 
 function whole (name: string, text: string | undefined): number | undefined {

@@ -2,13 +2,15 @@
  * `npm run test:chaos` (see options.ts) runs clusters under random faults, in simulation and as real processes. Prints
  * one line per seed, and finally `N seeds passed, N failed`. Exits with 0 only if some seeds passed and none failed.
  */
+import { simulateContent } from './content/simulation.ts'
 import { failedSeeds, keepFailedSeed } from './failed-seeds.ts'
 import { type ChaosOptions, readOptions, type Suite, usage } from './options.ts'
 import type { Outcome } from './outcome.ts'
 import { simulate } from './simulation/simulation.ts'
 
-const suites: Readonly<Record<Suite, (seed: number) => Promise<Outcome>>> = {
+const suites: Readonly<Record<Suite, (seed: number, options: ChaosOptions) => Promise<Outcome>>> = {
   sim: simulate,
+  content: async (seed, { features }) => await simulateContent(seed, features),
   processes: async (seed) => await (await import('./processes/process-run.ts')).runProcesses(seed)
 }
 
@@ -26,9 +28,13 @@ async function* seedsFor (suite: Suite, { seed, seeds, from, minutes }: ChaosOpt
   }
 }
 
-async function runSeed (suite: Suite, seed: number, trace: boolean): Promise<boolean> {
+async function runSeed (suite: Suite, seed: number, options: ChaosOptions): Promise<boolean> {
+  const { trace, features } = options
   const begun = performance.now()
-  const { failures, trace: done, operations, acknowledged, pins, agreedAfter, text } = await suites[suite](seed)
+  const { failures, trace: done, operations, acknowledged, pins, agreedAfter, text } = await suites[suite](
+    seed,
+    options
+  )
   const passed = failures.length === 0
   const seconds = ((performance.now() - begun) / 1000).toFixed(1)
   console.log(
@@ -40,7 +46,8 @@ async function runSeed (suite: Suite, seed: number, trace: boolean): Promise<boo
   )
   if (trace || !passed) console.log(done.slice(trace ? 0 : -40).map((line) => `    ${line}`).join('\n'))
   for (const failure of failures) console.log(`  ${failure}`)
-  if (!passed) await keepFailedSeed(suite, seed)
+  // With chosen features, the seed alone would not repeat the run.
+  if (!passed && features === undefined) await keepFailedSeed(suite, seed)
   return passed
 }
 
@@ -55,10 +62,11 @@ async function main (): Promise<number> {
   let [passed, failed] = [0, 0]
   for (const suite of options.suites) {
     for await (const seed of seedsFor(suite, options)) {
-      if (await runSeed(suite, seed, options.trace)) passed++
+      if (await runSeed(suite, seed, options)) passed++
       else {
         failed++
-        console.log(`  to reproduce: npm run test:chaos -- --only ${suite} --seed ${seed} --trace`)
+        const features = options.features === undefined ? '' : ` --features=${options.features.join()}`
+        console.log(`  to reproduce: npm run test:chaos -- --only ${suite}${features} --seed ${seed} --trace`)
       }
     }
   }

@@ -109,6 +109,8 @@ export const suites: readonly Suite[] = [
     exclude: [...withProcesses, ...withLongWaits, ...withModuleMocks, ...slow],
     sharesModules: true
   },
+  // This simulation replaces the global timers, so it cannot share a process with other tests.
+  { ...vitest, name: 'content', tier: 'quick', include: ['chaos/content/*'] },
   {
     ...vitest,
     name: 'processes',

@@ -24,7 +24,7 @@ async function runSuite (requires: string, source: string): Promise<{ code: unkn
   await writeFile(join(folder, 'vitest.config.mjs'), "export default { test: { name: 'unit', globals: true } }")
   const child = spawn(
     process.execPath,
-    [join(import.meta.dirname, '../../run.ts'), '--', `--root=${folder}`],
+    [join(import.meta.dirname, '../../run.ts'), '--suite=unit', '--', `--root=${folder}`],
     {
       env: { PATH: folder, TEST_REQUIRES: requires }
     }

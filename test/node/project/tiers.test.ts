@@ -29,7 +29,7 @@ test('`npm test` needs no root, browser or kubo, and starts daemons in only one 
 const namesFor = (...args: string[]): string[] => select(args).selected.map(({ suite }) => suite.name)
 
 test('each tier includes the tiers before it', () => {
-  expect(namesFor()).toEqual(['unit'])
+  expect(namesFor()).toEqual(['unit', 'content'])
   expect(namesFor('--tier=ci')).toEqual(expect.arrayContaining(['unit', 'timers', 'lint']))
   expect(namesFor('--tier=ci')).not.toContain('firefox')
   expect(namesFor('--tier', 'all')).toHaveLength(suites.length)

@@ -1,0 +1,138 @@
+/** The simulated disk that holds the blocks of one peer, and the block storage on it. */
+import { CID } from 'multiformats/cid'
+import * as raw from 'multiformats/codecs/raw'
+import { createHash } from 'node:crypto'
+import { blockKey, matchesCid } from '../../../src/ipfs/block.ts'
+import type { BlockStorage, DamageHandler } from '../../../src/ipfs/embedded/block-storage.ts'
+import { StorageFullError } from '../../../src/ipfs/errors.ts'
+import type { Block } from '../../../src/ipfs/ipfs.ts'
+import type { ProcessState } from '../simulation/process-state.ts'
+
+/** `deleted` is the product's doing, `unsynced` is a power loss, and `damaged` is any injected fault of the disk. */
+export type LossCause = 'deleted' | 'unsynced' | 'damaged'
+
+const hashes = ({ cid, bytes }: Block): boolean =>
+  createHash('sha256').update(bytes).digest().equals(cid.multihash.digest)
+
+export class BlockDisk {
+  /** `full` rejects new blocks. `failed` also reads none, but keeps them. */
+  state: 'working' | 'full' | 'failed' = 'working'
+  /** The number of blocks that the product has written or deleted. */
+  changes = 0
+  /** Called after an intact block has gone. */
+  onLoss: (key: string, cause: LossCause) => void = () => {}
+  readonly #blocks = new Map<string, Block>()
+  readonly #unsynced = new Set<string>()
+  /** The blocks that were damaged and not written since. The peer cannot know of that without reading them. */
+  readonly #damaged = new Set<string>()
+
+  /** Returns true if the stored bytes of a block match its hash. */
+  isIntact (key: string): boolean {
+    const block = this.#blocks.get(key)
+    return block !== undefined && hashes(block)
+  }
+
+  isDamaged (key: string): boolean {
+    return this.#damaged.has(key)
+  }
+
+  snapshot (): ReadonlyMap<string, Block> {
+    return new Map(this.#blocks)
+  }
+
+  restore (snapshot: ReadonlyMap<string, Block>): void {
+    for (const key of new Set([...this.#blocks.keys(), ...snapshot.keys()])) {
+      this.#replace(key, snapshot.get(key), 'damaged')
+    }
+  }
+
+  /** Stands for a replaced or unmounted disk, which a peer can notice without reading its blocks. */
+  empty (cause: LossCause): void {
+    for (const key of this.#blocks.keys()) this.#replace(key, undefined, cause)
+    this.#damaged.clear()
+  }
+
+  corrupt (key: string): void {
+    const block = this.#blocks.get(key)
+    if (block !== undefined) {
+      this.#replace(key, { cid: block.cid, bytes: new Uint8Array(block.bytes.length) }, 'damaged')
+    }
+  }
+
+  cutPower (random: () => number): void {
+    for (const key of this.#unsynced) if (random() < 0.5) this.#replace(key, undefined, 'unsynced')
+    this.#unsynced.clear()
+  }
+
+  /** Returns a storage for one process. It treats corrupt and unreadable blocks as the storage of a Node.js peer does. */
+  open (life: ProcessState): BlockStorage {
+    const [blocks, storageMax] = [this.#blocks, 10_000_000n]
+    let onDamage: DamageHandler = async (remove) => await remove()
+    const unreadable = new Set<string>()
+    const size = (): bigint => BigInt([...blocks.values()].reduce((sum, { bytes }) => sum + bytes.length, 0))
+    const requireWorking = async (): Promise<void> => {
+      await life.pass()
+      if (this.state === 'failed') throw new Error('EIO: i/o error')
+    }
+    const storage: BlockStorage = {
+      storageMax,
+      get: async (cid) => {
+        await life.pass()
+        const key = blockKey(cid)
+        const block = blocks.get(key)
+        if (this.state === 'failed') {
+          if (!unreadable.has(key)) await onDamage(async () => void unreadable.add(key))
+          return undefined
+        }
+        unreadable.delete(key)
+        if (block === undefined || await matchesCid(cid, block.bytes)) return block?.bytes
+        await onDamage(async () => void (this.isIntact(key) || await storage.delete(cid)))
+        return undefined
+      },
+      has: async (cid) => {
+        await life.pass()
+        return this.state !== 'failed' && !unreadable.has(blockKey(cid)) && blocks.has(blockKey(cid))
+      },
+      put: async ({ cid, bytes }) => {
+        await requireWorking()
+        const key = blockKey(cid)
+        unreadable.delete(key)
+        if (this.isIntact(key)) return
+        if (this.state === 'full') throw new StorageFullError(size(), size())
+        blocks.set(key, { cid, bytes: bytes.slice() })
+        this.#unsynced.add(key)
+        this.#damaged.delete(key)
+        this.changes++
+      },
+      sync: async () => {
+        await requireWorking()
+        this.#unsynced.clear()
+      },
+      delete: async (cid) => {
+        await requireWorking()
+        if (!blocks.has(blockKey(cid))) return false
+        this.#replace(blockKey(cid), undefined, 'deleted')
+        this.changes++
+        return true
+      },
+      all: async function* () {
+        await requireWorking()
+        for (const { cid } of blocks.values()) yield CID.createV1(raw.code, cid.multihash)
+      },
+      size: async () => size(),
+      diskFree: async () => this.state === 'full' ? 0n : undefined,
+      onDamage: (handler) => void (onDamage = handler),
+      close: async () => {}
+    }
+    return storage
+  }
+
+  #replace (key: string, block: Block | undefined, cause: LossCause): void {
+    const wasIntact = this.isIntact(key)
+    if (block === undefined) this.#blocks.delete(key)
+    else this.#blocks.set(key, block)
+    if (!wasIntact || this.isIntact(key)) return
+    if (cause === 'damaged') this.#damaged.add(key)
+    this.onLoss(key, cause)
+  }
+}

@@ -1,0 +1,60 @@
+/** The files of a seed. They start with the same chunks, so that pins share blocks, and sharded pins share shards. */
+import type { CID } from 'multiformats/cid'
+import type { AddEntry, AddOptions } from '../../../src/adder/adder.ts'
+import { blockKey } from '../../../src/ipfs/block.ts'
+import { defaultPinOptions, type PinOptions } from '../../../src/pin/pin.ts'
+import { localAdder } from '../../adder/local-adder.ts'
+import { collect, testPeer } from '../../contract/values.ts'
+
+const chunkSize = 256
+
+export interface SimFile {
+  readonly name: string
+  /** A direct pin is one block. */
+  readonly kind: 'recursive' | 'direct' | 'sharded'
+  readonly bytes: Uint8Array
+  readonly root: CID
+  /** The keys of all of its blocks. */
+  readonly blocks: readonly string[]
+}
+
+async function* once<T> (value: T): AsyncGenerator<T> {
+  yield value
+}
+
+/** Returns the arguments with which a peer adds this file. */
+export function addArguments (
+  { name, kind, bytes }: Pick<SimFile, 'name' | 'kind' | 'bytes'>,
+  pin: Partial<PinOptions> = {},
+  local = false
+): [AsyncIterable<AddEntry>, AddOptions] {
+  return [once<AddEntry>({ kind: 'file', path: name, content: once(bytes) }), {
+    pin: {
+      ...defaultPinOptions,
+      name,
+      mode: kind === 'direct' ? 'direct' : 'recursive',
+      shardSize: 2.5 * chunkSize,
+      ...pin
+    },
+    chunker: `size-${chunkSize}`,
+    cidVersion: 1,
+    shard: kind === 'sharded',
+    local
+  }]
+}
+
+export async function createFile (number: number, kind: SimFile['kind']): Promise<SimFile> {
+  const chunks = kind === 'direct' ? [`only ${number}`] : ['first', 'second', `third ${number}`, `fourth ${number}`]
+  const file = {
+    name: `file ${number}`,
+    kind,
+    bytes: new TextEncoder().encode(chunks.map((text) => text.padEnd(chunkSize)).join(''))
+  }
+  const blocks: string[] = []
+  const adder = localAdder(testPeer(1), async (stream) => {
+    for await (const { cid } of stream) blocks.push(blockKey(cid))
+  })
+  const root = (await collect(adder.add(...addArguments({ ...file, kind: 'recursive' })))).at(-1)?.cid
+  if (root === undefined) throw new Error(`${file.name} has no root`)
+  return { ...file, root, blocks }
+}

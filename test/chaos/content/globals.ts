@@ -1,0 +1,34 @@
+/** Some components use the platform's timers and randomness instead of injected ones. A seed must control those too. */
+import type { Clock } from '../../../src/component.ts'
+
+/** Runs `work` with the global timers, clocks and random numbers replaced. Nothing else may run meanwhile. */
+export async function withSimulatedGlobals<T> (clock: Clock, random: () => number, work: () => Promise<T>): Promise<T> {
+  const start = clock.now()
+  const realClear = clearTimeout
+  const replacements: ReadonlyArray<readonly [target: object, name: string, value: unknown]> = [
+    [globalThis, 'setTimeout', (callback: () => void, ms = 0) => {
+      const timer = new AbortController()
+      // A timer takes at least 1 ms, as in Node.js.
+      clock.sleep(Math.max(1, ms), timer).then(() => timer.signal.aborted || callback(), () => {})
+      return timer
+    }],
+    [globalThis, 'clearTimeout', (timer?: AbortController | NodeJS.Timeout) => {
+      if (timer instanceof AbortController) timer.abort('cleared')
+      else realClear(timer)
+    }],
+    [Date, 'now', clock.now],
+    [performance, 'now', () => clock.now() - start],
+    [Math, 'random', random],
+    [crypto, 'getRandomValues', (array: Uint8Array | Uint32Array) => {
+      for (const index of array.keys()) array[index] = random() * 2 ** 32
+      return array
+    }]
+  ]
+  const originals = replacements.map(([target, name]): unknown => Reflect.get(target, name))
+  for (const [target, name, value] of replacements) Reflect.set(target, name, value)
+  try {
+    return await work()
+  } finally {
+    for (const [index, [target, name]] of replacements.entries()) Reflect.set(target, name, originals[index])
+  }
+}

@@ -1,0 +1,148 @@
+/**
+ * Simulates one seed of the content workload: peers with the real embedded store add, move and remove files under
+ * faults, while an oracle checks the stored bytes. See docs/contributors/development.md.
+ */
+import { every } from '../../../src/component.ts'
+import { seededRandom } from '../../doubles/random.ts'
+import type { Outcome } from '../outcome.ts'
+import { RandomSource } from '../simulation/scenario.ts'
+import { SimCluster } from '../simulation/sim-cluster.ts'
+import { Actions, type Member } from './actions.ts'
+import { EmbeddedIpfs } from './embedded-ipfs.ts'
+import { createFile, type SimFile } from './files.ts'
+import { withSimulatedGlobals } from './globals.ts'
+import { HealthCheck } from './health-check.ts'
+import { Oracle, type Rule, type Violate } from './oracle.ts'
+
+/**
+ * The optional parts of a run. A seed uses only a few of them, which reaches rare combinations sooner and keeps the
+ * trace of a failure short.
+ */
+export const features = [
+  'sharded',
+  'direct',
+  'expiry',
+  'batching',
+  'set',
+  'remove',
+  'gc',
+  'drain',
+  'budget',
+  'repair-off',
+  'restart',
+  'crash',
+  'pause',
+  'death',
+  'partition',
+  'slow-links',
+  'full-disk',
+  'failed-storage',
+  'replaced-disk',
+  'corruption',
+  'clock'
+] as const
+export type Feature = typeof features[number]
+
+type Step = (member: Member) => void | Promise<void>
+
+/** Returns the steps that each feature adds. The other features change how files are added. */
+function stepsOf (cluster: SimCluster<EmbeddedIpfs>, actions: Actions): Partial<Record<Feature, readonly Step[]>> {
+  const { dice } = cluster
+  const shared = (...names: ReadonlyArray<Parameters<typeof cluster.act>[0]>): Step[] =>
+    names.map((name) => (member) => cluster.act(name, member))
+  const gc: Step = (member) => actions.collectGarbage(member)
+  return {
+    set: [(member) => actions.set(member)],
+    remove: [(member) => actions.remove(member), (member) => actions.restore(member)],
+    gc: [gc, gc],
+    drain: [(member) => actions.drain(member)],
+    budget: [(member) => {
+      const budget = dice.of([0, 100, 3000])
+      actions.restart(member, `set a budget of ${budget} bytes`, () => member.ipfs.settings.budget = budget)
+    }],
+    'repair-off': [(member) => {
+      const repair = dice.chance(0.3)
+      actions.restart(member, `turn repair ${repair ? 'on' : 'off'}`, () => member.ipfs.settings.repair = repair)
+    }],
+    restart: [(member) => actions.restart(member)],
+    crash: [async (member) => await actions.crash(member, dice.chance(0.5)), ...shared('start', 'start')],
+    pause: shared('pause', 'resume', 'resume'),
+    death: [async (member) => await actions.die(member)],
+    partition: shared('part', 'join', 'cut'),
+    'slow-links': shared('weather'),
+    'full-disk': [(member) => actions.setStorage(member, 'full'), ...shared('disk')],
+    'failed-storage': [(member) => actions.setStorage(member, 'failed')],
+    'replaced-disk': [(member) => actions.replaceDisk(member)],
+    corruption: [(member) => actions.corrupt(member)],
+    clock: [(member) => actions.skew(member)]
+  }
+}
+
+/** Runs one seed. `chosen` replaces the features that the seed would draw. */
+export async function simulateContent (seed: number, chosen?: readonly Feature[]): Promise<Outcome> {
+  const dice = new RandomSource(seed)
+  const drawn = features.filter(() => dice.chance(0.25))
+  const used = chosen ?? drawn
+  const [members, steps] = [dice.between(3, 6), dice.between(15, 40)]
+  const batching = used.includes('batching') ? { maxBatchSize: 100, maxBatchAge: 5_000 } : undefined
+  const scenario = { members, crdtOf: () => ({ sync: true, batching }) }
+  const cluster = new SimCluster(seed, dice, scenario, ({ clock, random }) => new EmbeddedIpfs(clock, random))
+  if (!used.includes('slow-links')) cluster.healNetwork()
+  const kinds = ['recursive', ...used.filter((name) => name === 'sharded' || name === 'direct')] as const
+  const files = await Promise.all(
+    [1, 2, 3, 4, 5].map(async (number) => await createFile(number, dice.of<SimFile['kind']>(kinds)))
+  )
+
+  const { clock, trace } = cluster
+  /** The first violation of each rule. The run continues, so that a wrong report does not hide a later loss. */
+  const violations = new Map<Rule, string>()
+  const violate: Violate = (rule, text) => {
+    if (violations.has(rule)) return
+    violations.set(rule, `${rule}: ${text}`)
+    cluster.note(`FAILED: ${rule}: ${text}`)
+  }
+  const disks = new Map(cluster.members.map(({ name, ipfs }) => [name, ipfs.blocks]))
+  const oracle = new Oracle(files, disks, clock.now, violate)
+  for (const { name, ipfs } of cluster.members) ipfs.onUnpin = (cid) => oracle.unpinned(name, cid)
+  const actions = new Actions(cluster, oracle, files)
+  const health = new HealthCheck(cluster, oracle, actions, violate)
+  const add: Step = (member) => actions.add(member, used.includes('expiry'))
+  const optional = stepsOf(cluster, actions)
+  const others = used.flatMap((name) => optional[name] ?? [])
+  const step = async (): Promise<void> =>
+    await (others.length === 0 || dice.chance(0.3) ? add : dice.of(others))(dice.of(actions.members))
+
+  let agreedAfter = Number.NaN
+  await withSimulatedGlobals(clock, seededRandom(seed + 0x20000), async () => {
+    const observing = new AbortController()
+    const onError = (error: unknown): void => cluster.fail(`the health check failed: ${String(error)}`)
+    void every(clock, 30_000, async () => await health.observe(), { signal: observing.signal, onError })
+    try {
+      const delays = [0, 10, 200, 1_000, 5_000, 20_000, 60_000, 180_000]
+      await cluster.start()
+      // Most faults matter only once there is content, and an allocation needs the metrics of the other peers.
+      await clock.advance(40_000)
+      for (const _ of files) await add(dice.of(actions.members))
+      await clock.advance(10_000)
+      await cluster.runSteps(steps, delays, step)
+      for (const member of actions.members) member.clock.skew = 0
+      await cluster.heal(actions.members)
+      const healedAt = clock.now()
+      await health.expectRepair()
+      agreedAfter = clock.now() - healedAt
+      await health.expectQuiet()
+      // Whatever is unpinned by mistake is lost at the next collection.
+      cluster.note('collect garbage on each peer')
+      for (const { peer } of actions.members) await cluster.complete('garbage collection', peer.repoGc({ local: true }))
+    } catch (error) {
+      cluster.fail(error instanceof Error ? error.stack ?? error.message : String(error))
+    } finally {
+      observing.abort()
+      await cluster.end()
+    }
+  })
+  const { begun: operations, acknowledged } = actions.adds
+  const text = `${members} peers, ${steps} steps, features: ${used.join() || 'none'}`
+  const failures = [...violations.values(), ...cluster.failures]
+  return { failures, trace, agreedAfter, text, operations, acknowledged, pins: oracle.kept().length }
+}
