@@ -63,7 +63,7 @@ const withProcesses = [
   'node/folder/{foreign-store,lock,no-hard-links,owner}',
   'node/http/listen',
   'node/ipfs/{disk-space,file-blocks,helia,helia-members}',
-  'node/ipfs/kubo/{adder,codecs,corruption,gc,kubo,network}',
+  'node/ipfs/kubo/{adder,codecs,corruption,gc,kubo,network,stalls}',
   'node/observations/{log-secrets,metrics-endpoint,tracing}',
   'node/project/{api-examples,bundle-size,prerequisites,readme}',
   'node/store/{crdt-durability,level-store}'

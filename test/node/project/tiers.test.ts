@@ -20,7 +20,8 @@ test('every pattern of a suite matches a file', () => {
 })
 
 test('`npm test` needs no root, browser or kubo, and starts daemons in only one test', () => {
-  const needsMore = /import .*(?:\bcreatePeerProcess\b|\/(?:browser|namespace|prerequisites|small-file-system)\.ts')/
+  const needsMore =
+    /\b(?:createPeerProcess|createKubo|startKubo)\(|\/(?:browser|namespace|prerequisites|small-file-system)\.ts'\n/
   const files = select([]).selected.flatMap(({ suite }) => filesOf(suite))
   expect(files.filter((file) => needsMore.test(readFileSync(join(root, file), 'utf8'))))
     .toEqual(['test/e2e/servers/two-peers.test.ts'])
