@@ -6,10 +6,10 @@ export async function withSimulatedGlobals<T> (clock: Clock, random: () => numbe
   const start = clock.now()
   const realClear = clearTimeout
   const replacements: ReadonlyArray<readonly [target: object, name: string, value: unknown]> = [
-    [globalThis, 'setTimeout', (callback: () => void, ms = 0) => {
+    [globalThis, 'setTimeout', (onTimeout: () => void, ms = 0) => {
       const timer = new AbortController()
       // A timer takes at least 1 ms, as in Node.js.
-      clock.sleep(Math.max(1, ms), timer).then(() => timer.signal.aborted || callback(), () => {})
+      clock.sleep(Math.max(1, ms), timer).then(() => timer.signal.aborted || onTimeout(), () => {})
       return timer
     }],
     [globalThis, 'clearTimeout', (timer?: AbortController | NodeJS.Timeout) => {
