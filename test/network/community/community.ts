@@ -161,12 +161,16 @@ export class Community {
     return await Promise.all(agreed.map(async ({ epoch }) => await daemon.get<EpochJson>(`/rewards/epochs/${epoch}`)))
   }
 
-  /** Waits for an agreed epoch, the current or a later one, in which all of these members earn. */
-  async earn (members: readonly Member[]): Promise<EpochJson> {
-    const { now } = await this.payer.daemon.get<OverviewJson>('/rewards')
+  async currentEpoch (): Promise<number> {
+    return (await this.payer.daemon.get<OverviewJson>('/rewards')).now?.epoch ?? 0
+  }
+
+  /** Waits for an agreed epoch in which all of these members earn. It is the current or a later one, from `first` on. */
+  async earn (members: readonly Member[], first = 0): Promise<EpochJson> {
+    const earliest = Math.max(first, await this.currentEpoch())
     return await until(async () => {
       const [last] = (await this.payer.daemon.get<OverviewJson>('/rewards')).epochs
-      expect(last?.epoch).toBeGreaterThanOrEqual(now?.epoch ?? 0)
+      expect(last?.epoch).toBeGreaterThanOrEqual(earliest)
       const result = await this.payer.daemon.get<EpochJson>(`/rewards/epochs/${last?.epoch}`)
       const paid = new Set(result.lines.filter(({ amountMicro }) => amountMicro !== '0').map(({ peer }) => peer))
       const unpaid = members.filter(({ id }) => !paid.has(id)).map(({ name }) => name)

@@ -131,13 +131,15 @@ describe.runIf(has(...prerequisites))(`a rewards community${needs(...prerequisit
 
   it('moves the pins of a removed owner, and ends its pay', async () => {
     await payer.daemon.run(documented('community', 'rewards remove', { PEER: removed.id }))
+    // The owner is still paid for the epoch of its removal.
+    const firstUnpaid = await community.currentEpoch() + 1
     await payer.daemon.run(documented('community', 'peers drain', { PEER: removed.id }))
     expect(await community.allocatedTo(removed)).toEqual([])
     await removed.daemon.stop()
     await rm(join(removed.daemon.folder, 'helia'), { recursive: true })
     owners = owners.filter((owner) => owner !== removed)
     await community.settle()
-    const { lines } = await community.earn(owners)
+    const { lines } = await community.earn(owners, firstUnpaid)
     expect(lines.filter(({ peer, amountMicro }) => peer === removed.id && amountMicro !== '0')).toEqual([])
     // A drain keeps the minimum number of replicas. Rebalancing then restores the maximum.
     await expectReplicas(factor - 1)
