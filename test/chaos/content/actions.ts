@@ -214,10 +214,10 @@ export class Actions {
     return { text: `factor ${min} to ${max}`, options: { replicationFactorMin: min, replicationFactorMax: max } }
   }
 
-  /** Starts a command on a running peer, without waiting for it. */
+  /** Starts a command on a running peer, without waiting for it. The command ends if the peer is killed. */
   #run (member: Member, text: string, work: (member: Member) => Promise<unknown>): void {
     if (!member.isUp || member.life.isPaused) return
     this.#cluster.note(`${member.name}: ${text}`)
-    this.#cluster.spawn(`${member.name}: ${text}`, work(member))
+    this.#cluster.spawn(`${member.name}: ${text}`, Promise.race([work(member), member.life.died]))
   }
 }

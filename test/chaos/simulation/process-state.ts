@@ -1,10 +1,15 @@
 /** The state of a simulated process: running, paused (frozen without losing anything) or dead. */
 export class ProcessState {
+  readonly #death = Promise.withResolvers<void>()
   #dead = false
   #paused: PromiseWithResolvers<void> | undefined
 
   get isDead (): boolean {
     return this.#dead
+  }
+  /** Resolves when the process is killed. */
+  get died (): Promise<void> {
+    return this.#death.promise
   }
   get isPaused (): boolean {
     return this.#paused !== undefined
@@ -21,6 +26,7 @@ export class ProcessState {
 
   kill (): void {
     this.#dead = true
+    this.#death.resolve()
     this.resume()
   }
 
