@@ -4,6 +4,7 @@ import type { AddEntry, AddOptions } from '../../../src/adder/adder.ts'
 import { blockKey } from '../../../src/ipfs/block.ts'
 import { defaultPinOptions, type PinOptions } from '../../../src/pin/pin.ts'
 import { localAdder } from '../../adder/local-adder.ts'
+import { each } from '../../contract/ipfs-connector.ts'
 import { collect, testPeer } from '../../contract/values.ts'
 
 const chunkSize = 256
@@ -18,17 +19,13 @@ export interface SimFile {
   readonly blocks: readonly string[]
 }
 
-async function* once<T> (value: T): AsyncGenerator<T> {
-  yield value
-}
-
 /** Returns the arguments with which a peer adds this file. */
 export function addArguments (
   { name, kind, bytes }: Pick<SimFile, 'name' | 'kind' | 'bytes'>,
   pin: Partial<PinOptions> = {},
   local = false
 ): [AsyncIterable<AddEntry>, AddOptions] {
-  return [once<AddEntry>({ kind: 'file', path: name, content: once(bytes) }), {
+  return [each<AddEntry>([{ kind: 'file', path: name, content: each([bytes]) }]), {
     pin: {
       ...defaultPinOptions,
       name,
