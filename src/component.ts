@@ -28,6 +28,8 @@ export interface ComponentLogger {
 export interface Clock {
   /** Unix time, in ms. */
   now: () => number
+  /** A time in ms that never jumps. Only differences between its values have a meaning. @default `now` */
+  monotonic?: (() => number) | undefined
   /** Resolves after `ms`. Rejects with the signal's reason if it aborts first. */
   sleep: (ms: number, options?: AbortOptions) => Promise<void>
 }
@@ -38,11 +40,15 @@ export interface Clock {
  */
 export const timeSince = (clock: Pick<Clock, 'now'>, then: number): number => Math.abs(clock.now() - then)
 
+/** Returns a time in ms for measuring durations, which setting the system clock does not affect. */
+export const monotonicTime = (clock: Pick<Clock, 'now' | 'monotonic'>): number => clock.monotonic?.() ?? clock.now()
+
 /** The maximum timer delay, in ms. A timer with a longer delay fires immediately. */
 export const longestTimer = 2 ** 31 - 1
 
 export const systemClock: Clock = {
   now: () => Date.now(),
+  monotonic: () => performance.now(),
   sleep: async (ms, { signal } = {}) => {
     signal?.throwIfAborted()
     const { promise, resolve, reject } = Promise.withResolvers<void>()

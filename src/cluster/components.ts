@@ -151,6 +151,8 @@ export interface PeerComponents {
 /** Options of a peer, named as in the `cluster` section of the configuration. Times are in ms. */
 export interface PeerOptions {
   readonly peername: string
+  /** The hashed ID of this machine. Placement prefers peers with different IDs. @default none is announced */
+  readonly hostId?: string | undefined
   /** @default -1 */
   readonly replicationFactorMin?: number | undefined
   /** @default -1 */
@@ -205,6 +207,7 @@ export interface PeerOptions {
 }
 
 export const defaultPeerOptions = {
+  hostId: '',
   replicationFactorMin: -1,
   replicationFactorMax: -1,
   stateSyncInterval: 300_000,

@@ -88,6 +88,11 @@ export interface IpfsConnector extends Startable {
   /** Queries the node's identity. Rejects if the node does not respond. */
   id: (options?: AbortOptions) => Promise<IpfsId>
   /**
+   * Rejects if the node runs, but cannot read its blocks. The peer calls it before each ping. This method is optional:
+   * without it, the storage counts as working while `id` succeeds.
+   */
+  checkStorage?: (() => Promise<void>) | undefined
+  /**
    * Pins a CID to the pin's depth. Rejects after `pin_timeout` without progress. Does nothing if already pinned in that
    * mode.
    */

@@ -50,4 +50,10 @@ export interface PingValue {
   readonly reconciler?: boolean | undefined
   /** Whether the peer has a storage budget, so that it may lack pins with factor -1. @default false */
   readonly partial?: boolean | undefined
+  /** Whether the peer's disk or IPFS node does not work, so that none of its copies can be read. @default false */
+  readonly storageFailed?: boolean | undefined
+  /** Whether the peer checks its blocks on request, and serves its replication report. @default false */
+  readonly verifies?: boolean | undefined
+  /** The hashed ID of the peer's machine. */
+  readonly host?: string | undefined
 }

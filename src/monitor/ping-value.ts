@@ -9,12 +9,13 @@ import type { PingValue } from './metric.ts'
 
 const maxPingLength = 256 * 1024
 const maxAddresses = 1024
-/** Maximum length of an instance ID, in UTF-16 code units. */
+/** Maximum length of an instance ID or a host ID, in UTF-16 code units. */
 export const maxInstance = 64
 
 /** Encodes a ping value as JSON, omitting empty fields. */
 export const encodePingValue = (
-  { peerName, ipfsId, ipfsAddresses, light, instance, life, reconciler, partial }: PingValue
+  { peerName, ipfsId, ipfsAddresses, light, instance, life, reconciler, partial, storageFailed, verifies, host }:
+    PingValue
 ): string =>
   stringifyGo({
     ...(peerName === '' ? {} : { peer_name: peerName }),
@@ -24,7 +25,10 @@ export const encodePingValue = (
     ...(instance === undefined ? {} : { instance }),
     ...(life === undefined ? {} : { life }),
     ...(reconciler === true ? { reconciler } : {}),
-    ...(partial === true ? { partial } : {})
+    ...(partial === true ? { partial } : {}),
+    ...(storageFailed === true ? { storage_failed: true } : {}),
+    ...(verifies === true ? { verifies } : {}),
+    ...(host === undefined ? {} : { host })
   })
 
 /**
@@ -36,6 +40,7 @@ export function decodePingValue (text: string): PingValue {
   const value = parse(text)
   if (!isObject(value)) throw new DecodeError('ping value is not a JSON object')
   const { peer_name: peerName, ipfs_id: ipfsId, ipfs_addresses: addresses, light, instance, life, reconciler } = value
+  const { host } = value
   return {
     peerName: typeof peerName === 'string' ? peerName : '',
     ipfsId: typeof ipfsId === 'string' ? parsePeerId(ipfsId) : undefined,
@@ -44,7 +49,10 @@ export function decodePingValue (text: string): PingValue {
     ...typeof instance === 'string' && instance.length <= maxInstance ? { instance } : {},
     ...isAmount(life) ? { life } : {},
     ...reconciler === true ? { reconciler } : {},
-    ...value['partial'] === true ? { partial: true } : {}
+    ...value['partial'] === true ? { partial: true } : {},
+    ...value['storage_failed'] === true ? { storageFailed: true } : {},
+    ...value['verifies'] === true ? { verifies: true } : {},
+    ...typeof host === 'string' && host !== '' && host.length <= maxInstance ? { host } : {}
   }
 }
 

@@ -32,6 +32,8 @@ export interface PeerFacts extends PeerPresence {
   readonly admitted?: boolean | undefined
   /** Its failure domain: the `tag:group` value or, with rewards, the payout address. */
   readonly domain: string
+  /** The hashed ID of its machine, if it announces one. */
+  readonly host?: string | undefined
   /** Used space, in bytes. */
   readonly used: number
   /** Free space, in bytes. */

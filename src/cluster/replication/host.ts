@@ -1,5 +1,5 @@
 /** Connects the reconciler to the pinset, the monitor and the RPC client of a peer. */
-import { type AbortOptions, errorText, systemClock } from '../../component.ts'
+import { type AbortOptions, errorText, monotonicTime } from '../../component.ts'
 import { peerIdFromText } from '../../encoding/peer-ids.ts'
 import type { Metric } from '../../monitor/metric.ts'
 import type { PinJson } from '../../pin/pin-json.ts'
@@ -62,7 +62,7 @@ export class PeerHost implements ReconcilerHost {
     this.#requests = holderRequests(components)
     this.self = self.toString()
     this.clock = clock
-    this.monotonic = clock === systemClock ? () => performance.now() : () => clock.now()
+    this.monotonic = () => monotonicTime(clock)
     this.random = random
     this.draining = draining
     this.statuses = this.#requests.statuses
@@ -118,6 +118,7 @@ export class PeerHost implements ReconcilerHost {
           && metricNames.every((name) => name === disk || metric(name) !== undefined),
         admitted: admission && operator !== undefined,
         domain: operator ?? metric(domain)?.value ?? '',
+        host: monitor.latestPing(member.id)?.host,
         used: Math.max(0, capacity - free),
         free
       }

@@ -1,6 +1,6 @@
 /** Publishes this peer's ping and informer metrics. */
 import type { PeerId } from '@libp2p/interface'
-import { pauseFor, withTimeout } from '../../async/signals.ts'
+import { pauseFor, within, withTimeout } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import type { Informer } from '../../informer/informer.ts'
@@ -21,6 +21,8 @@ const defaultInformerInterval = 30_000
 const finalPingTtl = 10_000
 /** Timeout in ms of the ID request to the local IPFS node. On timeout, the last known IPFS identity is used. */
 const ipfsIdTimeout = 5_000
+/** Time in ms after which a storage that does not respond counts as failed. It is shorter than the TTL of a ping. */
+const storageTimeout = 10_000
 
 type Components = Pick<PeerContext, 'self' | 'options' | 'connector' | 'monitor' | 'clock' | 'log'>
 
@@ -30,9 +32,12 @@ export class MetricsPublisher {
   readonly #instance = crypto.getRandomValues(new Uint32Array(2)).reduce((text, part) => text + part.toString(36), '')
   #identity: PingValue
   #isIpfsUp = false
+  #storageFailure = ''
   #onIpfsBack: (() => void) | undefined
   /** Whether the ping announces this peer as a reconciler candidate. */
   isReconciler = false
+  /** Whether the ping announces that this peer checks its blocks on request. */
+  verifies = false
 
   constructor (components: Components) {
     this.#components = components
@@ -47,7 +52,7 @@ export class MetricsPublisher {
     return this.#identity
   }
 
-  /** True if the last IPFS ID request succeeded. */
+  /** True if IPFS responded to the last request, and its storage worked. */
   get isIpfsUp (): boolean {
     return this.#isIpfsUp
   }
@@ -57,7 +62,7 @@ export class MetricsPublisher {
     this.#onIpfsBack = listener
   }
 
-  /** Requests and caches the IPFS identity. Rejects if IPFS does not respond. */
+  /** Requests and caches the IPFS identity. Rejects if IPFS does not respond, but not if its storage has failed. */
   async refreshIdentity (options: AbortOptions = {}): Promise<void> {
     try {
       const { id, addresses, error } = await withTimeout(
@@ -68,13 +73,25 @@ export class MetricsPublisher {
       )
       if (error !== '') throw new Error(error)
       this.#identity = { ...this.#self(), ipfsId: id, ipfsAddresses: addresses.filter(isReachable) }
-      if (this.#isIpfsUp) return
-      this.#isIpfsUp = true
-      this.#onIpfsBack?.()
     } catch (error) {
       this.#isIpfsUp = false
       throw error
     }
+    const wasUp = this.#isIpfsUp
+    this.#isIpfsUp = await this.#hasStorage(options)
+    if (this.#isIpfsUp && !wasUp) this.#onIpfsBack?.()
+  }
+
+  /** Logs each new failure once. */
+  async #hasStorage (options: AbortOptions): Promise<boolean> {
+    const { connector, clock, log } = this.#components
+    if (connector.checkStorage === undefined) return true
+    const failure = await within(clock, storageTimeout, options, async () => await connector.checkStorage?.())
+      .then(() => '', errorText)
+    options.signal?.throwIfAborted()
+    if (failure !== '' && failure !== this.#storageFailure) log.error('the storage has failed:', failure)
+    this.#storageFailure = failure
+    return failure === ''
   }
 
   async publishPing (options: AbortOptions = {}): Promise<void> {
@@ -163,6 +180,9 @@ export class MetricsPublisher {
       ...this.#identity,
       life: life === this.#defaultTtl ? undefined : life,
       reconciler: this.isReconciler,
+      storageFailed: !this.#isIpfsUp,
+      verifies: this.verifies,
+      host: this.#components.options.hostId || undefined,
       partial: this.#components.options.tracker?.share !== undefined
     }
     await this.#components.monitor.publish(this.#ping(this.#components.self, encodePingValue(value), life), options)

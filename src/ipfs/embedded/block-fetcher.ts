@@ -3,7 +3,7 @@ import type { CID } from 'multiformats/cid'
 import { abortWith, TimeoutError, withTimeout } from '../../async/signals.ts'
 import type { Clock } from '../../component.ts'
 import type { Pin } from '../../pin/pin.ts'
-import { blockKey } from '../block.ts'
+import { blockKey, inlineBlock } from '../block.ts'
 import { BlockNotFoundError, StorageFullError } from '../errors.ts'
 import type { Block, ResolveOptions } from '../ipfs.ts'
 import type { BlockStorage } from './block-storage.ts'
@@ -46,7 +46,10 @@ export class BlockFetcher {
   ): Promise<Uint8Array> {
     await this.#components.guard.deleted(blockKey(cid))
     const local = await localBlock(this.#components.storage, cid)
-    if (local !== undefined) return local
+    if (local !== undefined) {
+      if (inlineBlock(cid) === undefined) await this.#components.storage.reuse?.(cid)
+      return local
+    }
     await wanted.pace?.({ signal: wanted.signal })
     const { allocations: from, origins, external, cid: root } = pin
     const abort = new AbortController()

@@ -34,6 +34,13 @@ export interface BlockStorage {
    * this call, even if another caller has already received that error. @default `sync`
    */
   readonly beginWrites?: (() => () => Promise<void>) | undefined
+  /**
+   * Includes a stored block in the next `sync`, because a killed process may have written it without one. A storage
+   * whose every `put` is durable can omit this method.
+   */
+  readonly reuse?: ((cid: CID) => Promise<void>) | undefined
+  /** Rejects if the disk is missing, has been replaced, or cannot be read. This method is optional. */
+  readonly check?: (() => Promise<void>) | undefined
   /** Deletes a block. Returns true if it existed. */
   delete: (cid: CID) => Promise<boolean>
   /** Yields every block as a raw CIDv1 of its multihash. */

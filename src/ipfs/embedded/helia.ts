@@ -206,6 +206,10 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     return await this.#network.id()
   }
 
+  async checkStorage (): Promise<void> {
+    await this.#storage.check?.()
+  }
+
   async pin (pin: Pin, options: PinProgressOptions = {}): Promise<void> {
     await this.pinner.pin(pin, options)
   }

@@ -41,6 +41,11 @@ const done = 'done'
 /** Number of pins that are checked concurrently. Progress is saved after each group. */
 const groupSize = 16
 
+/** Makes the store check all of its pins when it next starts. */
+export async function schedulePinCheck (store: Store): Promise<void> {
+  await store.batch([{ type: 'del', key: progressKey }], { sync: true })
+}
+
 export class PinCheck {
   readonly #components: PinCheckComponents
   #requests = 0

@@ -15,6 +15,8 @@ export class PeerClock implements Clock {
 
   now = (): number => this.#base.now() + this.skew
 
+  monotonic = (): number => this.#base.now()
+
   sleep = async (ms: number, options?: AbortOptions): Promise<void> => {
     const life = this.#life()
     await this.#base.sleep(ms, options)
