@@ -69,8 +69,8 @@ export interface GcOptions extends AbortOptions {
   /** Keep recently stored blocks, if the connector tracks them. Used for automatic collections. @default false */
   keepRecent?: boolean | undefined
   /**
-   * Start garbage collection immediately, even if that deletes blocks of add operations in progress. This option
-   * affects only the kubo connector, which otherwise waits for those operations.
+   * Start garbage collection immediately, even if that deletes blocks of add operations in progress. Otherwise the
+   * kubo connector waits for those operations, and the embedded store keeps their blocks until their pins arrive.
    * @default false
    */
   force?: boolean | undefined
@@ -82,6 +82,13 @@ export interface BlockPutOptions extends AbortOptions {
    * @default the blocks are not part of an add
    */
   readonly caller?: PeerId | undefined
+}
+
+/** What garbage collection needs to know about the cluster's pins. */
+export interface ClusterPins {
+  readonly get: (cid: CID, options: AbortOptions) => Promise<Pin | undefined>
+  /** Returns true if enough other peers have the content of the pin. */
+  readonly isElsewhere: (pin: Pin, options: AbortOptions) => Promise<boolean>
 }
 
 export interface IpfsConnector extends Startable {
@@ -140,7 +147,7 @@ export interface IpfsConnector extends Startable {
    * these DAGs that is completely stored, because its content may have been added on this peer. This method is
    * optional: without it, garbage collection keeps only pinned content.
    */
-  awaits?: ((roots: () => Iterable<CID>) => void) | undefined
+  awaits?: ((roots: () => Iterable<CID>, pins?: ClusterPins) => void) | undefined
   /**
    * Reports that an add operation ended and its root will not be pinned, so that `repoGc` does not wait for that pin.
    * This method is optional.

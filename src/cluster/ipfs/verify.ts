@@ -1,22 +1,23 @@
 /**
- * Checks that the local IPFS node holds every pin allocated to this peer, and that the blocks match their CIDs. Nothing
- * is fetched unless `repair` is set. A repair pins content that is not pinned, fetches missing blocks and replaces
+ * Checks that the local IPFS node holds every pin allocated to this peer, and that the blocks match their CIDs. Damage
+ * changes the status of the pin. A repair also pins content that is not pinned, fetches missing blocks and replaces
  * corrupt blocks. It never removes a pin.
  */
 import type { CID } from 'multiformats/cid'
-import * as raw from 'multiformats/codecs/raw'
 import { backoffTime } from '../../async/backoff.ts'
 import { Channel } from '../../async/bounded-queue.ts'
 import { forEachConcurrently } from '../../async/concurrently.ts'
 import { abortWith, within } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText, every } from '../../component.ts'
+import { checkDag, hashingReader, isCorrupt } from '../../ipfs/dag/check-dag.ts'
 import { walkDag } from '../../ipfs/dag/dag-walk.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { isAllocatedTo } from '../../pin/pin.ts'
 import type { TrackerStatus } from '../../pin/status.ts'
 import type { PeerContext } from '../components.ts'
 import { BlockRepair } from './block-repair.ts'
+import { reportDamage } from './report-damage.ts'
 
 type Components = Pick<PeerContext, 'self' | 'connector' | 'consensus' | 'tracker' | 'clock'>
 
@@ -223,20 +224,17 @@ class Verification {
     }
   }
 
-  /**
-   * Tells the IPFS connector that a pin is damaged, if the connector cannot detect that by itself. Returns true if the
-   * pin's status changes to `pin_error` as a result.
-   */
+  /** Reports the damage of a pin. Returns true if that changes its status. */
   async #mark (pin: Pin, { block, corrupt }: Damage): Promise<boolean> {
-    const { connector, tracker, consensus: { log: { pinset } } } = this.#components
-    if (block === undefined || connector.markDamaged === undefined) return false
-    const isHeld = await connector.pinStatus(pin, { signal: this.#signal }) !== 'unpinned'
-    // The pin may have been changed or removed while its blocks were read.
-    const current = await pinset.get(pin.cid, { signal: this.#signal })
-    if (current === undefined || (!isHeld && corrupt === undefined)) return false
-    connector.markDamaged(pin.cid, block)
-    if (isHeld) tracker.track(current)
-    return isHeld
+    const { connector, consensus: { log: { pinset } } } = this.#components
+    const options = { signal: this.#signal }
+    if (block === undefined) return false
+    if (await reportDamage(this.#components, pin, block, options)) {
+      return connector.markLost !== undefined || connector.markDamaged !== undefined
+    }
+    // kubo would pin a corrupt block that it already has.
+    if (corrupt !== undefined && await pinset.has(pin.cid, options)) connector.markDamaged?.(pin.cid, block)
+    return false
   }
 
   async #report ({ cid, name }: Pin, found: Omit<PinCheck, 'cid' | 'name'>): Promise<void> {
@@ -269,40 +267,16 @@ class Verification {
     }
   }
 
-  /**
-   * Returns the local block, undefined if it is missing, or the error if it is corrupt or unreadable. Rejects if the
-   * IPFS node is unreachable.
-   */
-  async #local (cid: CID, options: AbortOptions): Promise<Uint8Array | Error | undefined> {
-    try {
-      return await this.#components.connector.blockGetLocal(cid, options)
-    } catch (error) {
-      if (error instanceof Error && (isCorrupt(error) || ['IpfsError', 'DecodeError'].includes(error.name))) {
-        return error
-      }
-      throw error
-    }
-  }
-
   /** Reads every block of the pin. An unreadable block counts as missing. */
-  async #read ({ cid: root, maxDepth }: Pin): Promise<Damage> {
-    let missing = 0
-    let corrupt: number | undefined
-    let error = ''
-    let block: CID | undefined
-    await walkDag(root, async (cid, options) => {
-      const local = await this.#local(cid, options)
-      if (local instanceof Uint8Array) {
-        this.#bytes += local.length
-        return local
-      }
-      if (isCorrupt(local)) corrupt = (corrupt ?? 0) + 1
-      else missing++
-      error ||= local?.message ?? ''
-      if (block === undefined || block.code === raw.code) block = cid
-      return undefined
-    }, { maxDepth, signal: this.#signal, concurrency: blockConcurrency, ignoreBroken: true })
-    return { missing, corrupt, error, block }
+  async #read (pin: Pin): Promise<Damage> {
+    const { missing = 0, corrupt = 0, error, block } = await checkDag(pin, hashingReader(this.#components.connector), {
+      signal: this.#signal,
+      concurrency: blockConcurrency,
+      onBlock: (_, { length }) => void (this.#bytes += length),
+      onDamage: () => true
+    }) ?? {}
+    const text = error === undefined || error.name === 'BlockNotFoundError' ? '' : error.message
+    return { missing, corrupt: corrupt || undefined, error: text, block }
   }
 
   /**
@@ -312,8 +286,8 @@ class Verification {
   async #fetch ({ cid: root, maxDepth, external }: Pin): Promise<readonly CID[]> {
     const { connector, clock } = this.#components
     const replaced: CID[] = []
-    await walkDag(root, async (cid, options) => {
-      const local = await this.#local(cid, options)
+    await walkDag(root, async (cid, options, _followsLinks, depth) => {
+      const local = await hashingReader(connector).get(cid, options, depth)
       if (local instanceof Uint8Array) return local
       // Give up if the block exists but cannot be read. It may be intact, and storing a fetched copy would not
       // overwrite it anyway.
@@ -344,5 +318,3 @@ class Verification {
     return replaced
   }
 }
-
-export const isCorrupt = (error: unknown): boolean => error instanceof Error && error.name === 'CorruptBlockError'

@@ -3,18 +3,17 @@
  * The connector handles the damage: the embedded store fetches the pin again, and with kubo the pin goes to
  * `pin_error`. The progress is stored, down to the position within a pin.
  */
-import type { CID } from 'multiformats/cid'
 import { raceSignal } from '../../async/signals.ts'
 import type { Startable } from '../../component.ts'
 import { errorText } from '../../component.ts'
+import { checkDag, type Damage, hashingReader, isCorrupt } from '../../ipfs/dag/check-dag.ts'
 import type { WalkStep } from '../../ipfs/dag/dag-walk.ts'
-import { walkDag } from '../../ipfs/dag/dag-walk.ts'
 import type { Measures } from '../../observations/measures.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { isAllocatedTo } from '../../pin/pin.ts'
 import type { Store } from '../../store/store.ts'
 import type { PeerContext } from '../components.ts'
-import { isCorrupt } from '../ipfs/verify.ts'
+import { heldVersion, reportDamage } from '../ipfs/report-damage.ts'
 import { decodeScrubProgress, encodeScrubProgress, newPass, type ScrubProgress } from './scrub-progress.ts'
 
 export interface ScrubComponents
@@ -127,16 +126,19 @@ export class Scrub implements Startable {
     const progress = this.#progress
     try {
       // A pin that IPFS does not hold is the tracker's job.
-      if (await this.#retrying(async () => await this.#current(pin)) !== undefined) {
-        await walkDag(pin.cid, async (cid, _, __, depth) => {
-          this.#step = { cid, depth }
-          await this.#pace()
-          // The pin may have been replaced by one with a smaller depth since the stack was saved.
-          const bytes = pin.maxDepth >= 0 && depth > pin.maxDepth ? undefined : await this.#check(pin, cid)
-          progress.bytes += bytes?.length ?? 0
-          this.#step = undefined
-          return bytes
-        }, { ...this.#options, maxDepth: pin.maxDepth, stack: progress.stack, concurrency: 1, ignoreBroken: true })
+      if (await this.#retrying(async () => await heldVersion(this.#components, pin, this.#options)) !== undefined) {
+        // The pin may have been replaced by one with a smaller depth since the stack was saved.
+        progress.stack = progress.stack.filter(({ depth }) => pin.maxDepth < 0 || depth <= pin.maxDepth)
+        await checkDag(
+          pin,
+          { get: async (cid, _, depth) => await this.#read({ cid, depth }) },
+          {
+            ...this.#options,
+            stack: progress.stack,
+            concurrency: 1,
+            onDamage: async (damage) => await this.#retrying(async () => await this.#report(pin, damage))
+          }
+        )
         progress.pins++
       }
     } catch (error) {
@@ -148,50 +150,36 @@ export class Scrub implements Startable {
     progress.stack = []
   }
 
-  /** Returns the pinset's version of a pin, or undefined if this peer no longer holds the pin at that depth. */
-  async #current (pin: Pin): Promise<Pin | undefined> {
-    const { connector, consensus: { log: { pinset } } } = this.#components
-    if (await connector.pinStatus(pin, this.#options) === 'unpinned') return undefined
-    const current = await pinset.get(pin.cid, this.#options)
-    return current?.maxDepth === pin.maxDepth ? current : undefined
-  }
-
-  /** Returns a block if it is intact. Otherwise, reports the pin as damaged. */
-  async #check (pin: Pin, cid: CID): Promise<Uint8Array | undefined> {
-    const { connector } = this.#components
+  async #read (step: WalkStep): Promise<Uint8Array | Error | undefined> {
     const progress = this.#progress
-    return await this.#retrying(async (isLastAttempt) => {
-      let problem = `block ${cid} is missing or corrupt`
-      try {
-        const bytes = await connector.blockGetLocal(cid, this.#options)
-        if (bytes !== undefined) return bytes
-      } catch (error) {
-        // A read error in kubo may be temporary, so it counts only if it persists.
-        const isUnreadable = error instanceof Error && error.name === 'IpfsError'
-        if (!isCorrupt(error) && !(isUnreadable && (isLastAttempt || progress.isPinDamaged))) throw error
-        problem = errorText(error)
-      }
-      // A walk can take days, during which the pin may have been removed and its blocks collected.
-      const current = await this.#current(pin)
-      if (current === undefined) progress.stack.length = 0
-      else await this.#report(current, cid, problem)
-      return undefined
+    this.#step = step
+    await this.#pace()
+    const found = await this.#retrying(async (isLastAttempt) => {
+      const read = await hashingReader(this.#components.connector).get(step.cid, this.#options, step.depth)
+      // A read error in kubo may be temporary, so it counts only if it persists.
+      if (read instanceof Error && !(isCorrupt(read) || isLastAttempt || progress.isPinDamaged)) throw read
+      return read
     })
+    if (found instanceof Uint8Array) {
+      progress.bytes += found.length
+      this.#step = undefined
+    }
+    return found
   }
 
-  async #report (pin: Pin, block: CID, problem: string): Promise<void> {
-    const { connector, tracker, measures, log } = this.#components
+  /** Returns false if the pin is gone. A walk can take days, during which its blocks may have been collected. */
+  async #report (pin: Pin, { block, error }: Damage): Promise<boolean> {
+    const { measures, log } = this.#components
     const progress = this.#progress
-    const isFirst = !progress.isPinDamaged
-    if (isFirst) {
+    const isHeld = await reportDamage(this.#components, pin, block, this.#options)
+    this.#step = undefined
+    if (isHeld && !progress.isPinDamaged) {
       progress.isPinDamaged = true
       progress.damaged++
       measures.scrubDamagedPins = (measures.scrubDamagedPins ?? 0) + 1
-      log.warn('the scrub found damage in pin %s: %s', pin.cid, problem)
+      log.warn('the scrub found damage in pin %s: %s', pin.cid, errorText(error))
     }
-    await connector.markLost?.(pin.cid, block)
-    connector.markDamaged?.(pin.cid, block)
-    if (isFirst && connector.markDamaged !== undefined) tracker.track(pin)
+    return isHeld
   }
 
   /**

@@ -4,8 +4,9 @@
  */
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
-import { blockKey, inlineBlock, mayHaveLinks } from '../block.ts'
-import { BlockNotFoundError, StorageFullError } from '../errors.ts'
+import { blockKey, inlineBlock } from '../block.ts'
+import type { BlockReader } from '../dag/check-dag.ts'
+import { StorageFullError } from '../errors.ts'
 import type { Block } from '../ipfs.ts'
 
 /**
@@ -110,17 +111,8 @@ export const beginWrites = (storage: BlockStorage): () => Promise<void> =>
 export const localBlock = async (storage: Pick<BlockStorage, 'get'>, cid: CID): Promise<Uint8Array | undefined> =>
   inlineBlock(cid) ?? await storage.get(cid)
 
-/**
- * Checks that a block is stored, and throws BlockNotFoundError if it is not. The block is read and returned only if the
- * caller needs its links.
- */
-export async function requireBlock (
-  storage: BlockStorage,
-  cid: CID,
-  followsLinks: boolean
-): Promise<Uint8Array | undefined> {
-  const isRead = followsLinks && mayHaveLinks(cid)
-  const bytes = isRead ? await localBlock(storage, cid) : inlineBlock(cid)
-  if (bytes === undefined && (isRead || !await storage.has(cid))) throw new BlockNotFoundError(cid)
-  return bytes
-}
+/** Returns a reader for `checkDag` that reads only the blocks whose links are needed. */
+export const existenceReader = (storage: Pick<BlockStorage, 'get' | 'has'>): BlockReader => ({
+  get: async (cid) => await storage.get(cid),
+  has: async (cid) => await storage.has(cid)
+})

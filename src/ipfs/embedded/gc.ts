@@ -4,13 +4,13 @@ import { forEachConcurrently } from '../../async/concurrently.ts'
 import { FingerprintSet } from '../../collections/fingerprint-set.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
-import { DecodeError } from '../../errors.ts'
 import { blockKey, mayHaveLinks } from '../block.ts'
+import { checkDag } from '../dag/check-dag.ts'
 import { walkDag } from '../dag/dag-walk.ts'
 import { BlockNotFoundError, UnreadablePinError } from '../errors.ts'
 import type { RepoGcKey } from '../ipfs.ts'
 import type { AppRecords } from './app-records.ts'
-import { type BlockStorage, localBlock, requireBlock } from './block-storage.ts'
+import { type BlockStorage, existenceReader, localBlock } from './block-storage.ts'
 import type { GcGuard, Sweep } from './gc-guard.ts'
 import type { PinRecord, PinRecords } from './pin-records.ts'
 
@@ -19,16 +19,18 @@ export interface GcComponents {
   readonly records: PinRecords
   readonly app: AppRecords
   readonly guard: GcGuard
-  /** Returns the block keys of each upload that may not have been pinned yet. */
-  readonly uploads: () => Iterable<FingerprintSet>
+  /** Returns the block keys, or the root, of each upload that may not have been pinned yet. */
+  readonly uploads: () => Iterable<FingerprintSet | CID>
   /** Returns the roots that are waiting to be pinned. */
   readonly awaited: () => Iterable<CID>
+  /** Returns the depth of such a pin. */
+  readonly depthOf: (cid: CID, options: AbortOptions) => Promise<number>
   /**
    * Fetches a block that is missing from a pinned DAG, without storing it. Storing it could deadlock, because the write
    * might wait for this garbage collection to free space. The block is stored later, when the pin is repaired.
    */
   readonly fetch: (cid: CID, options: AbortOptions) => Promise<Uint8Array>
-  readonly markIncomplete: (cid: CID, reason: string) => Promise<void>
+  readonly markIncomplete: (cid: CID, reason: string) => Promise<unknown>
 }
 
 type Root = Pick<PinRecord, 'cid' | 'maxDepth'>
@@ -89,19 +91,22 @@ export async function deleteUnpinned (
 
 /** Marks the blocks of all uploads, of the cluster's pins, and of the application's pins and MFS. */
 async function mark (components: GcComponents, sweep: Sweep, options: AbortOptions): Promise<void> {
-  const { storage, records, app, uploads, awaited, markIncomplete } = components
-  for (const keys of uploads()) sweep.keepAll(keys)
+  const { storage, records, app, uploads, awaited, depthOf, markIncomplete } = components
+  const markStored = async (cid: CID): Promise<void> =>
+    await visitStored(storage, { cid, maxDepth: -1 }, (block) => sweep.keep(blockKey(block)), options)
+  for (const upload of uploads()) {
+    if (upload instanceof FingerprintSet) sweep.keepAll(upload)
+    else await markStored(upload)
+  }
   await forEachConcurrently(awaited(), 8, async (cid) => {
-    await markIfWhole(storage, cid, sweep, options)
+    await markIfWhole(storage, { cid, maxDepth: await depthOf(cid, options) }, sweep, options)
   })
   const cluster: PinOwner = { has: async (cid) => (await records.get(cid)).maxDepth !== undefined, markIncomplete }
   for await (const record of records.all(options)) await markPin(components, cluster, record, sweep, options)
   const application: PinOwner = { has: async (cid) => await app.pinOf(cid) !== undefined }
   for await (const pin of app.pins(options)) await markPin(components, application, pin, sweep, options)
   // As in kubo, MFS may link to content that is not stored.
-  for await (const cid of app.roots(options)) {
-    await visitStored(storage, { cid, maxDepth: -1 }, (block) => sweep.keep(blockKey(block)), options)
-  }
+  for await (const cid of app.roots(options)) await markStored(cid)
 }
 
 /** Calls `visit` for each block of a DAG that can be reached through stored blocks. Fetches nothing. */
@@ -121,19 +126,10 @@ export async function visitStored (
  * Marks the blocks of a DAG to be kept, but only if all of them are stored. A partial DAG is left over from a failed
  * fetch and may be removed.
  */
-async function markIfWhole (storage: BlockStorage, root: CID, sweep: Sweep, { signal }: AbortOptions): Promise<void> {
+async function markIfWhole (storage: BlockStorage, root: Root, sweep: Sweep, { signal }: AbortOptions): Promise<void> {
   const keys = new FingerprintSet()
-  try {
-    await walkDag(
-      root,
-      async (cid, _, followsLinks) => await requireBlock(storage, cid, followsLinks),
-      { maxDepth: -1, signal, onVisit: (key) => keys.add(key), concurrency: 8 }
-    )
-  } catch (error) {
-    if (error instanceof BlockNotFoundError || error instanceof DecodeError) return
-    throw error
-  }
-  sweep.keepAll(keys)
+  const damage = await checkDag(root, existenceReader(storage), { signal, onVisit: (key) => keys.add(key) })
+  if (damage === undefined) sweep.keepAll(keys)
 }
 
 /** Marks all blocks of a pin to be kept. Reads a block only if its links must be followed. */

@@ -14,19 +14,30 @@ import { newMeasures } from '../../observations/measures.ts'
 import type { Pin } from '../../pin/pin.ts'
 import type { Store } from '../../store/store.ts'
 import { blockKey, inlineBlock, matchesCid, maxBlockSize } from '../block.ts'
+import { checkDag } from '../dag/check-dag.ts'
 import { resolvePath } from '../dag/resolve.ts'
 import { withinDisk } from '../disk-space.ts'
 import { BlockMismatchError, BlockNotFoundError, StorageFullError, UnpinDisabledError } from '../errors.ts'
 import type { IpfsId, RepoGcKey, RepoStat, ResolveOptions } from '../ipfs.ts'
-import type { Block, GcOptions, IpfsConnector, IpfsPinStatus, PinProgressOptions } from '../ipfs.ts'
+import type {
+  Block,
+  BlockPutOptions,
+  ClusterPins,
+  GcOptions,
+  IpfsConnector,
+  IpfsPinStatus,
+  PinProgressOptions
+} from '../ipfs.ts'
+import { Upload } from '../upload.ts'
 import { AppRecords } from './app-records.ts'
 import type { HeliaBackend } from './backend.ts'
 import { BlockFetcher } from './block-fetcher.ts'
-import { beginWrites, type BlockStorage, localBlock } from './block-storage.ts'
+import { beginWrites, type BlockStorage, existenceReader, localBlock } from './block-storage.ts'
 import { evictUnpinned } from './evict.ts'
 import { GcGuard } from './gc-guard.ts'
 import { collectGarbage, type GcComponents } from './gc.ts'
 import { type LocalBackend, localBackend } from './local-backend.ts'
+import { PendingUploads } from './pending-uploads.ts'
 import { type IncompletePinListener, type IncompletePinSource, PinCheck } from './pin-check.ts'
 import { PinRecords } from './pin-records.ts'
 import { Pinner } from './pinner.ts'
@@ -96,10 +107,12 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
   readonly #measures: Measures
   readonly #guard = new GcGuard()
   readonly #uploads: Uploads
+  readonly #pending: PendingUploads
   readonly #app: AppRecords
   readonly #local: LocalBackend
   readonly #stopped = new AbortController()
   #awaited: () => Iterable<CID> = () => []
+  #clusterPins: ClusterPins | undefined
   #onIncomplete: IncompletePinListener | undefined
   #collecting: Promise<void> | undefined
   #stopping: Promise<void> | undefined
@@ -117,6 +130,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     this.#resolveName = resolveName
     this.#measures = measures
     this.#uploads = new Uploads(clock, this.#stopped.signal)
+    this.#pending = new PendingUploads(store, clock)
     this.#app = new AppRecords(store, clock)
     this.#log = logger.forComponent('helia')
     this.#options = options
@@ -142,6 +156,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
       check: this.#check,
       fetcher: this.#fetcher,
       uploads: this.#uploads,
+      onPinned: (cid) => this.#pending.pinned(cid),
       measures,
       put: (block) => this.#put(block),
       pinTimeout: options.pinTimeout ?? defaultPinTimeout,
@@ -178,6 +193,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
 
   async start (options?: AbortOptions): Promise<void> {
     this.#measures.ipfsPins = await this.#pins.load(options)
+    await this.#pending.load()
     await this.#check.resume()
   }
 
@@ -225,6 +241,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
 
   async unpin (cid: CID): Promise<void> {
     if (this.#options.unpinDisable === true) throw new UnpinDisabledError()
+    this.#pending.unpinned(cid)
     if (await this.#pins.delete(cid)) this.#measures.ipfsPins--
   }
 
@@ -233,13 +250,15 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
   }
 
   async markLost (root: CID, block: CID): Promise<void> {
-    await this.#markIncomplete(root, new BlockNotFoundError(block).message)
+    // Other pins may share the block, or have lost theirs in the same way.
+    if (await this.#markIncomplete(root, new BlockNotFoundError(block).message)) await this.#check.request()
   }
 
-  async #markIncomplete (cid: CID, reason: string): Promise<void> {
-    if (!await this.#pins.markIncomplete(cid, reason)) return
+  async #markIncomplete (cid: CID, reason: string): Promise<boolean> {
+    if (!await this.#pins.markIncomplete(cid, reason)) return false
     this.#log.warn('pin %s is incomplete: %s', cid, reason)
     this.#onIncomplete?.(cid, reason)
+    return true
   }
 
   mayHold (cid: CID): boolean {
@@ -266,24 +285,39 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     return withinDisk({ repoSize, storageMax: this.#storage.storageMax }, free)
   }
 
-  awaits (roots: () => Iterable<CID>): void {
+  awaits (roots: () => Iterable<CID>, pins?: ClusterPins): void {
     this.#awaited = roots
+    this.#clusterPins = pins
+  }
+
+  expectNoPin (root: CID): void {
+    this.#pending.expectNoPin(root)
+  }
+
+  async isWhole (
+    pin: Pin,
+    { onBytes, signal }: Parameters<NonNullable<IpfsConnector['isWhole']>>[1]
+  ): Promise<boolean> {
+    const onBlock = (_: number, { length }: Uint8Array): void => onBytes(length)
+    return await checkDag(pin, existenceReader(this.#storage), { signal, onBlock }) === undefined
   }
 
   /** Removes the blocks that belong to no pin. Keeps the blocks of queued pins, pins in progress and uploads. */
-  async *repoGc ({ keepRecent = false, ...options }: GcOptions = {}): AsyncGenerator<RepoGcKey> {
-    yield* collectGarbage(this.#gcComponents(keepRecent), options)
+  async *repoGc ({ keepRecent = false, force = false, ...options }: GcOptions = {}): AsyncGenerator<RepoGcKey> {
+    if (!force) await this.#pending.prune(this.#clusterPins, options)
+    yield* collectGarbage(this.#gcComponents(keepRecent, force), options)
   }
 
-  #gcComponents (keepRecent: boolean): GcComponents {
+  #gcComponents (keepRecent: boolean, force = false): GcComponents {
     const timeout = Math.min(this.#options.pinTimeout ?? Infinity, refetchTimeout)
     return {
       storage: this.#storage,
       records: this.#pins,
       app: this.#app,
       guard: this.#guard,
-      uploads: () => this.#uploads.keys(keepRecent),
+      uploads: () => [...this.#uploads.keys(keepRecent), ...force ? [] : this.#pending.content()],
       awaited: () => this.#awaited(),
+      depthOf: async (cid, options) => (await this.#clusterPins?.get(cid, options))?.maxDepth ?? -1,
       fetch: (cid, { signal }) => this.#fetcher.fetchWithin(timeout, cid, { signal }),
       markIncomplete: (cid, reason) => this.#markIncomplete(cid, reason)
     }
@@ -306,12 +340,13 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     return await resolvePath(target ?? path, (cid, get) => this.blockGet(cid, { ...options, ...get }), options)
   }
 
-  async *blockPutStream (blocks: AsyncIterable<Block>, { signal }: AbortOptions = {}): AsyncGenerator<CID> {
+  async *blockPutStream (blocks: AsyncIterable<Block>, { signal, caller }: BlockPutOptions = {}): AsyncGenerator<CID> {
+    const upload = new Upload(String(caller))
     const keys = this.#uploads.begin()
     const sync = beginWrites(this.#storage)
     this.#measures.blockPuts++
     try {
-      for await (const batch of batches(this.#written(blocks, keys, signal), ({ size }) => size, syncBatch)) {
+      for await (const batch of batches(this.#written(blocks, upload, keys, signal), ({ size }) => size, syncBatch)) {
         await sync()
         for (const { cid, size } of batch) {
           this.#measures.blocksAdded++
@@ -319,6 +354,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
           yield cid
         }
       }
+      if (caller !== undefined) await this.#awaitPin(upload, keys)
     } catch (error) {
       this.#measures.blockPutErrors++
       this.#uploads.discard(keys)
@@ -329,15 +365,23 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     }
   }
 
+  async #awaitPin (upload: Upload, keys: FingerprintSet): Promise<void> {
+    const { signal } = this.#stopped
+    if (this.#pending.isPruneDue) this.#pending.prune(this.#clusterPins, { signal }).catch(() => {})
+    await this.#pending.add(upload.roots(), keys)
+  }
+
   /** Writes the blocks of an upload, and yields them before they are synced. */
   async *#written (
     blocks: AsyncIterable<Block>,
+    upload: Upload,
     keys: FingerprintSet,
     signal?: AbortSignal
   ): AsyncGenerator<{ readonly cid: CID, readonly size: number }> {
     for await (const batch of batches(blocks, ({ bytes }) => bytes.length, putBatch)) {
       signal?.throwIfAborted()
       for (const { cid } of batch) keys.add(blockKey(cid))
+      upload.add(batch)
       await this.uploadBlocks(batch)
       for (const block of batch) this.#uploads.stored(block)
       yield* batch.map(({ cid, bytes }) => ({ cid, size: bytes.length }))
@@ -375,12 +419,23 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
   }
 
   async blockGetLocal (cid: CID): Promise<Uint8Array | undefined> {
-    return await localBlock(this.#storage, cid)
+    return await this.#read(cid, cid)
+  }
+
+  /** Reads a block of the DAG of `root`. If the block is missing although a pin of `root` needs it, marks that pin. */
+  async #read (cid: CID, root: CID): Promise<Uint8Array | undefined> {
+    const bytes = await localBlock(this.#storage, cid)
+    if (bytes !== undefined || !this.#pins.mayHave(root)) return bytes
+    const { maxDepth } = await this.#pins.get(root)
+    const isNeeded = maxDepth !== undefined && (maxDepth < 0 || cid.equals(root))
+    // The pin may have completed since the read. A full disk must not keep the block from being fetched.
+    if (isNeeded && !await this.#storage.has(cid)) await this.markLost(root, cid).catch(() => {})
+    return undefined
   }
 
   async blockGet (cid: CID, options: ResolveOptions = {}): Promise<Uint8Array> {
     options.signal?.throwIfAborted()
-    return await localBlock(this.#storage, cid)
+    return await this.#read(cid, options.root ?? cid)
       ?? await this.#fetcher.read(this.#options.requestTimeout ?? defaultRequestTimeout, cid, options)
   }
 }

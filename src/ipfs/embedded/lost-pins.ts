@@ -7,14 +7,13 @@
  * again.
  */
 import type { CID } from 'multiformats/cid'
-import { abortWith } from '../../async/signals.ts'
 import type { Clock, ComponentLogger, Logger, Startable } from '../../component.ts'
 import { errorText, systemClock, timeSince } from '../../component.ts'
 import type { Store } from '../../store/store.ts'
 import { inlineBlock } from '../block.ts'
-import { walkDag } from '../dag/dag-walk.ts'
+import { checkDag } from '../dag/check-dag.ts'
 import { BlockNotFoundError } from '../errors.ts'
-import { type BlockStorage, localBlock } from './block-storage.ts'
+import type { BlockStorage } from './block-storage.ts'
 import type { PinRecord } from './pin-records.ts'
 import { PinRecords } from './pin-records.ts'
 
@@ -147,7 +146,7 @@ class Search implements LostPinSearch {
 
   /** Reads all blocks of each pin, at the configured rate, to verify them. Returns the number of complete pins. */
   async #readBack (signal: AbortSignal): Promise<number> {
-    const { store } = this.#components
+    const { store, storage } = this.#components
     const cursor = await store.get(cursorKey, { signal })
     let whole = 0
     for await (const record of this.#records.all({
@@ -156,8 +155,13 @@ class Search implements LostPinSearch {
     })) {
       if (record.isIncomplete) continue
       const startedAt = this.#clock.now()
-      const { bytes, missing } = await this.#read(record, signal)
-      if (missing === undefined || !await this.#markLost(record.cid, missing)) whole++
+      let bytes = 0
+      const damage = await checkDag(
+        record,
+        { get: async (cid) => await storage.get(cid) },
+        { signal, concurrency: readConcurrency, onBlock: (_, block) => void (bytes += block.length) }
+      )
+      if (damage === undefined || !await this.#markLost(record.cid, damage.block)) whole++
       await store.batch([{ type: 'put', key: cursorKey, value: new TextEncoder().encode(record.cid.toString()) }], {
         signal
       })
@@ -166,34 +170,6 @@ class Search implements LostPinSearch {
     }
     await store.batch([{ type: 'del', key: cursorKey }], { signal })
     return whole
-  }
-
-  /** Reads, and thereby verifies, the blocks of a pin. Stops at the first missing block. */
-  async #read (
-    { cid: root, maxDepth }: PinRecord,
-    signal: AbortSignal
-  ): Promise<{ readonly bytes: number, readonly missing: CID | undefined }> {
-    let bytes = 0
-    let missing: CID | undefined
-    const walk = new AbortController()
-    const detach = abortWith(walk, signal)
-    try {
-      await walkDag(root, async (cid) => {
-        const block = await localBlock(this.#components.storage, cid)
-        if (block === undefined) {
-          missing ??= cid
-          walk.abort(new Error('a block is missing'))
-        }
-        bytes += block?.length ?? 0
-        return block
-      }, { maxDepth, signal: walk.signal, concurrency: readConcurrency, ignoreBroken: true })
-    } catch (error) {
-      signal.throwIfAborted()
-      if (missing === undefined) throw error
-    } finally {
-      detach()
-    }
-    return { bytes, missing }
   }
 
   /**

@@ -8,10 +8,8 @@ import type { CID } from 'multiformats/cid'
 import type { Logger } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import type { Store } from '../../store/store.ts'
-import { isSupportedCodec } from '../block.ts'
-import { walkDag } from '../dag/dag-walk.ts'
-import { UnsupportedCodecError } from '../errors.ts'
-import { type BlockStorage, requireBlock } from './block-storage.ts'
+import { checkDag } from '../dag/check-dag.ts'
+import { type BlockStorage, existenceReader } from './block-storage.ts'
 import type { PinRecord, PinRecords } from './pin-records.ts'
 
 export type IncompletePinListener = (cid: CID, reason: string) => void
@@ -26,7 +24,7 @@ export interface PinCheckComponents {
   readonly storage: BlockStorage
   readonly store: Store
   readonly records: PinRecords
-  readonly markIncomplete: (cid: CID, reason: string) => Promise<void>
+  readonly markIncomplete: (cid: CID, reason: string) => Promise<unknown>
   readonly log: Logger
   /** Fires when the connector stops. */
   readonly signal: AbortSignal
@@ -135,15 +133,10 @@ export class PinCheck {
     await checkGroup(done)
   }
 
-  async #check ({ cid: root, maxDepth }: PinRecord): Promise<void> {
+  async #check (record: PinRecord): Promise<void> {
     const { storage, markIncomplete, signal } = this.#components
-    try {
-      await walkDag(root, async (cid, _, followsLinks) => {
-        if (followsLinks && !isSupportedCodec(cid)) throw new UnsupportedCodecError(cid)
-        return await requireBlock(storage, cid, followsLinks)
-      }, { maxDepth, signal, concurrency: 2 })
-    } catch (error) {
-      if (!signal.aborted) await markIncomplete(root, errorText(error))
-    }
+    const error = await checkDag(record, existenceReader(storage), { signal, concurrency: 2, isStrict: true })
+      .then((damage) => damage?.error, (failure: unknown) => failure)
+    if (error !== undefined && !signal.aborted) await markIncomplete(record.cid, errorText(error))
   }
 }

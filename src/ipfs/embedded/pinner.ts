@@ -21,6 +21,8 @@ export interface PinnerComponents {
   readonly check: PinCheck
   readonly fetcher: BlockFetcher
   readonly uploads: Uploads
+  /** Called when a pin record protects all blocks of a root. */
+  readonly onPinned: (cid: CID) => void
   readonly measures: Measures
   readonly put: (block: Block) => Promise<void>
   /** The settings of `HeliaOptions`. */
@@ -36,13 +38,13 @@ export class Pinner {
   }
 
   async pin (pin: Pin, options: PinProgressOptions): Promise<void> {
-    const { storage, records, measures } = this.#components
+    const { storage, records, measures, onPinned } = this.#components
     const { maxDepth: held, fault } = await records.get(pin.cid)
     if (held !== undefined && held < 0 && pin.maxDepth === 0) {
       throw new Error(`pin: ${pin.cid} already pinned recursively`)
     }
     const maxDepth = held !== undefined && held < 0 ? held : pin.maxDepth
-    if (held === maxDepth && fault === undefined) return
+    if (held === maxDepth && fault === undefined) return onPinned(pin.cid)
     measures.pinRequests++
     try {
       const unsupported = await this.#protected(async (protection) => {
@@ -55,6 +57,7 @@ export class Pinner {
         if (held === undefined) measures.ipfsPins++
         return unsupported
       })
+      onPinned(pin.cid)
       if (unsupported !== undefined) throw unsupported
     } catch (error) {
       measures.pinErrors++
@@ -74,7 +77,7 @@ export class Pinner {
 
   /** Stores verified blocks without links, which have no pin record yet, and pins them recursively in one write. */
   async pinLeaves (blocks: readonly Block[]): Promise<void> {
-    const { storage, records, measures, put } = this.#components
+    const { storage, records, measures, put, onPinned } = this.#components
     await this.#protected(async (protection) => {
       for (const { cid } of blocks) protection.visited(blockKey(cid))
       const sync = beginWrites(storage)
@@ -82,6 +85,7 @@ export class Pinner {
       await sync()
       await records.putRecursive(blocks.map(({ cid }) => cid))
     })
+    for (const { cid } of blocks) onPinned(cid)
     measures.pinRequests += blocks.length
     measures.ipfsPins += blocks.length
   }

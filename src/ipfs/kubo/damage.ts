@@ -4,13 +4,13 @@
  */
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
-import type { AbortOptions, Logger } from '../../component.ts'
+import type { Logger } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import { cidKey, keyToCid } from '../../pin/keys.ts'
 import type { Pin } from '../../pin/pin.ts'
 import type { Store, StoreOperation } from '../../store/store.ts'
 import { prefixRange } from '../../store/store.ts'
-import { walkDag } from '../dag/dag-walk.ts'
+import { checkDag, hashingReader } from '../dag/check-dag.ts'
 import { BlockNotFoundError } from '../errors.ts'
 import type { IpfsConnector, IpfsPinStatus, PinProgressOptions } from '../ipfs.ts'
 import type { KuboCall, KuboHttp } from './http.ts'
@@ -144,37 +144,17 @@ export class DamagedPins {
     if (mark === undefined) return
     await this.save()
     const isCurrent = (): boolean => this.#marks.get(cidKey(root)) === mark
-    let bad: CID | undefined
-    const read = async (cid: CID, options: AbortOptions): Promise<Uint8Array> => {
-      try {
-        const bytes = await this.#components.read(cid, options)
-        if (bytes === undefined) throw new BlockNotFoundError(cid)
-        return bytes
-      } catch (error) {
-        const isBad = error instanceof BlockNotFoundError || error instanceof CorruptBlockError
-        if (isBad && (bad === undefined || bad.code === raw.code)) bad = cid
-        throw error
-      }
-    }
-    try {
-      await read(mark.block, { signal })
-      await walkDag(root, read, {
-        maxDepth,
-        signal,
-        concurrency: 8,
-        ignoreBroken: true,
-        onBlock: (blocks) => onProgress?.(blocks)
-      })
-    } catch (error) {
-      // Ignore the error if a repair has removed the damage mark in the meantime.
-      if (!this.has(root)) return
-      // Remember the block that is bad now, so that the next check does not have to walk the DAG again.
-      if (bad !== undefined && !bad.equals(mark.block) && isCurrent()) this.#set(root, bad)
-      throw error instanceof BlockNotFoundError
-        ? new Error(`${errorText(error)} in kubo's repository: run ipfs-cluster-ctl ipfs verify --repair`)
-        : error
-    }
-    if (isCurrent()) this.#set(root, undefined)
+    const reader = hashingReader({ blockGetLocal: this.#components.read })
+    const damage = await checkDag({ cid: mark.block, maxDepth: 0 }, reader, { signal })
+      ?? await checkDag({ cid: root, maxDepth }, reader, { signal, onBlock: (blocks) => onProgress?.(blocks) })
+    // A repair may have removed the mark in the meantime.
+    if (!this.has(root)) return
+    // Remember the block that is bad now, so that the next check does not have to walk the DAG again.
+    if (isCurrent() && damage?.block.equals(mark.block) !== true) this.#set(root, damage?.block)
+    if (damage === undefined) return
+    throw damage.error instanceof BlockNotFoundError
+      ? new Error(`${damage.error.message} in kubo's repository: run ipfs-cluster-ctl ipfs verify --repair`)
+      : damage.error
   }
 }
 

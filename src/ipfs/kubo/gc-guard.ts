@@ -10,7 +10,7 @@ import { LruMap } from '../../collections/bounded-map.ts'
 import type { AbortOptions, Clock } from '../../component.ts'
 import { timeSince } from '../../component.ts'
 import type { Block, BlockPutOptions, GcOptions } from '../ipfs.ts'
-import { Upload } from './upload.ts'
+import { Upload } from '../upload.ts'
 
 export interface KuboGcGuardComponents {
   readonly clock: Clock

@@ -14,8 +14,10 @@ import { newMeasures } from '../../observations/measures.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { pinWith } from '../../pin/pin.ts'
 import type { Store } from '../../store/store.ts'
+import { checkDag, hashingReader } from '../dag/check-dag.ts'
 import { withinDisk } from '../disk-space.ts'
 import { BlockNotFoundError, UnpinDisabledError } from '../errors.ts'
+import type { ClusterPins } from '../ipfs.ts'
 import type { IpfsId, RepoGcKey, RepoStat } from '../ipfs.ts'
 import type { Block, BlockPutOptions, GcOptions, IpfsConnector, IpfsPinStatus, PinProgressOptions } from '../ipfs.ts'
 import { authSecretError, kuboAuthHeader } from './auth.ts'
@@ -118,6 +120,7 @@ export class KuboConnector implements IpfsConnector {
   readonly #stopped = new AbortController()
   /** Number of pins in progress. */
   #pinning = 0
+  #clusterPins: ClusterPins | undefined
 
   constructor (node: Multiaddr, components: KuboComponents, options: KuboOptions = {}) {
     const clock = components.clock ?? systemClock
@@ -171,7 +174,8 @@ export class KuboConnector implements IpfsConnector {
       clock,
       stored: async (cids, abort) => await storedBlocks(this.#http, cids, this.#call(abort)),
       isPinned: async (cid, abort) => await this.#pins.status(pinWith(cid), abort) !== 'unpinned',
-      isWhole: async (cid, abort) => await hasWholeDag(this.#http, cid, this.#call(abort), () => {})
+      isWhole: async (cid, abort) =>
+        await this.isWhole(await this.#clusterPins?.get(cid, abort) ?? pinWith(cid), { ...abort, onBytes: () => {} })
     })
   }
 
@@ -209,7 +213,8 @@ export class KuboConnector implements IpfsConnector {
     for (const cid of cids) this.#guard.pinned(cid)
   }
 
-  awaits (roots: () => Iterable<CID>): void {
+  awaits (roots: () => Iterable<CID>, pins?: ClusterPins): void {
+    this.#clusterPins = pins
     this.#guard.awaits(roots)
   }
 
@@ -244,7 +249,9 @@ export class KuboConnector implements IpfsConnector {
     { cid, maxDepth }: Pin,
     { onBytes, ...options }: AbortOptions & { readonly onBytes: (bytes: number) => void }
   ): Promise<boolean> {
-    return maxDepth < 0 && await hasWholeDag(this.#http, cid, this.#call(options), onBytes)
+    if (maxDepth < 0) return await hasWholeDag(this.#http, cid, this.#call(options), onBytes)
+    const onBlock = (_: number, { length }: Uint8Array): void => onBytes(length)
+    return await checkDag({ cid, maxDepth }, hashingReader(this), { ...options, onBlock }) === undefined
   }
 
   async pinStatus (pin: Pin, options: AbortOptions = {}): Promise<IpfsPinStatus> {

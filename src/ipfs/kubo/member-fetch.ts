@@ -6,15 +6,16 @@ import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { backoffTime } from '../../async/backoff.ts'
 import { abortWith } from '../../async/signals.ts'
+import { LruMap } from '../../collections/bounded-map.ts'
 import { replacing } from '../../collections/override-methods.ts'
 import type { AbortOptions, Clock, ComponentLogger, Logger } from '../../component.ts'
 import { errorText, systemClock, timeSince } from '../../component.ts'
 import { limitedLog } from '../../observations/rate-limited-log.ts'
-import type { Pin } from '../../pin/pin.ts'
+import { type Pin, pinWith } from '../../pin/pin.ts'
 import { walkDag } from '../dag/dag-walk.ts'
 import type { MemberBlocks } from '../embedded/remote-blocks.ts'
 import { BlockNotFoundError } from '../errors.ts'
-import type { Block, IpfsConnector, PinProgressOptions } from '../ipfs.ts'
+import type { Block, IpfsConnector, PinProgressOptions, ResolveOptions } from '../ipfs.ts'
 
 export interface WithMembersComponents {
   readonly connector: IpfsConnector
@@ -40,6 +41,8 @@ export interface WithMembersOptions {
 
 /** The longest delay in ms before a DAG whose blocks were all present is walked again. */
 const longestWalkDelay = 30_000
+/** Minimum time in ms between two requests that ask kubo whether the root of a missing block is pinned. */
+const missInterval = 60_000
 
 /** Wraps a connector so that pins and reads also fetch blocks from cluster peers. */
 export function withMembers (components: WithMembersComponents, options: WithMembersOptions = {}): IpfsConnector {
@@ -58,6 +61,8 @@ class Feeder {
   readonly #log: Logger
   readonly #readErrors: Logger
   readonly #options: WithMembersOptions
+  /** When a read last missed a block, by the root of the DAG. */
+  readonly #missedAt = new LruMap<string, number>(1024)
 
   constructor (
     { connector, members, logger, clock = systemClock }: WithMembersComponents,
@@ -168,9 +173,10 @@ class Feeder {
    * Returns a block from whichever finds it first: IPFS's own network search or the cluster peers. The peers are
    * queried repeatedly for as long as IPFS is searching.
    */
-  async blockGet (cid: CID, { signal }: AbortOptions = {}): Promise<Uint8Array> {
+  async blockGet (cid: CID, { signal, root }: ResolveOptions = {}): Promise<Uint8Array> {
     const local = await this.#read(cid, { signal })
     if (local !== undefined) return local
+    if (root !== undefined) await this.#noteMissing(root, cid, { signal })
     const other = new AbortController()
     const detach = abortWith(other, signal)
     const searching = new AbortController()
@@ -187,6 +193,17 @@ class Feeder {
       detach()
       other.abort(new Error('the block fetch has ended'))
     }
+  }
+
+  /** Marks the pin of `root` as damaged, if kubo has one. A read of content that it lacks misses every block. */
+  async #noteMissing (root: CID, block: CID, options: AbortOptions): Promise<void> {
+    const key = root.toString()
+    if (timeSince(this.#clock, this.#missedAt.get(key) ?? -Infinity) < missInterval) return
+    this.#missedAt.set(key, this.#clock.now())
+    // The pin may have completed since the read.
+    const isLost = await this.#connector.pinStatus(pinWith(root), options) === 'recursive'
+      && await this.#read(block, options) === undefined
+    if (isLost) this.#connector.markDamaged?.(root, block)
   }
 
   async #fromMembers (cid: CID, options: AbortOptions, searching: AbortSignal): Promise<Uint8Array> {

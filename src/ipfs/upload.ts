@@ -1,8 +1,8 @@
 /** Tracks the blocks uploaded by one add operation, using constant memory. */
 import * as dagCbor from '@ipld/dag-cbor'
 import type { CID } from 'multiformats/cid'
-import { hasPbLinks, linksOf } from '../block.ts'
-import type { Block } from '../ipfs.ts'
+import { hasPbLinks, linksOf } from './block.ts'
+import type { Block } from './ipfs.ts'
 
 const maxSample = 256
 

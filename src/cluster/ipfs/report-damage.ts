@@ -1,0 +1,36 @@
+import type { CID } from 'multiformats/cid'
+import type { AbortOptions } from '../../component.ts'
+import type { Pin } from '../../pin/pin.ts'
+import type { PeerContext } from '../components.ts'
+
+type Components = Pick<PeerContext, 'connector' | 'consensus' | 'tracker'>
+
+/** Returns the pinset's version of a pin, or undefined if this peer no longer holds the pin at that depth. */
+export async function heldVersion (
+  { connector, consensus: { log: { pinset } } }: Components,
+  pin: Pin,
+  options: AbortOptions
+): Promise<Pin | undefined> {
+  if (await connector.pinStatus(pin, options) === 'unpinned') return undefined
+  const current = await pinset.get(pin.cid, options)
+  return current?.maxDepth === pin.maxDepth ? current : undefined
+}
+
+/**
+ * Changes the status of a pin in which a check has found a bad block. The embedded store then fetches the pin again,
+ * and with kubo it goes to `pin_error`. Returns false, and does nothing, if the pin was removed during the check.
+ */
+export async function reportDamage (
+  components: Components,
+  pin: Pin,
+  block: CID,
+  options: AbortOptions
+): Promise<boolean> {
+  const { connector, tracker } = components
+  const current = await heldVersion(components, pin, options)
+  if (current === undefined) return false
+  await connector.markLost?.(pin.cid, block)
+  connector.markDamaged?.(pin.cid, block)
+  if (connector.markDamaged !== undefined) tracker.track(current)
+  return true
+}
