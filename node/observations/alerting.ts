@@ -19,6 +19,7 @@ export const serverAlerting = (peer: ClusterPeer, history: History, config: () =
     history,
     events: peer,
     members: () => peer.members(),
+    ignoredChanges: () => peer.ignoredChanges,
     report: async (isFresh) => await peer.replication?.report(isFresh),
     url: () => config().cluster.alertWebhookUrl,
     post

@@ -29,6 +29,8 @@ export interface AdderComponents {
    */
   readonly unpinPart: (part: CID & Pin) => Promise<void>
   readonly connector?: Pick<IpfsConnector, 'expectNoPin'> | undefined
+  /** Tells the other peers that received the blocks of these roots that no pin will follow. Never rejects. */
+  readonly expectNoPin?: ((roots: readonly CID[], peers: readonly PeerId[]) => Promise<void>) | undefined
   readonly logger: ComponentLogger
   readonly clock?: Clock | undefined
 }

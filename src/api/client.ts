@@ -300,6 +300,10 @@ export class ClusterClient {
   async removeReappeared (cid: Identifier, options?: AbortOptions): Promise<Pin> {
     return pinFromJson(await this.json.removeReappeared(cid, options))
   }
+  /** Gives up the changes of the pinset that no peer supplies, and returns their number. Requires the `admin` scope. */
+  async giveUpMissing (options?: AbortOptions): Promise<number> {
+    return Number((await this.json.giveUpMissing(options))['changes'])
+  }
   /**
    * Lists the content that the peer still stores although its pin has moved to other peers. The peer keeps such a copy
    * until enough of those peers confirm that they have the content.

@@ -22,6 +22,8 @@ import type { StatelessTrackerOptions } from '../tracker/stateless.ts'
 import type { PinTracker } from '../tracker/tracker.ts'
 import type { AddressBook, Transport } from '../transport/transport.ts'
 import type { Admission } from './admission.ts'
+import type { Holders } from './holders/holders.ts'
+import type { Acceptance } from './members/acceptance.ts'
 import type { PeerTracing } from './traced-components.ts'
 import type { StorageState } from './types.ts'
 
@@ -49,6 +51,8 @@ export interface PeerAdderComponents {
    */
   readonly pin: (pin: Pin, options?: AddedPinOptions) => Promise<Pin>
   readonly isPinned: (cid: CID, options?: AbortOptions) => Promise<boolean>
+  /** Tells the peers that received the blocks of these roots that no pin will follow. Never rejects. */
+  readonly expectNoPin?: ((roots: readonly CID[], peers: readonly PeerId[]) => Promise<void>) | undefined
   /**
    * Unpins a shard, or the block that lists the shards of some content. If `part` is a Pin, it is unpinned only if the
    * pinset still holds that version of the pin.
@@ -60,6 +64,10 @@ export interface PeerAdderComponents {
 
 /** The dependencies that the peer passes to its pin editor. */
 export interface PinEditorComponents extends PeerContext {
+  /** @internal */
+  readonly holders: Holders
+  /** @internal */
+  readonly acceptance?: Pick<Acceptance, 'require'> | undefined
   readonly store: Store
   /** Completes the `current` holders of a pin. Those in `counted` count even if they are full or offline. */
   readonly place: (pin: Pin, current: readonly PeerId[], counted: readonly PeerId[]) => readonly PeerId[]

@@ -80,6 +80,10 @@ export class ClusterPeer implements Peer {
   get replication (): PeerServices['replication'] {
     return this.#parts.replication
   }
+  /** Set while no trusted peer takes the changes that this peer made when it was offline. */
+  get ignoredChanges (): string | undefined {
+    return this.#parts.acceptance.problem
+  }
   get peerId (): PeerId {
     return this.context.self
   }
@@ -159,9 +163,11 @@ export class ClusterPeer implements Peer {
     )
   }
   async unpin (cid: CID, options?: AbortOptions): Promise<Pin> {
+    await this.#accepted(options)
     return await this.#traced('cluster/Unpin', cid, async () => await this.#parts.pipeline.unpin(cid, options))
   }
   async unpinPath (path: string, options?: AbortOptions): Promise<Pin> {
+    await this.#accepted(options)
     return await this.#traced(
       'cluster/UnpinPath',
       path,
@@ -185,6 +191,12 @@ export class ClusterPeer implements Peer {
    */
   async #writable (options?: AbortOptions): Promise<void> {
     await this.context.consensus.log.writable?.(options)
+    await this.#accepted(options)
+  }
+
+  /** Rejects if nobody trusts this peer. A follower refuses changes with its own error. */
+  async #accepted (options?: AbortOptions): Promise<void> {
+    if (!this.context.options.followerMode) await this.#parts.acceptance.require(options)
   }
 
   async #traced (name: string, what: CID | string, work: () => Promise<Pin>): Promise<Pin> {
@@ -245,7 +257,8 @@ export class ClusterPeer implements Peer {
 
   async *add (entries: AsyncIterable<AddEntry>, options: AddOptions): AsyncGenerator<Added> {
     if (this.context.options.followerMode) throw new FollowerModeError()
-    if (options.noPin !== true || !this.isReady) await this.#writable(options)
+    if (options.noPin !== true) await this.#writable(options)
+    else if (!this.isReady) await this.context.consensus.log.writable?.(options)
     yield* tracedEach(this.#components.tracing?.tracer, 'adder/Add', {}, () => this.#parts.adder.add(entries, options))
     // The added content has reduced the free space. Publish new metrics, so that the next allocation takes this into
     // account.
@@ -266,7 +279,7 @@ export class ClusterPeer implements Peer {
     { signal, root = cid }: AbortOptions & { readonly root?: CID | undefined } = {}
   ): Promise<Uint8Array> {
     const { connector, isExternal } = this.context
-    if (isExternal === undefined) return await connector.blockGet(cid, { signal })
+    if (isExternal === undefined) return await connector.blockGet(cid, { signal, root })
     return await connector.blockGetLocal(cid, { signal })
       ?? await connector.blockGet(cid, { signal, root, external: await isExternal(root, 'read', { signal }) })
   }

@@ -155,6 +155,13 @@ export interface Consensus extends Startable {
   /** Resolves once reads and writes are possible. */
   ready: (options?: AbortOptions) => Promise<void>
   progress: () => LogProgress
+  /** The blocks that the local history links to but lacks, by ID. Only the CRDT can have such gaps. */
+  readonly gaps?: {
+    /** Lists up to `limit` of them, without those that were given up. */
+    readonly missing: (limit: number) => readonly string[],
+    /** Makes `progress` ignore these blocks until the process exits. They are still merged if they turn up. */
+    readonly giveUp: (ids: readonly string[]) => void
+  } | undefined
   /** Returns when another peer last announced its state, as Unix time in ms, or -Infinity if none has. */
   heardAt: () => number
   /** Calls the listener whenever the pinset sync makes progress. Returns a function that removes the listener. */

@@ -18,6 +18,8 @@ export interface ProblemSources
   extends Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'rpc' | 'clock'>
 {
   readonly members: () => readonly Member[]
+  /** Returns a text while no trusted peer takes this peer's changes. */
+  readonly ignoredChanges?: (() => string | undefined) | undefined
   /** Returns the replication report. Unless `isFresh` is set, it may be several minutes old. */
   readonly report: (isFresh: boolean) => Promise<ReplicationReport | undefined>
 }
@@ -32,7 +34,10 @@ const resolutions: Readonly<Record<AlertName, (peer: string) => string>> = {
   unavailable: () => 'Every pin has a reachable copy again',
   under_replicated: () => 'Every pin has its minimum number of copies again',
   clock: (peer) => `The clock of ${peer} is correct again`,
-  identity: (peer) => `Only one machine uses the identity of ${peer} now`
+  identity: (peer) => `Only one machine uses the identity of ${peer} now`,
+  history_gap: () => 'No change of the pinset is missing any longer',
+  no_reconciler: () => 'Repair is active again, or was turned off',
+  untrusted: (peer) => `The changes of ${peer} are accepted now`
 }
 
 const have = (count: number): string => `${countOfPins(count)} ${count === 1 ? 'has' : 'have'}`
@@ -58,9 +63,16 @@ export class ProblemFinder {
       return problem ?? []
     }))).flat()
     const report = followerMode ? undefined : await raceSignal(this.#report(failures), options.signal)
+    const ignored = this.#sources.ignoredChanges?.()
     return {
-      problems: [...failures, ...this.#misconfigured(byId), ...report === undefined ? [] : ofPins(report, failures)],
+      problems: [
+        ...failures,
+        ...this.#misconfigured(byId),
+        ...ignored === undefined ? [] : [{ name: 'untrusted', peer: self.toString(), text: ignored } as const],
+        ...report === undefined ? [] : [...ofPins(report, failures), ...ofRepair(report)]
+      ],
       resolution: ({ name, peer }) => {
+        if (name === 'history_gap' || name === 'no_reconciler') return resolutions[name]('')
         if (peer === undefined) {
           const left = report?.counts[name === 'unavailable' ? name : 'under_replicated'] ?? 0
           return left > 0 || report?.caveats.includes('syncing') === true ? undefined : resolutions[name]('')
@@ -80,16 +92,19 @@ export class ProblemFinder {
       return { problem: { name: 'offline', peer, text: `${shown} is offline` }, isChecked: false }
     }
     if (member.state !== 'present') return { isChecked: false }
-    if (this.#announcesSpace(member.id)) return { isChecked: true }
+    const hasFailed = this.#sources.monitor.latestPing(member.id)?.storageFailed === true
+    if (!hasFailed && this.#announcesSpace(member.id)) return { isChecked: true }
     try {
       const { repoSize, storageMax } = await timedCall(this.#sources, member.id, 'IPFSConnector.RepoStat', {}, options)
+      if (hasFailed) throw new Error('its log gives the cause')
       if (!lacksSpace(Number(storageMax - repoSize), Number(storageMax))) return { isChecked: true }
       const text = `${shown} is full. Raise its storage limit, free disk space or remove pins`
       return { problem: { name: 'storage_full', peer, text }, isChecked: true }
     } catch (error) {
       options.signal?.throwIfAborted()
-      if (isAuthorizationError(error) || !this.#hasStoppedAnnouncing(member.id)) return { isChecked: false }
-      const text = `The storage of ${shown} does not work: ${errorText(error).slice(0, 200)}`
+      const isUnknown = isAuthorizationError(error) || !this.#hasStoppedAnnouncing(member.id)
+      if (isUnknown && !hasFailed) return { isChecked: false }
+      const text = `The storage of ${shown} does not work: ${errorText(error).slice(0, 500)}`
       return { problem: { name: 'storage_failed', peer, text }, isChecked: false }
     }
   }
@@ -132,16 +147,30 @@ export class ProblemFinder {
 }
 
 function ofPins (report: ReplicationReport, failures: readonly Problem[]): readonly Problem[] {
-  const { counts, overdue, offline, reconciler } = report
-  // The report also counts new pins that are still being fetched. Unless a server has failed, wait for the grace period.
-  const unavailable = failures.length > 0 ? counts.unavailable : Math.min(counts.unavailable, overdue)
+  const { counts, states, overdue, offline, reconciler, repair } = report
+  // `counts` includes new pins that are still being fetched. Unless a server has failed, they get the grace period.
+  const waited = failures.length > 0 ? counts.unavailable : Math.min(counts.unavailable, overdue)
+  const unavailable = Math.max(states?.unavailable ?? 0, waited)
   const names = offline.slice(0, 3).map(({ id, name }) => machineName(id, name))
   const cause = names.length === 0 ? '' : `. Offline: ${names.join(', ')}`
-  const remedy = reconciler === undefined ? '. No peer has automatic repair turned on' : ''
+  const remedy = reconciler === undefined && repair !== 'on' ? '. No peer has automatic repair turned on' : ''
   return [
     ...unavailable === 0
       ? []
       : [{ name: 'unavailable', text: `${have(unavailable)} no reachable copy${cause}` } as const],
     ...overdue === 0 ? [] : [{ name: 'under_replicated', text: `${have(overdue)} too few copies${remedy}` } as const]
+  ]
+}
+
+function ofRepair ({ missingChanges = 0, reconciler, repair, caveats }: ReplicationReport): readonly Problem[] {
+  const gap = 'No peer has supplied a change of the pinset for the grace period, so repair only adds replicas. '
+    + 'Start the peer that made the change, or run "ipfs-cluster-ctl health sync --give-up"'
+  const cause = caveats.includes('syncing')
+    ? 'The pinset is not synchronized: see "ipfs-cluster-ctl health sync"'
+    : 'Check the clocks, and that a server with repair is in trusted_peers'
+  const idle = `Repair is enabled, but no peer is repairing pins. ${cause}`
+  return [
+    ...missingChanges > 0 ? [{ name: 'history_gap', text: gap } as const] : [],
+    ...repair === 'on' && reconciler === undefined ? [{ name: 'no_reconciler', text: idle } as const] : []
   ]
 }

@@ -22,6 +22,9 @@ export type HistoryKind = typeof historyKinds[number]
  * - `under_replicated`: pins have had too few copies for the grace period.
  * - `clock`: a peer's clock is wrong.
  * - `identity`: two machines use the same identity.
+ * - `history_gap`: no peer has supplied a change of the pinset for the grace period.
+ * - `no_reconciler`: repair is enabled, but no peer repairs.
+ * - `untrusted`: no trusted peer takes the changes that this peer made while it was offline.
  */
 export const alertNames = [
   'offline',
@@ -30,7 +33,10 @@ export const alertNames = [
   'unavailable',
   'under_replicated',
   'clock',
-  'identity'
+  'identity',
+  'history_gap',
+  'no_reconciler',
+  'untrusted'
 ] as const
 export type AlertName = typeof alertNames[number]
 
@@ -66,7 +72,7 @@ export type StorageDay = {
 /** A problem that exists now. */
 export type ActiveAlert = {
   readonly name: AlertName,
-  /** Absent if the alert is about pins. */
+  /** Absent if the alert is about pins or repair. */
   readonly peer?: string | undefined,
   /** When the problem was first seen, in RFC 3339. */
   readonly since: string,

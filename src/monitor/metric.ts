@@ -21,7 +21,14 @@ export interface Metric {
  * Names of the alerts that are not caused by an expired metric. The `value` of such an alert describes the peer's
  * problem.
  */
-export const problemAlertNames: ReadonlySet<string> = new Set(['clock', 'identity', 'replication', 'audit', 'rewards'])
+export const problemAlertNames: ReadonlySet<string> = new Set([
+  'clock',
+  'identity',
+  'replication',
+  'audit',
+  'rewards',
+  'untrusted'
+])
 
 /** An alert for a metric that expired without a new value, or for a problem in `problemAlertNames`. */
 export interface Alert extends Metric {

@@ -29,6 +29,8 @@ export interface PinSummary {
 
 export interface PinInfo extends PinSummary, PinInfoShort {
   readonly peer: PeerId
+  /** The number of blocks that the running attempt to pin has found. Go peers do not report it. @internal */
+  readonly blocks?: number | undefined
 }
 
 export interface GlobalPinInfo extends PinSummary {

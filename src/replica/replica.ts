@@ -284,7 +284,10 @@ export class Replica<T extends object> implements Startable {
   }
 
   progress (): LogProgress {
-    const { heads, height, merged, missing, dirty } = this.stats()
+    const { heads, height, merged, missing: pending } = this.stats()
+    const { wanted, markedDirty } = this.#stored
+    const lost = [...this.#sync.abandoned].filter((id) => wanted.has(id)).length
+    const missing = pending - lost
     // Estimate the total number of blocks. The height is a lower bound, because the DAG has at least one block for each
     // priority below its highest head.
     const known = missing === 0 ? merged : Math.max(merged + missing, height)
@@ -294,9 +297,21 @@ export class Replica<T extends object> implements Startable {
       synced: merged,
       known,
       queue: this.#sync.queued,
-      wanted: this.#stored.wanted.size,
-      dirty
+      wanted: wanted.size - lost,
+      dirty: markedDirty || wanted.size > lost
     }
+  }
+
+  /** Lists the IDs of up to `limit` missing blocks that were not given up. */
+  missing (limit: number): readonly string[] {
+    const ids: string[] = []
+    for (const id of this.#stored.wanted.keys()) if (!this.#sync.abandoned.has(id) && ids.push(id) === limit) break
+    return ids
+  }
+
+  giveUp (ids: readonly string[]): void {
+    for (const id of ids) this.#sync.abandoned.add(id)
+    for (const listener of this.#listeners) listener()
   }
 
   /** Calls the listener whenever there is progress. Returns a function that removes the listener. */

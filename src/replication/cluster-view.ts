@@ -1,7 +1,13 @@
-/** Combines pings, downtime and status responses into the states of replicas, which are the input of `plan`. */
+/**
+ * Combines pings, downtime and status responses into the assessment of each pin, which every health report shows, and
+ * into the states of replicas, which are the input of `plan`.
+ */
+import type { AbortOptions } from '../component.ts'
 import type { PinJson } from '../pin/pin-json.ts'
 import { Downtime } from './downtime.ts'
-import type { PeerFacts, PeerPresence, ReconcilerHost, ReportHost } from './host.ts'
+import type { PeerFacts, PeerPresence, ReconcilerHost, ReportHost, StatusRequests } from './host.ts'
+import { assess, type Assessment, everywhereMinimum, missingShard, unknownShards } from './inventory/assessment.ts'
+import type { InventoryPeer, MissingReason } from './inventory/report.ts'
 import { type Layout, layoutOf } from './placement.ts'
 import type { Replica, ReplicaState } from './plan.ts'
 import { type Problem, StatusLog } from './status-log.ts'
@@ -19,6 +25,9 @@ type Host<Peer extends PeerPresence> =
   & ReportHost<Peer>
   & Partial<Pick<ReconcilerHost, 'draining' | 'audit' | 'isAccepted'>>
 
+/** The number of assessments that are shared between pins. A scan must not hold one for every pin. */
+const maxAssessments = 10_000
+
 export class ClusterView<Peer extends PeerPresence = PeerPresence> {
   readonly #host: Host<Peer>
   readonly #timing: Timing
@@ -30,8 +39,14 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
   loads = new Map<string, number>()
   /** The number of allocations, without those beyond a pin's maximum. */
   total = 0
-  /** The servers, which all hold the pins with factor -1. */
   #servers: readonly string[] = []
+  /** The servers that hold the pins with factor -1. Those with a storage budget count only if the others are too few. */
+  #holdersOfAll: readonly string[] = []
+  #minimumOfAll = 1
+  /** The peers of the last poll, and those that listed what they have skipped. Undefined if only pings are used. */
+  #poll: { readonly asked: ReadonlySet<string>, readonly withSkipped: ReadonlySet<string> } | undefined
+  /** The assessments since the last refresh, by their key and by the minimum and allocations of pins without problems. */
+  readonly #assessments = new Map<string, Assessment>()
   /** With rewards, the known peers and holders that are neither admitted nor trusted. They are treated as draining. */
   #strangers: ReadonlySet<string> = new Set()
   #refreshedAt = 0
@@ -43,10 +58,6 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
     this.#timing = timing
     this.statuses = new StatusLog(host)
     this.downtime = new Downtime(timing)
-  }
-
-  get servers (): readonly string[] {
-    return this.#servers
   }
 
   /** Reads the peers from the host. Time counts as downtime only while the local peer is connected. */
@@ -63,10 +74,100 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
       isAccepted && [...this.peers.keys(), ...this.loads.keys()].filter((id) => !isAccepted(id))
     )
     this.#servers = servers.map(({ id }) => id).filter((id) => !this.#strangers.has(id))
+    const isFull = (id: string): boolean => this.peers.get(id)?.partial !== true
+    this.#minimumOfAll = everywhereMinimum(this.#servers.filter(isFull).length)
+    this.#holdersOfAll = this.#servers.filter((id) => isFull(id) || this.#poll?.withSkipped.has(id) === true)
+    this.#assessments.clear()
     this.#refreshedAt = now
     this.connectedFor = isConnected ? (this.connectedFor ?? 0) + elapsed : undefined
     if (!isConnected) return
     this.downtime.advance(elapsed, new Set([...this.#servers, ...this.loads.keys()]), (peer) => this.isUp(peer))
+  }
+
+  /** Starts a scan by asking the holders for the pins that they lack. Without `requests`, only pings count. */
+  async poll (requests: StatusRequests | undefined, options: AbortOptions): Promise<void> {
+    this.refresh()
+    if (requests === undefined) {
+      this.#poll = undefined
+      this.statuses.clear()
+    } else {
+      const asked = this.polled()
+      const isPartial = (id: string): boolean => this.peers.get(id)?.partial === true
+      const isShort = this.#servers.filter((id) => !isPartial(id) && this.#isResponsive(id)).length < this.#minimumOfAll
+      const withSkipped = new Set(isShort ? this.#servers.filter(isPartial) : [])
+      await this.statuses.poll(requests, asked, options, (id) => withSkipped.has(id))
+      this.#poll = { asked: new Set(asked), withSkipped }
+    }
+    this.refresh()
+  }
+
+  /** See `StatusLog.visit`. */
+  visit (pin: PinJson): boolean {
+    return this.statuses.visit(pin, this.#holdersOfAll)
+  }
+
+  /** Returns all peers that should hold a pin. */
+  allHoldersOf ({ replication_factor_min: min, allocations }: PinJson): readonly string[] {
+    return min < 0 ? this.#holdersOfAll : allocations ?? []
+  }
+
+  assess (pin: PinJson): Assessment {
+    const isOrdinary = this.statuses.problemsOf(pin.cid) === undefined && this.#host.audit === undefined
+    const layout = `${pin.replication_factor_min}/${pin.allocations?.join() ?? ''}`
+    const known = isOrdinary ? this.#assessments.get(layout) : undefined
+    if (known !== undefined) return known
+    const found = assess(
+      this.minimumOf(pin),
+      [...new Set(this.allHoldersOf(pin))],
+      (peer) => this.#reasonOf(pin.cid, peer)
+    )
+    const mayBeOnPartialPeer = pin.replication_factor_min < 0 && found.state === 'unavailable'
+      && this.#servers.some((peer) => !this.#holdersOfAll.includes(peer) && this.isUp(peer))
+    const made: Assessment = mayBeOnPartialPeer ? { ...found, key: `${found.key}?`, state: 'unknown' } : found
+    const assessment = this.#assessments.get(made.key) ?? made
+    if (this.#assessments.size < maxAssessments) this.#assessments.set(isOrdinary ? layout : made.key, assessment)
+    return assessment
+  }
+
+  /**
+   * Assesses the parts of sharded content. A shard that another root shares must also meet the minimum of this root.
+   * `isOwn` marks the assessments that differ from those of the parts as pins.
+   */
+  async assessParts (
+    root: PinJson,
+    options: AbortOptions
+  ): Promise<ReadonlyArray<{ readonly assessment: Assessment, readonly isOwn: boolean }>> {
+    if (this.#host.partsOf === undefined) return []
+    const parts = await this.#host.partsOf(root, options)
+    if (parts === undefined) return [{ assessment: unknownShards, isOwn: true }]
+    return parts.flatMap((part) => {
+      if (part === undefined) return { assessment: missingShard, isOwn: true }
+      if (part.type === 'clusterdag-pin') return []
+      const min = this.minimumOf(root)
+      const isOwn = part.replication_factor_min >= 0 && part.replication_factor_min < min
+      return { assessment: this.assess(isOwn ? { ...part, replication_factor_min: min } : part), isOwn }
+    })
+  }
+
+  /** Returns the reason why no copy of a peer counts, or null if it responds. */
+  problemOf (peer: string): InventoryPeer['problem'] {
+    if (!this.isOnline(peer)) {
+      const known = this.peers.get(peer)
+      return (known === undefined ? this.#host.isStarting?.() : known.awaited) === true ? 'unverified' : 'offline'
+    }
+    if (!this.isUp(peer)) return 'unresponsive'
+    const { failures, incomplete } = this.statuses
+    return failures.has(peer) || incomplete.has(peer) || this.#poll?.asked.has(peer) === false ? 'unverified' : null
+  }
+
+  #reasonOf (cid: string, peer: string): MissingReason | undefined {
+    const { kind, hasFailed = false } = this.statuses.problemsOf(cid)?.get(peer) ?? {}
+    const ofPeer = this.problemOf(peer)
+    // What an incomplete listing does contain is known.
+    if (ofPeer !== null && (kind === undefined || kind === 'outdated' || !this.#isResponsive(peer))) return ofPeer
+    if (this.#host.audit?.(peer, cid) === 'failed') return 'error'
+    if (kind === 'fetching' || kind === 'absent') return hasFailed ? 'error' : 'fetching'
+    return kind === 'outdated' ? undefined : kind
   }
 
   /** Returns the holders of a pin. For factor -1, returns the two servers that are most likely to have it. */
@@ -74,7 +175,7 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
     if (min >= 0) return allocations ?? []
     const problems = this.statuses.problemsOf(cid)
     const holders: string[] = []
-    for (const peer of this.#servers) {
+    for (const peer of this.#holdersOfAll) {
       const isSound = this.#isResponsive(peer) && problems?.has(peer) !== true
       if (isSound && this.#host.audit?.(peer, cid) !== 'failed' && holders.push(peer) === 2) break
     }
@@ -83,7 +184,7 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
 
   /** Returns the number of healthy replicas below which a pin is under-replicated. */
   minimumOf ({ replication_factor_min: min }: PinJson): number {
-    return min < 0 ? Math.min(2, this.#servers.length) : min
+    return min < 0 ? this.#minimumOfAll : min
   }
 
   /**
@@ -131,21 +232,32 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
 
   /** Returns the peers that receive a status request in each scan: the online servers, and other peers with pins. */
   polled (): readonly string[] {
-    return [...this.peers.values()].filter(({ id, online, light }) =>
-      online && (!(light || this.#strangers.has(id)) || this.loads.has(id))
+    return [...this.peers.values()].filter(({ id, online, light, storageFailed }) =>
+      online && storageFailed !== true && (!(light || this.#strangers.has(id)) || this.loads.has(id))
     )
       .map(({ id }) => id)
   }
 
   /** Returns the peers whose replicas are in order, unless a problem is recorded for the pin. */
   sound (): ReadonlySet<string> {
-    return new Set([...this.peers.keys()].filter((peer) => this.#isResponsive(peer) && !this.#isLeaving(peer)))
+    return new Set([...this.peers.keys()].filter((peer) => this.problemOf(peer) === null && !this.#isLeaving(peer)))
   }
 
   /** Returns the peers that pins depend on and that are down. Pins with factor -1 need any two servers. */
-  offline (isUp = (peer: string) => this.isUp(peer), servers = this.#servers): readonly string[] {
-    const needed = servers.filter(isUp).length < 2 ? servers : []
-    return [...new Set([...this.loads.keys(), ...needed])].filter((peer) => !isUp(peer))
+  offline (): readonly string[] {
+    const full = this.#servers.filter((peer) => this.peers.get(peer)?.partial !== true)
+    const needed = full.filter((peer) => this.isUp(peer)).length < this.#minimumOfAll ? this.#servers : []
+    return [...new Set([...this.loads.keys(), ...needed])].filter((peer) => !this.isUp(peer))
+  }
+
+  /** Summarizes the peers as far as they affect the assessments. Tabs and followers that come and go mostly do not. */
+  summary (): string {
+    const sound = this.#holdersOfAll.filter((peer) => this.problemOf(peer) === null).length
+    const troubled = [...new Set([...this.loads.keys(), ...this.offline()])].filter((peer) =>
+      this.problemOf(peer) !== null
+    )
+    const problems = troubled.map((peer) => `${peer} ${this.problemOf(peer) ?? ''}`).sort()
+    return [this.#minimumOfAll, Math.min(2, sound), ...this.draining, ...problems].join()
   }
 
   /** Returns true if most of the other servers that respond refuse this peer's status requests. */
@@ -158,9 +270,10 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
     return this.peers.get(peer)?.online === true
   }
 
-  /** Returns true if the peer is online, and its last status request did not go unanswered. */
+  /** Returns true if the peer is online, its storage works, and its last status request did not go unanswered. */
   isUp (peer: string): boolean {
-    return this.isOnline(peer) && this.statuses.failures.get(peer) !== 'silent'
+    return this.isOnline(peer) && this.peers.get(peer)?.storageFailed !== true
+      && this.statuses.failures.get(peer) !== 'silent'
   }
 
   #isLeaving (peer: string): boolean {
@@ -168,14 +281,16 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
   }
 
   #isResponsive (peer: string): boolean {
-    return this.isOnline(peer) && !this.statuses.failures.has(peer)
+    return this.isUp(peer) && !this.statuses.failures.has(peer)
   }
 
   #stateOf (peer: string, problem: Problem | undefined, grace: number): ReplicaState {
     if (!this.isUp(peer)) return this.downtime.of(peer) >= grace ? 'unreachable' : 'pending'
     if (!this.#isResponsive(peer)) return 'unverified'
     if (problem === undefined || problem.kind === 'outdated') return 'healthy'
-    const deadline = problem.kind === 'error' ? problem.erredAt + grace : problem.since + this.#timing.day
+    const deadline = problem.kind === 'fetching'
+      ? this.statuses.stalledSince(peer, problem) + this.#timing.day
+      : problem.erredAt + grace
     return problem.kind === 'full' || this.#refreshedAt >= deadline ? 'failed' : 'pending'
   }
 }

@@ -1,9 +1,12 @@
 /** The health states of pins, and the findings that count them. */
+import type { Assessment } from './inventory/assessment.ts'
 import type { Decision, Replica } from './plan.ts'
 import type { ReplicationReport, ReplicationState } from './report.ts'
 
 /** The result of a scan. */
-export interface Findings extends Pick<ReplicationReport, 'scannedAt' | 'pins' | 'counts' | 'blocked' | 'overdue'> {
+export interface Findings
+  extends Pick<ReplicationReport, 'scannedAt' | 'pins' | 'counts' | 'states' | 'blocked' | 'overdue'>
+{
   /** The offline peers that pins depend on, with the number of pins allocated to each. */
   readonly offline: ReadonlyMap<string, number>
   /** The number of pins that still name each draining peer. */
@@ -13,17 +16,16 @@ export interface Findings extends Pick<ReplicationReport, 'scannedAt' | 'pins' |
 export const healthyCount = (replicas: readonly Replica[]): number =>
   replicas.filter(({ state }) => state === 'healthy').length
 
-/** Returns the states that follow from a pin's replicas, which is all of them except `reappeared`. */
+/** Returns the states that follow from a pin's assessment, which is all of them except `reappeared`. */
 export function statesOf (
-  min: number,
-  replicas: readonly Replica[],
+  { state, copies }: Assessment,
+  isUnverified: boolean,
   decision: Decision | undefined
 ): ReplicationState[] {
-  const healthy = healthyCount(replicas)
   const states: ReplicationState[] = []
-  if (healthy < min) states.push('under_replicated')
-  if (healthy === 0) states.push('unavailable')
+  if (state !== 'safe') states.push('under_replicated')
+  if (copies === 0) states.push('unavailable')
   if (decision?.rule === 'blocked') states.push('blocked')
-  if (replicas.some(({ state }) => state === 'unverified')) states.push('unverified')
+  if (isUnverified) states.push('unverified')
   return states
 }

@@ -19,6 +19,12 @@ export interface PeerPresence {
   readonly online: boolean
   /** True for a browser tab. */
   readonly light: boolean
+  /** True for a server with a storage budget, which holds only some of the pins with factor -1. */
+  readonly partial?: boolean | undefined
+  /** True if its ping says that its disk or IPFS node does not work. */
+  readonly storageFailed?: boolean | undefined
+  /** True if this peer has just started, and has not received a ping from that one yet. */
+  readonly awaited?: boolean | undefined
 }
 
 /** A peer as the monitor knows it. An offline peer keeps its last known values. */
@@ -43,12 +49,17 @@ export interface PeerFacts extends PeerPresence {
 /** A holder's status for one pin. The allocations and timestamp are those in the holder's own pinset. */
 export interface HolderStatus extends Pick<PinJson, 'cid' | 'allocations' | 'timestamp'> {
   readonly status: TrackerStatus
-  /** True if the status is an error caused by a full disk or storage budget. */
+  /** True if the holder lacks the content because of a full disk or storage budget. */
   readonly outOfSpace: boolean
+  /** With the status `pinning`, a number that grows while the transfer makes progress. */
+  readonly progress?: number | undefined
 }
 
-/** The result of a status request. `silent` covers timeouts and all errors other than a refusal. */
-export type StatusResponse = readonly HolderStatus[] | 'refused' | 'silent'
+/**
+ * The result of a status request. `isPartial` marks a response that broke off or was too long. `silent` covers timeouts
+ * and all errors other than a refusal.
+ */
+export type StatusResponse = (readonly HolderStatus[] & { readonly isPartial?: boolean }) | 'refused' | 'silent'
 
 /** The part of the host that a report based on pings needs. It neither writes nor sends requests. */
 export interface ReportHost<Peer extends PeerPresence = PeerPresence> {
@@ -62,11 +73,23 @@ export interface ReportHost<Peer extends PeerPresence = PeerPresence> {
   monotonic: () => number
   /** Returns a value that changes whenever the pinset does. */
   pinsetVersion: () => string
+  /** Returns true while this peer has not run long enough to know all other peers. @default false */
+  isStarting?: (() => boolean) | undefined
+  /**
+   * Returns the pins of the parts of sharded content, with undefined for a part that is not in the pinset. Returns
+   * undefined if the list of parts cannot be read.
+   */
+  partsOf?:
+    | ((root: PinJson, options: AbortOptions) => Promise<ReadonlyArray<PinJson | undefined> | undefined>)
+    | undefined
 }
 
 export interface StatusRequests {
-  /** Requests a peer's pins with the status `pin_error`, `pinning` or `pin_queued`. Must time out within 30 s. */
-  unfinished: (peer: string, options: AbortOptions) => Promise<StatusResponse>
+  /**
+   * Requests the pins that a peer should hold and lacks. `withSkipped` includes the pins with factor -1 that do not fit
+   * in its storage budget. Must time out within 30 s.
+   */
+  unfinished: (peer: string, options: AbortOptions, withSkipped?: boolean) => Promise<StatusResponse>
   /** Requests a peer's status for these CIDs. Must time out within 30 s. */
   statuses: (peer: string, cids: readonly string[], options: AbortOptions) => Promise<StatusResponse>
 }
@@ -84,6 +107,12 @@ export interface ReconcilerHost extends ReportHost<PeerFacts>, StatusRequests {
   mayReconcile: () => boolean
   /** Returns true if the pinset is fully synchronized and the local clock is not ahead. */
   isCurrent: () => boolean
+  /** Returns true if the pinset is not current only because of changes that nobody has supplied for the grace period. */
+  hasGap?: (() => boolean) | undefined
+  /** Has the holders check their blocks before another copy is given up. `checking` means that it must be called again. */
+  verify?:
+    | ((cid: string, holders: readonly string[], options: AbortOptions) => Promise<'confirmed' | 'checking' | 'failed'>)
+    | undefined
   /**
    * With rewards, returns the audit result for a replica. An `unproven` replica, whose untrusted holder has not passed
    * its latest audit, can be a source but justifies no removal.

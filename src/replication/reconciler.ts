@@ -49,7 +49,11 @@ export class Reconciler {
   #backlog: string[] = []
   /** The CIDs that wait for a transfer to end. */
   #waiting: string[] = []
+  /** The CIDs that wait for their holders to check their blocks. */
+  #checking: string[] = []
   #findings: Findings | undefined
+  /** The peers as they were at the last scan. */
+  #presence: string | undefined
   /** The inputs and the time of the last scan of the pinset, if it found nothing to do. */
   #idle: { readonly inputs: string, readonly at: number } | undefined
   #active: string | undefined
@@ -59,6 +63,7 @@ export class Reconciler {
   #pausedAt = -Infinity
   #currentAt: number
   #isRefused = false
+  #hasGap = false
 
   constructor (host: ReconcilerHost, { gracePeriod = 3_600_000, rebalance = false, onWrite }: ReconcilerOptions = {}) {
     this.timing = timingFor(gracePeriod)
@@ -74,7 +79,7 @@ export class Reconciler {
 
   /** Whether this peer's ping should announce it as a candidate. A peer that cannot do the work makes way. */
   get isCandidate (): boolean {
-    const isStuck = !this.#host.isCurrent() && this.#host.monotonic() - this.#currentAt >= this.timing.pause
+    const isStuck = !this.#isWorkable() && this.#host.monotonic() - this.#currentAt >= this.timing.pause
     return this.#host.mayReconcile() && !this.#isRefused && !isStuck
   }
 
@@ -95,7 +100,7 @@ export class Reconciler {
 
   /** The number of pins that probably need a write. */
   get queued (): number {
-    return this.#backlog.length + this.#waiting.length
+    return this.#backlog.length + this.#waiting.length + this.#checking.length
   }
 
   list (state: ReplicationState, options: AbortOptions = {}): AsyncIterable<PinReplication> {
@@ -119,8 +124,10 @@ export class Reconciler {
     this.#refresh()
     const now = this.#host.monotonic()
     this.#removals.expire()
+    if (this.#findings !== undefined && this.#presence !== this.#view.summary()) this.#isScanRequested = true
     if (now - this.#scannedAt >= this.timing.scan || this.#isScanWanted()) await this.#scan(options)
     await this.#pollTransfers(options)
+    this.#backlog.unshift(...this.#checking.splice(0, batchSize))
     const nextScan = this.#host.monotonic() + this.timing.scan
     while (this.#backlog.length > 0 && this.#mayWrite() && this.#host.monotonic() < nextScan) {
       await this.#reconcile(this.#backlog.splice(0, batchSize), options)
@@ -135,7 +142,8 @@ export class Reconciler {
   #refresh (): void {
     const { self } = this.#host
     this.#view.refresh()
-    if (this.#host.isCurrent()) this.#currentAt = this.#host.monotonic()
+    this.#hasGap = this.#host.hasGap?.() === true
+    if (this.#isWorkable()) this.#currentAt = this.#host.monotonic()
     const candidate = this.isCandidate
     const active = activeAmong(
       Array.from(this.#view.peers.values(), (peer) => peer.id === self ? { ...peer, trusted: true, candidate } : peer)
@@ -145,19 +153,24 @@ export class Reconciler {
       this.#scannedAt = -Infinity
     }
     if (active !== self) {
-      ;[this.#transfers, this.#backlog, this.#waiting] = [[], [], []]
+      ;[this.#transfers, this.#backlog, this.#waiting, this.#checking] = [[], [], [], []]
       this.#findings = undefined
     }
     this.#active = active
   }
 
+  /** A gap in the history must not stop repair for good. The missing change may matter, so nothing is removed. */
+  #isWorkable (): boolean {
+    return this.#host.isCurrent() || this.#host.hasGap?.() === true
+  }
+
   #mayWrite (): boolean {
-    return this.#active === this.#host.self && this.isCandidate && this.#host.isCurrent()
+    return this.#active === this.#host.self && this.isCandidate && this.#isWorkable()
       && (this.#view.connectedFor ?? -1) >= this.timing.scan
   }
 
   #mayRemove (): boolean {
-    return this.#host.monotonic() - this.#pausedAt >= this.timing.pause
+    return this.#host.monotonic() - this.#pausedAt >= this.timing.pause && !this.#hasGap
   }
 
   async #scan (options: AbortOptions): Promise<void> {
@@ -166,7 +179,7 @@ export class Reconciler {
     this.#isScanRequested = false
     // A refused candidate keeps sending requests, to notice when they are accepted again.
     if (this.#active !== this.#host.self && !this.#isRefused) return view.statuses.clear()
-    await view.statuses.poll(this.#host, view.polled(), options)
+    await view.poll(this.#host, options)
     this.#isRefused = view.isMostlyRefused()
     this.#refresh()
     if (this.#active !== this.#host.self) return
@@ -175,6 +188,7 @@ export class Reconciler {
       await this.#removals.forgetApplied((peer) => view.isOnline(peer), options)
     }
     await this.#scanPinset(options)
+    this.#presence = view.summary()
     this.#restsUntil = this.#host.monotonic() + restAfter(this.#host.monotonic() - started)
   }
 
@@ -204,6 +218,7 @@ export class Reconciler {
     this.#findings = findings
     this.#backlog = backlog
     this.#waiting = []
+    this.#checking = []
   }
 
   /** Checks the unfinished transfers, and queues the pins of those that have ended. */
@@ -260,7 +275,7 @@ export class Reconciler {
       if (decision?.rule === 'wait') this.#waiting.push(pin.cid)
       if (decision === undefined || !('allocations' in decision)) return []
       reserve(layout, replicas, decision)
-      return this.#write(pin, replicas, decision, options)
+      return this.#write(pin, replicas, decision, askedAt, options)
     }))
     await this.#pace(writes.length, options)
     for (const write of writes) if (write.status === 'rejected') throw write.reason
@@ -280,9 +295,36 @@ export class Reconciler {
     if (delay > 0) await this.#host.clock.sleep(delay, options)
   }
 
+  /** Returns true if the holders that a removal relies on have just shown that they have the blocks. */
+  async #hasEvidence (
+    cid: string,
+    before: readonly Replica[],
+    change: Change,
+    options: AbortOptions
+  ): Promise<boolean> {
+    const kept = before.filter(({ peer, confirmed, draining, unproven }) =>
+      confirmed && !draining && !unproven && change.allocations.includes(peer)
+    )
+    // The last holder is the newest, and its fetch may still count as evidence.
+    const result = await this.#host.verify?.(cid, kept.map(({ peer }) => peer).toReversed(), options) ?? 'confirmed'
+    if (result === 'checking') this.#checking.push(cid)
+    return result === 'confirmed'
+  }
+
   /** Writes a change and accounts for it, so that later decisions see its effect before the next scan. */
-  async #write (old: PinJson, before: readonly Replica[], change: Change, options: AbortOptions): Promise<void> {
+  async #write (
+    old: PinJson,
+    before: readonly Replica[],
+    change: Change,
+    askedAt: number,
+    options: AbortOptions
+  ): Promise<void> {
     const { rule, allocations, replaces } = change
+    if (rule === 'remove' || rule === 'trim') {
+      if (!await this.#hasEvidence(old.cid, before, change, options)) return
+      const isValid = this.#host.monotonic() - askedAt <= confirmationLifetime && this.#mayWrite() && this.#mayRemove()
+      if (!isValid) return void this.#checking.push(old.cid)
+    }
     const pin = { ...old, allocations }
     if (!await this.#host.write(pin, old, options)) return
     const { loads, statuses, downtime } = this.#view

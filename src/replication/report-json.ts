@@ -2,6 +2,7 @@
 import { formatTime, timeOf } from '../encoding/go/json-time.ts'
 import type { Json, JsonObject } from '../encoding/go/json.ts'
 import { asInteger, asList, asNumber, asObject, asText } from '../encoding/go/json.ts'
+import { fileStates } from './inventory/report.ts'
 import type {
   BlockedReason,
   NamedPeer,
@@ -21,14 +22,17 @@ export const replicationToJson = (report: ReplicationReport): JsonObject => ({
   basis: report.basis,
   pins: report.pins,
   counts: report.counts,
+  ...report.states && { states: report.states },
   blocked: report.blocked,
   overdue: report.overdue,
   grace_period_seconds: report.gracePeriod / 1000,
   repair: report.repair,
   caveats: report.caveats,
+  ...report.missingChanges !== undefined && { missing_changes: report.missingChanges },
   offline: report.offline.map((peer) => ({
     ...peerPinsToJson(peer),
-    last_seen: peer.lastSeen === undefined ? null : formatTime(peer.lastSeen)
+    last_seen: peer.lastSeen === undefined ? null : formatTime(peer.lastSeen),
+    ...peer.storageFailed === true && { storage_failed: true }
   })),
   transfers: report.transfers.map(peerPinsToJson),
   queued: report.queued,
@@ -61,6 +65,8 @@ export function replicationFromJson (report: JsonObject): ReplicationReport {
     basis: text(report, 'basis') as ReplicationReport['basis'],
     pins: integer(report, 'pins'),
     counts: countsOf(report, 'counts', replicationStates),
+    states: report['states'] === undefined ? undefined : countsOf(report, 'states', fileStates),
+    missingChanges: report['missing_changes'] === undefined ? undefined : integer(report, 'missing_changes'),
     blocked: countsOf(report, 'blocked', blockedReasons),
     overdue: integer(report, 'overdue'),
     gracePeriod: asNumber(report['grace_period_seconds'], 'grace_period_seconds') * 1000,
@@ -68,7 +74,8 @@ export function replicationFromJson (report: JsonObject): ReplicationReport {
     caveats: texts(report, 'caveats') as ReplicationCaveat[],
     offline: objects(report, 'offline').map((peer) => ({
       ...peerPinsOf(peer),
-      lastSeen: timeOf(peer['last_seen'], 'last_seen')
+      lastSeen: timeOf(peer['last_seen'], 'last_seen'),
+      storageFailed: peer['storage_failed'] === true || undefined
     })),
     transfers: objects(report, 'transfers').map(peerPinsOf),
     queued: integer(report, 'queued'),

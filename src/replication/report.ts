@@ -1,4 +1,5 @@
 /** The replication report of a peer, as the REST API and its client present it. */
+import type { FileState } from './inventory/report.ts'
 
 /**
  * A pin can be in several of these states at once:
@@ -38,21 +39,25 @@ export interface PeerPins extends NamedPeer {
 export interface OfflineHolder extends PeerPins {
   /** Unix time in ms of its last ping. Undefined if none is recorded. */
   readonly lastSeen: number | undefined
+  /** True if it is online, but its disk or its IPFS node does not work. */
+  readonly storageFailed?: boolean | undefined
 }
 
 export interface ReplicationReport {
   /** The active reconciler, if there is one. */
   readonly reconciler: NamedPeer | undefined
   /**
-   * With `statuses`, this is the report of the active reconciler. With `pings`, there is none or it did not provide its
-   * report, and a replica counts as healthy if its holder is online.
+   * With `statuses`, the holders were asked. With `pings`, they refuse this peer's requests, and a replica counts as
+   * healthy if its holder is online and its storage works.
    */
   readonly basis: 'statuses' | 'pings'
   /** When the pinset was last scanned, in Unix ms. A scan is skipped if its result cannot have changed. */
   readonly scannedAt: number
-  /** The number of pins that need replicas, which excludes meta pins and expired pins. */
+  /** The number of pins that need replicas, which excludes expired pins, and roots whose shards are in order. */
   readonly pins: number
   readonly counts: Readonly<Record<ReplicationState, number>>
+  /** The number of pins in each state of the inventory. Undefined in the report of an earlier release. */
+  readonly states?: Readonly<Record<FileState, number>> | undefined
   /** The number of blocked pins, by reason. */
   readonly blocked: Readonly<Record<BlockedReason, number>>
   /** The number of pins that have been under-replicated for the grace period. */
@@ -62,6 +67,8 @@ export interface ReplicationReport {
   /** Whether repair is enabled on the peer that made the report. A follower never repairs. */
   readonly repair: 'on' | 'off' | 'follower'
   readonly caveats: readonly ReplicationCaveat[]
+  /** The number of pinset changes that no peer has supplied for the grace period. Repair then only adds replicas. */
+  readonly missingChanges?: number | undefined
   /** The offline peers that pins depend on, those with the most pins first. */
   readonly offline: readonly OfflineHolder[]
   /** The peers that are fetching replicas that the reconciler has added, with the number of those replicas. */

@@ -1,16 +1,20 @@
-/** Reports the health of pins from pings alone, and scans the pinset only when the result can have changed. */
+/** Reports the health of pins while no reconciler does, and scans the pinset only when the result can have changed. */
 import type { AbortOptions } from '../component.ts'
 import { ClusterView } from './cluster-view.ts'
 import type { Findings } from './health.ts'
-import type { PeerPresence } from './host.ts'
-import type { PinReplication, ReplicationState } from './report.ts'
+import type { StatusRequests } from './host.ts'
+import type { PinReplication, ReplicationReport, ReplicationState } from './report.ts'
 import { type ScanHost, Scanner } from './scanner.ts'
 import { restAfter, type Timing } from './timing.ts'
 
+export type ReporterFindings = Findings & Pick<ReplicationReport, 'basis'>
+
 interface Scan {
-  readonly findings: Findings
-  readonly pinsetVersion: string
+  readonly findings: ReporterFindings
+  /** Summarizes the pinset and the peers, if no holder reported a problem. */
+  readonly inputs: string | undefined
   readonly presence: string
+  readonly scannedAt: number
   readonly endedAt: number
   /** The time after `endedAt` in which no other scan starts. */
   readonly rest: number
@@ -18,15 +22,19 @@ interface Scan {
 
 export class Reporter {
   readonly #host: ScanHost
+  readonly #requests: StatusRequests | undefined
+  readonly #timing: Timing
   readonly #signal: AbortSignal
   readonly #view: ClusterView
   readonly #scanner: Scanner
   #last: Scan | undefined
-  #running: Promise<Findings> | undefined
+  #running: Promise<ReporterFindings> | undefined
 
-  /** Scans are shared between callers, so only `signal` aborts them. */
-  constructor (host: ScanHost, timing: Timing, signal: AbortSignal) {
+  /** Scans are shared between callers, so only `signal` aborts them. Without `requests`, only pings count. */
+  constructor (host: ScanHost, timing: Timing, signal: AbortSignal, requests?: StatusRequests) {
     this.#host = host
+    this.#requests = requests
+    this.#timing = timing
     this.#signal = signal
     this.#view = new ClusterView(host, timing)
     this.#scanner = new Scanner(host, this.#view, timing)
@@ -38,10 +46,10 @@ export class Reporter {
   }
 
   /**
-   * Returns the findings, after a scan if they may be outdated. A change of the online holders always outdates them.
-   * Other changes are ignored until the findings are `maxAge` ms old.
+   * Returns the findings, after a scan if they may be outdated. A holder that goes down or comes back always outdates
+   * them. Other changes are ignored until the findings are `maxAge` ms old.
    */
-  async findings (maxAge = 0): Promise<Findings> {
+  async findings (maxAge = 0): Promise<ReporterFindings> {
     if (this.#running === undefined && this.#last !== undefined && !this.#isDue(this.#last, maxAge)) {
       return this.#last.findings
     }
@@ -51,7 +59,7 @@ export class Reporter {
   }
 
   async *list (state: ReplicationState, options: AbortOptions): AsyncGenerator<PinReplication> {
-    if ((await this.findings()).counts[state] > 0) yield* this.#scanner.list(state, options)
+    if ((this.#last?.findings ?? await this.findings()).counts[state] > 0) yield* this.#scanner.list(state, options)
   }
 
   /** Resolves when no scan is running. */
@@ -59,31 +67,43 @@ export class Reporter {
     await Promise.allSettled([this.#running])
   }
 
-  #isDue ({ findings, pinsetVersion, presence, endedAt, rest }: Scan, maxAge: number): boolean {
+  #isDue ({ presence, endedAt, rest }: Scan, maxAge: number): boolean {
     const age = this.#host.monotonic() - endedAt
-    if (age < rest) return false
-    if (presence !== this.#presenceOf(this.#host.peers())) return true
-    const mayBecomeOverdue = findings.overdue < findings.counts.under_replicated
-    return age >= maxAge && (mayBecomeOverdue || pinsetVersion !== this.#host.pinsetVersion())
+    return age >= rest && (age >= maxAge || presence !== this.#presence())
   }
 
-  async #scan (): Promise<Findings> {
+  async #scan (): Promise<ReporterFindings> {
+    const [view, last, options] = [this.#view, this.#last, { signal: this.#signal }]
     const started = this.#host.monotonic()
-    const pinsetVersion = this.#host.pinsetVersion()
-    this.#view.refresh()
-    const { findings } = await this.#scanner.scan({ signal: this.#signal })
-    const peers = [...this.#view.peers.values()]
+    const version = this.#host.pinsetVersion()
+    await view.poll(this.#requests, options)
+    // A peer that the others do not trust, such as a follower, has to rely on pings.
+    const requests = view.isMostlyRefused() ? undefined : this.#requests
+    if (requests !== this.#requests) await view.poll(undefined, options)
+    const basis = requests === undefined ? 'pings' : 'statuses'
+    const inputsOf = (): string | undefined =>
+      view.statuses.hasProblems ? undefined : [version, basis, view.summary()].join(' ')
+    const isSame = last?.inputs !== undefined && last.inputs === inputsOf()
+      && last.findings.overdue === last.findings.counts.under_replicated
+      && (requests === undefined || started - last.scannedAt < this.#timing.grace)
+    const scanStart = this.#host.monotonic()
+    const findings = isSame
+      ? { ...last.findings, ...requests && { scannedAt: this.#host.clock.now() } }
+      : { ...(await this.#scanner.scan({ ...options, requests })).findings, basis } as const
     const endedAt = this.#host.monotonic()
-    const rest = restAfter(endedAt - started)
-    this.#last = { findings, pinsetVersion, presence: this.#presenceOf(peers), endedAt, rest }
+    this.#last = {
+      findings,
+      inputs: inputsOf(),
+      presence: this.#presence(),
+      scannedAt: isSame ? last.scannedAt : started,
+      endedAt,
+      rest: restAfter(endedAt - scanStart)
+    }
     return findings
   }
 
-  /** Summarizes the peers as far as they affect the findings. Tabs and followers that come and go mostly do not. */
-  #presenceOf (peers: readonly PeerPresence[]): string {
-    const online = new Set(peers.filter((peer) => peer.online).map(({ id }) => id))
-    const servers = peers.filter(({ light }) => !light).map(({ id }) => id)
-    const offline = this.#view.offline((id) => online.has(id), servers)
-    return [Math.min(2, servers.filter((id) => online.has(id)).length), ...offline.toSorted()].join()
+  #presence (): string {
+    this.#view.refresh()
+    return this.#view.summary()
   }
 }

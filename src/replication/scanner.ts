@@ -6,11 +6,12 @@ import type { ClusterView } from './cluster-view.ts'
 import { conflictedPins, type ConflictSource } from './conflicts.ts'
 import { type Findings, healthyCount, statesOf } from './health.ts'
 import type { ReconcilerHost, ReportHost, StatusRequests } from './host.ts'
+import { type Assessment, assessShards } from './inventory/assessment.ts'
 import type { Decision, Replica } from './plan.ts'
 import type { PinReplication, ReplicationState } from './report.ts'
 import type { Timing } from './timing.ts'
 
-/** A reconciler passes these options. Without them, a scan relies on pings and plans nothing. */
+/** Without `requests`, a scan relies on pings. Without `decide`, it plans nothing. */
 export interface ScanOptions extends AbortOptions {
   /** For checks of single replicas. The caller must have polled the holders' unfinished pins. */
   readonly requests?: StatusRequests | undefined
@@ -42,20 +43,34 @@ function slotOf (cid: string): number {
   return hash % slots
 }
 
-/** Returns false for meta pins, which have no content, and for expired pins. */
-export const needsReplicas = ({ type, expire_at: expiry }: PinJson, now: number): boolean =>
-  type !== 'meta-pin' && (expiry === never || Date.parse(expiry) > now)
+/** The time in ms within which a new pin normally reaches its holders. */
+export const propagationTime = 10_000
+
+const isUnexpired = ({ expire_at: expiry }: PinJson, now: number): boolean =>
+  expiry === never || Date.parse(expiry) > now
+
+/**
+ * Returns false for meta pins, which have no content, and for expired pins. The expiry of a part does not count, because
+ * another root may list it.
+ */
+export const needsReplicas = (pin: PinJson, now: number): boolean =>
+  pin.type === 'pin' ? isUnexpired(pin, now) : pin.type !== 'meta-pin'
+
+/** Returns true for the root of sharded content that has not expired. */
+export const isLiveRoot = (pin: PinJson, now: number): boolean => pin.type === 'meta-pin' && isUnexpired(pin, now)
 
 export class Scanner {
   readonly #host: ScanHost
   readonly #view: ClusterView
   readonly #timing: Timing
   /**
-   * When under-replicated pins were first found in that state. Without status requests, pins with the same minimum and
+   * When under-replicated pins were first found in that state. Pins without problems that have the same minimum and
    * allocations have the same state and share an entry, so that an outage does not cost memory for every pin.
    */
   #shortSince = new Map<string, number>()
   #lastSlot: number | undefined
+  /** The Unix time in ms at which the last scan began. */
+  #lastScan: number | undefined
 
   constructor (host: ScanHost, view: ClusterView, timing: Timing) {
     this.#host = host
@@ -77,17 +92,24 @@ export class Scanner {
     const enqueue = (rank: number, cid: string): void => {
       if ((queues[rank]?.length ?? 0) < maxBacklog) queues[rank]?.push(cid)
     }
-    const assess = (pin: PinJson): void => {
-      const replicas = view.replicasOf(pin)
-      const decision = decide?.(pin, replicas)
-      for (const state of statesOf(view.minimumOf(pin), replicas, decision)) {
+    const states = { unavailable: 0, at_risk: 0, unknown: 0, pending: 0, safe: 0 }
+    const count = (pin: PinJson, assessment: Assessment, decision?: Decision): void => {
+      states[assessment.state]++
+      for (const state of this.#statesOf(assessment, decision)) {
         counts[state]++
         if (state !== 'under_replicated') continue
-        const key = requests === undefined ? `${pin.replication_factor_min} ${pin.allocations?.join() ?? ''}` : pin.cid
+        const key = view.statuses.problemsOf(pin.cid) === undefined && pin.type !== 'meta-pin'
+          ? `${pin.replication_factor_min} ${pin.allocations?.join() ?? ''}`
+          : pin.cid
         const since = this.#shortSince.get(key) ?? started
         shortSince.set(key, since)
         if (started - since >= this.#timing.grace) overdue++
       }
+    }
+    const assess = (pin: PinJson): void => {
+      const replicas = decide === undefined ? [] : view.replicasOf(pin)
+      const decision = decide?.(pin, replicas)
+      count(pin, view.assess(pin), decision)
       for (const { peer, outOfSpace } of replicas) if (outOfSpace) view.downtime.failed(peer)
       if (decision?.rule === 'blocked') blocked[decision.reason]++
       if (decision === undefined || decision.rule === 'blocked') return
@@ -102,13 +124,22 @@ export class Scanner {
     let unchecked: PinJson[] = []
     let pins = 0
     let total = 0
+    // A holder that has not received a pin does not list it as missing, so new pins are checked individually.
+    const recent = formatGoTime((this.#lastScan ?? now - this.#timing.scan) - propagationTime)
+    let recentLeft = checkBatch
+    const isRecent = ({ timestamp }: PinJson): boolean => timestamp >= recent && recentLeft-- > 0
+    const roots: PinJson[] = []
+    this.#lastScan = now
     for await (const chunk of this.#host.pins(options)) {
       for (const pin of chunk) {
-        if (!needsReplicas(pin, now)) continue
+        if (!needsReplicas(pin, now)) {
+          if (isLiveRoot(pin, now)) roots.push(pin)
+          continue
+        }
         pins++
         total += Math.max(0, Math.min(pin.allocations?.length ?? 0, pin.replication_factor_max))
         for (const peer of pin.allocations ?? []) loads.set(peer, (loads.get(peer) ?? 0) + 1)
-        if (requests !== undefined && (view.statuses.visit(pin) || isDue(pin.cid))) unchecked.push(pin)
+        if (requests !== undefined && (view.visit(pin) || isDue(pin.cid) || isRecent(pin))) unchecked.push(pin)
         else if (!this.#isInOrder(pin, sound) || (queues[5]?.length !== maxBacklog && mayRebalance?.(pin) === true)) {
           assess(pin)
         }
@@ -118,6 +149,13 @@ export class Scanner {
       unchecked = []
     }
     if (requests !== undefined) await this.#check(requests, unchecked, assess, options)
+    for (const root of roots) {
+      const assessment = await this.#assessRoot(root, options)
+      if (assessment === undefined) continue
+      pins++
+      count(root, assessment)
+    }
+    states.safe = pins - counts.under_replicated
     for await (const { cid, kind } of conflictedPins(this.#host, options)) {
       if (kind === 'overwritten') enqueue(0, cid)
       else counts.reappeared++
@@ -130,7 +168,7 @@ export class Scanner {
       new Map(Array.from(peers, (peer) => [peer, loads.get(peer) ?? 0]))
     const [offline, draining] = [withLoads(view.offline()), withLoads(view.draining)]
     return {
-      findings: { scannedAt: this.#host.clock.now(), pins, counts, blocked, overdue, offline, draining },
+      findings: { scannedAt: this.#host.clock.now(), pins, counts, states, blocked, overdue, offline, draining },
       backlog: [...new Set(queues.flat())].slice(0, maxBacklog)
     }
   }
@@ -143,7 +181,7 @@ export class Scanner {
     if (state === 'reappeared') {
       for await (const { cid, kind } of conflictedPins(this.#host, options)) {
         const pin = kind === state ? (await this.#host.elements(cid, options))[0]?.pin : undefined
-        if (pin !== undefined) yield this.#describe(pin, this.#view.replicasOf(pin), undefined)
+        if (pin !== undefined) yield this.#describe(pin, this.#view.assess(pin), undefined)
       }
       return
     }
@@ -151,24 +189,39 @@ export class Scanner {
     const now = this.#host.clock.now()
     for await (const chunk of this.#host.pins(options)) {
       for (const pin of chunk) {
-        if (!needsReplicas(pin, now) || this.#isInOrder(pin, sound)) continue
-        const replicas = this.#view.replicasOf(pin)
-        const decision = decide?.(pin, replicas)
-        if (statesOf(this.#view.minimumOf(pin), replicas, decision).includes(state)) {
-          yield this.#describe(pin, replicas, decision)
-        }
+        const isAssessed = needsReplicas(pin, now) && !this.#isInOrder(pin, sound)
+        const assessment = isLiveRoot(pin, now)
+          ? await this.#assessRoot(pin, options)
+          : isAssessed
+          ? this.#view.assess(pin)
+          : undefined
+        if (assessment === undefined) continue
+        const decision = isAssessed ? decide?.(pin, this.#view.replicasOf(pin)) : undefined
+        if (this.#statesOf(assessment, decision).includes(state)) yield this.#describe(pin, assessment, decision)
       }
     }
   }
 
-  #describe (pin: PinJson, replicas: readonly Replica[], decision: Decision | undefined): PinReplication {
+  /** Assesses sharded content that has a problem which the assessments of its parts do not show. */
+  async #assessRoot (root: PinJson, options: AbortOptions): Promise<Assessment | undefined> {
+    const parts = await this.#view.assessParts(root, options)
+    const short = parts.flatMap(({ assessment, isOwn }) => isOwn && assessment.state !== 'safe' ? assessment : [])
+    return short.length === 0 ? undefined : assessShards(short)
+  }
+
+  #statesOf (assessment: Assessment, decision: Decision | undefined): ReplicationState[] {
+    const isRefusing = (peer: string): boolean => assessment.missing[peer] === 'unverified' && this.#view.isUp(peer)
+    return statesOf(assessment, assessment.holders.some(isRefusing), decision)
+  }
+
+  #describe (pin: PinJson, { copies, minimum, holders }: Assessment, decision: Decision | undefined): PinReplication {
     return {
       cid: pin.cid,
       name: pin.name,
-      healthy: healthyCount(replicas),
-      minimum: this.#view.minimumOf(pin),
+      healthy: copies,
+      minimum,
       allocations: pin.allocations ?? [],
-      offline: replicas.map(({ peer }) => peer).filter((peer) => !this.#view.isUp(peer)),
+      offline: pin.replication_factor_min < 0 ? [] : holders.filter((peer) => !this.#view.isUp(peer)),
       ...decision?.rule === 'blocked' ? { reason: decision.reason } : {}
     }
   }
@@ -176,7 +229,7 @@ export class Scanner {
   /** The fast path for healthy pins. If this returns true, only rebalancing can change the pin. */
   #isInOrder (pin: PinJson, sound: ReadonlySet<string>): boolean {
     const holders = this.#view.holdersOf(pin)
-    return this.#view.statuses.problemsOf(pin.cid) === undefined
+    return (pin.replication_factor_min < 0 || this.#view.statuses.problemsOf(pin.cid) === undefined)
       && holders.length >= this.#view.minimumOf(pin)
       && (pin.replication_factor_max < 0 || holders.length <= pin.replication_factor_max)
       && holders.every((peer, at) =>
@@ -201,7 +254,10 @@ export class Scanner {
     const view = this.#view
     const replicas = pins.flatMap((pin) =>
       [...view.holdersOf(pin), ...view.statuses.problemsOf(pin.cid)?.keys() ?? []]
-        .filter((peer) => view.isOnline(peer)).map((peer) => ({ pin, peer }))
+        .filter((peer) => view.isOnline(peer) && view.peers.get(peer)?.storageFailed !== true).map((peer) => ({
+          pin,
+          peer
+        }))
     )
     if (replicas.length > 0) await view.statuses.check(requests, replicas, options)
     pins.forEach(assess)

@@ -5,12 +5,21 @@ import { type PinJson, timeOfPinJson } from '../pin/pin-json.ts'
 import type { HolderStatus, ReportHost, StatusRequests, StatusResponse } from './host.ts'
 
 export interface Problem {
-  /** `outdated` means that the holder has the content, but reported another version of the pin. */
-  readonly kind: 'fetching' | 'error' | 'full' | 'outdated'
-  /** When the replica was first seen incomplete. Retries do not reset this time. */
+  /**
+   * `absent` means that the pin has not reached the holder. `outdated` means that the holder has the content, but
+   * reported another version of the pin.
+   */
+  readonly kind: 'fetching' | 'absent' | 'error' | 'full' | 'outdated'
+  /** When the replica was first seen incomplete, or last made progress. Retries do not reset this time. */
   readonly since: number
-  /** When the replica was first seen in error, or Infinity. */
+  /** When the replica was first seen absent or in error since it last made progress, or Infinity. */
   readonly erredAt: number
+  /** True if an attempt has failed since the replica last made progress. */
+  readonly hasFailed: boolean
+  /** The highest progress that the holder has reported. A retry has to pass it. */
+  readonly progress: number | undefined
+  /** True if the replica waits in the holder's queue. */
+  readonly isQueued: boolean
   /** The number of the poll that last listed the replica, or -1. */
   readonly poll: number
 }
@@ -21,8 +30,10 @@ export type Responders = ReadonlyMap<string, ReadonlySet<string>>
 /** The number of peers that are asked for statuses concurrently. */
 export const concurrentRequests = 128
 
-const kindOf = ({ status, outOfSpace }: HolderStatus): Problem['kind'] =>
-  status === 'pinning' || status === 'pin_queued' ? 'fetching' : outOfSpace ? 'full' : 'error'
+function kindOf ({ status, outOfSpace }: HolderStatus): Problem['kind'] {
+  if (status === 'pinning' || status === 'pin_queued') return 'fetching'
+  return outOfSpace ? 'full' : status === 'unpinned' || status === 'remote' ? 'absent' : 'error'
+}
 
 /** A holder reports an arbitrary time for a pin without a timestamp, such as one from an old Go release. */
 const isSameVersion = (status: HolderStatus, pin: PinJson): boolean =>
@@ -38,6 +49,10 @@ export class StatusLog {
   #polls = 0
   /** The peers whose last request failed. */
   readonly failures = new Map<string, 'refused' | 'silent'>()
+  /** The peers whose last listing was incomplete, so that they may lack any pin. */
+  readonly incomplete = new Set<string>()
+  /** When a transfer to each peer last made progress or completed. */
+  readonly #activeAt = new Map<string, number>()
 
   constructor (host: Pick<ReportHost, 'monotonic'>) {
     this.#host = host
@@ -51,28 +66,43 @@ export class StatusLog {
     return this.#problems.get(cid)
   }
 
+  /** Returns the time from which a fetch counts as stalled. A queued one waits for as long as its holder is busy. */
+  stalledSince (peer: string, { since, isQueued, hasFailed }: Problem): number {
+    return isQueued && !hasFailed ? Math.max(since, this.#activeAt.get(peer) ?? since) : since
+  }
+
   /** Starts a scan by requesting the unfinished pins of each peer. */
-  async poll (requests: StatusRequests, peers: readonly string[], options: AbortOptions): Promise<void> {
+  async poll (
+    requests: StatusRequests,
+    peers: readonly string[],
+    options: AbortOptions,
+    withSkipped: (peer: string) => boolean = () => false
+  ): Promise<void> {
     const poll = ++this.#polls
     const polled = new Set(peers)
-    for (const peer of this.failures.keys()) if (!polled.has(peer)) this.failures.delete(peer)
+    for (const known of [this.failures, this.incomplete, this.#activeAt]) {
+      for (const peer of known.keys()) if (!polled.has(peer)) known.delete(peer)
+    }
     await forEachConcurrently(peers, concurrentRequests, async (peer) => {
-      for (const status of this.#accept(peer, await requests.unfinished(peer, options))) {
-        this.note(status.cid, peer, kindOf(status), poll)
-      }
+      const response = await requests.unfinished(peer, options, withSkipped(peer))
+      if (typeof response !== 'string' && response.isPartial === true) this.incomplete.add(peer)
+      else this.incomplete.delete(peer)
+      for (const status of this.#accept(peer, response)) this.note(status.cid, peer, kindOf(status), poll, status)
     })
     this.#unseen = new Set(this.#problems.keys())
   }
 
   /**
    * Records that the scan found a pin, and forgets the problems of its former holders. Returns true if the poll omitted
-   * one of its known problems. That confirms nothing, so the pin needs a `check`.
+   * one of its known problems. That confirms nothing, so the pin needs a `check`. `servers` hold the pins with factor -1.
    */
-  visit ({ cid, allocations, replication_factor_min: min }: PinJson): boolean {
+  visit ({ cid, allocations, replication_factor_min: min }: PinJson, servers: readonly string[]): boolean {
     const problems = this.#problems.get(cid)
     if (problems === undefined) return false
     this.#unseen.delete(cid)
-    for (const peer of problems.keys()) if (min >= 0 && allocations?.includes(peer) !== true) this.forget(cid, peer)
+    for (const peer of problems.keys()) {
+      if ((min < 0 ? servers : allocations)?.includes(peer) !== true) this.forget(cid, peer)
+    }
     return [...problems.values()].some(({ poll }) => poll !== this.#polls)
   }
 
@@ -95,7 +125,9 @@ export class StatusLog {
         const pin = pins.get(status.cid)
         if (pin === undefined) continue
         responders.set(pin.cid, (responders.get(pin.cid) ?? new Set<string>()).add(peer))
-        if (status.status !== 'pinned') this.note(pin.cid, peer, kindOf(status))
+        const wasFetching = this.#problems.get(pin.cid)?.get(peer)?.kind === 'fetching'
+        if (wasFetching && status.status === 'pinned') this.#activeAt.set(peer, this.#host.monotonic())
+        if (status.status !== 'pinned') this.note(pin.cid, peer, kindOf(status), -1, status)
         else if (isSameVersion(status, pin)) this.forget(pin.cid, peer)
         else this.note(pin.cid, peer, 'outdated')
       }
@@ -103,12 +135,24 @@ export class StatusLog {
     return responders
   }
 
-  note (cid: string, peer: string, kind: Problem['kind'], poll = -1): void {
+  note (cid: string, peer: string, kind: Problem['kind'], poll = -1, status?: HolderStatus): void {
     const now = this.#host.monotonic()
     const problems = this.#problems.get(cid) ?? new Map<string, Problem>()
     const known = problems.get(peer)
-    const { since = now, erredAt = Infinity } = known?.kind === 'outdated' ? {} : known ?? {}
-    problems.set(peer, { kind, since, erredAt: kind === 'error' ? Math.min(erredAt, now) : erredAt, poll })
+    const hasProgressed = (status?.progress ?? -Infinity) > (known?.progress ?? Infinity)
+    const { since = now, erredAt = Infinity, hasFailed = false } = known?.kind === 'outdated' || hasProgressed
+      ? {}
+      : known ?? {}
+    if (hasProgressed) this.#activeAt.set(peer, now)
+    problems.set(peer, {
+      kind,
+      since,
+      erredAt: kind === 'error' || kind === 'absent' ? Math.min(erredAt, now) : erredAt,
+      hasFailed: hasFailed || status?.status === 'pin_error',
+      progress: hasProgressed ? status?.progress : known?.progress ?? status?.progress,
+      isQueued: status?.status === 'pin_queued',
+      poll
+    })
     this.#problems.set(cid, problems)
   }
 
@@ -120,6 +164,7 @@ export class StatusLog {
   clear (): void {
     this.#problems.clear()
     this.failures.clear()
+    this.incomplete.clear()
   }
 
   #accept (peer: string, response: StatusResponse): readonly HolderStatus[] {

@@ -10,7 +10,7 @@ export interface Timing {
   readonly scan: number
   /** How long removals pause when another reconciler may be writing. */
   readonly pause: number
-  /** The limit for a fetch, the interval of routine checks, and how long failures and removals are remembered. */
+  /** The limit for a fetch without progress, the interval of routine checks, and how long failures and removals are remembered. */
   readonly day: number
   /** The downtime after which a holder is removed even if only the minimum number of replicas remains. */
   readonly week: number

@@ -16,6 +16,8 @@ import type { ValueReader } from '../encoding/msgpack/value-reader.ts'
 import { DecodeError } from '../errors.ts'
 import { encodeReport, readReport, repoGc } from './gc-report.ts'
 import type {
+  CopyReply,
+  CopyRequest,
   DagRoot,
   DrainRecord,
   RepoGcRequest,
@@ -59,7 +61,10 @@ const none: Schema<never> = {
 
 const dagRoot = struct<DagRoot>('DagRoot', { cid: ['c', cid], maxDepth: ['d', int] })
 const repoGcRequest = struct<RepoGcRequest>('RepoGCRequest', { force: ['f', optional(bool)] })
+const copyRequest = struct<CopyRequest>('CopyRequest', { cid: ['c', cid], hash: ['h', bool], maxAge: ['a', int] })
+const copyReply = struct<CopyReply>('CopyReply', { state: ['s', str], bytes: ['b', int] })
 
+export const maxGaps = 1024
 export const maxDrainRecords = 1024
 const drainRecords = list(
   struct<DrainRecord>('DrainRecord', { peer: ['p', peerId], state: ['s', str], time: ['t', int] }),
@@ -106,6 +111,7 @@ export const methodSchemas: { readonly [M in RpcMethodName]: MethodSchema<M> } =
   'PinTracker.StatusAll': method('stream', int, pinInfo),
   'PinTracker.StatusMany': method('stream', cid, pinInfo),
   'PinTracker.Holds': method('unary', cid, bool),
+  'PinTracker.Check': method('unary', copyRequest, copyReply, { maxReply: kib }),
   'PinTracker.Retained': method('stream', none, cid),
   'PinTracker.Recover': method('unary', cid, pinInfo),
   'PeerMonitor.IsDoubled': method('unary', str, bool),
@@ -115,6 +121,8 @@ export const methodSchemas: { readonly [M in RpcMethodName]: MethodSchema<M> } =
   'Replication.Files': method('stream', str, str),
   'Replication.Sizes': method('unary', list(str, 100), list(str, 100), { maxArgument: 128 * kib }),
   'Replication.Drains': method('unary', drainRecords, drainRecords, { maxArgument: 256 * kib }),
+  'Replication.Gaps': method('unary', empty, list(str, maxGaps), { maxReply: 256 * kib }),
+  'IPFSConnector.ExpectNoPin': method('unary', list(cid, 100), empty, { maxArgument: 128 * kib }),
   // An IPFS block is normally at most 2 MiB. The limit is higher because a user can force a larger block.
   'IPFSConnector.BlockStream': method('stream', nodeWithMeta, empty, { maxArgument: 8 * mib }),
   'IPFSConnector.HasContent': method('unary', list(dagRoot, 100), list(str, 100), { maxArgument: 128 * kib }),

@@ -32,6 +32,20 @@ export interface DrainRecord {
   readonly time: number
 }
 
+/** Asks a holder to check that all blocks of a pin exist and, with `hash`, that they match their hashes. */
+export interface CopyRequest {
+  readonly cid: CID
+  readonly hash: boolean
+  /** A check or a fetch that has ended within this many ms need not be repeated. */
+  readonly maxAge: number
+}
+export interface CopyReply {
+  /** `hashed`, `complete`, `checking` or `missing`. Any other value confirms nothing. */
+  readonly state: string
+  /** The bytes that the running check has read. */
+  readonly bytes: number
+}
+
 export interface Call<Kind extends 'unary' | 'stream', Argument, Reply> {
   readonly kind: Kind
   readonly argument: Argument
@@ -64,6 +78,8 @@ export interface RpcMethods {
    * peer uses it to verify that another peer has taken over a pin.
    */
   'PinTracker.Holds': Unary<CID, boolean>
+  /** Only on peers whose ping has `verifies`. Untrusted peers may call it too, but their checks run last. */
+  'PinTracker.Check': Unary<CopyRequest, CopyReply>
   /** pinswarm only: lists the CIDs of the retained copies. */
   'PinTracker.Retained': Stream<never, CID>
   'PinTracker.Recover': Unary<CID, PinInfo>
@@ -73,8 +89,8 @@ export interface RpcMethods {
    */
   'PeerMonitor.IsDoubled': Unary<string, boolean>
   /**
-   * pinswarm only: returns the active reconciler's report as JSON, as in the REST API. If the argument is true, the
-   * reconciler scans first.
+   * pinswarm only: returns the replication report as JSON, as in the REST API. If the argument is true, the peer scans
+   * first. Earlier releases respond only while they are the active reconciler.
    */
   'Replication.Report': Unary<boolean, string>
   /** pinswarm only: lists the pins in a replication state as JSON, as in the REST API. */
@@ -87,6 +103,10 @@ export interface RpcMethods {
   'Replication.Sizes': Unary<readonly string[], readonly string[]>
   /** pinswarm only: merges the caller's drain records, and returns all records of the callee. */
   'Replication.Drains': Unary<readonly DrainRecord[], readonly DrainRecord[]>
+  /** Only on peers whose ping has `verifies`: lists the missing CRDT blocks that an operator has given up. */
+  'Replication.Gaps': Unary<Empty, readonly string[]>
+  /** Only on peers whose ping has `verifies`: reports that the uploads of these roots will not be pinned. */
+  'IPFSConnector.ExpectNoPin': Unary<readonly CID[], Empty>
   'IPFSConnector.BlockStream': Stream<NodeWithMeta, Empty>
   /** pinswarm servers only: returns `present`, `missing` or `unknown` for each DAG, whether it is pinned or not. */
   'IPFSConnector.HasContent': Unary<readonly DagRoot[], readonly string[]>
@@ -160,6 +180,9 @@ export const rpcPolicy = {
   'Cluster.PeerAdd': 'open',
   'PeerMonitor.IsDoubled': 'open',
   'PinTracker.Holds': 'open',
+  'PinTracker.Check': 'open',
+  'Replication.Gaps': 'open',
+  'IPFSConnector.ExpectNoPin': 'trusted',
   'Cluster.PeerRemove': 'trusted',
   'Cluster.Peers': 'trusted',
   'Cluster.RecoverAllLocal': 'trusted',

@@ -83,7 +83,8 @@ export const pinInfo: Schema<PinInfo> = struct<PinInfo>('PinInfo', {
   timestamp: ['ts', time],
   error: ['e', str],
   attemptCount: ['a', int],
-  priorityPin: ['y', bool]
+  priorityPin: ['y', bool],
+  blocks: ['pb', optional(int)]
 })
 
 export const ipfsId: Schema<IpfsId> = struct<IpfsId>('IPFSID', {

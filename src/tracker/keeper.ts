@@ -38,7 +38,7 @@ export interface Keeper {
   declines?: (pin: Pin) => boolean
   /**
    * Returns true if the cluster never relied on this peer's copy of a pin with replication factor -1. Such a copy is
-   * unpinned without a confirmation from another server.
+   * also unpinned if the servers refuse to confirm theirs.
    */
   isSpare?: (cid: CID) => boolean
   /** Handles a new or changed pin. Returns the tracker's task, or undefined if the keeper handles the pin itself. */

@@ -19,6 +19,8 @@ export interface OperationState {
   readonly timestamp: number
   /** The error message, or an empty string. */
   readonly error: string
+  /** The number of blocks that the running attempt has found, once there is one. */
+  readonly blocks?: number | undefined
 }
 
 const statuses: Readonly<Record<OperationType, Readonly<Record<OperationPhase, TrackerStatus>>>> = {
@@ -45,6 +47,7 @@ export class Operation implements OperationState {
   pin: Pin | undefined
   attempts: number
   timestamp: number
+  blocks: number | undefined
   progressShownAt = 0
   /** If true, the operation must not be batched with others. */
   alone = false

@@ -95,8 +95,9 @@ export class Reports {
     if (this.hasListeners) this.#emit(this.ofOperation(pin, state), progress)
   }
 
-  #shortOf (state: OperationState): PinInfoShort {
-    return this.#short({ ...state, status: statusOf(state) })
+  #shortOf (state: OperationState): PinInfoShort & Pick<PinInfo, 'blocks'> {
+    const short = this.#short({ ...state, status: statusOf(state) })
+    return state.blocks === undefined ? short : { ...short, blocks: state.blocks }
   }
 
   #short (

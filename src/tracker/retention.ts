@@ -13,13 +13,16 @@ import type { Store, StoreOperation } from '../store/store.ts'
 import { prefixRange } from '../store/store.ts'
 import type { RetainedCopy } from './tracker.ts'
 
+/**
+ * Returns the reason why this peer must keep its copy of a pin that it should not store, or undefined if it may unpin
+ * the copy. `isSpare` is true if the cluster never relied on that copy.
+ */
+export type ReasonToRetain = (pin: Pin, options: AbortOptions, isSpare?: boolean) => Promise<string | undefined>
+
 export interface RetentionComponents {
   readonly connector: Pick<IpfsConnector, 'pinStatus'>
-  /**
-   * Returns the reason why this peer must keep its copy of a pin that is allocated to other peers, or undefined if it
-   * may unpin the copy. This function is optional: without it, no copies are retained.
-   */
-  readonly reasonToRetain?: ((pin: Pin, options: AbortOptions) => Promise<string | undefined>) | undefined
+  /** Without this function, no copies are retained. */
+  readonly reasonToRetain?: ReasonToRetain | undefined
   /** The store that saves which local copies may not be unpinned yet, so that the list survives a restart. */
   readonly store?: Store | undefined
   /** Queues another attempt to unpin a retained copy. */
@@ -77,11 +80,11 @@ export class Retention {
   }
 
   /** Throws RetainedError if the local IPFS holds the pin and must keep it. */
-  async check (pin: Pin, options: AbortOptions): Promise<void> {
+  async check (pin: Pin, options: AbortOptions, isSpare: boolean): Promise<void> {
     const { connector, reasonToRetain } = this.#components
     if (reasonToRetain === undefined) return
     const held = await connector.pinStatus(pin, options) !== 'unpinned'
-    const reason = held ? await reasonToRetain(pin, options) : undefined
+    const reason = held ? await reasonToRetain(pin, options, isSpare) : undefined
     options.signal?.throwIfAborted()
     if (reason === undefined) return
     const key = pin.cid.toString()

@@ -27,7 +27,7 @@ import { StatusListing } from './listing.ts'
 import { Operations } from './operations.ts'
 import type { StatusListener } from './reports.ts'
 import { Reports } from './reports.ts'
-import { Retention } from './retention.ts'
+import { type ReasonToRetain, Retention } from './retention.ts'
 import { SpaceReclaimer } from './space-reclaimer.ts'
 import type { PinTracker, RecoverOptions, RetainedCopy } from './tracker.ts'
 import { Workers } from './workers.ts'
@@ -59,11 +59,8 @@ export interface StatelessTrackerComponents {
    * are not detected.
    */
   readonly transport?: Pick<Transport, 'connectedPeers' | 'onConnect'> | undefined
-  /**
-   * Returns the reason why this peer must keep its copy of a pin that is allocated to other peers, or undefined if it
-   * may unpin the copy. This function is optional: without it, no copies are retained.
-   */
-  readonly reasonToRetain?: ((pin: Pin, options: AbortOptions) => Promise<string | undefined>) | undefined
+  /** Without this function, no copies are retained. */
+  readonly reasonToRetain?: ReasonToRetain | undefined
   /**
    * Persists the list of retained copies and the list of pins that fit in the storage budget. If omitted, both lists
    * are kept only in memory.
@@ -160,7 +157,10 @@ class StatelessTracker implements PinTracker {
       keeper: this.#keeper,
       log: this.#log
     })
-    components.connector.awaits?.(() => this.#awaited())
+    components.connector.awaits?.(() => this.#awaited(), {
+      get: async (cid, abort) => await components.pinset.get(cid, abort),
+      isElsewhere: async (pin, abort) => await components.reasonToRetain?.(pin, abort, true) === undefined
+    })
     this.#retention = new Retention({
       ...components,
       clock: this.#clock,

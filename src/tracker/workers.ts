@@ -256,6 +256,7 @@ export class Workers {
             operations.setError(operation, unavailable(pin.cid, remedy))
           },
           onProgress: (blocks, bytes) => {
+            operation.blocks = blocks
             operations.setError(operation, '')
             this.#stalls.progressed(operation)
             if (keeper.takes?.(pin.cid, bytes ?? 0) !== false) this.#progress(operation, blocks, bytes)
@@ -284,8 +285,8 @@ export class Workers {
         this.enqueue('pin', current)
         return undefined
       }
-      const isSpare = isEverywhere(current) && keeper.isSpare?.(cid) === true && !retention.has(cid)
-      if (type === 'remote' && !isSpare) await retention.check(current, { signal })
+      const isSpare = isEverywhere(current) && keeper.isSpare?.(cid) === true
+      if (type === 'remote') await retention.check(current, { signal }, isSpare)
       if (operation.cancelled) return undefined
     }
     await connector.unpin(cid, { signal: stopped })

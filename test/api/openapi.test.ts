@@ -52,6 +52,7 @@ const calls: Readonly<Record<Exclude<keyof ClusterClient, 'json'>, (client: Clus
   inventoryFiles: (client) => client.inventoryFiles(),
   retained: (client) => client.retained(),
   removeReappeared: (client) => client.removeReappeared(cid),
+  giveUpMissing: (client) => client.giveUpMissing(),
   release: (client) => client.release(cid),
   health: (client) => client.health(),
   lacking: (client) => client.lacking(),

@@ -18,7 +18,7 @@ export interface MemoryConnectorOptions {
   readonly storageMax?: bigint | undefined
   /**
    * If true, pinning needs every block to be stored locally or returned by `fetch`. If false, any CID is pinned
-   * instantly.
+   * instantly, and a root that is not stored reads as an empty block while it is pinned.
    * @default false
    */
   readonly needsBlocks?: boolean | undefined
@@ -53,6 +53,8 @@ export class MemoryConnector implements IpfsConnector {
   readonly #hooks = new Map<MemoryOperation, MemoryHook>()
   readonly #pins = new Map<string, { readonly cid: CID, readonly status: 'recursive' | 'direct' }>()
   readonly #blocks = new Map<string, Block>()
+  /** The keys of the roots that were pinned without their block. */
+  readonly #imagined = new Set<string>()
   readonly #connected = new Map<string, PeerId>()
 
   constructor (options: MemoryConnectorOptions = {}) {
@@ -83,6 +85,7 @@ export class MemoryConnector implements IpfsConnector {
   /** Removes a block without the cluster peer's knowledge. */
   loseBlock (cid: CID): void {
     this.#blocks.delete(keyOf(cid))
+    this.#imagined.delete(keyOf(cid))
   }
 
   /** Stores a block without any check or hook. */
@@ -120,6 +123,7 @@ export class MemoryConnector implements IpfsConnector {
     const status = pin.maxDepth === 0 ? 'direct' : 'recursive'
     if (this.#pins.get(pin.cid.toString())?.status === status) return
     if (this.#options.needsBlocks === true) await this.#fetchDag(pin, options)
+    else if (!this.#blocks.has(keyOf(pin.cid))) this.#imagined.add(keyOf(pin.cid))
     this.#pins.set(pin.cid.toString(), { cid: pin.cid, status })
   }
 
@@ -207,7 +211,8 @@ export class MemoryConnector implements IpfsConnector {
 
   async blockGetLocal (cid: CID, options?: AbortOptions): Promise<Uint8Array | undefined> {
     await this.#enter('blockGet', cid, options)
-    return inlineBlock(cid) ?? this.#blocks.get(keyOf(cid))?.bytes
+    const isImagined = this.#imagined.has(keyOf(cid)) && this.#pins.has(cid.toString())
+    return inlineBlock(cid) ?? this.#blocks.get(keyOf(cid))?.bytes ?? (isImagined ? new Uint8Array(0) : undefined)
   }
 
   async blockGet (cid: CID, options: AbortOptions = {}): Promise<Uint8Array> {

@@ -223,7 +223,7 @@ it('the report counts and lists each state', async () => {
     under_replicated: short,
     unavailable: short,
     blocked: ['c0'],
-    unverified: ['c1'],
+    unverified: ['c1', 'nowhere'],
     reappeared: ['c2']
   }
   for (const state of Object.keys(expected) as ReplicationState[]) {

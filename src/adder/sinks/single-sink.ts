@@ -53,6 +53,7 @@ export class SingleSink implements BlockSink {
     this.#signal.throwIfAborted()
     if (this.#options.noPin === true) {
       for (const root of roots) this.#components.connector?.expectNoPin?.(root)
+      if (this.#options.local !== true) await this.#components.expectNoPin?.(roots, this.#allocations)
       return
     }
     this.#options.beforePins?.(roots)

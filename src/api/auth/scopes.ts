@@ -52,6 +52,7 @@ export const restScopes = {
   retained: ['read'],
   release: ['admin'],
   sync: ['read'],
+  giveUpMissing: ['admin'],
   raft: ['read'],
   raftBarrier: ['read'],
   rewards: ['read'],

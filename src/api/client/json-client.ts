@@ -213,6 +213,9 @@ export class JsonClient {
   async removeReappeared (cid: Identifier, options: AbortOptions = {}): Promise<JsonObject> {
     return await this.#value('DELETE', `/health/replication/reappeared/${encodeURIComponent(cid.toString())}`, options)
   }
+  async giveUpMissing (options: AbortOptions = {}): Promise<JsonObject> {
+    return await this.#value('DELETE', '/health/sync/missing', options)
+  }
   retained (options: AbortOptions = {}): AsyncGenerator<JsonObject> {
     return this.#stream('GET', '/health/retained', options)
   }

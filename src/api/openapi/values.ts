@@ -157,8 +157,16 @@ const peers = {
       )
     ),
     blocked: integer('number of pins that cannot leave the peer at present'),
-    blocked_pins: listOf(object({ cid, reason: text('why the pin is blocked; the list has at most 100 pins') }))
-  }),
+    blocked_pins: listOf(object({ cid, reason: text('why the pin is blocked; the list has at most 100 pins') })),
+    verification: object({
+      pins: integer('number of pins that other servers have to check'),
+      checked: integer(),
+      bytes: integer('bytes that the running checks have read')
+    }),
+    status_only: integer('number of pins that only Go peers or earlier releases confirm, which check no blocks'),
+    history_gap: boolean('true if changes of the pinset are missing, so that the drain cannot complete')
+  }, ['verification', 'status_only', 'history_gap']),
+  GivenUp: object({ changes: integer('number of missing changes that were given up') }),
   Member: object({
     id: peerId,
     name: text('the peer name; empty if unknown'),
@@ -190,9 +198,9 @@ const peers = {
     reconciler: orNull(object({ id: peerId, peername: text() })),
     basis: choice(
       ['statuses', 'pings'],
-      'statuses: the report of the active reconciler. pings: a replica counts as healthy if its holder is online'
+      'statuses: the holders were asked. pings: they refuse this peer, and a replica counts if its holder is online'
     ),
-    pins: integer('number of pins, without meta pins and expired pins'),
+    pins: integer('number of pins, without expired pins and the roots of intact sharded content'),
     counts: object({
       under_replicated: integer('number of pins with fewer healthy replicas than their minimum'),
       unavailable: integer('number of pins without a healthy replica'),
@@ -200,20 +208,28 @@ const peers = {
       unverified: integer('number of pins with a holder that refuses status requests'),
       reappeared: integer('number of pins that were probably removed while a reconciler changed them')
     }),
+    states: object(Object.fromEntries(fileStates.map((state) => [state, integer('number of pins in this state')]))),
+    missing_changes: integer('number of pinset changes that no peer has supplied for the grace period'),
     blocked: object(Object.fromEntries(blockedReasons.map((reason) => [reason, integer('number of blocked pins')]))),
     overdue: integer('number of pins that have been under-replicated for the grace period'),
     grace_period_seconds: { type: 'number' },
     repair: choice(['on', 'off', 'follower'], 'whether repair is enabled on the peer that made the report'),
     caveats: listOf(choice(replicationCaveats, 'a condition of the reporting peer that may make the report wrong')),
     offline: listOf(
-      object({ id: peerId, peername: text(), last_seen: orNull(time), pins: integer('number of pins allocated to it') })
+      object({
+        id: peerId,
+        peername: text(),
+        last_seen: orNull(time),
+        pins: integer('number of pins allocated to it'),
+        storage_failed: boolean('true if it is online, but its storage does not work')
+      }, ['storage_failed'])
     ),
     transfers: listOf(
       object({ id: peerId, peername: text(), pins: integer('number of added replicas that it is fetching') })
     ),
     queued: integer('number of pins whose allocations the reconciler is about to change'),
     draining: listOf(object({ id: peerId, peername: text(), pins: integer('number of pins still allocated to it') }))
-  }),
+  }, ['states', 'missing_changes']),
   PinReplication: object({
     cid,
     name: text(),

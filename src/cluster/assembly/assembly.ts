@@ -12,6 +12,7 @@ import type { PingValue } from '../../monitor/metric.ts'
 import { pubsubMonitor } from '../../monitor/pubsub-monitor.ts'
 import { createRpcClient } from '../../rpc/client.ts'
 import type { RpcHandlers } from '../../rpc/rpc.ts'
+import { timedCall } from '../../rpc/timed-call.ts'
 import { statelessTracker } from '../../tracker/stateless.ts'
 import type {
   PeerAdderComponents,
@@ -23,12 +24,13 @@ import type {
 } from '../components.ts'
 import { resolveOptions } from '../components.ts'
 import { ClusterEmitter } from '../events.ts'
+import { Holders } from '../holders/holders.ts'
 import { KuboFeeder } from '../ipfs/kubo-feeder.ts'
+import { Acceptance } from '../members/acceptance.ts'
 import { Members } from '../members/members.ts'
 import { PeerDiscovery } from '../members/peer-discovery.ts'
 import { PeersService } from '../members/peers.ts'
 import { PinPipeline } from '../pins/pin-pipeline.ts'
-import { ReplicaCheck } from '../pins/replica-check.ts'
 import type { Replication, ReplicationComponents } from '../replication/replication.ts'
 import { StatusService } from '../status/status.ts'
 import { Background } from '../tasks/background.ts'
@@ -43,6 +45,7 @@ import { onStop } from './stop-stack.ts'
 /** The services that implement the peer's API. */
 export interface PeerServices {
   readonly context: PeerContext
+  readonly acceptance: Acceptance
   readonly adder: Adder
   readonly background: Background
   readonly drains: Replication['drains'] | undefined
@@ -86,7 +89,7 @@ export function assemblePeer (
     }
   }
   const handlers: RpcHandlers = {}
-  const { context, metrics, replicas } = createContext(components, resolveOptions(chosen), hooks, handlers)
+  const { context, metrics, holders } = createContext(components, resolveOptions(chosen), hooks, handlers)
   const { connector, consensus, monitor, options, tracker } = context
   if (!options.followerMode) consensus.attach?.(context)
 
@@ -101,10 +104,13 @@ export function assemblePeer (
       events.emit('member:changed', member)
     }
   })
-  const pipeline = new PinPipeline({ ...context, replicas, draining: () => drains?.draining() ?? new Set() })
+  const acceptance = new Acceptance({ ...context, store: components.store })
+  const pipeline = new PinPipeline({ ...context, replicas: holders, draining: () => drains?.draining() ?? new Set() })
   const editor = components.store && components.pinEditor?.({
     ...context,
     store: components.store,
+    holders,
+    acceptance,
     place: (pin, current, full) => pipeline.allocation.allocate(pin, { current, full }),
     isEligible: (peer) => pipeline.allocation.isEligible(peer)
   })
@@ -129,12 +135,15 @@ export function assemblePeer (
     members,
     metrics,
     peers,
-    maintenance: new Maintenance({ ...context, pipeline })
+    maintenance: new Maintenance({ ...context, pipeline, members, acceptance }),
+    acceptance
   })
   const replication = replicate?.({
     ...context,
     members: () => members.all(),
     membership: members,
+    holders,
+    acceptance,
     store: components.store,
     isReady: () => background.isReady,
     announce: async (isCandidate, abort) => {
@@ -143,11 +152,13 @@ export function assemblePeer (
     }
   })
   const drains = replication?.drains
-  if (drains !== undefined) consensus.guardLeave?.(async (leave) => await drains.leave(context.self, leave))
+  metrics.verifies = replication !== undefined
+  if (drains !== undefined) consensus.guardLeave?.(async (leave) => await drains.leave(leave))
   Object.assign(handlers, rpcHandlers({ context, background, drains, members, peers, status }), replication?.handlers)
 
   return {
     context,
+    acceptance,
     adder: components.adder(adderComponents(context, pipeline, logger)),
     background,
     drains,
@@ -165,6 +176,7 @@ export function assemblePeer (
       monitor,
       // The drain records are needed from the first request until the consensus has left the cluster.
       ...drains === undefined ? [] : [drains],
+      ...replication === undefined ? [] : [replication.copies],
       rpcService({ context, handlers, logger, tracer: tracing?.tracer }),
       connector,
       // Only register the tracker's shutdown here. The tracker is started elsewhere, once the IPFS node has responded.
@@ -190,7 +202,7 @@ function createContext (
   options: ResolvedPeerOptions,
   hooks: PinsetHooks,
   local: RpcHandlers
-): { readonly context: PeerContext, readonly metrics: MetricsPublisher, readonly replicas: ReplicaCheck } {
+): { readonly context: PeerContext, readonly metrics: MetricsPublisher, readonly holders: Holders } {
   const { transport, store, tracing, clock = systemClock, logger = silentLogger, random = Math.random } = components
   const self = transport.peerId
   const log = logger.forComponent('cluster')
@@ -202,7 +214,7 @@ function createContext (
   const rpc = tracing?.rpc(calls) ?? calls
   const metrics = new MetricsPublisher({ self, options, connector, monitor, clock, log })
   const identity = (): PingValue => metrics.identity
-  const replicas = new ReplicaCheck({ monitor, rpc, clock, random, log })
+  const holders = new Holders({ monitor, rpc, clock, random, log })
   const tracker = statelessTracker(
     {
       peerId: self,
@@ -213,14 +225,14 @@ function createContext (
       store,
       clock,
       logger,
-      reasonToRetain: async (pin, abort) => await replicas.reasonToRetain(pin, abort)
+      reasonToRetain: async (pin, abort, isSpare) => await holders.reasonToRetain(pin, abort, isSpare)
     },
     { ...options.tracker, light: options.lightPeer }
   )
   const allocator = components.allocator ?? balancedAllocator({ random })
   return {
     metrics,
-    replicas,
+    holders,
     context: {
       self,
       options,
@@ -242,7 +254,7 @@ function createContext (
 }
 
 const adderComponents = (
-  { self, rpc, connector, clock, options, consensus: { log } }: PeerContext,
+  { self, rpc, connector, monitor, clock, options, consensus: { log } }: PeerContext,
   pipeline: PinPipeline,
   logger: ComponentLogger
 ): PeerAdderComponents => ({
@@ -257,6 +269,14 @@ const adderComponents = (
   allocate: (options) => pipeline.allocateNew(options),
   pin: async (pin, options) => await pipeline.submit(pin, options),
   isPinned: async (cid, options) => await log.pinset.has(cid, options),
+  expectNoPin: async (roots, peers) => {
+    // An upload is known by its last roots.
+    await Promise.allSettled(
+      peers.filter((peer) => !peer.equals(self) && monitor.latestPing(peer)?.verifies === true).map(async (peer) =>
+        await timedCall({ rpc, clock }, peer, 'IPFSConnector.ExpectNoPin', roots.slice(-100), {})
+      )
+    )
+  },
   unpinPart: async (part) => {
     if (!('cid' in part)) return await log.delete(part)
     // Unpin only if the pin in the pinset has not changed since `part` was committed. A `part` without a timestamp was

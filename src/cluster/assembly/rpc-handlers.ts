@@ -49,7 +49,9 @@ export function rpcHandlers (components: ServedComponents): RpcHandlers {
       yield* tracker.statusAll(await firstOf(filters) ?? 0, call)
     },
     'PinTracker.StatusMany': (cids, call) => mapInOrder(cids, async (cid) => await tracker.status(cid, call)),
-    'PinTracker.Holds': async (cid, call) => (await tracker.status(cid, call)).status === 'pinned',
+    'PinTracker.Holds': async (cid, call) =>
+      (await tracker.status(cid, call)).status === 'pinned'
+      && (await connector.checkStorage?.().then(() => true, () => false) ?? true),
     'PinTracker.Retained': async function* () {
       for (const { cid } of tracker.retained()) yield cid
     },
@@ -60,6 +62,10 @@ export function rpcHandlers (components: ServedComponents): RpcHandlers {
     },
     'IPFSConnector.BlockStream': async function* (blocks, call) {
       yield* await putBlocks(components, blocks, call)
+    },
+    'IPFSConnector.ExpectNoPin': async (roots) => {
+      for (const root of roots) connector.expectNoPin?.(root)
+      return {}
     },
     'IPFSConnector.RepoStat': async (_, call) => await connector.repoStat(call),
     'IPFSConnector.SwarmPeers': async (_, call) => await connector.swarmPeers(call),
@@ -80,7 +86,7 @@ export function rpcHandlers (components: ServedComponents): RpcHandlers {
       // A pinswarm peer has checked or forced the removal that it forwards. The ping of a Go peer has no instance ID.
       const ping = monitor.latestPing(call.caller)
       await (drains !== undefined && ping !== undefined && ping.instance === undefined
-        ? drains.leave(peer, remove)
+        ? drains.removeForGo(peer, remove)
         : remove())
       return {}
     }

@@ -1,14 +1,11 @@
 /** The steps that editing and restoring share: working in chunks, and writing conditionally. */
 import type { CID } from 'multiformats/cid'
 import { forEachConcurrently, mapConcurrently } from '../../async/concurrently.ts'
-import { within } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
-import { FollowerModeError, PinRefusedError } from '../../errors.ts'
+import { FollowerModeError } from '../../errors.ts'
 import type { Pin } from '../../pin/pin.ts'
-import { responseTimeout } from '../../rpc/rpc.ts'
 import type { PinEditorComponents } from '../components.ts'
-import { shardsOf } from '../pins/shards.ts'
 
 const chunkSize = 500
 /** Chunks overlap, because each one waits for its CRDT batch to be committed. */
@@ -16,10 +13,11 @@ const concurrentChunks = 4
 
 /** Rejects if this peer cannot write. Otherwise waits until the pinset has every acknowledged change. */
 export async function catchUp (
-  { options, consensus: { log } }: PinEditorComponents,
+  { options, consensus: { log }, acceptance }: PinEditorComponents,
   abort: AbortOptions
 ): Promise<void> {
   if (options.followerMode) throw new FollowerModeError()
+  await acceptance?.require(abort)
   await log.confirm?.(abort)
   await log.settled()
 }
@@ -57,27 +55,6 @@ export const failure = (cid: CID, error: unknown): { cid: CID, outcome: 'failed'
   outcome: 'failed',
   error: errorText(error)
 })
-
-/** Returns the CIDs of the shards and the cluster DAG of a meta pin, and none for an ordinary pin. */
-export async function partsOf (
-  { connector, clock }: PinEditorComponents,
-  { type, reference }: Pin,
-  abort: AbortOptions
-): Promise<readonly CID[]> {
-  if (type === 'pin') return []
-  if (type !== 'meta-pin' || reference === undefined) {
-    throw new PinRefusedError(`this is a ${type}, a part of sharded content. Use the CID of the content instead`)
-  }
-  try {
-    const read = async (limited: AbortOptions): Promise<readonly CID[]> => await shardsOf(connector, reference, limited)
-    return [...await within(clock, responseTimeout, abort, read), reference]
-  } catch (cause) {
-    throw new PinRefusedError(
-      `cannot read ${reference.toString()}, the block that lists the shards: ${errorText(cause)}`,
-      { cause }
-    )
-  }
-}
 
 export interface Write {
   /** The pin that must still be in the pinset, or undefined if the CID must not be in it. */

@@ -62,6 +62,28 @@ export class HolderChoice {
     return [...kept, ...placed.filter((peer) => !kept.some((each) => each.equals(peer)))]
   }
 
+  /**
+   * Waits for evidence if a Go peer or an earlier release loses its copy, because it would not ask for any itself.
+   * Rejects if no remaining holder has all blocks.
+   */
+  async protect (
+    { before, after }: { readonly before: Pin, readonly after: Pin },
+    options: AbortOptions
+  ): Promise<void> {
+    const { holders, monitor } = this.#components
+    if (!losesHolders(before, after)) return
+    const former = isEverywhere(before) ? monitor.latestValid('ping').map(({ peer }) => peer) : before.allocations
+    const isUnprotected = (peer: PeerId): boolean =>
+      !after.allocations.some((kept) => kept.equals(peer)) && !holders.verifies(peer)
+      && monitor.latestPing(peer)?.light !== true
+    if (!after.allocations.some((peer) => holders.verifies(peer)) || !former.some(isUnprotected)) return
+    const { isEnough, problems } = await holders.awaitConfirmation(after.cid, after.allocations, 1, options)
+    if (isEnough) return
+    throw new PinRefusedError(
+      `no remaining holder has all blocks (${problems.join('; ')}), so all holders are kept. Try again later`
+    )
+  }
+
   /** Reports a shortage in terms of the pin's minimum. The allocator's error counts only the missing holders. */
   #place (pin: Pin, kept: readonly PeerId[]): readonly PeerId[] {
     try {

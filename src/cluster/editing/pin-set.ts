@@ -11,7 +11,9 @@ import { pinTypeFlag } from '../../pin/pin.ts'
 import type { PinSelection } from '../../pin/selection.ts'
 import type { PinEditorComponents } from '../components.ts'
 import { preparePin } from '../pins/pin-rules.ts'
-import { catchUp, distinct, failure, inChunks, partsOf, writeAll } from './bulk.ts'
+import { rootsByPart } from '../pins/shard-removal.ts'
+import { hasHigherFactor, partsOf } from '../pins/shards.ts'
+import { catchUp, distinct, failure, inChunks, writeAll } from './bulk.ts'
 import { HolderChoice, losesHolders } from './holders.ts'
 
 interface Change {
@@ -51,6 +53,8 @@ class EditRequest {
   readonly #edit: PinEdit
   readonly #options: EditOptions
   readonly #holders: HolderChoice
+  /** The root with the highest factor among those that list a shard and are not being edited. */
+  readonly #floors = new Map<string, Pin>()
 
   constructor (components: PinEditorComponents, edit: PinEdit, options: EditOptions) {
     this.#components = components
@@ -61,9 +65,13 @@ class EditRequest {
 
   async run (targets: ReadonlyArray<CID | Pin>): Promise<readonly EditResult[]> {
     const { dryRun = false, signal } = this.#options
+    let floors: Promise<void> | undefined
+    const findFloors = async (): Promise<void> => await (floors ??= this.#findFloors(targets))
     const plans = await Promise.all(
       targets.map(async (target) =>
-        await this.#plan(target).catch((error: unknown) => failure('cid' in target ? target.cid : target, error))
+        await this.#plan(target, findFloors).catch((error: unknown) =>
+          failure('cid' in target ? target.cid : target, error)
+        )
       )
     )
     const shrinking = plans.flatMap((plan) => 'changes' in plan ? plan.changes : [])
@@ -78,6 +86,7 @@ class EditRequest {
           before,
           after: { ...after, allocations: this.#holders.allocations(before, after, confirmed.get(before)) }
         }))
+        if (!dryRun) { for (const change of changes) await this.#holders.protect(change, { signal }) }
         if (!dryRun) await writeAll(this.#components, changes, { signal })
         return { root: changes.find(({ before }) => before === root)?.after ?? root, changes }
       } catch (error) {
@@ -97,7 +106,16 @@ class EditRequest {
     }))
   }
 
-  async #plan (target: CID | Pin): Promise<Plan> {
+  async #findFloors (targets: ReadonlyArray<CID | Pin>): Promise<void> {
+    const edited = new Set(targets.map((target) => ('cid' in target ? target.cid : target).toString()))
+    for (const [part, roots] of await rootsByPart(this.#components, { signal: this.#options.signal })) {
+      const [first, ...others] = roots.filter(({ cid }) => !edited.has(cid.toString()))
+      if (first === undefined) this.#floors.delete(part)
+      else this.#floors.set(part, others.reduce((one, other) => hasHigherFactor(other, one) ? other : one, first))
+    }
+  }
+
+  async #plan (target: CID | Pin, findFloors: () => Promise<void>): Promise<Plan> {
     const { check, signal } = this.#options
     const { pinset } = this.#components.consensus.log
     const root = 'cid' in target ? target : await pinset.get(target, { signal })
@@ -108,6 +126,7 @@ class EditRequest {
       if (part === undefined) throw new PinRefusedError(`its part ${cid.toString()} is not in the pinset`)
       return part
     }))
+    if (parts.length > 0 && this.#edit.replicationFactorMin !== undefined) await findFloors()
     // An ordinary pin can have the CID of a part. It belongs to whoever pinned it.
     const own = [...parts.filter(({ type }) => type !== 'pin'), root]
     return { root, changes: own.flatMap((pin) => this.#changeOf(pin) ?? []) }
@@ -148,12 +167,9 @@ class EditRequest {
       replicationFactorMax: max ?? pin.replicationFactorMax
     }
     try {
-      const { replicationFactorMin, replicationFactorMax } = preparePin(
-        { ...pin, ...wanted },
-        undefined,
-        this.#components.options,
-        -Infinity
-      )
+      const edited = preparePin({ ...pin, ...wanted }, undefined, this.#components.options, -Infinity)
+      const floor = this.#floors.get(pin.cid.toString()) ?? edited
+      const { replicationFactorMin, replicationFactorMax } = hasHigherFactor(floor, edited) ? floor : edited
       return { replicationFactorMin, replicationFactorMax }
     } catch (cause) {
       throw new PinRefusedError(

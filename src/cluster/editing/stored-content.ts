@@ -6,7 +6,7 @@ import { within } from '../../async/signals.ts'
 import { shuffled } from '../../collections/shuffle.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
-import { walkDag } from '../../ipfs/dag/dag-walk.ts'
+import { checkDag, hashingReader } from '../../ipfs/dag/check-dag.ts'
 import type { IpfsConnector } from '../../ipfs/ipfs.ts'
 import type { ContentState } from '../../pin/editing.ts'
 import { contentStates } from '../../pin/editing.ts'
@@ -16,23 +16,14 @@ import type { DagRoot } from '../../rpc/methods.ts'
 import { responseTimeout } from '../../rpc/rpc.ts'
 import { timedCall } from '../../rpc/timed-call.ts'
 import type { PeerContext } from '../components.ts'
+import { maxServers } from '../holders/holders.ts'
 
 const rootsPerRequest = 100
 const concurrency = 8
-/** Maximum number of servers that are asked about a pin with replication factor -1. */
-const maxServers = 16
 
-async function isStored (connector: IpfsConnector, { cid, maxDepth }: DagRoot, abort: AbortOptions): Promise<boolean> {
-  if (maxDepth < 0 && connector.isWhole !== undefined) {
-    return await connector.isWhole(pinWith(cid), { ...abort, onBytes: () => {} })
-  }
-  let isComplete = true
-  await walkDag(cid, async (block, options) => {
-    const bytes = isComplete ? await connector.blockGetLocal(block, options) : undefined
-    isComplete &&= bytes !== undefined
-    return bytes
-  }, { ...abort, maxDepth, concurrency })
-  return isComplete
+async function isStored (connector: IpfsConnector, root: DagRoot, abort: AbortOptions): Promise<boolean> {
+  return await connector.isWhole?.({ ...pinWith(root.cid), ...root }, { ...abort, onBytes: () => {} })
+    ?? await checkDag(root, hashingReader(connector), abort) === undefined
 }
 
 /** Checks the local IPFS node without fetching. Roots that are not checked in time stay `unknown`. */

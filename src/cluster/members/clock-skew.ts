@@ -1,6 +1,7 @@
 /**
  * Detects clock skew. A peer whose clock is ahead would remove unexpired pins, and consider all other peers offline.
  */
+import type { PeerId } from '@libp2p/interface'
 import type { PeerClock } from '../../monitor/peer-clocks.ts'
 import type { PeerContext } from '../components.ts'
 
@@ -36,6 +37,12 @@ export function clockLead (components: Components): number | undefined {
   return -known.median > tolerance ? -known.median : 0
 }
 
+/** Returns the trusted peers whose clocks agree with this peer's, unless this peer's clock is ahead of most. */
+export function agreeingPeers (components: Components): readonly PeerId[] {
+  const clocks = clockLead(components) === 0 ? clocksOf(components)?.clocks ?? [] : []
+  return clocks.flatMap(({ peer, ahead }) => Math.abs(ahead) <= tolerance && !peer.equals(components.self) ? peer : [])
+}
+
 /** Returns the peers whose clocks are wrong, with their offsets from the median. */
 export function wrongClocks (components: Omit<Components, 'log'>): readonly PeerClock[] {
   const { clocks, median } = clocksOf(components) ?? { clocks: [], median: 0 }
@@ -67,7 +74,7 @@ export class ClockSkewReporter {
       log.warn(
         `${peer.equals(self) ? 'this peer' : peer.toString()}: ${value}.`,
         off > 0 && peer.equals(self)
-          ? 'This peer removes an expired pin only when the other peers also consider it expired. Correct the system clock.'
+          ? 'Correct the system clock. Until then, this peer removes no expired pins.'
           : 'Correct its system clock.'
       )
     }

@@ -5,7 +5,7 @@
  */
 import type { PeerId } from '@libp2p/interface'
 import type { AbortOptions } from '../../component.ts'
-import { errorText, every, timeSince } from '../../component.ts'
+import { errorText, every, monotonicTime, timeSince } from '../../component.ts'
 import { parsePeerId } from '../../monitor/ping-value.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { keptPinTypes } from '../../pin/pin.ts'
@@ -15,6 +15,7 @@ import { prefixRange } from '../../store/store.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
 import type { Member } from '../types.ts'
+import { agreeingPeers } from './clock-skew.ts'
 import { decodeMember, encodeMember, maxName } from './member-records.ts'
 
 interface KnownMember extends Member {
@@ -59,9 +60,32 @@ export class Members {
   readonly #removed = new Set<string>()
   readonly #unsaved = new Map<string, StoreOperation>()
   #searchedAt = -Infinity
+  #isLoaded = false
+  /** The monotonic time at which this peer started, or last heard another server that it trusts. */
+  #accompaniedAt: number
 
   constructor (components: MembersComponents) {
     this.#components = components
+    this.#accompaniedAt = monotonicTime(components.clock)
+  }
+
+  /**
+   * Returns true if this peer may act on its system time: it hears a trusted server whose clock agrees, it knows no such
+   * server, or it has run alone for a week. A peer that boots without a network may have any time.
+   */
+  isClockReliable (): boolean {
+    const { monitor, clock } = this.#components
+    if (!this.#isLoaded || monitor.clocks() === undefined) return false
+    const servers = this.#trustedServers()
+    if (servers.length === 0 || monotonicTime(clock) - this.#accompaniedAt >= retention) return true
+    const agreeing = new Set(agreeingPeers(this.#components).map(String))
+    return servers.some(({ id, state }) => state === 'present' && agreeing.has(id.toString()))
+  }
+
+  #trustedServers (): readonly KnownMember[] {
+    return [...this.#known.values()].filter(({ id, kind }) =>
+      kind === 'server' && this.#components.consensus.trust.isTrusted(id)
+    )
   }
 
   /** Lists all known peers, starting with the local one. */
@@ -82,7 +106,7 @@ export class Members {
     const onError = (error: unknown): void => {
       log.warn('failed to update the list of peers:', errorText(error))
     }
-    await this.#load({ signal }).catch(onError)
+    await this.#load({ signal }).then(() => this.#isLoaded = true, onError)
     await every(clock, pollInterval, async (options) => {
       await this.refresh(options)
     }, { signal, onError })
@@ -155,6 +179,7 @@ export class Members {
         savedSeen: before?.savedSeen ?? 0
       })
     }
+    if (this.#trustedServers().some(({ id }) => pinged.has(id.toString()))) this.#accompaniedAt = monotonicTime(clock)
     for (const [key, member] of this.#known) if (!pinged.has(key)) await this.#miss(key, member, options)
     await this.#save(options)
   }
@@ -173,7 +198,7 @@ export class Members {
       return
     }
     // With Raft, never drop an unresponsive peer, because a voter remains a member until it is explicitly removed.
-    if (has !== undefined || clock.now() - (member.lastSeen ?? -Infinity) < retention) return
+    if (has !== undefined || clock.now() - (member.lastSeen ?? -Infinity) < retention || !this.isClockReliable()) return
     if (member.isHolder && timeSince(clock, this.#searchedAt) >= searchInterval) await this.#search(options)
     if (this.#known.get(key)?.isHolder === false) this.#drop(key, member)
   }

@@ -6,13 +6,13 @@ import { InsufficientAllocationsError, PinRefusedError } from '../../errors.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { isEverywhere } from '../../pin/pin.ts'
 import type { PeerContext } from '../components.ts'
+import type { Holders as HolderService } from '../holders/holders.ts'
 import { candidatesFor, exclusionOf } from './candidates.ts'
-import type { ReplicaCheck } from './replica-check.ts'
 
 export interface AllocationComponents
   extends Pick<PeerContext, 'options' | 'consensus' | 'monitor' | 'allocator' | 'admission'>
 {
-  readonly replicas: Pick<ReplicaCheck, 'mayHold'>
+  readonly replicas: Pick<HolderService, 'mayHold'>
   /** Returns the IDs of the peers that are being drained. */
   readonly draining?: (() => ReadonlySet<string>) | undefined
 }

@@ -5,10 +5,11 @@
 import type { CID } from 'multiformats/cid'
 import { closestAmong } from '../../pin/distance.ts'
 import type { PeerContext } from '../components.ts'
+import { wrongClocks } from '../members/clock-skew.ts'
 
 /**
  * Returns a function that tests whether this peer is responsible for a CID. The trusted peer that is closest to the CID
- * is responsible. Browser tabs are ignored, because they may be asleep or read-only.
+ * is responsible. Browser tabs are ignored, because they may be asleep or read-only. So are peers with a wrong clock.
  * If a Raft cluster's leader runs pinswarm, that leader is responsible for every CID.
  */
 export async function closestFor (
@@ -16,10 +17,12 @@ export async function closestFor (
 ): Promise<(cid: CID) => boolean> {
   const { peerset, trust } = consensus
   if (consensus.isInCharge?.() !== undefined) return () => consensus.isInCharge?.() === true
+  const wrong = wrongClocks({ self, consensus, monitor })
   return closestAmong(
     self,
     (await peerset.peers()).filter((peer) =>
       !peer.equals(self) && trust.isTrusted(peer) && monitor.latestPing(peer)?.light !== true
+      && !wrong.some((each) => each.peer.equals(peer))
     )
   )
 }

@@ -23,7 +23,7 @@ import type { PeerContext } from '../components.ts'
 import { type AllocationComponents, noHolders, PinAllocation } from './allocation.ts'
 import { NoDestinationsError, requireCopies } from './copies.ts'
 import { preparePin } from './pin-rules.ts'
-import { shardsOf } from './shards.ts'
+import { hasHigherFactor } from './shards.ts'
 
 type Components = AllocationComponents & Pick<PeerContext, 'self' | 'connector' | 'clock' | 'log' | 'isExternal'>
 
@@ -63,9 +63,10 @@ export class PinPipeline {
     this.#refuseFollower()
     const existing = await this.#components.consensus.log.pinset.get(requested.cid, abort)
     const marked = existing?.external === true ? { ...requested, external: true } : withoutExternalEntry(requested)
-    const pin = await this.#commit(this.#prepare(marked, existing), existing, abort)
+    const prepared = this.#prepare(marked, existing)
+    const pin = await this.#commit(sharing(prepared, existing), existing, abort)
     onCommitted?.(pin)
-    if (delivery !== undefined) requireCopies(pin, delivery, (peer) => this.#nameOf(peer))
+    if (delivery !== undefined) requireCopies(prepared, delivery, (peer) => this.#nameOf(peer))
     return pin
   }
 
@@ -103,15 +104,12 @@ export class PinPipeline {
       case 'pin':
         break
       case 'meta-pin':
-        // Do not pass the abort signal to these deletions. If they stopped halfway, the root would look pinned although
-        // some of its shards are gone.
-        for (const part of await this.#partsOf(pin, abort)) await log.delete(part)
-        await log.delete(cid, { unlessChanged })
+        await (await import('./shard-removal.ts')).removeSharded(this.#components, pin, { ...abort, unlessChanged })
         return pin
       case 'shard-pin':
-        throw new PinRefusedError('cannot unpin a shard directly. Unpin content root CID instead')
       case 'clusterdag-pin':
-        throw new PinRefusedError('cannot unpin a Cluster DAG directly. Unpin content root CID instead')
+        await (await import('./shard-removal.ts')).removePart(this.#components, pin, { ...abort, unlessChanged })
+        return pin
       case 'bad-type':
         throw new PinRefusedError('unrecognized pin type')
     }
@@ -216,28 +214,10 @@ export class PinPipeline {
   async #dropParts (before: Pin, now: Pin, abort: AbortOptions): Promise<void> {
     if (before.reference === undefined || now.reference?.equals(before.reference) === true) return
     try {
-      const kept = await this.#partsOf(now, abort)
-      for (const part of await this.#partsOf(before, abort)) {
-        if (!kept.some((other) => other.equals(part))) await this.#components.consensus.log.delete(part)
-      }
+      await (await import('./shard-removal.ts')).removeOldParts(this.#components, before, abort)
     } catch (error) {
       this.#components.log.warn(`failed to unpin the old shards of ${now.cid.toString()}:`, errorText(error))
     }
-  }
-
-  /**
-   * Returns the CIDs of the pins that belong to sharded content: the shards and the node that links them. They are
-   * listed in the order in which to unpin them.
-   */
-  async #partsOf (meta: Pin, abort: AbortOptions): Promise<readonly CID[]> {
-    if (meta.reference === undefined) throw new PinRefusedError('metaPin.Reference is unset')
-    const clusterDag = await this.#components.consensus.log.pinset.get(meta.reference, abort)
-    if (clusterDag === undefined) {
-      throw new PinRefusedError(
-        'could not get clusterDAG pin from state. Malformed pin?: pin is not part of the pinset'
-      )
-    }
-    return [...await shardsOf(this.#components.connector, clusterDag.cid, abort), clusterDag.cid]
   }
 
   async #resolve (path: string, abort?: ResolveOptions): Promise<CID> {
@@ -257,6 +237,16 @@ export class PinPipeline {
   #refuseFollower (): void {
     if (this.#components.options.followerMode) throw new FollowerModeError()
   }
+}
+
+/** A shard that is already pinned may belong to another root, so an upload never lowers its factors. */
+function sharing (pin: Pin, existing: Pin | undefined): Pin {
+  if (pin.type !== 'shard-pin' || existing === undefined || !hasHigherFactor(existing, pin)) return pin
+  const { replicationFactorMin, replicationFactorMax, allocations: before } = existing
+  const added = isEverywhere(existing)
+    ? []
+    : pin.allocations.filter((peer) => !before.some((each) => each.equals(peer)))
+  return { ...pin, replicationFactorMin, replicationFactorMax, allocations: [...before, ...added] }
 }
 
 /** Placeholder CID for content that is still being added. */

@@ -1,7 +1,13 @@
+/** Reads the parts of sharded content. */
 import * as dagCbor from '@ipld/dag-cbor'
 import { CID } from 'multiformats/cid'
-import type { AbortOptions } from '../../component.ts'
+import { within } from '../../async/signals.ts'
+import { type AbortOptions, errorText } from '../../component.ts'
+import { PinRefusedError } from '../../errors.ts'
 import type { IpfsConnector } from '../../ipfs/ipfs.ts'
+import type { Pin } from '../../pin/pin.ts'
+import { responseTimeout } from '../../rpc/rpc.ts'
+import type { PeerContext } from '../components.ts'
 
 /** Returns the shards that a cluster DAG links to. Fetches its block if necessary. */
 export async function shardsOf (
@@ -13,3 +19,29 @@ export async function shardsOf (
   const links = typeof node === 'object' && node !== null ? Object.values(node) : []
   return links.flatMap((link) => CID.asCID(link) ?? [])
 }
+
+/** Returns the CIDs of the shards and the cluster DAG of a meta pin, and none for an ordinary pin. */
+export async function partsOf (
+  { connector, clock }: Pick<PeerContext, 'connector' | 'clock'>,
+  { type, reference }: Pin,
+  abort: AbortOptions
+): Promise<readonly CID[]> {
+  if (type === 'pin') return []
+  if (type !== 'meta-pin' || reference === undefined) {
+    throw new PinRefusedError(`this is a ${type}, a part of sharded content. Use the CID of the content instead`)
+  }
+  try {
+    const read = async (limited: AbortOptions): Promise<readonly CID[]> => await shardsOf(connector, reference, limited)
+    return [...await within(clock, responseTimeout, abort, read), reference]
+  } catch (cause) {
+    throw new PinRefusedError(
+      `cannot read ${reference.toString()}, the block that lists the shards: ${errorText(cause)}`,
+      { cause }
+    )
+  }
+}
+
+/** Returns true if `one` asks for more replicas than `other`. Factor -1 asks for the most. */
+export const hasHigherFactor = (one: Pick<Pin, 'replicationFactorMin'>, other: typeof one): boolean =>
+  other.replicationFactorMin >= 0
+  && (one.replicationFactorMin < 0 || one.replicationFactorMin > other.replicationFactorMin)

@@ -3,13 +3,12 @@ import { CID } from 'multiformats/cid'
 import { type AbortOptions, timeSince } from '../../component.ts'
 import { isSynchronized } from '../../records/progress.ts'
 import { timingFor } from '../../replication/timing.ts'
-import type { PeerContext } from '../components.ts'
 import type { Members } from '../members/members.ts'
 import type { DrainRecords, KnownRecord } from './drain-records.ts'
-import { DrainSurvey } from './drain-survey.ts'
+import { DrainSurvey, type SurveyComponents } from './drain-survey.ts'
 
-interface Components extends PeerContext {
-  readonly membership: Pick<Members, 'all' | 'forget'>
+interface Components extends SurveyComponents {
+  readonly membership: Pick<Members, 'all' | 'forget' | 'isClockReliable'>
 }
 
 /** The number of ping intervals within which all servers notice that a peer has stopped or was removed. */
@@ -29,7 +28,13 @@ export class DrainCleanup {
   }
 
   async run (options: AbortOptions): Promise<void> {
-    if (!isSynchronized(this.#components.consensus.progress())) return
+    const { membership, consensus } = this.#components
+    const silent = membership.all().filter(({ state }) => state === 'silent')
+    for (const record of this.#records.all()) {
+      const isRemoved = consensus.name === 'crdt' && record.state !== 'draining' && record.state !== 'ended'
+      if (isRemoved && silent.some(({ id }) => id.equals(record.peer))) await membership.forget(record.peer, options)
+    }
+    if (!isSynchronized(consensus.progress())) return
     for (const record of this.#records.all()) {
       if (record.state !== 'ended') await this.#check(record, options)
     }
@@ -53,8 +58,8 @@ export class DrainCleanup {
       log.info(`the removed peer ${peer.toString()} has joined again, so it is no longer drained`)
       return await this.#records.set(peer, 'ended', record)
     }
-    if (state === 'leaving' && member?.state === 'silent') await membership.forget(peer, options)
-    if (!await this.#isNeeded(record, settling, options)) await this.#records.set(peer, 'ended', record)
+    if (state === 'gone' || await this.#isNeeded(record, settling, options)) return
+    await this.#records.set(peer, has === undefined ? 'gone' : 'ended', record)
   }
 
   /** Returns false once the peer has been gone for `settling` ms, and no pin names it. */

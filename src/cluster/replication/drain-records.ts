@@ -8,14 +8,16 @@ import type { DrainRecord } from '../../rpc/methods.ts'
 import type { Store } from '../../store/store.ts'
 
 /**
- * The states of a record. The peer is draining in all of them except `ended`. Between records with the same time, the
+ * The states of a record. The peer is draining in all of them except `gone` and `ended`. Between records with the same time, the
  * later state wins.
  * - `draining`: an operator started a drain.
  * - `leaving`: the peer was removed from a CRDT cluster, but is a member until it stops.
  * - `removed`: the peer was removed, and pins may still name it.
  * - `ended`: the drain was cancelled, or is no longer needed.
+ * - `gone`: the peer was removed from a CRDT cluster, and needs no drain. Earlier releases skip this state.
  */
-const states = ['draining', 'leaving', 'removed', 'ended'] as const
+const states = ['draining', 'leaving', 'removed', 'ended', 'gone'] as const
+const isOver = (state: string): boolean => state === 'ended' || state === 'gone'
 export type DrainState = typeof states[number]
 
 export interface KnownRecord extends DrainRecord {
@@ -113,7 +115,7 @@ export class DrainRecords {
   }
 
   #isExpired ({ state, time }: KnownRecord): boolean {
-    return state === 'ended' && this.#components.clock.now() - time > endedLifetime
+    return isOver(state) && this.#components.clock.now() - time > endedLifetime
   }
 
   #merged (incoming: readonly DrainRecord[]): ReadonlyMap<string, KnownRecord> {
@@ -131,7 +133,7 @@ export class DrainRecords {
     if (records.size <= maxDrainRecords) return records
     // Drop the oldest `ended` records first, and then the newest drains. Every server makes the same choice.
     const rank = ({ state, time }: KnownRecord): number =>
-      state === 'ended' ? time - Number.MAX_SAFE_INTEGER : Number.MAX_SAFE_INTEGER - time
+      isOver(state) ? time - Number.MAX_SAFE_INTEGER : Number.MAX_SAFE_INTEGER - time
     const ranked = [...records].sort(([id, one], [, other]) =>
       rank(other) - rank(one) || (id < other.peer.toString() ? -1 : 1)
     )
@@ -149,7 +151,7 @@ export class DrainRecords {
 
   #use (records: ReadonlyMap<string, KnownRecord>): void {
     this.#records = records
-    this.#draining = new Set([...records].filter(([, { state }]) => state !== 'ended').map(([id]) => id))
+    this.#draining = new Set([...records].filter(([, { state }]) => !isOver(state)).map(([id]) => id))
     this.#version++
   }
 }

@@ -1,14 +1,17 @@
 /** Removes a peer without losing content: refuses an unsafe removal, and drains the peer after a safe one. */
 import type { PeerId } from '@libp2p/interface'
+import { raceSignal } from '../../async/signals.ts'
 import { type AbortOptions, errorText } from '../../component.ts'
 import type { RemoveOptions } from '../cluster.ts'
-import type { PeerContext } from '../components.ts'
 import type { Members } from '../members/members.ts'
+import type { DrainEvidence } from './drain-evidence.ts'
 import type { DrainState } from './drain-records.ts'
-import { DrainSurvey } from './drain-survey.ts'
+import type { BlockedPin } from './drain-status.ts'
+import { DrainSurvey, notHashed, type SurveyComponents } from './drain-survey.ts'
 
-export interface DrainRemovalComponents extends PeerContext {
-  readonly membership: Pick<Members, 'all' | 'left'>
+export interface DrainRemovalComponents extends SurveyComponents {
+  readonly membership: Pick<Members, 'all' | 'left' | 'isClockReliable'>
+  readonly evidenceFor: (peer: PeerId) => DrainEvidence
   /** Returns true if the cluster repairs pins. */
   readonly repairs: () => boolean
   readonly draining: () => ReadonlySet<string>
@@ -23,9 +26,11 @@ export class DrainRefusedError extends Error {
 
 /** The number of pins that a refusal names. */
 const maxNamed = 3
+/** The number of rounds of checks. Pins that arrive during one need another. */
+const maxRounds = 5
 export const enableRepair = 'run "ipfs-cluster-service replication enable"'
 
-async function firstCids (pins: AsyncIterable<{ readonly cid: string }>): Promise<string> {
+async function firstCids (pins: AsyncIterable<Pick<BlockedPin, 'cid'>> | readonly BlockedPin[]): Promise<string> {
   const cids: string[] = []
   for await (const { cid } of pins) {
     if (cids.length === maxNamed) return `${cids.join(', ')} and more pins`
@@ -34,15 +39,39 @@ async function firstCids (pins: AsyncIterable<{ readonly cid: string }>): Promis
   return cids.join(', ')
 }
 
-/** Rejects if the peer is running and holds the last replica of a pin. */
+/**
+ * Has other servers hash their copies of what the peer holds, and returns the first pins for which that failed.
+ */
+async function lastAfterChecks (
+  components: DrainRemovalComponents,
+  peer: PeerId,
+  options: AbortOptions
+): Promise<readonly BlockedPin[]> {
+  const evidence = components.evidenceFor(peer)
+  for (let round = 1;; round++) {
+    const survey = new DrainSurvey(components, peer, options)
+    const last: BlockedPin[] = []
+    let isUnhashed = false
+    for await (const pin of survey.lastReplicas(new Set(), evidence.isHashed)) {
+      if (pin.reason === notHashed && round <= maxRounds) isUnhashed = true
+      else if (last.push(pin) > maxNamed) break
+    }
+    evidence.statusOnly = survey.statusOnly
+    if (last.length > 0 || !isUnhashed) return last
+    await raceSignal(evidence.collect(new Set()), options.signal)
+  }
+}
+
+/** Rejects if the peer is running and holds the last replica of a pin. With `byStatus`, no blocks are checked. */
 export async function requireOtherReplicas (
   components: DrainRemovalComponents,
   peer: PeerId,
   options: AbortOptions,
-  survey = new DrainSurvey(components, peer, options)
+  byStatus = false
 ): Promise<void> {
+  const survey = new DrainSurvey(components, peer, options)
   if (!await survey.isRunning()) return
-  const last = await firstCids(survey.lastReplicas())
+  const last = await firstCids(byStatus ? survey.lastReplicas() : await lastAfterChecks(components, peer, options))
   if (last === '') return
   const id = peer.toString()
   const remedy = components.repairs()
@@ -72,7 +101,7 @@ export async function removeSafely (
         `peer ${id} is running and still holds ${allocated}. Run "peers drain --wait ${id}" first. To remove the peer now, at the risk of losing content, use "peers rm --force"`
       )
     }
-    await requireOtherReplicas(components, peer, options, survey)
+    await requireOtherReplicas(components, peer, options)
   }
   if (consensus.name === 'crdt') {
     const member = membership.all().find((each) => each.id.equals(peer))
@@ -88,12 +117,15 @@ export async function removeSafely (
   await afterRemoval(components, peer)
 }
 
-/** Drains a removed peer if pins still name it, and otherwise ends its drain. Never rejects. */
+/** Tells the other servers of a removal, and drains the peer if pins still name it. Never rejects. */
 export async function afterRemoval (components: DrainRemovalComponents, peer: PeerId): Promise<void> {
-  const { repairs, draining, record, log } = components
+  const { repairs, draining, record, log, consensus } = components
   try {
     const isHolder = repairs() && await new DrainSurvey(components, peer, {}).anyAllocated() !== undefined
-    if (isHolder || draining().has(peer.toString())) await record(peer, isHolder ? 'removed' : 'ended')
+    if (isHolder) await record(peer, 'removed')
+    // With Raft, the log tells the other servers.
+    else if (consensus.name === 'crdt' && !components.options.followerMode) await record(peer, 'gone')
+    else if (draining().has(peer.toString())) await record(peer, 'ended')
   } catch (error) {
     log.warn(
       `failed to drain the removed peer ${peer.toString()}, so repair waits for the grace period:`,

@@ -5,6 +5,14 @@ export interface BlockedPin {
   readonly reason: string
 }
 
+/** The progress of the checks that other servers make before the peer's copies are given up. */
+export interface Verification {
+  readonly pins: number
+  readonly checked: number
+  /** The bytes that the running checks have read. */
+  readonly bytes: number
+}
+
 export interface DrainStatus {
   readonly peer: string
   /** True if the peer gets no new pins, and its pins are moved to other peers. */
@@ -24,7 +32,13 @@ export interface DrainStatus {
    * Undefined while `allocated` is not 0, because the check needs a request for each of them.
    */
   readonly unconfirmed: number | undefined
-  /** The number of pins that cannot leave the peer at present. It includes the unconfirmed ones. */
+  /** True if the drain cannot complete, because changes of the pinset have been missing for the grace period. */
+  readonly hasGap?: boolean | undefined
+  /** Set while other servers hash their copies. The pins that they have not checked yet count as unconfirmed. */
+  readonly verification?: Verification | undefined
+  /** The number of pins that only Go peers or earlier releases confirm, which report a status but check no blocks. */
+  readonly statusOnly?: number | undefined
+  /** The number of pins that cannot leave the peer at present. It includes those that no other server confirms. */
   readonly blocked: number
   /** The first 100 blocked pins. */
   readonly blockedPins: readonly BlockedPin[]

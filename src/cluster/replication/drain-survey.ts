@@ -5,13 +5,21 @@ import { mapInOrder } from '../../async/concurrently.ts'
 import { within } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
 import type { PinJson } from '../../pin/pin-json.ts'
-import { pinWith } from '../../pin/pin.ts'
 import { needsReplicas } from '../../replication/scanner.ts'
 import { responseTimeout } from '../../rpc/rpc.ts'
 import { timedCall } from '../../rpc/timed-call.ts'
 import type { PeerContext } from '../components.ts'
-import { ReplicaCheck } from '../pins/replica-check.ts'
+import { Holders, maxServers } from '../holders/holders.ts'
+import type { Members } from '../members/members.ts'
 import type { BlockedPin } from './drain-status.ts'
+
+export interface SurveyComponents extends PeerContext {
+  readonly holders: Holders
+  readonly membership: Pick<Members, 'isClockReliable'>
+}
+
+/** Returns true if a holder has hashed its copy of a pin. */
+type IsHashed = (holder: PeerId, cid: string) => boolean
 
 /** A pin that the peer may hold, with the other peers that should have it too. */
 interface Copy extends BlockedPin {
@@ -19,8 +27,7 @@ interface Copy extends BlockedPin {
   readonly isRetained?: boolean
 }
 
-/** Maximum number of servers that are asked for a pin with factor -1. */
-const maxServers = 16
+export const notHashed = 'no other server has hashed its copy yet'
 const anyCid = CID.parse('bafkqaaa')
 
 /** Returns true if the remote peer sent the error, for example because it lacks the method or denies the call. */
@@ -28,23 +35,25 @@ const isResponse = (error: unknown): boolean =>
   error instanceof Error && error.name === 'RpcError' && 'kind' in error && error.kind !== 'client'
 
 export class DrainSurvey {
-  readonly #components: PeerContext
+  readonly holders: Holders
+  /** The number of pins that `lastReplicas` has found confirmed only by Go peers or earlier releases. */
+  statusOnly = 0
+  readonly #components: SurveyComponents
   readonly #peer: PeerId
   readonly #id: string
   readonly #options: AbortOptions
-  readonly #replicas: ReplicaCheck
   /** The peers with a valid ping, by ID. */
   readonly #online: ReadonlyMap<string, PeerId>
   readonly #retains = new Map<string, boolean>()
   #responds: Promise<boolean> | undefined
   #reportsStatus = true
 
-  constructor (components: PeerContext, peer: PeerId, options: AbortOptions) {
+  constructor (components: SurveyComponents, peer: PeerId, options: AbortOptions) {
     this.#components = components
     this.#peer = peer
     this.#id = peer.toString()
     this.#options = options
-    this.#replicas = new ReplicaCheck(components)
+    this.holders = new Holders(components)
     this.#online = new Map(components.monitor.latestValid('ping').map((ping) => [ping.peer.toString(), ping.peer]))
   }
 
@@ -85,24 +94,41 @@ export class DrainSurvey {
     return true
   }
 
-  /** Yields the pins that the peer may hold, and that no other server confirms. The `ignored` servers do not count. */
-  async *lastReplicas (ignored: ReadonlySet<string> = new Set()): AsyncGenerator<BlockedPin> {
-    const checked = mapInOrder(this.#copies(ignored), async (copy) => await this.#isLast(copy) ? copy : undefined)
-    for await (const copy of checked) if (copy !== undefined) yield { cid: copy.cid, reason: copy.reason }
+  /**
+   * Yields the pins that the peer may hold, and that no other server confirms. The `ignored` servers do not count. With
+   * `isHashed`, a pin for which only the evidence is missing is yielded with the reason `notHashed`.
+   */
+  async *lastReplicas (ignored: ReadonlySet<string> = new Set(), isHashed?: IsHashed): AsyncGenerator<BlockedPin> {
+    const checked = mapInOrder(this.copies(ignored), async (copy) => ({
+      cid: copy.cid,
+      reason: await this.#reasonToKeep(copy, isHashed)
+    }))
+    for await (const { cid, reason } of checked) if (reason !== undefined) yield { cid, reason }
+  }
+
+  /** Returns the reason why the reconciler cannot take an allocated pin from the peer, if an audit is that reason. */
+  awaitedAudit ({ cid, allocations }: PinJson): string | undefined {
+    const admission = this.#components.admission?.()
+    const holder = allocations?.find((id) => id !== this.#id && admission?.audit(id, cid) === 'unproven')
+    return holder && `waiting for an audit of the holder ${holder}`
   }
 
   async *#pins (): AsyncGenerator<readonly PinJson[]> {
-    const { consensus: { log: { pinset } }, clock } = this.#components
-    const now = clock.now()
+    const { consensus: { log: { pinset } }, clock, membership } = this.#components
+    // A wrong clock must not make pins look expired.
+    const now = membership.isClockReliable() ? clock.now() : -Infinity
     for await (const pins of pinset.listed(this.#options)) yield pins.filter((pin) => needsReplicas(pin, now))
   }
 
-  async *#copies (ignored: ReadonlySet<string>): AsyncGenerator<Copy> {
-    const { monitor, consensus: { trust, log: { pinset } } } = this.#components
+  /** Yields the pins that the peer may hold, each with the other peers that should have it. */
+  async *copies (ignored: ReadonlySet<string>): AsyncGenerator<Copy> {
+    const { consensus: { trust, log: { pinset } } } = this.#components
     const others = (ids: Iterable<string>): readonly PeerId[] =>
       [...ids].flatMap((id) => id === this.#id || ignored.has(id) ? [] : this.#online.get(id) ?? [])
-    const servers = others(this.#online.keys()).filter((peer) => monitor.latestPing(peer)?.light !== true)
-      .sort((one, other) => Number(trust.isTrusted(other)) - Number(trust.isTrusted(one))).slice(0, maxServers)
+    const isOther = (peer: PeerId): boolean => others([peer.toString()]).length > 0
+    const servers = [true, false].flatMap((isTrusted) =>
+      this.#components.holders.servers((peer) => isOther(peer) && trust.isTrusted(peer) === isTrusted)
+    ).slice(0, maxServers)
     for await (const pins of this.#pins()) {
       for (const { cid, allocations, replication_factor_max: max } of pins) {
         if (max < 0) yield { cid, others: servers, reason: 'no other server confirms this pin with factor -1' }
@@ -138,19 +164,34 @@ export class DrainSurvey {
     return cids
   }
 
-  async #isLast ({ cid: text, others, isRetained = false }: Copy): Promise<boolean> {
-    const cid = CID.parse(text)
-    const elsewhere = { ...pinWith(cid, { replicationFactorMin: 1, replicationFactorMax: 1 }), allocations: others }
-    if (await this.#replicas.reasonToRetain(elsewhere, this.#options) === undefined) return false
-    return isRetained || await this.#mayHold(cid)
+  /** Returns true unless a holder that has hashed the pin still has it, or the peer itself lacks it. */
+  async needsEvidence (copy: Copy, isHashed: IsHashed): Promise<boolean> {
+    const hashed = copy.others.filter((peer) => isHashed(peer, copy.cid))
+    return !await this.#isPinnedBy(copy.cid, hashed) && await this.mayHold(copy)
+  }
+
+  async #isPinnedBy (cid: string, peers: readonly PeerId[]): Promise<boolean> {
+    return (await this.holders.confirm(CID.parse(cid), peers, 1, { ...this.#options, isExempt: () => true })).isEnough
+  }
+
+  async #reasonToKeep (copy: Copy, isHashed: IsHashed = () => true): Promise<string | undefined> {
+    const { cid, others } = copy
+    const current = others.filter((peer) => this.holders.verifies(peer))
+    if (await this.#isPinnedBy(cid, current.filter((peer) => isHashed(peer, cid)))) return undefined
+    const isUnhashed = await this.#isPinnedBy(cid, current.filter((peer) => !isHashed(peer, cid)))
+    if (!isUnhashed && await this.#isPinnedBy(cid, others.filter((peer) => !current.includes(peer)))) {
+      return void this.statusOnly++
+    }
+    return !await this.mayHold(copy) ? undefined : isUnhashed ? notHashed : copy.reason
   }
 
   /**
    * Returns false only if the peer reports that it lacks the content. `cluster_error` means that its IPFS is down, so
    * it may still have the content.
    */
-  async #mayHold (cid: CID): Promise<boolean> {
-    if (!this.#reportsStatus || !await this.isRunning()) return true
+  async mayHold ({ cid: text, isRetained = false }: Copy): Promise<boolean> {
+    const cid = CID.parse(text)
+    if (isRetained || !this.#reportsStatus || !await this.isRunning()) return true
     try {
       const { status } = await timedCall(this.#components, this.#peer, 'PinTracker.Status', cid, this.#options)
       return status === 'pinned' || status === 'cluster_error'

@@ -2,17 +2,17 @@
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import { Mutex } from '../../async/mutex.ts'
-import { within } from '../../async/signals.ts'
-import { type AbortOptions, errorText, every, type Startable } from '../../component.ts'
+import { pauseFor, TimeoutError, withAnySignal, within } from '../../async/signals.ts'
+import { type AbortOptions, errorText, every, monotonicTime, type Startable } from '../../component.ts'
 import { FollowerModeError } from '../../errors.ts'
 import { isSynchronized } from '../../records/progress.ts'
 import type { DrainRecord } from '../../rpc/methods.ts'
 import { responseTimeout } from '../../rpc/rpc.ts'
 import type { Store } from '../../store/store.ts'
 import type { RemoveOptions } from '../cluster.ts'
-import type { PeerContext } from '../components.ts'
 import type { Members } from '../members/members.ts'
 import { DrainCleanup } from './drain-cleanup.ts'
+import { DrainEvidence } from './drain-evidence.ts'
 import { DrainExchange } from './drain-exchange.ts'
 import { DrainRecords, type DrainState } from './drain-records.ts'
 import {
@@ -24,7 +24,7 @@ import {
   requireOtherReplicas
 } from './drain-removal.ts'
 import type { BlockedPin, DrainStatus } from './drain-status.ts'
-import { DrainSurvey } from './drain-survey.ts'
+import { DrainSurvey, notHashed, type SurveyComponents } from './drain-survey.ts'
 
 /** The reconciler, which moves the pins of draining peers. It may run on another server. */
 export interface DrainReconciler {
@@ -32,16 +32,22 @@ export interface DrainReconciler {
   active: () => string | undefined
   /** Lists the pins of the whole cluster that cannot be repaired. */
   blocked: (options: AbortOptions) => AsyncIterable<BlockedPin>
+  /** Returns true if the history of the pinset has a gap, so that no holder is removed. */
+  hasGap: () => boolean
   requestScan: () => void
 }
 
-export interface DrainsComponents extends PeerContext {
+export interface DrainsComponents extends SurveyComponents {
   readonly store?: Store | undefined
-  readonly membership: Pick<Members, 'all' | 'left' | 'forget'>
+  readonly membership: Pick<Members, 'all' | 'left' | 'forget' | 'isClockReliable'>
   readonly reconciler: DrainReconciler
 }
 
 const maxListed = 100
+/** How long a status request waits for the checks of other servers, in ms. */
+const longestWait = 2000
+/** How long evidence outlasts a removal, in ms, so that its client can ask what the removal relied on. */
+const evidenceGrace = 30_000
 
 export class Drains implements Startable {
   readonly #components: DrainsComponents & DrainRemovalComponents
@@ -50,16 +56,26 @@ export class Drains implements Startable {
   readonly #abort = new AbortController()
   /** Two concurrent removals could each rely on the replicas of the other peer. */
   readonly #removals = new Mutex()
+  /** By peer ID. */
+  readonly #evidence = new Map<string, DrainEvidence>()
+  #removing: string | undefined
   #running = Promise.resolve()
 
   constructor (components: DrainsComponents) {
     const { options, reconciler } = components
-    this.#records = new DrainRecords({ ...components, onChange: () => reconciler.requestScan() })
+    this.#records = new DrainRecords({
+      ...components,
+      onChange: () => {
+        this.#expireEvidence()
+        reconciler.requestScan()
+      }
+    })
     this.#exchange = new DrainExchange(components, this.#records)
     this.#components = {
       ...components,
       repairs: () => !options.followerMode && (options.replicationRepair || reconciler.active() !== undefined),
       draining: () => this.draining(),
+      evidenceFor: (peer) => this.#evidenceFor(peer),
       record: async (peer, state) => await this.#record(peer, state)
     }
   }
@@ -69,6 +85,7 @@ export class Drains implements Startable {
     await this.#records.load()
     const cleanup = new DrainCleanup(this.#components, this.#records)
     this.#running = every(clock, monitorPingInterval, async (options) => {
+      this.#expireEvidence()
       if (followerMode || this.#records.all().length === 0) return
       await this.#exchange.catchUp(options)
       await cleanup.run(options)
@@ -80,7 +97,7 @@ export class Drains implements Startable {
 
   async stop (): Promise<void> {
     this.#abort.abort(new Error('the peer is stopping'))
-    await this.#running
+    await Promise.all([this.#running, ...Array.from(this.#evidence.values(), async (each) => await each.stop())])
   }
 
   draining (): ReadonlySet<string> {
@@ -120,45 +137,115 @@ export class Drains implements Startable {
     const survey = new DrainSurvey(this.#components, peer, options)
     const draining = this.draining().has(peer.toString())
     let [allocated, unprotected, blocked] = [0, 0, 0]
+    const blockedPins: BlockedPin[] = []
+    const block = (pin: BlockedPin): void => {
+      if (blocked++ < maxListed) blockedPins.push(pin)
+    }
+    const hasGap = draining && reconciler.hasGap()
     for await (const pin of survey.allocated()) {
       allocated++
       if (await survey.lacksRetention(pin)) unprotected++
+      const reason = hasGap ? 'the history of the pinset has a gap' : draining ? survey.awaitedAudit(pin) : undefined
+      if (reason !== undefined) block({ cid: pin.cid, reason })
     }
-    const blockedPins: BlockedPin[] = []
-    const pins = allocated === 0 ? survey.lastReplicas(this.draining()) : this.#blocked(peer, options)
-    for await (const pin of pins) if (blocked++ < maxListed) blockedPins.push(pin)
+    const evidence = draining ? this.#evidenceFor(peer) : this.#evidence.get(peer.toString())
+    if (draining && allocated === 0) await this.#briefly(this.#evidenceFor(peer).collect(this.draining()), options)
+    const verification = evidence?.progress
+    let unhashed = verification === undefined ? 0 : Math.max(1, verification.pins - verification.checked)
+    if (allocated > 0 && blocked === 0) { for await (const pin of this.#blocked(peer, options)) block(pin) }
+    if (allocated === 0 && verification === undefined) {
+      for await (const pin of survey.lastReplicas(this.draining(), draining ? evidence?.isHashed : undefined)) {
+        if (pin.reason === notHashed) unhashed++
+        else block(pin)
+      }
+    }
     return {
+      verification,
+      statusOnly: draining && allocated === 0 ? survey.statusOnly : evidence?.statusOnly ?? 0,
+      hasGap,
       peer: peer.toString(),
       draining,
       // Missing parts of the pinset may name the peer.
-      complete: draining && allocated + blocked === 0 && isSynchronized(consensus.progress()),
+      complete: draining && allocated + blocked + unhashed === 0 && isSynchronized(consensus.progress()),
       online: await survey.isRunning(),
       reconciler: reconciler.active(),
       allocated,
       unprotected,
-      unconfirmed: allocated === 0 ? blocked : undefined,
+      unconfirmed: allocated === 0 ? blocked + unhashed : undefined,
       blocked,
       blockedPins
     }
   }
 
   async remove (peer: PeerId, options: RemoveOptions, remove: () => Promise<void>): Promise<void> {
-    await this.#removals.run(async () => await removeSafely(this.#components, peer, options, remove))
+    await this.#whileRemoving(peer, async () => await removeSafely(this.#components, peer, options, remove))
   }
 
   /**
-   * Runs `remove` for a peer that leaves by itself, or that a Go peer removes. Neither can drain first or force the
-   * removal, so it is refused only for a last replica. The check has a time limit, because a shutdown waits for it.
+   * Runs `remove` when this peer leaves by itself. It cannot drain first or force the removal, so that is refused only for
+   * a last replica. The check relies on statuses and has a time limit, because a shutdown waits for it.
    */
-  async leave (peer: PeerId, remove: () => Promise<void>): Promise<void> {
+  async leave (remove: () => Promise<void>): Promise<void> {
+    await this.#removeInTime(this.#components.self, remove, true)
+  }
+
+  /** Like `leave`, for a peer that a Go peer removes. That needs evidence. */
+  async removeForGo (peer: PeerId, remove: () => Promise<void>): Promise<void> {
+    await this.#whileRemoving(peer, async () => await this.#removeInTime(peer, remove, false))
+  }
+
+  async #removeInTime (peer: PeerId, remove: () => Promise<void>, byStatus: boolean): Promise<void> {
     await within(
       this.#components.clock,
       responseTimeout,
       { signal: this.#abort.signal },
-      async (limited) => await requireOtherReplicas(this.#components, peer, limited)
-    )
+      async (limited) => await requireOtherReplicas(this.#components, peer, limited, byStatus)
+    ).catch((error: unknown) => {
+      if (byStatus || !(error instanceof TimeoutError)) throw error
+      throw new DrainRefusedError(
+        'the other servers are still checking their copies. Run "peers rm" on a pinswarm peer'
+      )
+    })
     await remove()
     await afterRemoval(this.#components, peer)
+  }
+
+  async #whileRemoving (peer: PeerId, work: () => Promise<void>): Promise<void> {
+    await this.#removals.run(async () => {
+      this.#removing = peer.toString()
+      await work().finally(() => {
+        this.#expireEvidence()
+        this.#removing = undefined
+      })
+    })
+  }
+
+  #evidenceFor (peer: PeerId): DrainEvidence {
+    const evidence = this.#evidence.get(peer.toString()) ?? new DrainEvidence(this.#components, peer)
+    evidence.usedAt = monotonicTime(this.#components.clock)
+    this.#evidence.set(peer.toString(), evidence)
+    return evidence
+  }
+
+  /** Discards the evidence for peers that are neither draining nor being removed. */
+  #expireEvidence (): void {
+    const now = monotonicTime(this.#components.clock)
+    for (const [id, evidence] of this.#evidence) {
+      if (id === this.#removing || this.draining().has(id)) evidence.usedAt = now
+      else if (now - evidence.usedAt >= evidenceGrace && this.#evidence.delete(id)) void evidence.stop()
+    }
+  }
+
+  /** Waits for `work`, which continues in the background if it takes long. */
+  async #briefly (work: Promise<void>, { signal }: AbortOptions): Promise<void> {
+    const ended = new AbortController()
+    void work.catch((error: unknown) => {
+      this.#components.log.debug('failed to check the copies of a draining peer:', errorText(error))
+    }).finally(() => ended.abort())
+    await withAnySignal(
+      [ended.signal, signal],
+      async (either) => await pauseFor(this.#components.clock, longestWait, either)
+    )
   }
 
   async *#blocked (peer: PeerId, options: AbortOptions): AsyncGenerator<BlockedPin> {
@@ -177,7 +264,8 @@ export class Drains implements Startable {
 
   async #record (peer: PeerId, state: DrainState): Promise<void> {
     await this.#records.set(peer, state)
-    this.#components.log.info(`${state === 'ended' ? 'stopped' : 'started'} draining peer ${peer.toString()}`)
+    const verb = state === 'gone' ? 'removed' : state === 'ended' ? 'stopped draining' : 'started draining'
+    this.#components.log.info(`${verb} peer ${peer.toString()}`)
     await this.#exchange.withAll({ signal: this.#abort.signal })
   }
 }

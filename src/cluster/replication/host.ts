@@ -1,8 +1,11 @@
 /** Connects the reconciler to the pinset, the monitor and the RPC client of a peer. */
+import { CID } from 'multiformats/cid'
+import { Semaphore } from '../../async/semaphore.ts'
+import { within } from '../../async/signals.ts'
 import { type AbortOptions, errorText, monotonicTime } from '../../component.ts'
 import { peerIdFromText } from '../../encoding/peer-ids.ts'
 import type { Metric } from '../../monitor/metric.ts'
-import type { PinJson } from '../../pin/pin-json.ts'
+import { type PinJson, pinToJson } from '../../pin/pin-json.ts'
 import { isSynchronized } from '../../records/progress.ts'
 import type {
   PeerFacts,
@@ -15,12 +18,21 @@ import type {
 import { activeAmong } from '../../replication/reconciler.ts'
 import { timedCall } from '../../rpc/timed-call.ts'
 import type { PeerContext } from '../components.ts'
+import type { Holders } from '../holders/holders.ts'
+import { statusRequests } from '../holders/status-requests.ts'
+import type { Acceptance } from '../members/acceptance.ts'
 import { clockLead } from '../members/clock-skew.ts'
 import { exclusionOf } from '../pins/candidates.ts'
+import { shardsOf } from '../pins/shards.ts'
 import type { Member } from '../types.ts'
-import { holderRequests } from './holder-requests.ts'
 
 export interface HostComponents extends PeerContext {
+  readonly holders: Holders
+  readonly acceptance: Acceptance
+  /** Returns true if changes have been missing for the grace period. @default false */
+  readonly isGapOverdue?: (() => boolean) | undefined
+  /** Returns true while this peer has not run long enough to know all other peers. @default false */
+  readonly isStarting?: (() => boolean) | undefined
   readonly members: () => readonly Member[]
   /** Returns true once the peer publishes its ping. */
   readonly isReady: () => boolean
@@ -28,14 +40,10 @@ export interface HostComponents extends PeerContext {
   readonly draining?: (() => ReadonlySet<string>) | undefined
 }
 
-/** A CID whose status any peer can report without work. */
-const emptyCid = 'bafkqaaa'
-
-const presenceOf = ({ id, state, kind }: Member): PeerPresence => ({
-  id: id.toString(),
-  online: state === 'present',
-  light: kind === 'tab'
-})
+/** The number of pins whose holders are asked for evidence at once. */
+const concurrentChecks = 16
+/** Timeout in ms for fetching a list of shards. After a failure, none is fetched for ten times as long. */
+const listTimeout = 3000
 
 function bytesOf (metric: Metric | undefined): number {
   const bytes = Number(metric?.value)
@@ -48,7 +56,8 @@ export class PeerHost implements ReconcilerHost {
   readonly #requests: StatusRequests
   /** The used plus free space of peers, in bytes. No metric contains both. */
   readonly #capacities = new Map<string, number>()
-  #isAccepted = false
+  readonly #checks = new Semaphore(concurrentChecks)
+  #listFailedAt = -Infinity
   readonly self: string
   readonly clock: ReconcilerHost['clock']
   readonly monotonic: () => number
@@ -59,7 +68,7 @@ export class PeerHost implements ReconcilerHost {
   constructor (components: HostComponents) {
     const { self, clock, random, draining = () => new Set<string>() } = components
     this.#components = components
-    this.#requests = holderRequests(components)
+    this.#requests = statusRequests(components)
     this.self = self.toString()
     this.clock = clock
     this.monotonic = () => monotonicTime(clock)
@@ -90,7 +99,54 @@ export class PeerHost implements ReconcilerHost {
     await this.#components.consensus.log.reconciliation?.write(pin, expected, options) ?? false
 
   /** Like `peers`, without the cost of reading the metrics. */
-  presence = (): readonly PeerPresence[] => this.#components.members().map(presenceOf)
+  presence = (): readonly PeerPresence[] => this.#components.members().map((member) => this.#presenceOf(member))
+
+  #presenceOf ({ id, state, kind }: Member): PeerPresence {
+    const { partial, storageFailed } = this.#components.monitor.latestPing(id) ?? {}
+    const online = state === 'present'
+    return {
+      id: id.toString(),
+      online,
+      light: kind === 'tab',
+      partial,
+      storageFailed: online && storageFailed,
+      awaited: state === 'awaited'
+    }
+  }
+
+  isStarting = (): boolean => this.#components.isStarting?.() === true
+
+  partsOf: NonNullable<ReconcilerHost['partsOf']> = async ({ reference }, options) => {
+    const { connector, consensus: { log: { pinset } } } = this.#components
+    const pinOf = async (cid: CID): Promise<PinJson | undefined> => {
+      const pin = await pinset.get(cid, options)
+      return pin && pinToJson(pin)
+    }
+    const list = reference === null ? undefined : await pinOf(CID.parse(reference))
+    if (list === undefined) return [undefined]
+    const blockGet = async (cid: CID): Promise<Uint8Array> =>
+      await connector.blockGetLocal(cid, options) ?? await this.#fetchList(cid, options)
+    const shards = await shardsOf({ blockGet }, CID.parse(list.cid), options).catch(() => undefined)
+    return shards && [list, ...await Promise.all(shards.map(pinOf))]
+  }
+
+  async #fetchList (cid: CID, options: AbortOptions): Promise<Uint8Array> {
+    const { connector, clock } = this.#components
+    if (this.monotonic() - this.#listFailedAt < 10 * listTimeout) throw new Error('another list has just failed')
+    return await within(clock, listTimeout, options, async (limited) => await connector.blockGet(cid, limited))
+      .catch((error: unknown) => {
+        this.#listFailedAt = this.monotonic()
+        throw error
+      })
+  }
+
+  verify: NonNullable<ReconcilerHost['verify']> = async (cid, holders, options) => {
+    await this.#checks.acquire()
+    const { isEnough, isChecking } = await this.#components.holders
+      .confirm(CID.parse(cid), holders.map(peerIdFromText), holders.length, options)
+      .finally(() => this.#checks.release())
+    return isEnough ? 'confirmed' : isChecking ? 'checking' : 'failed'
+  }
 
   peers = (): readonly PeerFacts[] => {
     const { monitor, allocator: { metricNames }, consensus: { trust }, members } = this.#components
@@ -100,7 +156,7 @@ export class PeerHost implements ReconcilerHost {
     const domain = metricNames.find((name) => name.startsWith('tag:')) ?? 'tag:group'
     const admission = this.#components.admission?.()
     return members().map((member) => {
-      const presence = presenceOf(member)
+      const presence = this.#presenceOf(member)
       const metric = (name: string): Metric | undefined => metrics.get(presence.id)?.find((each) => each.name === name)
       const capacity = this.#capacities.get(presence.id) ?? 0
       const left = metricNames.includes('freespace')
@@ -136,19 +192,25 @@ export class PeerHost implements ReconcilerHost {
   }
 
   /** Returns the active reconciler according to the pings. */
-  active = (): string | undefined => {
-    const { monitor, consensus: { trust }, members } = this.#components
+  active = (): string | undefined => this.#first('reconciler')
+
+  /** Returns the server that asks the holders for the report, so that the others need not. */
+  reporter = (): string | undefined => this.active() ?? this.#first('verifies')
+
+  #first (flag: 'reconciler' | 'verifies'): string | undefined {
+    const { monitor, consensus: { trust }, members, self } = this.#components
     return activeAmong(
-      members().filter(({ id }) => monitor.latestPing(id)?.reconciler === true)
-        .map((member) => ({ ...presenceOf(member), trusted: trust.isTrusted(member.id), candidate: true }))
+      members().filter(({ id }) => monitor.latestPing(id)?.[flag] === true)
+        .filter(({ id }) => flag === 'reconciler' || !id.equals(self) || trust.includesSelf?.() !== false)
+        .map((member) => ({ ...this.#presenceOf(member), trusted: trust.isTrusted(member.id), candidate: true }))
     )
   }
 
-  unfinished = async (peer: string, options: AbortOptions): Promise<StatusResponse> => {
+  unfinished = async (peer: string, options: AbortOptions, withSkipped?: boolean): Promise<StatusResponse> => {
     const { allocator, options: { replicationRebalance } } = this.#components
     const needsCapacity = replicationRebalance || !allocator.metricNames.includes('freespace')
     const [response] = await Promise.all([
-      this.#requests.unfinished(peer, options),
+      this.#requests.unfinished(peer, options, withSkipped),
       needsCapacity && this.#measure(peer, options)
     ])
     return response
@@ -171,28 +233,19 @@ export class PeerHost implements ReconcilerHost {
   }
 
   mayReconcile = (): boolean => {
-    const { consensus, options, isReady, admission } = this.#components
+    const { consensus, options, isReady, admission, acceptance } = this.#components
     return options.replicationRepair && !options.followerMode && consensus.log.reconciliation !== undefined && isReady()
-      && admission?.()?.isAuditor !== false && (this.#isAccepted || consensus.trust.includesSelf?.() !== false)
-  }
-
-  /**
-   * If this peer is not in its own list of trusted peers, checks whether a peer in that list accepts its requests.
-   * Otherwise the cluster would ignore its writes. Returns false if no such peer has responded.
-   */
-  checkAcceptance = async (options: AbortOptions): Promise<boolean> => {
-    const { consensus: { trust }, members, self } = this.#components
-    if (trust.includesSelf?.() !== false) return true
-    const trusted = members().filter(({ id, state }) => state === 'present' && !id.equals(self) && trust.isTrusted(id))
-    const responses = await Promise.all(
-      trusted.map(async ({ id }) => await this.statuses(id.toString(), [emptyCid], options))
-    )
-    if (responses.every((response) => response === 'silent')) return false
-    this.#isAccepted = responses.some((response) => typeof response !== 'string')
-    return true
+      && admission?.()?.isAuditor !== false
+      && (acceptance.known === 'accepted' || consensus.trust.includesSelf?.() !== false)
   }
 
   isSynchronized = (): boolean => isSynchronized(this.#components.consensus.progress())
 
-  isCurrent = (): boolean => this.isSynchronized() && (clockLead(this.#components) ?? 0) === 0
+  isCurrent = (): boolean => this.isSynchronized() && !this.#isAhead()
+
+  hasGap = (): boolean => this.#components.isGapOverdue?.() === true && !this.#isAhead()
+
+  #isAhead (): boolean {
+    return (clockLead(this.#components) ?? 0) > 0
+  }
 }

@@ -1,20 +1,18 @@
 /** Provides the inventory of a server. It is built on request, and dropped when nobody has asked for a while. */
-import { CID } from 'multiformats/cid'
 import { pauseFor, withAnySignal } from '../../async/signals.ts'
 import { errorText } from '../../component.ts'
 import { formatTime } from '../../encoding/go/json-time.ts'
 import { peerIdFromText } from '../../encoding/peer-ids.ts'
-import type { SurveyPeer } from '../../replication/inventory/copy-survey.ts'
+import type { SurveyHost } from '../../replication/inventory/copy-survey.ts'
 import { FileSizes } from '../../replication/inventory/file-sizes.ts'
-import { FileTable, type TableHost } from '../../replication/inventory/file-table.ts'
+import { FileTable } from '../../replication/inventory/file-table.ts'
 import type { Inventory, InventoryFile } from '../../replication/inventory/report.ts'
 import type { ReplicationCaveat } from '../../replication/report.ts'
 import { restAfter, type Timing } from '../../replication/timing.ts'
 import type { RpcHandlers } from '../../rpc/rpc.ts'
 import { timedCall } from '../../rpc/timed-call.ts'
 import type { Store } from '../../store/store.ts'
-import { shardsOf } from '../pins/shards.ts'
-import { inventoryRequests } from './holder-requests.ts'
+import { statusRequests } from '../holders/status-requests.ts'
 import type { HostComponents, PeerHost } from './host.ts'
 
 export interface InventoryComponents extends HostComponents {
@@ -98,7 +96,7 @@ export class InventoryService {
       peers: Array.from(peers, ([id, held]) => {
         const { name = '', lastSeen } = members.get(id) ?? {}
         const seen = lastSeen === undefined ? null : formatTime(lastSeen)
-        return { id, peername: name, problem: table.survey.problemOf(id), last_seen: seen, ...held }
+        return { id, peername: name, problem: table.survey.view.problemOf(id), last_seen: seen, ...held }
       })
     }
   }
@@ -145,7 +143,7 @@ export class InventoryService {
   }
 
   #inputs (): string {
-    const servers = this.#peers().filter(({ light }) => !light)
+    const servers = this.#host.presence().filter(({ light }) => !light)
     return JSON.stringify([this.#host.pinsetVersion(), this.#components.caveats(), servers])
   }
 
@@ -175,35 +173,9 @@ export class InventoryService {
     })
   }
 
-  #peers (): readonly SurveyPeer[] {
-    const { members, monitor } = this.#components
-    return members().map(({ id, state, kind }) => ({
-      id: id.toString(),
-      online: state === 'present',
-      light: kind === 'tab',
-      awaited: state === 'awaited',
-      partial: monitor.latestPing(id)?.partial === true
-    }))
-  }
-
-  #tableHost (): TableHost {
-    const { self, clock, monotonic, pins, pinsetVersion, audit, isAccepted } = this.#host
-    const { connector, caveats } = this.#components
-    return {
-      self,
-      clock,
-      monotonic,
-      pins,
-      pinsetVersion,
-      audit,
-      isAccepted,
-      ...inventoryRequests(this.#components),
-      peers: () => this.#peers(),
-      isStarting: () => caveats().includes('starting'),
-      shardsOf: async (clusterDag, options) => {
-        const blockGet = async (cid: CID) => await connector.blockGetLocal(cid, options) ?? new Uint8Array()
-        return (await shardsOf({ blockGet }, CID.parse(clusterDag), options).catch(() => [])).map(String)
-      }
-    }
+  #tableHost (): SurveyHost {
+    const { self, clock, monotonic, pins, pinsetVersion, audit, isAccepted, isStarting, partsOf, presence } = this.#host
+    const host = { self, clock, monotonic, pins, pinsetVersion, audit, isAccepted, isStarting, partsOf }
+    return { ...host, ...statusRequests(this.#components), peers: presence }
   }
 }

@@ -86,7 +86,7 @@ export class Repair {
     const isOff = !this.#components.options.replicationRepair && !this.#isAnnounced && !this.#isActive
     if (isOff || !isReady()) return
     const now = this.#host.monotonic()
-    if (now - this.#acceptanceAt >= reconciler.timing.scan && await this.#host.checkAcceptance(options)) {
+    if (now - this.#acceptanceAt >= reconciler.timing.scan && await this.#components.acceptance.check() !== 'unknown') {
       this.#acceptanceAt = now
     }
     await this.#announce(options)

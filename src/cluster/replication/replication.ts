@@ -7,7 +7,6 @@ import { peerIdFromText } from '../../encoding/peer-ids.ts'
 import { FollowerModeError, InvalidValueError } from '../../errors.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { conflictOf } from '../../replication/conflicts.ts'
-import type { Findings } from '../../replication/health.ts'
 import type { Reconciler } from '../../replication/reconciler.ts'
 import { pinReplicationFromJson, replicationFromJson, replicationToJson } from '../../replication/report-json.ts'
 import type {
@@ -19,12 +18,15 @@ import type {
   ReplicationState
 } from '../../replication/report.ts'
 import { replicationCaveats, replicationStates } from '../../replication/report.ts'
-import { Reporter } from '../../replication/reporter.ts'
+import { Reporter, type ReporterFindings } from '../../replication/reporter.ts'
 import { type Timing, timingFor } from '../../replication/timing.ts'
 import type { RpcHandlers } from '../../rpc/rpc.ts'
 import { timedCall } from '../../rpc/timed-call.ts'
+import { CopyChecker } from '../holders/copy-checker.ts'
+import { statusRequests } from '../holders/status-requests.ts'
 import type { BlockedPin } from './drain-status.ts'
 import { Drains, type DrainsComponents } from './drains.ts'
+import { HistoryGaps } from './history-gaps.ts'
 import { PeerHost } from './host.ts'
 import { InventoryService } from './inventory.ts'
 import { Repair, type RepairComponents } from './repair.ts'
@@ -37,6 +39,9 @@ const startupPings = 3
 export class Replication implements Startable {
   /** The peer starts it earlier than this service, and stops it later. */
   readonly drains: Drains
+  /** The peer starts it before it serves requests. */
+  readonly copies: CopyChecker
+  readonly gaps: HistoryGaps
   readonly inventory: InventoryService
   readonly #components: ReplicationComponents
   readonly #timing: Timing
@@ -62,15 +67,36 @@ export class Replication implements Startable {
       reconciler: {
         active: () => this.active,
         blocked: (options) => this.#blocked(options),
+        hasGap: () => this.gaps.overdue > 0,
         requestScan: () => this.requestScan()
       }
     })
-    const host = this.#host = new PeerHost({ ...components, draining: () => this.drains.draining() })
-    const { self, clock, monotonic, pins, pinsetVersion, elements, contested, draining, presence: peers } = host
+    this.copies = new CopyChecker(components)
+    this.gaps = new HistoryGaps(components, this.#timing)
+    const host = this.#host = new PeerHost({
+      ...components,
+      draining: () => this.drains.draining(),
+      isGapOverdue: () => this.gaps.overdue > 0,
+      isStarting: () => this.#isStarting()
+    })
+    const { self, clock, monotonic, pins, pinsetVersion, elements, contested, draining, isStarting, partsOf } = host
     this.#reporter = new Reporter(
-      { self, clock, monotonic, pins, pinsetVersion, elements, contested, draining, peers },
+      {
+        self,
+        clock,
+        monotonic,
+        pins,
+        pinsetVersion,
+        elements,
+        contested,
+        draining,
+        isStarting,
+        partsOf,
+        peers: host.presence
+      },
       this.#timing,
-      this.#abort.signal
+      this.#abort.signal,
+      followerMode ? undefined : statusRequests(components)
     )
     const caveats = (): readonly ReplicationCaveat[] => this.#caveats()
     this.inventory = new InventoryService({ ...components, caveats }, host, this.#timing, this.#abort.signal)
@@ -89,24 +115,19 @@ export class Replication implements Startable {
 
   /** Serves the requests that other peers forward. They are never forwarded again. */
   get handlers (): RpcHandlers {
-    const active = (): Reconciler => {
-      const reconciler = this.#repair?.reconciler
-      if (reconciler?.findings === undefined) throw new Error('this peer is not the active reconciler')
-      return reconciler
-    }
+    const list = (state: ReplicationState, options: AbortOptions): AsyncIterable<PinReplication> =>
+      this.#ownList(state, options)
     return {
       ...this.inventory.handlers,
       'Replication.Drains': async (records) => await this.drains.exchange(records),
-      'Replication.Report': async (isFresh) => {
-        const report = await this.#ownReport(isFresh)
-        if (report === undefined) throw new Error('this peer is not the active reconciler')
-        return JSON.stringify(replicationToJson(report))
-      },
+      'Replication.Gaps': async () => this.gaps.givenUp,
+      'PinTracker.Check': async (request, call) => await this.copies.check(request, call),
+      'Replication.Report': async (isFresh) => JSON.stringify(replicationToJson(await this.#ownReport(isFresh))),
       'Replication.Pins': async function* (states, { signal }) {
         for await (const wanted of states) {
           const state = replicationStates.find((each) => each === wanted)
           if (state === undefined) throw new InvalidValueError('state', 'unknown replication state')
-          for await (const pin of active().list(state, { signal })) yield JSON.stringify(pin)
+          for await (const pin of list(state, { signal })) yield JSON.stringify(pin)
           return
         }
       }
@@ -117,6 +138,7 @@ export class Replication implements Startable {
     const { clock, log, options } = this.#components
     const { signal } = this.#abort
     const interval = Math.max(this.#timing.tick, Math.min(options.monitorPingInterval, this.#timing.scan))
+    await this.gaps.load()
     this.#startedAt = this.#host.monotonic()
     this.#running = Promise.all([
       this.#repair?.run(signal),
@@ -133,8 +155,8 @@ export class Replication implements Startable {
   }
 
   /**
-   * Makes the active reconciler scan, and returns its report. If that scan takes long, the report is that of the previous
-   * one. Falls back to a report from pings. Without `isFresh`, the last periodic scan is used.
+   * Returns the report of the active reconciler or, without one, of the server that asks the holders for all. If its
+   * scan takes long, the report is that of the previous one. Without `isFresh`, the last periodic scan is used.
    */
   async report (isFresh = true): Promise<ReplicationReport> {
     return await this.#report(isFresh)
@@ -142,9 +164,12 @@ export class Replication implements Startable {
 
   /** Lists the pins that `report` counts in a state. */
   async *list (state: ReplicationState, { signal }: AbortOptions = {}): AsyncGenerator<PinReplication> {
-    const { reconciler, basis } = await this.report()
-    if (reconciler === undefined || basis === 'pings') return yield* this.#reporter.list(state, { signal })
-    const lines = this.#components.rpc.stream(peerIdFromText(reconciler.id), 'Replication.Pins', [state], { signal })
+    const from = this.#host.reporter()
+    await this.report()
+    if (from === undefined || this.#fetched?.from !== from || this.#fetched.report === undefined) {
+      return yield* this.#ownList(state, { signal })
+    }
+    const lines = this.#components.rpc.stream(peerIdFromText(from), 'Replication.Pins', [state], { signal })
     for await (const line of lines) yield pinReplicationFromJson(parseJson(line))
   }
 
@@ -155,8 +180,9 @@ export class Replication implements Startable {
 
   /** Removes a reappeared pin, which may be a shard. Returns undefined, and removes nothing, for any other CID. */
   async removeReappeared (cid: CID, { signal }: AbortOptions = {}): Promise<Pin | undefined> {
-    const { consensus: { log }, options } = this.#components
+    const { consensus: { log }, options, acceptance } = this.#components
     if (options.followerMode) throw new FollowerModeError()
+    await acceptance.require({ signal })
     const pin = await log.pinset.get(cid, { signal })
     if (conflictOf(await this.#host.elements(cid.toString(), { signal }))?.kind !== 'reappeared') return undefined
     await log.delete(cid, { signal, unlessChanged: pin })
@@ -165,21 +191,47 @@ export class Replication implements Startable {
 
   /** Lists the blocked pins, unless the last scan found none. Polling a drain thus causes no scans while it runs well. */
   async *#blocked (options: AbortOptions): AsyncGenerator<BlockedPin> {
-    if (this.active === undefined || (await this.#report(false)).counts.blocked === 0) return
-    for await (const { cid, reason } of this.list('blocked', options)) yield { cid, reason: reason ?? 'unknown' }
+    if (this.active === undefined) return
+    const { counts } = await this.#report(false)
+    for (const state of (['blocked', 'unverified'] as const).filter((each) => counts[each] > 0)) {
+      for await (const { cid, reason } of this.list(state, options)) {
+        if (state === 'blocked') yield { cid, reason: reason ?? 'unknown' }
+        else if (reason === undefined) yield { cid, reason: 'a holder refuses status requests' }
+      }
+    }
   }
 
   async #report (isFresh: boolean): Promise<ReplicationReport> {
-    const { active } = this
-    const report = active === this.#host.self ? await this.#ownReport(isFresh) : await this.#fetch(active, isFresh)
-    return report ?? this.#present(await this.#reporter.findings(isFresh ? 0 : this.#timing.scan), active)
+    const from = this.#host.reporter()
+    const fetched = from === this.#host.self ? undefined : await this.#fetch(from, isFresh)
+    return fetched === undefined ? await this.#ownReport(isFresh) : this.#adopt(fetched)
   }
 
-  /** Returns undefined unless this peer is the active reconciler, and has completed a scan. */
-  async #ownReport (isFresh: boolean): Promise<ReplicationReport | undefined> {
-    if (isFresh) await this.#repair?.scan()
+  /** Without a reconciler, the advice on repair and the caveats must be those of this peer. */
+  #adopt (report: ReplicationReport): ReplicationReport {
+    if (report.reconciler !== undefined) return report
+    const own = this.#caveats()
+    const caveats = replicationCaveats.filter((caveat) => own.includes(caveat) || report.caveats.includes(caveat))
+    return { ...report, caveats, repair: this.#repairMode(), missingChanges: this.gaps.overdue }
+  }
+
+  async #ownReport (isFresh: boolean): Promise<ReplicationReport> {
+    const { active } = this
+    if (isFresh && active === this.#host.self) await this.#repair?.scan()
     const reconciler = this.#repair?.reconciler
-    return reconciler?.findings && this.#present(reconciler.findings, this.#host.self, reconciler)
+    return reconciler?.findings === undefined
+      ? this.#present(await this.#reporter.findings(isFresh ? 0 : this.#timing.scan), active)
+      : this.#present({ ...reconciler.findings, basis: 'statuses' }, this.#host.self, reconciler)
+  }
+
+  #ownList (state: ReplicationState, options: AbortOptions): AsyncIterable<PinReplication> {
+    const reconciler = this.#repair?.reconciler
+    return (reconciler?.findings === undefined ? this.#reporter : reconciler).list(state, options)
+  }
+
+  #repairMode (): ReplicationReport['repair'] {
+    const { followerMode, replicationRepair } = this.#components.options
+    return followerMode ? 'follower' : replicationRepair ? 'on' : 'off'
   }
 
   /** Requests another peer's report. Periodic checks do so every minute, or every 5 minutes while it fails. */
@@ -192,6 +244,8 @@ export class Replication implements Startable {
     try {
       const text = await timedCall(this.#components, peerIdFromText(from), 'Replication.Report', isFresh, { signal })
       report = replicationFromJson(asObject(parseJson(text), 'report'))
+      // A server that the holders refuse may know less than this peer can find out.
+      if (report.basis === 'pings') report = undefined
     } catch (error) {
       signal.throwIfAborted()
       this.#components.log.debug('failed to get the replication report of %s: %s', from, errorText(error))
@@ -201,11 +255,12 @@ export class Replication implements Startable {
   }
 
   #present (
-    { offline, draining, ...findings }: Findings,
+    { offline, draining, ...findings }: ReporterFindings,
     active: string | undefined,
     source?: Reconciler
   ): ReplicationReport {
-    const { options: { followerMode, replicationRepair }, members } = this.#components
+    const { members } = this.#components
+    const failed = new Set(this.#host.presence().flatMap(({ id, storageFailed }) => storageFailed === true ? id : []))
     const known = new Map(members().map((member) => [member.id.toString(), member]))
     const named = (id: string): NamedPeer => ({ id, name: known.get(id)?.name ?? '' })
     const ranked = (counts: Iterable<readonly [string, number]>): PeerPins[] =>
@@ -214,11 +269,15 @@ export class Replication implements Startable {
     return {
       ...findings,
       reconciler: active === undefined ? undefined : named(active),
-      basis: source === undefined ? 'pings' : 'statuses',
+      missingChanges: this.gaps.overdue,
       gracePeriod: this.#timing.grace,
-      repair: followerMode ? 'follower' : replicationRepair ? 'on' : 'off',
+      repair: this.#repairMode(),
       caveats: this.#caveats(),
-      offline: ranked(offline).map((peer) => ({ ...peer, lastSeen: known.get(peer.id)?.lastSeen })),
+      offline: ranked(offline).map((peer) => ({
+        ...peer,
+        lastSeen: known.get(peer.id)?.lastSeen,
+        storageFailed: failed.has(peer.id) || undefined
+      })),
       transfers: ranked(Array.from(transfers, ([id, { length }]) => [id, length])),
       queued: source?.queued ?? 0,
       draining: ranked(draining)
@@ -242,6 +301,7 @@ export class Replication implements Startable {
 
   async #check (): Promise<void> {
     this.inventory.expire()
+    await this.gaps.update({ signal: this.#abort.signal })
     if (this.#isStarting()) return
     const report = await this.#report(false)
     this.#counts = report.counts

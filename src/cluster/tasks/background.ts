@@ -4,6 +4,7 @@ import { errorText, every } from '../../component.ts'
 import type { Informer } from '../../informer/informer.ts'
 import type { Bootstrapping, PeerContext } from '../components.ts'
 import type { KuboFeeder } from '../ipfs/kubo-feeder.ts'
+import type { Acceptance } from '../members/acceptance.ts'
 import { duplicateCheckInterval, DuplicateIdentityDetector } from '../members/duplicate-identity.ts'
 import type { Members } from '../members/members.ts'
 import type { PeerDiscovery } from '../members/peer-discovery.ts'
@@ -34,6 +35,7 @@ export interface BackgroundComponents {
   readonly metrics: MetricsPublisher
   readonly peers: PeersService
   readonly maintenance: Maintenance
+  readonly acceptance: Acceptance
 }
 
 export interface AnnounceOptions extends AbortOptions {
@@ -265,6 +267,7 @@ export class Background implements Startable {
     repeat('ping', options.monitorPingInterval, true, async (abort) => {
       await metrics.publishPing(abort)
     })
+    repeat('trust check', options.monitorPingInterval, false, async () => await this.#components.acceptance.review())
     const duplicates = new DuplicateIdentityDetector(this.#components.context)
     repeat('duplicate identity check', duplicateCheckInterval, false, async (abort) => {
       await duplicates.check(abort)

@@ -4,12 +4,16 @@ import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import { conflictOf } from '../../replication/conflicts.ts'
 import type { PeerContext } from '../components.ts'
-import { clockLead, ClockSkewReporter } from '../members/clock-skew.ts'
+import type { Acceptance } from '../members/acceptance.ts'
+import { ClockSkewReporter } from '../members/clock-skew.ts'
+import type { Members } from '../members/members.ts'
 import { closestFor } from '../pins/closest-peer.ts'
 import type { PinPipeline } from '../pins/pin-pipeline.ts'
 
 type Components = Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'tracker' | 'clock' | 'log'> & {
-  readonly pipeline: PinPipeline
+  readonly pipeline: PinPipeline,
+  readonly members: Pick<Members, 'isClockReliable'>,
+  readonly acceptance: Pick<Acceptance, 'check'>
 }
 
 export interface MaintenanceOptions {
@@ -92,25 +96,23 @@ export class Maintenance {
     return false
   }
 
-  /**
-   * Unpins the expired pins that this peer is responsible for (see `closestFor`). If the local clock is ahead, waits
-   * until a pin has also expired by the clocks of the other peers.
-   */
+  /** Unpins the expired pins that this peer is responsible for (see `closestFor`), if its clock can be relied on. */
   async syncState (options: AbortOptions = {}): Promise<void> {
-    const { options: { followerMode }, consensus, clock, pipeline, log } = this.#components
+    const { options: { followerMode }, consensus, clock, pipeline, members, acceptance, log } = this.#components
     this.#clocks.report()
-    const ahead = clockLead(this.#components)
-    if (followerMode || ahead === undefined) return
+    if (followerMode || !members.isClockReliable() || await acceptance.check() === 'refused') return
     await this.#exclusive(options, async () => {
       const isResponsible = await closestFor(this.#components)
       const { pinset, reconciliation } = consensus.log
-      for await (const { cid } of pinset.expired(clock.now() - ahead, options)) {
+      for await (const { cid } of pinset.expired(clock.now(), options)) {
         options.signal?.throwIfAborted()
         if (!isResponsible(cid)) continue
         try {
           // Read the pin again, because its expiry may have been extended while earlier pins were being unpinned.
           const pin = await pinset.get(cid, options)
-          if (pin?.expireAt === undefined || pin.expireAt > clock.now() - ahead) continue
+          if (pin?.expireAt === undefined || pin.expireAt > clock.now() || !members.isClockReliable()) continue
+          // Parts leave with their last root.
+          if (pin.type === 'shard-pin' || pin.type === 'clusterdag-pin') continue
           // An edit that lost against a reconciler's write may have extended the expiry. Wait until it is restored.
           if (conflictOf(await reconciliation?.elements(cid.toString(), options) ?? [])?.kind === 'overwritten') {
             continue

@@ -127,6 +127,7 @@ class MerkleCrdtConsensus implements CrdtConsensus {
   readonly peerset: Peerset
   readonly trust: Trust
   readonly topic: string
+  readonly gaps: Consensus['gaps']
   readonly #replica: Replica<Pin>
   readonly #tracer: Tracer | undefined
   readonly #ready = Promise.withResolvers<void>()
@@ -158,6 +159,7 @@ class MerkleCrdtConsensus implements CrdtConsensus {
       }
     )
     this.topic = this.#replica.topic
+    this.gaps = this.#replica
     this.blocks = this.#replica.blocks
     this.peerset = createMetricPeerset({ self: peerId, monitor }, options.peersetMetric ?? 'ping')
     const pinset = new StoredPinset(this.#replica.records)

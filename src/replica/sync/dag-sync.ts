@@ -71,6 +71,8 @@ const bulkGap = 32
 const manyBlocks = { missing: 1_000, most: 1_000_000, here: 20_000 }
 
 export class DagSync {
+  /** IDs of missing blocks that an operator has given up. They are still requested, but without warnings. */
+  readonly abandoned = new Set<string>()
   readonly #replica: BlockMerger
   readonly #exchange: BlockExchange
   readonly #bulk: BulkSync | undefined
@@ -409,13 +411,15 @@ export class DagSync {
     }
     this.#jobs.drop(job)
     this.#waiting.forget(job.id)
-    this.#limitedLog.warn(
-      isHead
-        ? 'failed to fetch a DAG head, will retry when a peer announces it again'
-        : 'failed to fetch a block, will retry later',
-      job.cid,
-      errorText(error)
-    )
+    if (!this.abandoned.has(job.id)) {
+      this.#limitedLog.warn(
+        isHead
+          ? 'failed to fetch a DAG head, will retry when a peer announces it again'
+          : 'failed to fetch a block, will retry later',
+        job.cid,
+        errorText(error)
+      )
+    }
     if (isHead) return
     this.#givenUp.add(job.id)
     this.#planRetry()

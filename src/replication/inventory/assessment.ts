@@ -14,6 +14,9 @@ export interface Assessment {
   readonly soleHolders: readonly string[]
 }
 
+/** Returns the minimum of a pin with factor -1, given the number of servers without a storage budget. */
+export const everywhereMinimum = (fullServers: number): number => Math.max(1, Math.min(2, fullServers))
+
 export function assess (
   minimum: number,
   holders: readonly string[],
@@ -49,6 +52,9 @@ function stateOf (minimum: number, copies: number, fetching: number, unverified:
 
 /** The assessment of a sharded file whose shards are not known. */
 export const unknownShards: Assessment = { ...assess(1, [], () => undefined), key: 'unknown', state: 'unknown' }
+
+/** The assessment of a shard that is not in the pinset. */
+export const missingShard: Assessment = { ...unknownShards, key: 'missing', state: 'unavailable' }
 
 /** Combines the assessments of shards. A file needs all of them, so the worst one decides. */
 export function assessShards (shards: readonly Assessment[]): Assessment {

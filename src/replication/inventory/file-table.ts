@@ -1,18 +1,13 @@
 /** Holds the size and the assessment of every pin, and remembers in which version of the table each last changed. */
 import type { AbortOptions } from '../../component.ts'
 import { type PinJson, timeOfPinJson } from '../../pin/pin-json.ts'
-import { needsReplicas } from '../scanner.ts'
+import { isLiveRoot, needsReplicas, propagationTime } from '../scanner.ts'
 import type { Timing } from '../timing.ts'
-import { type Assessment, assessShards, unknownShards } from './assessment.ts'
+import { type Assessment, assessShards } from './assessment.ts'
 import { CopySurvey, type SurveyHost } from './copy-survey.ts'
 import type { FileSizes, Measurement, Unmeasured } from './file-sizes.ts'
 import type { InventoryFile } from './report.ts'
 import { type Totals, totalsOf } from './totals.ts'
-
-export interface TableHost extends SurveyHost {
-  /** Returns the shards that a cluster DAG links to, or none if its block is not stored locally. */
-  readonly shardsOf: (clusterDag: string, options: AbortOptions) => Promise<readonly string[]>
-}
 
 interface Entry {
   kind: InventoryFile['kind']
@@ -23,12 +18,9 @@ interface Entry {
   scan: number
 }
 
-/** The time in ms within which a new pin normally reaches its holders. */
-const propagationTime = 10_000
-
 export class FileTable {
   readonly survey: CopySurvey
-  readonly #host: TableHost
+  readonly #host: SurveyHost
   readonly #sizes: FileSizes
   readonly #entries = new Map<string, Entry>()
   #version: number
@@ -36,7 +28,7 @@ export class FileTable {
   #isFilled = false
   #hasRemovals = true
 
-  constructor (host: TableHost, sizes: FileSizes, timing: Timing) {
+  constructor (host: SurveyHost, sizes: FileSizes, timing: Timing) {
     this.#host = host
     this.#sizes = sizes
     this.survey = new CopySurvey(host, timing)
@@ -61,13 +53,13 @@ export class FileTable {
     await this.survey.begin(options)
     for await (const chunk of this.#host.pins(options)) {
       const pins = chunk.filter((pin) => needsReplicas(pin, now))
-      sharded.push(...chunk.filter((pin) => pin.type === 'meta-pin' && needsReplicas({ ...pin, type: 'pin' }, now)))
+      sharded.push(...chunk.filter((pin) => isLiveRoot(pin, now)))
       await this.survey.confirm(pins, isNew, options)
-      unmeasured.push(...await this.#update(pins, (pin) => this.survey.assess(pin), options))
+      unmeasured.push(...await this.#update(pins, (pin) => this.survey.view.assess(pin), options))
     }
     this.survey.end()
     for (const pin of sharded) {
-      const assessment = await this.#assessSharded(pin, options)
+      const assessment = assessShards((await this.survey.view.assessParts(pin, options)).map((part) => part.assessment))
       unmeasured.push(...await this.#update([pin], () => assessment, options))
     }
     for (const [cid, { scan }] of this.#entries) {
@@ -98,14 +90,6 @@ export class FileTable {
     for (const [cid, { kind, size, version, assessment: { state, copies, minimum, missing } }] of this.#entries) {
       if (version > since) yield { cid, kind, size, state, copies, minimum, missing }
     }
-  }
-
-  async #assessSharded ({ reference }: PinJson, options: AbortOptions): Promise<Assessment> {
-    const shards = reference === null ? [] : await this.#host.shardsOf(reference, options)
-    return assessShards(shards.map((cid) => {
-      const shard = this.#entries.get(cid)
-      return shard?.scan === this.#scans ? shard.assessment : unknownShards
-    }))
   }
 
   async #update (

@@ -1,9 +1,12 @@
 /** What the users and operators of a simulated cluster do, and the faults of its disks and clocks. */
 import type { Peer } from '../../../src/cluster/peer.ts'
+import { schedulePinCheck } from '../../../src/ipfs/embedded/pin-check.ts'
 import type { Block } from '../../../src/ipfs/ipfs.ts'
 import type { PinEditing } from '../../../src/pin/editing.ts'
 import type { Pin } from '../../../src/pin/pin.ts'
 import { collect } from '../../contract/values.ts'
+import { FragileStore } from '../simulation/fragile-store.ts'
+import { ProcessState } from '../simulation/process-state.ts'
 import type { SimCluster } from '../simulation/sim-cluster.ts'
 import type { SimMember } from '../simulation/sim-member.ts'
 import { type EmbeddedIpfs, gracePeriod } from './embedded-ipfs.ts'
@@ -157,10 +160,10 @@ export class Actions {
   }
 
   /** Restarts a peer gracefully. `change` runs while it is down. */
-  restart (member: Member, text = 'restart', change: () => void = () => {}): void {
+  restart (member: Member, text = 'restart', change: () => unknown = () => {}): void {
     this.#run(member, text, async () => {
       await member.stop()
-      change()
+      await change()
       if (this.members.includes(member)) await member.start()
     })
   }
@@ -174,6 +177,21 @@ export class Actions {
       if (backup === undefined) blocks.empty('damaged')
       else blocks.restore(backup)
     })
+  }
+
+  /** Does what `store accept` does, if the peer reports that its disk was replaced. */
+  acceptDisk (member: Member): void {
+    const { blocks, records } = member.ipfs
+    if (!blocks.isUnknown) return
+    this.restart(member, 'accept the disk', async () => {
+      await schedulePinCheck(new FragileStore(records, new ProcessState()))
+      blocks.isUnknown = false
+    })
+  }
+
+  /** Gives up the changes of a dead peer, as the alert advises. */
+  giveUp (member: Member): void {
+    this.#run(member, 'give up missing changes', async ({ ipfs }) => await ipfs.replication.gaps.giveUp())
   }
 
   corrupt (member: Member): void {

@@ -17,6 +17,8 @@ const hashes = ({ cid, bytes }: Block): boolean =>
 export class BlockDisk {
   /** `full` rejects new blocks. `failed` also reads none, but keeps them. */
   state: 'working' | 'full' | 'failed' = 'working'
+  /** True from the time that the disk is emptied until an operator accepts it. */
+  isUnknown = false
   /** The number of blocks that the product has written or deleted. */
   changes = 0
   /** Called after an intact block has gone. */
@@ -50,6 +52,7 @@ export class BlockDisk {
   empty (cause: LossCause): void {
     for (const key of this.#blocks.keys()) this.#replace(key, undefined, cause)
     this.#damaged.clear()
+    this.isUnknown = true
   }
 
   corrupt (key: string): void {
@@ -69,10 +72,13 @@ export class BlockDisk {
     const [blocks, storageMax] = [this.#blocks, 10_000_000n]
     let onDamage: DamageHandler = async (remove) => await remove()
     const unreadable = new Set<string>()
+    /** A sync covers only the blocks that this process has written or reused. */
+    const written = new Set<string>()
     const size = (): bigint => BigInt([...blocks.values()].reduce((sum, { bytes }) => sum + bytes.length, 0))
     const requireWorking = async (): Promise<void> => {
       await life.pass()
       if (this.state === 'failed') throw new Error('EIO: i/o error')
+      if (this.isUnknown) throw new Error('the disk was replaced')
     }
     const storage: BlockStorage = {
       storageMax,
@@ -97,6 +103,7 @@ export class BlockDisk {
         await requireWorking()
         const key = blockKey(cid)
         unreadable.delete(key)
+        written.add(key)
         if (this.isIntact(key)) return
         if (this.state === 'full') throw new StorageFullError(size(), size())
         blocks.set(key, { cid, bytes: bytes.slice() })
@@ -106,8 +113,11 @@ export class BlockDisk {
       },
       sync: async () => {
         await requireWorking()
-        this.#unsynced.clear()
+        for (const key of written) this.#unsynced.delete(key)
+        written.clear()
       },
+      reuse: async (cid) => void written.add(blockKey(cid)),
+      check: requireWorking,
       delete: async (cid) => {
         await requireWorking()
         if (!blocks.has(blockKey(cid))) return false

@@ -67,12 +67,12 @@ function stepsOf (cluster: SimCluster<EmbeddedIpfs>, actions: Actions): Partial<
     restart: [(member) => actions.restart(member)],
     crash: [async (member) => await actions.crash(member, dice.chance(0.5)), ...shared('start', 'start')],
     pause: shared('pause', 'resume', 'resume'),
-    death: [async (member) => await actions.die(member)],
+    death: [async (member) => await actions.die(member), (member) => actions.giveUp(member)],
     partition: shared('part', 'join', 'cut'),
     'slow-links': shared('weather'),
     'full-disk': [(member) => actions.setStorage(member, 'full'), ...shared('disk')],
     'failed-storage': [(member) => actions.setStorage(member, 'failed')],
-    'replaced-disk': [(member) => actions.replaceDisk(member)],
+    'replaced-disk': [(member) => actions.replaceDisk(member), (member) => actions.acceptDisk(member)],
     corruption: [(member) => actions.corrupt(member)],
     clock: [(member) => actions.skew(member)]
   }
@@ -126,6 +126,8 @@ export async function simulateContent (seed: number, chosen?: readonly Feature[]
       await clock.advance(10_000)
       await cluster.runSteps(steps, delays, step)
       for (const member of actions.members) member.clock.skew = 0
+      await cluster.heal(actions.members)
+      for (const member of actions.members) actions.acceptDisk(member)
       await cluster.heal(actions.members)
       const healedAt = clock.now()
       await health.expectRepair()

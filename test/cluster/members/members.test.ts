@@ -126,8 +126,12 @@ it('forgets an unresponsive full peer after a week unless pins are allocated to 
     ...pinWith(testCid(1), { replicationFactorMin: 1, replicationFactorMax: 1 }),
     allocations: [holder]
   })
+  // Alone, the peer cannot tell a week from a wrong clock.
+  await cluster.clock.advance(180_000)
+  expect(seenBy(one).map(([name]) => name).toSorted()).toEqual(['holder', 'idle'])
+  await cluster.start([cluster.create()])
   await cluster.until(() => {
-    expect(seenBy(one)).toEqual([['holder', 'silent', 'server']])
+    expect(seenBy(one)).toEqual([['holder', 'silent', 'server'], ['peer-2', 'present', 'server']])
   })
 })
 

@@ -135,9 +135,9 @@ describe('a pin that is converted to replication factor -1', () => {
     expect((await collect(store.keys({}))).flat()).toEqual([])
   })
 
-  it('does not exceed the storage budget with a copy that was never allocated to the peer', async () => {
+  it('keeps a copy beyond a lowered storage budget until another server confirms one', async () => {
     const { run } = await restartable()
-    expect([await run({ share: shareWithin(100) }, [-1], 'no'), await run({ share: shareWithin(10) }, [], 'no')])
-      .toEqual([1, 0])
+    const [large, small] = [{ share: shareWithin(100) }, { share: shareWithin(10) }]
+    expect([await run(large, [-1], 'no'), await run(small, [], 'no'), await run(small, [])]).toEqual([1, 1, 0])
   })
 })

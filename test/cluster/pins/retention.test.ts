@@ -3,7 +3,7 @@ import type { PeerId } from '@libp2p/interface'
 import { describe, expect, it } from 'vitest'
 import { createApi } from '../../../src/api/api.ts'
 import { ClusterClient, localTransport } from '../../../src/api/client.ts'
-import { ReplicaCheck } from '../../../src/cluster/pins/replica-check.ts'
+import { Holders } from '../../../src/cluster/holders/holders.ts'
 import { silentLogger } from '../../../src/component.ts'
 import { RpcError } from '../../../src/errors.ts'
 import type { Pin } from '../../../src/pin/pin.ts'
@@ -130,12 +130,12 @@ it('a retained copy is checked again after a restart', async () => {
 
 describe('a pin holder that does not support the PinTracker.Holds RPC method', () => {
   const holder = testPeer(2)
-  const check = (status: () => string, calls: string[] = []): ReplicaCheck =>
-    new ReplicaCheck({
+  const check = (status: () => string, calls: string[] = []): Holders =>
+    new Holders({
       clock: new ManualClock(),
       random: () => 0,
       log: silentLogger.forComponent('test'),
-      monitor: { latestValid: () => [{ peer: holder }], latestPing: () => undefined } as never,
+      monitor: { latestValid: () => [{ peer: holder }], latestPing: () => ({}) } as never,
       rpc: {
         call: async (_peer: PeerId, method: string) => {
           calls.push(method)

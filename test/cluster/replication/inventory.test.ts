@@ -152,7 +152,7 @@ it('gets sizes from the holders once, and rates a sharded file by its worst shar
   const clusterDag = (await collect(a.peer.pins())).find(({ type }) => type === 'clusterdag-pin')?.cid ?? testCid(0)
   for (const { connector } of [b, c]) {
     const bytes = await connector.blockGetLocal(clusterDag)
-    if (bytes !== undefined) a.connector.addBlock({ cid: clusterDag, bytes })
+    if (bytes !== undefined && bytes.length > 0) a.connector.addBlock({ cid: clusterDag, bytes })
   }
   const files = await filesOf(client)
   expect(files.get(file)).toMatchObject({ kind: 'file', size: 600_000, state: 'safe' })

@@ -3,7 +3,7 @@ import { expect, it, vi } from 'vitest'
 import { StorageFullError } from '../../../src/ipfs/errors.ts'
 import { collect, testCid, testPeer } from '../../contract/values.ts'
 import { type Member, type MemberOptions, repinning, runningCluster, TestCluster } from '../test-cluster.ts'
-import { watched } from './watched.ts'
+import { spyOnScans, watched } from './watched.ts'
 
 const minute = 60_000
 const grace = 2 * minute
@@ -125,7 +125,7 @@ it('a peer is no candidate if it is not in its own trusted peers, and those refu
 it('reads the pinset once per grace period while nothing changes', async () => {
   const { cluster, a } = await started()
   await cluster.clock.advance(grace * 0.75)
-  const scans = vi.spyOn(a.peer.consensus.log.pinset, 'listed')
+  const scans = spyOnScans(a)
   await cluster.clock.advance(grace)
   expect(scans).toHaveBeenCalledTimes(1)
 })

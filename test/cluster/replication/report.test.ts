@@ -10,7 +10,7 @@ import { pinWith } from '../../../src/pin/pin.ts'
 import { collect, testCid, testPeer } from '../../contract/values.ts'
 import type { Member } from '../test-cluster.ts'
 import { runningCluster, TestCluster } from '../test-cluster.ts'
-import { watched } from './watched.ts'
+import { spyOnScans, watched } from './watched.ts'
 
 const minute = 60_000
 const grace = 4 * minute
@@ -48,7 +48,7 @@ it('reports the pins of a dead holder, and raises one alert after the grace peri
     gracePeriod: grace,
     repair: 'off',
     reconciler: undefined,
-    basis: 'pings',
+    basis: 'statuses',
     caveats: [],
     offline: [{ id: c.id.toString(), name: 'peer-3', lastSeen: expect.any(Number) as number, pins: 3 }]
   })
@@ -141,9 +141,9 @@ it('scans only after a change that can affect the report', async () => {
   const health = await watched(a)
   await allocate(a, 1, [a.id, cluster.at(1).id])
   await cluster.clock.advance(minute)
-  const scans = vi.spyOn(a.peer.consensus.log.pinset, 'listed')
+  const scans = spyOnScans(a)
   await cluster.at(2).peer.stop()
-  await cluster.clock.advance(grace)
+  await cluster.clock.advance(grace / 2)
   await health.report()
   await collect(health.list('under_replicated'))
   expect(scans).toHaveBeenCalledTimes(0)
@@ -155,8 +155,9 @@ it('scans only after a change that can affect the report', async () => {
   expect(scans).toHaveBeenCalledTimes(1)
   await cluster.clock.advance(2 * grace)
   scans.mockClear()
+  // The daily checks of single replicas need one scan per grace period.
   await cluster.clock.advance(grace)
-  expect(scans).toHaveBeenCalledTimes(0)
+  expect(scans).toHaveBeenCalledTimes(1)
 })
 
 it.each([

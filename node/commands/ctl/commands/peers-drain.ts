@@ -5,7 +5,7 @@ import { backoffTime } from '../../../../src/async/backoff.ts'
 import { systemClock } from '../../../../src/component.ts'
 import type { JsonObject } from '../../../../src/encoding/go/json.ts'
 import { command, type CtlContext, toggle, UsageError } from '../command.ts'
-import { drainProgress, formatBlocked, formatDrain, unprotectedWarning } from '../format/drain.ts'
+import { drainProgress, formatBlocked, formatDrain, statusOnlyNote, unprotectedWarning } from '../format/drain.ts'
 import { parsePeer } from '../ids.ts'
 import { printableJson } from '../output.ts'
 import { duration } from '../pin-options.ts'
@@ -58,9 +58,9 @@ function explainMissingRoute (error: unknown): never {
 export const peersDrain = command({
   usage: '<peer ID>',
   description:
-    `Moves all pins of a peer to other peers, and allocates no new pins to it. A pin leaves the peer only after enough other holders have confirmed their replicas. Draining requires repair: see "ipfs-cluster-service replication enable". The drain continues without this command, and lasts until it is cancelled or the peer is removed.
+    `Moves all pins of a peer to other peers, and allocates no new pins to it. A pin leaves the peer only after enough other holders have checked that they have all of its blocks, and one of them has hashed them. Draining requires repair: see "ipfs-cluster-service replication enable". The drain continues without this command, and lasts until it is cancelled or the peer is removed.
 
-A drain is complete when no pin is allocated to the peer, and another server confirms each of its pins with factor -1 and each of its retained copies. With --wait, the exit code is 0 only if the drain is complete.`,
+A drain is complete when no pin is allocated to the peer, and another server has hashed each of its pins with factor -1 and each of its retained copies. With --wait, the exit code is 0 only if the drain is complete.`,
   examples: [
     ['peers drain --wait 12D3KooW…', 'drain a peer, and wait until it can be removed'],
     ['peers drain --status 12D3KooW…', 'show the progress and the blocked pins'],
@@ -84,6 +84,7 @@ A drain is complete when no pin is allocated to the peer, and another server con
     const last = flags.wait ? await waitForDrain(context, first, flags.waitTimeout) : first
     await out.value(last, (value) => formatDrain(drainFromJson(value), program))
     const { complete, draining } = drainFromJson(last)
+    if (complete) err(statusOnlyNote(drainFromJson(last)))
     if (!flags.wait || complete) return
     if (!draining) throw new Error('the drain was cancelled, or has not been started')
     throw new WaitTimeoutError(`the drain is not complete after ${flags.waitTimeout / 1000} seconds, and continues`)

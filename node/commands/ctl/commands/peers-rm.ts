@@ -1,23 +1,56 @@
 /** `ipfs-cluster-ctl peers rm`. */
+import { drainFromJson } from '../../../../src/api/json/drain.ts'
 import { memberFromJson } from '../../../../src/api/json/member.ts'
-import { command, toggle } from '../command.ts'
+import type { DrainStatus } from '../../../../src/cluster/replication/drain-status.ts'
+import { every, systemClock } from '../../../../src/component.ts'
+import { command, type CtlContext, toggle } from '../command.ts'
+import { statusOnlyNote, verificationProgress } from '../format/drain.ts'
 import { parsePeer } from '../ids.ts'
+import { isInteractive, statusLine } from '../progress.ts'
+
+/** Runs `remove`, and shows the progress of the checks that it waits for. */
+async function withProgress (
+  { err }: CtlContext,
+  status: (signal: AbortSignal) => Promise<DrainStatus>,
+  remove: Promise<void>
+): Promise<void> {
+  const line = isInteractive() ? statusLine(err) : undefined
+  const ended = new AbortController()
+  let shown = ''
+  const showing = every(systemClock, 2000, async () => {
+    const { verification } = await status(ended.signal)
+    if (verification === undefined) return
+    const progress = verificationProgress(verification)
+    if (line === undefined && progress !== shown) err(`${progress}\n`)
+    line?.update(progress)
+    shown = progress
+  }, { signal: ended.signal, onError: () => {} })
+  await remove.finally(async () => {
+    ended.abort()
+    await showing
+    line?.clear()
+  })
+}
 
 export const peersRm = command({
   usage: '<peer ID>',
   description:
     `Removes a peer from the cluster. An offline peer can always be removed. With repair, its pins are then replicated to other peers without waiting for the grace period.
 
-A running peer is refused if it holds the last replica of a pin or, with repair, until "peers drain" has moved its pins. With Raft, a removed peer stops by itself. With CRDT, a peer is a member for as long as it runs, so stop it too: without repair, stop it first.`,
+A running peer is refused if it holds the last replica of a pin or, with repair, until "peers drain" has moved its pins. Another server first hashes each pin that the peer holds, which takes as long as reading it. With Raft, a removed peer stops by itself. With CRDT, a peer is a member for as long as it runs, so stop it too: without repair, stop it first.`,
   examples: [['peers rm 12D3KooW…', 'remove an offline or drained peer']],
   flags: {
     force: toggle(
       'remove the peer even if content would be lost, or too few Raft voters would remain reachable to form a majority'
     )
   },
-  run: async ({ client, args, flags, signal, err }) => {
+  run: async (context) => {
+    const { client, args, flags, signal, err } = context
     const peer = parsePeer(args[0] ?? '', 'parsing peer ID')
-    await client.peerRemove(peer, { signal, force: flags.force })
+    const status = async (abort: AbortSignal | undefined): Promise<DrainStatus> =>
+      drainFromJson(await client.peerDrainStatus(peer, { signal: abort }))
+    await withProgress(context, status, client.peerRemove(peer, { signal, force: flags.force }))
+    if (!flags.force) err(await status(signal).then(statusOnlyNote, () => ''))
     // Only a CRDT peer, which lacks the Raft route, keeps running. Failures of these requests do not affect the result.
     const members = await client.raft({ signal }).then(() => [], async () => await client.members({ signal }))
       .catch(() => [])

@@ -1,6 +1,6 @@
 /** Formats the status of a drain as text. */
-import type { DrainStatus } from '../../../../src/cluster/replication/drain-status.ts'
-import { formatCount } from './humanize.ts'
+import type { DrainStatus, Verification } from '../../../../src/cluster/replication/drain-status.ts'
+import { formatCount, humanBytes } from './humanize.ts'
 
 const pinCount = (count: number): string => `${formatCount(count)} ${count === 1 ? 'pin' : 'pins'}`
 
@@ -10,14 +10,31 @@ const remedies: ReadonlyArray<readonly [string, string]> = [
   ['no source', 'No online holder has the content. Bring a holder back, add the content again, or unpin it.'],
   ['too many failed', 'Too many holders failed to store these pins. Check "status CID", and pin them again.'],
   ['no other server', 'Pins with factor -1 need another online server that has the content and is not draining.'],
-  ['the peer retains', 'Retained copies wait for their new holders. Check "status CID".']
+  ['the peer retains', 'Retained copies wait for their new holders. Check "status CID".'],
+  ['waiting for an audit', 'A rewards owner counts once it has passed an audit. Check "rewards status ID".'],
+  ['a holder refuses', 'Add the trusted servers to trusted_peers on the other holders.'],
+  ['the history', 'Start the peer whose changes are missing, or run "health sync --give-up".']
 ]
 
+export const verificationProgress = ({ pins, checked, bytes }: Verification): string =>
+  `other servers are checking their copies: ${formatCount(checked)} of ${pinCount(pins)}${
+    bytes === 0 ? '' : `, ${humanBytes(bytes)} read of the next`
+  }`
+
+/** Returns an empty string if the blocks of every pin were checked. */
+export const statusOnlyNote = ({ statusOnly = 0 }: DrainStatus): string =>
+  statusOnly === 0 ? '' : `note: the blocks of ${pinCount(statusOnly)} were not checked, because only Go peers or `
+    + 'earlier releases hold the other copies. They report a status, but cannot prove it.\n'
+
 /** Returns one line that says what remains to be done. */
-export function drainProgress ({ allocated, unconfirmed = 0, blocked, reconciler }: DrainStatus): string {
+export function drainProgress (status: DrainStatus): string {
+  const { allocated, unconfirmed = 0, blocked, reconciler, verification, hasGap } = status
+  if (verification !== undefined) return verificationProgress(verification)
   if (allocated === 0) {
     return unconfirmed > 0
       ? `${pinCount(unconfirmed)} not yet confirmed by another server`
+      : hasGap === true
+      ? 'a change of the pinset is missing. Start the peer that made it, or run "health sync --give-up"'
       : 'waiting for the pinset to synchronize'
   }
   return [

@@ -39,7 +39,11 @@ const peerLine = ({ id, name }: NamedPeer, ...details: readonly string[]): strin
 const holderLine = (holder: OfflineHolder, now: number): string =>
   peerLine(
     holder,
-    holder.lastSeen === undefined ? 'no ping recorded' : `last seen ${humanTime(holder.lastSeen, now)}`,
+    holder.storageFailed === true
+      ? 'online, but its storage has failed'
+      : holder.lastSeen === undefined
+      ? 'no ping recorded'
+      : `last seen ${humanTime(holder.lastSeen, now)}`,
     ...holder.pins === 0 ? [] : [`${pinCount(holder.pins)} allocated`]
   )
 
@@ -55,7 +59,7 @@ const section = <Peer extends PeerPins>(
   ]
 
 function countLines (
-  { pins, counts, blocked, overdue, gracePeriod, basis, queued }: ReplicationReport
+  { pins, counts, blocked, overdue, gracePeriod, basis, queued, reconciler }: ReplicationReport
 ): readonly string[] {
   const line = (label: string, count: number, detail = ''): string =>
     `${`${label}:`.padEnd(18)}${formatCount(count)}${count > 0 && detail !== '' ? ` (${detail})` : ''}`
@@ -68,11 +72,13 @@ function countLines (
       `${formatCount(overdue)} for longer than the grace period of ${formatDuration(gracePeriod)}`
     ),
     line('Unavailable', counts.unavailable),
-    ...basis === 'pings' ? [] : [
-      line('Blocked', counts.blocked, reasons.map((reason) => `${reason}: ${formatCount(blocked[reason])}`).join(', ')),
-      line('Unverified', counts.unverified)
+    ...basis === 'pings' || reconciler === undefined ? [] : [
+      line('Blocked', counts.blocked, reasons.map((reason) => `${reason}: ${formatCount(blocked[reason])}`).join(', '))
     ],
-    ...basis === 'pings' && counts.reappeared === 0 ? [] : [line('Reappeared', counts.reappeared)],
+    ...basis === 'pings' ? [] : [line('Unverified', counts.unverified)],
+    ...(basis === 'pings' || reconciler === undefined) && counts.reappeared === 0
+      ? []
+      : [line('Reappeared', counts.reappeared)],
     ...queued === 0 ? [] : [line('Queued changes', queued)]
   ]
 }
@@ -92,19 +98,32 @@ function sourceLines ({ reconciler, basis, repair }: ReplicationReport): readonl
     off: `To turn repair on, ${enable}.`,
     follower: 'This peer is a follower, and cannot change the pinset.'
   }
-  return ['No peer is repairing pins, so lost replicas are not replaced.', why[repair], pings]
+  return [
+    'No peer is repairing pins, so lost replicas are not replaced.',
+    why[repair],
+    ...basis === 'pings' ? [pings] : []
+  ]
 }
 
 function shortageRemedies (report: ReplicationReport, program: string): readonly string[] {
-  const { counts, offline, reconciler } = report
-  const steps = offline.length === 0 ? [] : ['Bring the offline peers back online.']
+  const { counts, offline, reconciler, repair } = report
+  const failed = offline.filter(({ storageFailed }) => storageFailed === true).length
+  const steps = [
+    ...offline.length > failed ? ['Bring the offline peers back online.'] : [],
+    ...failed > 0 ? ['Fix the failed storage. The log of its peer gives the cause.'] : []
+  ]
   if (offline.length > 0 && offline.every(({ pins }) => pins === 0)) {
     steps.push(`If a server is lost for good, add another one, and run "${program} peers rm ID".`)
-  } else if (reconciler === undefined) steps.push('Turn repair on, so that missing replicas are added on other peers.')
-  else if (counts.blocked < counts.under_replicated) {
+  } else if (reconciler === undefined) {
+    steps.push(
+      repair === 'on'
+        ? `Find out why no peer repairs pins, with "${program} health problems".`
+        : 'Turn repair on, so that missing replicas are added on other peers.'
+    )
+  } else if (counts.blocked < counts.under_replicated) {
     steps.push('Wait for running transfers. Offline and failed holders are replaced within the grace period.')
   }
-  if (counts.unavailable > 0 && report.basis === 'pings') {
+  if (counts.unavailable > 0 && counts.blocked === 0) {
     steps.push('An unavailable pin needs one of its holders back, or its content added again.')
   }
   return steps
@@ -119,7 +138,7 @@ function remedies (report: ReplicationReport, program: string): readonly string[
   return [
     ...counts.under_replicated > 0 ? shortageRemedies(report, program) : [],
     ...blockedReasons.filter((reason) => blocked[reason] > 0).map((reason) => blockedRemedies[reason]),
-    ...counts.unverified > 0 ? ['Add the reconciler to trusted_peers on the holders of the unverified pins.'] : [],
+    ...counts.unverified > 0 ? ['Add the trusted servers to trusted_peers on the holders of the unverified pins.'] : [],
     ...counts.reappeared > 0
       ? [`Remove the reappeared pins with "${program} pin rm --reappeared". To keep one, add it again first.`]
       : [],
@@ -129,7 +148,10 @@ function remedies (report: ReplicationReport, program: string): readonly string[
 
 export function formatReplication (report: ReplicationReport, program: string, now: number): string {
   const { offline, transfers, draining, caveats } = report
-  const steps = caveats.includes('starting') ? [] : remedies(report, program)
+  const gap = (report.missingChanges ?? 0) === 0 ? [] : [
+    `A change of the pinset is missing, so repair only adds replicas. Start the peer that made it, or run "${program} health sync --give-up".`
+  ]
+  const steps = [...gap, ...caveats.includes('starting') ? [] : remedies(report, program)]
   const paragraphs = [
     countLines(report),
     section('Offline peers:', offline, (holder) => holderLine(holder, now)),

@@ -61,6 +61,11 @@ export const healthOperations = {
     answers: value('Pin', 'the removed pin'),
     failures: { 400: 'invalid CID', 404: 'the CID is not a reappeared pin', 500: 'failed to change the pinset' }
   },
+  giveUpMissing: {
+    summary: 'Give up the changes of the pinset that no peer supplies, so that repair and drains can complete',
+    answers: value('GivenUp', 'the number of changes'),
+    failures: { 500: 'failed to store the decision' }
+  },
   retained: {
     summary: 'List the copies that this peer still keeps after their pins were reallocated to other peers',
     answers: listing('RetainedCopy', 'the retained copies'),

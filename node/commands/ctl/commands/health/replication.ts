@@ -10,7 +10,7 @@ export const healthReplication = command({
   description:
     `Counts the pins that have fewer healthy replicas than their minimum replication factor, names the offline holders, and shows what is being repaired. A pin with factor -1 needs two servers, unless the cluster has only one.
 
-The report comes from the active reconciler, the peer that repairs pins. Without one, it uses only pings: it does not check that an online holder has the content.
+One server asks all holders for their statuses: the active reconciler, which repairs pins, or another one if repair is off. A holder whose storage has failed counts as offline. A follower may not ask, so its report uses only pings.
 
 A pin is unavailable if it has no healthy replica, blocked if it needs a replica that cannot be added, unverified if a holder refuses status requests, and reappeared if it was probably removed during a repair.
 

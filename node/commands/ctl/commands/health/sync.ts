@@ -1,13 +1,27 @@
 /** `ipfs-cluster-ctl health sync`. */
-import { command } from '../../command.ts'
+import { command, toggle } from '../../command.ts'
 import { formatSync } from '../../format/health.ts'
 
 export const healthSync = command({
   description:
     `Shows the pinset synchronization progress of the contacted peer: how many of the known changes (DAG blocks) are merged,
-how many are being fetched, how many ancestors of merged changes are missing, and how many pins are pending in IPFS.`,
-  examples: [['health sync', 'check whether the peer is up to date'], ['--enc json health sync', 'print JSON']],
-  run: async ({ client, out, signal }) => {
+how many are being fetched, how many ancestors of merged changes are missing, and how many pins are pending in IPFS.
+
+If a peer died before the others had fetched its last changes, those stay missing. Repair then only adds replicas, and no
+drain completes. Use --give-up if that peer will not return. The other servers follow within minutes. Pins that the
+missing changes added or removed keep their earlier state.`,
+  examples: [
+    ['health sync', 'check whether the peer is up to date'],
+    ['--enc json health sync', 'print JSON'],
+    ['health sync --give-up', 'continue without the changes of a lost peer']
+  ],
+  flags: { giveUp: toggle('stop waiting for the changes that no peer supplies') },
+  run: async ({ client, flags, out, err, signal }) => {
+    if (flags.giveUp) {
+      const changes = Number((await client.giveUpMissing({ signal }))['changes'])
+      if (changes === 0) throw new Error('this peer has no change that has been missing for long enough to give it up')
+      err(`Gave up ${changes} missing ${changes === 1 ? 'change' : 'changes'}.\n`)
+    }
     await out.value(await client.sync({ signal }), formatSync)
   }
 })

@@ -1,0 +1,209 @@
+/** Asks other peers whether they hold a pin, and collects the evidence that is needed before a copy is given up. */
+import type { PeerId } from '@libp2p/interface'
+import type { CID } from 'multiformats/cid'
+import { within } from '../../async/signals.ts'
+import { LruMap } from '../../collections/bounded-map.ts'
+import { shuffled } from '../../collections/shuffle.ts'
+import type { AbortOptions } from '../../component.ts'
+import { errorText, monotonicTime } from '../../component.ts'
+import type { Pin } from '../../pin/pin.ts'
+import { isEverywhere } from '../../pin/pin.ts'
+import { confirmationLifetime } from '../../replication/timing.ts'
+import type { CopyReply, CopyRequest } from '../../rpc/methods.ts'
+import { responseTimeout } from '../../rpc/rpc.ts'
+import type { PeerContext } from '../components.ts'
+import { isAuthorizationError } from '../errors.ts'
+
+type Components = Pick<PeerContext, 'monitor' | 'rpc' | 'clock' | 'random' | 'log'>
+
+/** The state `pinned` is a status without evidence. `unknown` is the reason why the peer has not said anything. */
+type Copy = CopyReply | { readonly unknown: string }
+
+export interface Confirmation {
+  /** True if enough holders have confirmed their copies. */
+  readonly isEnough: boolean
+  /** True if they will be enough once the running checks have succeeded. */
+  readonly isChecking: boolean
+  /** The holder that has hashed all blocks. Undefined if only Go peers and earlier releases have confirmed. */
+  readonly hashedBy: PeerId | undefined
+  readonly confirmed: number
+  /** The bytes that the running checks have read. */
+  readonly bytes: number
+  /** One sentence for each holder that was asked and does not count. */
+  readonly problems: readonly string[]
+}
+
+export interface ConfirmOptions extends AbortOptions {
+  /** The monotonic time from which evidence counts. @default the first of consecutive calls for this CID */
+  readonly since?: number | undefined
+  /** Returns true for a holder whose status is enough. @default only those that cannot check their blocks */
+  readonly isExempt?: ((peer: PeerId) => boolean) | undefined
+}
+
+/**
+ * Time in ms during which a peer is not queried after a request to it has failed. Without this pause, a failing request
+ * would be sent for each pin that has moved to that peer, and there may be thousands.
+ */
+const failureBackoff = 60_000
+const maxPeers = 4096
+/** Maximum number of servers that are asked about a pin with replication factor -1. */
+export const maxServers = 16
+/** Calls for a CID count as consecutive if they are at most this many ms further apart than the wait has lasted. */
+const pollSlack = 300_000
+const refuses = 'refuses status requests from this peer'
+
+export class Holders {
+  readonly #components: Components
+  readonly #failures = new LruMap<string, { readonly at: number, readonly unknown: string }>(maxPeers)
+  /** Peers that do not support the `PinTracker.Holds` RPC method: Go peers, and pinswarm up to 0.2.0. */
+  readonly #legacy = new LruMap<string, true>(maxPeers)
+  /** The first and the last call for each CID whose checks are running. */
+  readonly #waits = new LruMap<string, { readonly first: number, readonly last: number }>(10_000)
+  /** The order in which servers are asked. It stays the same, so that repeated calls wait for the same check. */
+  #servers: readonly string[] = []
+
+  constructor (components: Components) {
+    this.#components = components
+  }
+
+  /** Returns true if the peer checks its blocks on request, and keeps its own copies until others have done so. */
+  verifies (peer: PeerId): boolean {
+    return this.#components.monitor.latestPing(peer)?.verifies === true
+  }
+
+  /** Returns the online servers that are asked about a pin with factor -1, those without a storage budget first. */
+  servers (isWanted: (peer: PeerId) => boolean = () => true): readonly PeerId[] {
+    const { monitor, random } = this.#components
+    const online = new Map(
+      monitor.latestValid('ping').filter(({ peer }) => monitor.latestPing(peer)?.light !== true)
+        .map(({ peer }) => [peer.toString(), peer])
+    )
+    this.#servers = [
+      ...new Set([...this.#servers.filter((id) => online.has(id)), ...shuffled([...online.keys()], random)])
+    ]
+    const isPartial = (peer: PeerId): number => Number(monitor.latestPing(peer)?.partial === true)
+    return this.#servers.flatMap((id) => online.get(id) ?? []).filter(isWanted)
+      .sort((one, other) => isPartial(one) - isPartial(other)).slice(0, maxServers)
+  }
+
+  /**
+   * Returns the reason why this peer must keep content that it should not store, or undefined once other peers have
+   * confirmed the pin's minimum. For a copy on which the cluster never relied, it is also enough that a server without a
+   * storage budget refuses to tell, as a Go peer does with its followers.
+   */
+  async reasonToRetain (pin: Pin, options: AbortOptions, isSpare = false): Promise<string | undefined> {
+    const isAll = isEverywhere(pin)
+    // The last holder is the newest, and its fetch may still count as evidence.
+    const holders = isAll ? this.servers() : pin.allocations.toReversed()
+    const needed = Math.max(1, pin.replicationFactorMin)
+    const { isEnough, isChecking, confirmed, problems } = await this.confirm(pin.cid, holders, needed, options)
+    if (isEnough) return undefined
+    if (!isAll || isChecking) return [`retained: ${confirmed} of ${needed} replicas confirmed`, ...problems].join('; ')
+    const isRefusing = (peer: PeerId): boolean =>
+      this.#failures.get(peer.toString())?.unknown === refuses
+      && this.#components.monitor.latestPing(peer)?.partial !== true
+    return isSpare && holders.some(isRefusing) ? undefined : 'retained: no other server has confirmed a replica'
+  }
+
+  /**
+   * Asks the holders in turn until `needed` of them count. Each checks that all blocks exist, and one hashes them. A Go
+   * peer or an earlier release counts with the status `pinned`. A long check continues in the background: call again.
+   */
+  async confirm (
+    cid: CID,
+    holders: readonly PeerId[],
+    needed: number,
+    { since, isExempt, signal }: ConfirmOptions
+  ): Promise<Confirmation> {
+    const { clock } = this.#components
+    const [key, last] = [cid.toString(), monotonicTime(clock)]
+    const wait = this.#waits.get(key)
+    const first = wait !== undefined && last - wait.last <= wait.last - wait.first + pollSlack ? wait.first : last
+    const problems: string[] = []
+    let [confirmed, checking, bytes, isHashing] = [0, 0, 0, false]
+    let hashedBy: PeerId | undefined
+    for (const peer of holders.toSorted((one, other) => Number(this.verifies(other)) - Number(this.verifies(one)))) {
+      if (confirmed + checking >= needed) break
+      const maxAge = Math.ceil(monotonicTime(clock) - (since ?? first) + confirmationLifetime)
+      const request = { cid, hash: hashedBy === undefined && !isHashing, maxAge }
+      const copy = await this.#query(peer, request, this.verifies(peer) && isExempt?.(peer) !== true, { signal })
+      if ('unknown' in copy) problems.push(`${peer.toString()} ${copy.unknown}`)
+      else if (copy.state === 'checking') {
+        checking++
+        bytes += copy.bytes
+        isHashing = true
+        problems.push(`${peer.toString()} is checking its blocks, and has read ${copy.bytes} bytes`)
+      } else if (['hashed', 'complete', 'pinned'].includes(copy.state)) {
+        confirmed++
+        if (copy.state === 'hashed') hashedBy ??= peer
+      } else problems.push(`${peer.toString()} has not pinned it`)
+    }
+    const isChecking = checking > 0 && confirmed + checking >= needed
+    if (isChecking) this.#waits.set(key, { first, last })
+    else this.#waits.delete(key)
+    return { isEnough: confirmed >= needed, isChecking, hashedBy, confirmed, bytes, problems }
+  }
+
+  /** Like `confirm`, but waits for the checks to end. */
+  async awaitConfirmation (
+    cid: CID,
+    holders: readonly PeerId[],
+    needed: number,
+    options: ConfirmOptions,
+    onBytes?: (bytes: number) => void
+  ): Promise<Confirmation> {
+    for (;;) {
+      const confirmation = await this.confirm(cid, holders, needed, options)
+      if (!confirmation.isChecking) return confirmation
+      onBytes?.(confirmation.bytes)
+      await this.#components.clock.sleep(1000, options)
+    }
+  }
+
+  /** Returns false only if the peer responds that it does not have the pin. */
+  async mayHold (peer: PeerId, cid: CID, options: AbortOptions): Promise<boolean> {
+    const copy = await this.#query(peer, { cid, hash: false, maxAge: 0 }, false, options)
+    return 'unknown' in copy || copy.state === 'pinned'
+  }
+
+  async #query (peer: PeerId, request: CopyRequest, isChecked: boolean, options: AbortOptions): Promise<Copy> {
+    const { monitor, rpc, clock, log } = this.#components
+    const [key, ping] = [peer.toString(), monitor.latestPing(peer)]
+    // A placeholder ping does not tell whether the peer can check its blocks.
+    if (ping === undefined || !monitor.latestValid('ping').some((each) => each.peer.equals(peer))) {
+      return { unknown: 'is offline' }
+    }
+    if (ping.light === true) return { unknown: 'is a browser tab' }
+    if (ping.storageFailed === true) return { unknown: 'has a failed storage' }
+    const failure = this.#failures.get(key)
+    if (failure !== undefined && monotonicTime(clock) - failure.at < failureBackoff) return failure
+    this.#failures.delete(key)
+    try {
+      return await within(clock, responseTimeout, options, async (abort) =>
+        isChecked
+          ? await rpc.call(peer, 'PinTracker.Check', request, abort)
+          : { state: await this.#holds(peer, request.cid, abort) ? 'pinned' : 'missing', bytes: 0 })
+    } catch (error) {
+      options.signal?.throwIfAborted()
+      log.debug('status request for %s to %s failed: %s', request.cid, peer, errorText(error))
+      const unknown = isAuthorizationError(error) ? refuses : 'does not respond'
+      this.#failures.set(key, { at: monotonicTime(clock), unknown })
+      // Try `PinTracker.Holds` again next time, because the peer may have been upgraded by then.
+      this.#legacy.delete(key)
+      return { unknown }
+    }
+  }
+
+  async #holds (peer: PeerId, cid: CID, options: AbortOptions): Promise<boolean> {
+    const { rpc } = this.#components
+    if (this.#legacy.get(peer.toString()) === undefined) {
+      try {
+        return await rpc.call(peer, 'PinTracker.Holds', cid, options)
+      } catch (error) {
+        if (!(error instanceof Error && error.name === 'RpcError')) throw error
+        this.#legacy.set(peer.toString(), true)
+      }
+    }
+    return (await rpc.call(peer, 'PinTracker.Status', cid, options)).status === 'pinned'
+  }
+}

@@ -1,0 +1,86 @@
+/** Requests the statuses of many pins at once, for the health assessment and the reconciler. */
+import type { PeerId } from '@libp2p/interface'
+import { CID } from 'multiformats/cid'
+import { mapInOrder } from '../../async/concurrently.ts'
+import { within } from '../../async/signals.ts'
+import { type AbortOptions, errorText } from '../../component.ts'
+import { formatGoTime } from '../../encoding/go/time.ts'
+import { peerIdFromText } from '../../encoding/peer-ids.ts'
+import type { PinInfo } from '../../pin/pin-info.ts'
+import { matchesFilter, trackerStatusBits as bits } from '../../pin/status.ts'
+import type { HolderStatus, StatusRequests, StatusResponse } from '../../replication/host.ts'
+import { responseTimeout } from '../../rpc/rpc.ts'
+import type { PeerContext } from '../components.ts'
+import { isAuthorizationError } from '../errors.ts'
+
+type Components = Pick<PeerContext, 'rpc' | 'monitor' | 'consensus' | 'clock' | 'log'>
+
+/** The maximum number of statuses that are read from one response. */
+const maxStatuses = 100_000
+/**
+ * Up to this many pins, a holder compares the pinset with the pins of its IPFS node for each listing. With more, that
+ * is left to its periodic recovery, which queues the pins that are gone.
+ */
+const maxCompared = 20_000
+/** Matches the errors of a full embedded store, of a full disk under kubo, and of an exhausted storage budget. */
+const spaceError = /store is full|no space left|not enough space|disk quota exceeded|storage budget/i
+
+/** A peer with a storage budget reports `remote` for a pin with factor -1 that it has skipped. */
+const isSkipped = ({ status, allocations }: PinInfo): boolean => status === 'remote' && allocations.length === 0
+
+export function statusRequests ({ rpc, monitor, consensus, clock, log }: Components): StatusRequests {
+  const statusOf = (info: PinInfo, peer: PeerId): HolderStatus => {
+    const { cid, allocations, created, status, error, timestamp, blocks } = info
+    // Without a count of blocks, the age of the attempt shows progress, because `pin_timeout` ends one that has none.
+    const progress = monitor.latestPing(peer)?.verifies === true ? blocks : clock.now() - timestamp
+    return {
+      cid: cid.toString(),
+      allocations: allocations.map(String),
+      // The pinset stores whole seconds.
+      timestamp: formatGoTime(Math.floor(created / 1000) * 1000),
+      status,
+      outOfSpace: status === 'pin_error' ? spaceError.test(error) : isSkipped(info),
+      progress: status === 'pinning' ? progress : undefined
+    }
+  }
+  const collect = async (
+    id: string,
+    options: AbortOptions,
+    request: (peer: PeerId, options: AbortOptions) => AsyncIterable<PinInfo>
+  ): Promise<StatusResponse> => {
+    const statuses: HolderStatus[] = []
+    try {
+      const peer = peerIdFromText(id)
+      await within(clock, responseTimeout, options, async (limited) => {
+        for await (const info of request(peer, limited)) if (statuses.push(statusOf(info, peer)) >= maxStatuses) break
+      })
+      if (statuses.length < maxStatuses) return statuses
+    } catch (error) {
+      options.signal?.throwIfAborted()
+      log.debug('status request to %s failed: %s', id, errorText(error))
+      if (statuses.length === 0) return isAuthorizationError(error) ? 'refused' : 'silent'
+    }
+    return Object.assign(statuses, { isPartial: true })
+  }
+  return {
+    unfinished: async (id, options, withSkipped = false) =>
+      await collect(id, options, async function* (peer, limited) {
+        const isCompared = consensus.log.pinset.count() <= maxCompared
+        const filter = bits.pin_error | bits.pinning | bits.pin_queued | (isCompared ? bits.unexpectedly_unpinned : 0)
+        // The ping of a Go peer or an earlier release does not say whether its IPFS node works.
+        if (!isCompared && monitor.latestPing(peer)?.verifies !== true) {
+          await rpc.call(peer, 'IPFSConnector.RepoStat', {}, limited)
+        }
+        const infos = rpc.stream(peer, 'PinTracker.StatusAll', [filter | (withSkipped ? bits.remote : 0)], limited)
+        for await (const info of infos) if (matchesFilter(info.status, filter) || isSkipped(info)) yield info
+      }),
+    statuses: async (id, texts, options) =>
+      await collect(id, options, (peer, limited) => {
+        const cids = texts.map((text) => CID.parse(text))
+        // Go peers, whose pings have no instance ID, accept only one CID per call.
+        return monitor.latestPing(peer)?.instance === undefined
+          ? mapInOrder(cids, async (cid) => await rpc.call(peer, 'PinTracker.Status', cid, limited))
+          : rpc.stream(peer, 'PinTracker.StatusMany', cids, limited)
+      })
+  }
+}

@@ -1,0 +1,106 @@
+/**
+ * Finds out whether the cluster accepts this peer's changes. The changes of a peer that nobody trusts have no effect,
+ * until someone trusts it: then even its old removals apply.
+ */
+import { CID } from 'multiformats/cid'
+import { within } from '../../async/signals.ts'
+import { type AbortOptions, monotonicTime } from '../../component.ts'
+import { PinRefusedError } from '../../errors.ts'
+import type { Store } from '../../store/store.ts'
+import type { PeerContext } from '../components.ts'
+import { isAuthorizationError } from '../errors.ts'
+
+type Components = Pick<PeerContext, 'self' | 'transport' | 'consensus' | 'monitor' | 'rpc' | 'clock' | 'log'> & {
+  readonly store?: Store | undefined
+}
+
+/** `unknown` means that no trusted peer has responded. */
+type Verdict = 'accepted' | 'refused' | 'unknown'
+
+/** A CID whose status any peer can report without work. */
+const emptyCid = CID.parse('bafkqaaa')
+const timeout = 5000
+/** How long a verdict is reused, in ms. A refusal is not, so that a peer can write as soon as it is trusted. */
+const lifetime = 60_000
+/** Exists while this peer has made changes without knowing whether they are accepted. */
+const key = '/unconfirmed-changes'
+const remedy = (self: string): string => `Add ${self} to consensus.crdt.trusted_peers on the servers`
+
+export class Acceptance {
+  readonly #components: Components
+  #last: { readonly verdict: Promise<Verdict>, readonly at: number, readonly asked: string } | undefined
+  #hasUnconfirmed: boolean | undefined
+  /** The verdict of the last check to which a trusted peer responded. */
+  known: Verdict = 'unknown'
+  /** Set while no trusted peer takes the changes that this peer made when it was offline. */
+  problem: string | undefined
+
+  constructor (components: Components) {
+    this.#components = components
+  }
+
+  /**
+   * A peer that its own list omits may still be trusted, because `init --peers` and `join` list only other peers. It is
+   * refused only if every listed peer that responds refuses its requests.
+   */
+  async check (): Promise<Verdict> {
+    const { self, transport, monitor, consensus: { trust }, rpc, clock } = this.#components
+    if (trust.includesSelf?.() !== false) return 'accepted'
+    const reachable = [...transport.connectedPeers(), ...monitor.latestValid('ping').map(({ peer }) => peer)]
+    const listed = new Map(
+      reachable.filter((peer) => !peer.equals(self) && trust.isTrusted(peer)).map((peer) => [peer.toString(), peer])
+    )
+    const [at, asked] = [monotonicTime(clock), [...listed.keys()].sort().join()]
+    if (this.#last?.asked !== asked || at - this.#last.at >= lifetime) {
+      const requests = Array.from(
+        listed.values(),
+        async (peer) =>
+          await within(clock, timeout, {}, async (abort) => await rpc.call(peer, 'PinTracker.Status', emptyCid, abort))
+      )
+      const verdict = Promise.any(requests).then(
+        (): Verdict => 'accepted',
+        (error: unknown) => (error as AggregateError).errors.some(isAuthorizationError) ? 'refused' : 'unknown'
+      )
+      this.#last = { verdict, at, asked }
+    }
+    const verdict = await this.#last.verdict
+    if (verdict === 'refused') this.#last = undefined
+    if (verdict !== 'unknown') this.known = verdict
+    return verdict
+  }
+
+  /** Must be called before each change of the pinset. Rejects if nobody trusts this peer. */
+  async require ({ signal }: AbortOptions = {}): Promise<void> {
+    const { self, store } = this.#components
+    const verdict = await this.check()
+    if (verdict === 'refused') {
+      throw new PinRefusedError(
+        `no trusted peer accepts changes from this peer. Make the change on a trusted peer. Or: ${
+          remedy(self.toString())
+        }`
+      )
+    }
+    if (verdict === 'accepted' || this.#hasUnconfirmed === true) return
+    await store?.batch([{ type: 'put', key, value: new Uint8Array(0) }], { signal })
+    this.#hasUnconfirmed = true
+  }
+
+  /** Raises an alert if the changes that this peer made offline turn out to be ignored. Must be called periodically. */
+  async review (): Promise<void> {
+    const { self, store, monitor, log } = this.#components
+    const isStored = this.#hasUnconfirmed === undefined && await store?.has(key) === true
+    if (!(this.#hasUnconfirmed ??= isStored)) return
+    const verdict = await this.check()
+    if (verdict === 'accepted') {
+      await store?.batch([{ type: 'del', key }])
+      this.#hasUnconfirmed = false
+      this.problem = undefined
+    } else if (verdict === 'refused' && this.problem === undefined) {
+      const value = this.problem = `No trusted peer takes the changes that this peer made while it was offline. ${
+        remedy(self.toString())
+      } to apply them, including any removals`
+      log.warn(value)
+      monitor.raise({ peer: self, name: 'untrusted', value })
+    }
+  }
+}

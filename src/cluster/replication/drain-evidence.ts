@@ -1,0 +1,84 @@
+/**
+ * Has other servers hash the copies on which the removal of one peer relies, in the background. The evidence lasts as
+ * long as this object, unless a holder restarts. A holder that finds damage later no longer reports `pinned`.
+ */
+import type { PeerId } from '@libp2p/interface'
+import { CID } from 'multiformats/cid'
+import { forEachConcurrently } from '../../async/concurrently.ts'
+import { FingerprintSet } from '../../collections/fingerprint-set.ts'
+import { monotonicTime } from '../../component.ts'
+import type { Verification } from './drain-status.ts'
+import { DrainSurvey, type SurveyComponents } from './drain-survey.ts'
+
+/** Requests that are open at once, so that a holder never waits for the next one. */
+const concurrency = 8
+
+export class DrainEvidence {
+  /** When a request last used this evidence, in monotonic time. */
+  usedAt = 0
+  /** The number of pins that only Go peers or earlier releases confirmed in the last survey. */
+  statusOnly = 0
+  readonly #components: SurveyComponents
+  readonly #peer: PeerId
+  readonly #since: number
+  readonly #abort = new AbortController()
+  /** The CIDs that each process has hashed. */
+  readonly #hashed = new Map<string, FingerprintSet>()
+  /** The bytes that the running checks have read, by CID. */
+  readonly #reading = new Map<string, number>()
+  #counts = { pins: 0, checked: 0 }
+  #running: Promise<void> | undefined
+
+  constructor (components: SurveyComponents, peer: PeerId) {
+    this.#components = components
+    this.#peer = peer
+    this.#since = monotonicTime(components.clock)
+  }
+
+  /** Undefined unless evidence is being collected. */
+  get progress (): Verification | undefined {
+    const bytes = [...this.#reading.values()].reduce((sum, each) => sum + each, 0)
+    return this.#running && { ...this.#counts, bytes }
+  }
+
+  isHashed = (holder: PeerId, cid: string): boolean => this.#hashed.get(this.#processOf(holder))?.has(cid) === true
+
+  /** Collects the evidence that is missing, unless that is already under way. The `ignored` servers do not count. */
+  async collect (ignored: ReadonlySet<string>): Promise<void> {
+    await (this.#running ??= this.#collect(ignored).finally(() => {
+      this.#running = undefined
+    }))
+  }
+
+  async stop (): Promise<void> {
+    this.#abort.abort(new Error('the drain has ended'))
+    await this.#running?.catch(() => {})
+  }
+
+  async #collect (ignored: ReadonlySet<string>): Promise<void> {
+    const options = { signal: this.#abort.signal, since: this.#since }
+    const survey = new DrainSurvey(this.#components, this.#peer, { signal: options.signal })
+    const counts = this.#counts = { pins: 0, checked: 0 }
+    for await (const _ of survey.copies(ignored)) counts.pins++
+    await forEachConcurrently(survey.copies(ignored), concurrency, async (copy) => {
+      const { cid, others } = copy
+      if (await survey.needsEvidence(copy, this.isHashed)) {
+        const onBytes = (bytes: number): void => void this.#reading.set(cid, bytes)
+        const { hashedBy } = await survey.holders.awaitConfirmation(CID.parse(cid), others, 1, options, onBytes)
+          .finally(() => this.#reading.delete(cid))
+        if (hashedBy !== undefined) this.#add(this.#processOf(hashedBy), cid)
+      }
+      counts.checked++
+    })
+  }
+
+  #add (process: string, cid: string): void {
+    const cids = this.#hashed.get(process) ?? new FingerprintSet()
+    this.#hashed.set(process, cids)
+    cids.add(cid)
+  }
+
+  #processOf (holder: PeerId): string {
+    return `${holder.toString()} ${this.#components.monitor.latestPing(holder)?.instance ?? ''}`
+  }
+}
