@@ -41,6 +41,12 @@ const isMissing = (error: unknown): boolean => codeOf(error) === 'ENOENT'
 
 const cidOf = (key: string): CID => CID.createV1(raw.code, decode(base32.decode(key)))
 
+/** Returns the subfolder and the file of a block in the block folder `root`. */
+export function blockFile (root: string, key: string): { readonly folder: string, readonly file: string } {
+  const folder = `${root}${sep}${key.slice(-3, -1)}`
+  return { folder, file: `${folder}${sep}${key}` }
+}
+
 const hasBytes = async (file: string, bytes: Uint8Array): Promise<boolean> =>
   await readFile(file).then((found) => Buffer.compare(found, bytes) === 0, () => false)
 
@@ -72,11 +78,14 @@ export interface FileBlocksOptions {
   readonly sync?: boolean | undefined
   /** Key-value store for small blocks. The caller closes it. @default small blocks are stored as files */
   readonly store?: Store | undefined
+  /** Rejects if the folder is no longer on the disk that was opened. Runs before each change. @default no check */
+  readonly check?: (() => Promise<void>) | undefined
 }
 
 export class FileBlocks implements BlockStorage {
   /** May be changed at any time. A lower limit removes no blocks. */
   storageMax: bigint
+  readonly check: () => Promise<void>
   readonly #folder: string
   readonly #log: Logger
   readonly #folders = new Map<string, Promise<unknown>>()
@@ -94,7 +103,9 @@ export class FileBlocks implements BlockStorage {
   readonly #small: SmallBlocks | undefined
   readonly #files = new Semaphore(maxOpenFiles)
 
-  private constructor (folder: string, storageMax: bigint, log: Logger, { sync = true, store }: FileBlocksOptions) {
+  private constructor (folder: string, storageMax: bigint, log: Logger, options: FileBlocksOptions) {
+    const { sync = true, store, check = async () => {} } = options
+    this.check = check
     this.#folder = resolve(folder)
     this.storageMax = storageMax
     this.#log = log
@@ -141,8 +152,7 @@ export class FileBlocks implements BlockStorage {
   }
 
   #path (key: string): { readonly folder: string, readonly file: string } {
-    const folder = `${this.#folder}${sep}${key.slice(-3, -1)}`
-    return { folder, file: `${folder}${sep}${key}` }
+    return blockFile(this.#folder, key)
   }
 
   onDamage (handler: DamageHandler): void {
@@ -234,11 +244,14 @@ export class FileBlocks implements BlockStorage {
     const present = await stat(file).catch(() => undefined)
     // Skip the write if the file already has the right content. A damaged file is overwritten.
     if (present?.size === bytes.length && await hasBytes(file, bytes)) {
+      // A killed process may have written the file without a sync.
+      await this.#unsynced?.add(folder, file)
       // The file may have been discarded while it was read.
       if (this.#unsynced?.lastLoss !== loss) await this.#write(key, bytes)
       return
     }
     const growth = bytes.length - (present?.size ?? 0)
+    await this.check()
     this.#requireSpace(growth)
     const partial = join(this.#folder, `${this.#serial++}${temporary}`)
     try {
@@ -254,10 +267,19 @@ export class FileBlocks implements BlockStorage {
     }
   }
 
+  /** Syncs a file of any age. A clean file costs little, and timestamps cannot show which process wrote it. */
+  async reuse (cid: CID): Promise<void> {
+    if (this.#unsynced === undefined) return
+    const { folder, file } = this.#path(blockKey(cid))
+    if (await stat(file).then(() => true, () => false)) await this.#unsynced.add(folder, file)
+  }
+
   async sync (): Promise<void> {
     await this.#unsynced?.run().catch((error: unknown) => {
       throw this.#mapError(error)
     })
+    // The sync skips missing files, so it also succeeds if the disk is gone.
+    await this.check()
   }
 
   beginWrites (): () => Promise<void> {
@@ -291,6 +313,7 @@ export class FileBlocks implements BlockStorage {
   async delete (cid: CID): Promise<boolean> {
     const key = blockKey(cid)
     const { folder, file } = this.#path(key)
+    await this.check()
     const wasSmall = await this.#small?.delete(key) === true
     try {
       const { size } = await stat(file)
@@ -329,6 +352,7 @@ export class FileBlocks implements BlockStorage {
 
   /** Rejects if the disk is gone, or was remounted read-only after errors. The peer then announces no free space. */
   async diskFree (): Promise<bigint | undefined> {
+    await this.check()
     await access(this.#folder, constants.W_OK).catch((cause: unknown) => {
       throw new Error(`the block folder is not writable (${codeOf(cause) ?? 'unknown error'})`, { cause })
     })
@@ -342,6 +366,7 @@ export class FileBlocks implements BlockStorage {
       await Promise.allSettled(this.#writing.values())
       await this.#small?.idle()
       await this.#unsynced?.idle()
+      return await this.check().then(() => true, () => false)
     })
   }
 }

@@ -5,6 +5,7 @@
  */
 import * as fs from 'node:fs'
 import { promisify } from 'node:util'
+import { codeOf } from '../system/files.ts'
 
 const open = promisify(fs.open)
 const read = promisify(fs.read)
@@ -41,7 +42,11 @@ export async function writeFile (path: string, bytes: Uint8Array): Promise<void>
 
 /** Syncs a file's data to disk. */
 export async function syncFile (path: string): Promise<void> {
-  const descriptor = await open(path, 'r+')
+  // Windows syncs only files that are open for writing, but a block file from a backup may be read-only.
+  const descriptor = await open(path, 'r+').catch(async (error: unknown) => {
+    if (codeOf(error) !== 'EACCES') throw error
+    return await open(path, 'r')
+  })
   try {
     await fdatasync(descriptor)
   } finally {

@@ -3,33 +3,34 @@ import { generateKeyPair } from '@libp2p/crypto/keys'
 import type { PrivateKey } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
-import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { AbortOptions, ComponentLogger } from '../../src/component.ts'
 import type { HeliaConfig } from '../../src/config/sections/helia.ts'
-import type { HeliaOptions } from '../../src/ipfs/embedded/helia.ts'
+import type { BlockStorage } from '../../src/ipfs/embedded/block-storage.ts'
+import type { HeliaComponents, HeliaOptions } from '../../src/ipfs/embedded/helia.ts'
 import type { HeliaConnector } from '../../src/ipfs/embedded/helia.ts'
 import type { ContentNetwork, MemberBlocks } from '../../src/ipfs/embedded/remote-blocks.ts'
 import { BatchingConnector } from '../../src/ipfs/embedded/single-block-pins.ts'
 import type { Measures } from '../../src/observations/measures.ts'
-import { openLevelStore } from '../store/level-store.ts'
 import { contentNode } from './content-node.ts'
-import { FileBlocks } from './file-blocks.ts'
 import { ipfsIdentity } from './ipfs-identity.ts'
-import { pinsFolder } from './pins-folder.ts'
 import type { PublicNode } from './public/public-node.ts'
+import { StoreDisk } from './store-disk.ts'
 
 export interface HeliaNodeComponents {
   readonly logger: ComponentLogger
   readonly members?: MemberBlocks | undefined
   readonly measures?: Measures | undefined
   /** Receives the block storage, whose limit can be changed while it is in use. */
-  readonly onOpen?: ((storage: Pick<FileBlocks, 'storageMax'>) => void) | undefined
+  readonly onOpen?: ((storage: { storageMax: bigint }) => void) | undefined
   /** Receives the started node on the public IPFS network. */
   readonly onPublicNode?: ((node: PublicNode) => void) | undefined
 }
 
 export interface HeliaNodeOptions extends HeliaOptions {
+  /** The folder that remembers the store's ID. @default the store's own folder */
+  readonly peerFolder?: string | undefined
   /** Storage limit in bytes. @default 10 GB */
   readonly storageMax?: bigint | undefined
   /** Whether acknowledged data must survive a power loss, and not only a killed process. @default true */
@@ -42,8 +43,28 @@ export interface HeliaNodeOptions extends HeliaOptions {
   readonly sources?: (() => readonly Multiaddr[]) | undefined
 }
 
+/** Starts even without its disk, and loads its pins each time that the disk is opened. */
+class DiskConnector extends BatchingConnector {
+  readonly #disk: StoreDisk
+
+  constructor (disk: StoreDisk, components: HeliaComponents, options: HeliaOptions) {
+    super(components, options)
+    this.#disk = disk
+  }
+
+  override async start (options?: AbortOptions): Promise<void> {
+    await this.#disk.watch(async (abort) => await super.start(abort), options)
+  }
+
+  override async stop (): Promise<void> {
+    await this.#disk.unwatch()
+    await super.stop()
+  }
+}
+
 async function startPublicNode (
   folder: string,
+  storage: BlockStorage,
   key: PrivateKey,
   logger: ComponentLogger,
   settings: HeliaConfig
@@ -52,14 +73,17 @@ async function startPublicNode (
   const path = join(folder, 'dht-servers')
   const saved = {
     read: async () => await readFile(path, 'utf8'),
-    write: async (text: string) => await writeFile(path, text)
+    write: async (text: string) => {
+      await storage.check?.()
+      await writeFile(path, text)
+    }
   }
   return await openPublicNode({ key, saved, logger }, settings)
 }
 
 async function openPublicNetwork (
   node: PublicNode,
-  storage: FileBlocks,
+  storage: BlockStorage,
   logger: ComponentLogger,
   { sources, isPublic = async () => false }: HeliaNodeOptions
 ): Promise<ContentNetwork> {
@@ -69,24 +93,28 @@ async function openPublicNetwork (
   return await publicNetwork({ node, cluster, blocks: storage, isPublic, logger })
 }
 
-/** Opens the embedded IPFS node in `folder`, creating the folder if necessary. The connector's `stop` closes it. */
+/**
+ * Opens the embedded IPFS node in `folder`, and creates the store if the peer never had one. If the store's disk is
+ * missing, the node reports failed storage until the disk appears. The connector's `stop` closes it.
+ */
 export async function openHelia (
   folder: string,
   { logger, members, measures, onOpen, onPublicNode }: HeliaNodeComponents,
   options: HeliaNodeOptions = {}
 ): Promise<HeliaConnector> {
-  await mkdir(folder, { recursive: true })
-  const key = await ipfsIdentity(join(folder, 'identity.json'))
-  const store = await openLevelStore(pinsFolder(folder))
+  const disk = new StoreDisk(
+    { store: folder, peer: options.peerFolder ?? folder },
+    logger.forComponent('helia'),
+    options
+  )
+  await disk.open()
+  const { storage, store } = disk
   try {
-    const storage = await FileBlocks.open(
-      join(folder, 'blocks'),
-      options.storageMax ?? 10_000_000_000n,
-      logger.forComponent('helia'),
-      { sync: options.sync, store }
-    )
+    // Without its disk, the node uses a temporary identity until the peer restarts.
+    const key = disk.isOpen ? await ipfsIdentity(join(folder, 'identity.json')) : await generateKeyPair('Ed25519')
     onOpen?.(storage)
-    const publicNode = options.publicNetwork && await startPublicNode(folder, key, logger, options.publicNetwork)
+    const publicNode = options.publicNetwork
+      && await startPublicNode(folder, storage, key, logger, options.publicNetwork)
     if (publicNode !== undefined) onPublicNode?.(publicNode)
     const network = publicNode === undefined
       ? contentNode({ key, storage, logger }, options)
@@ -95,9 +123,9 @@ export async function openHelia (
       const [names, { DhtClient }] = await Promise.all([import('./names/names.ts'), import('./dht/dht-client.ts')])
       return await names.resolveName(path, { dht: publicNode && new DhtClient(publicNode.libp2p) }, abort)
     }
-    return new BatchingConnector({ storage, store, network, members, resolveName, measures, logger }, options)
+    return new DiskConnector(disk, { storage, store, network, members, resolveName, measures, logger }, options)
   } catch (error) {
-    await store.close()
+    await disk.close()
     throw error
   }
 }

@@ -51,7 +51,7 @@ export async function openConnector (
     let publicNode: PublicNode | undefined
     const onPublicNode = (node: PublicNode): void => void (publicNode = node)
     const components = { logger, measures, members, onOpen, onPublicNode }
-    const connector = await openHelia(folder.at(ipfs.helia.folder), components, options)
+    const connector = await openHelia(folder.at(ipfs.helia.folder), components, { ...options, peerFolder: folder.path })
     return { connector, services: [], publicNode, setStorageMax: (bytes) => void (limit.storageMax = bytes) }
   }
   const { ipfshttp } = ipfs

@@ -43,6 +43,11 @@ async function readSize (path: string): Promise<bigint | undefined> {
   return /^\d{1,19}$/.test(text) ? BigInt(text) : undefined
 }
 
+/** Makes a closed store recount its size when it is next opened. */
+export async function forgetSize (root: string): Promise<void> {
+  await rm(join(root, sizeFile), { force: true })
+}
+
 export class UsedSpace {
   readonly #root: string
   readonly #log: Logger
@@ -119,11 +124,14 @@ export class UsedSpace {
     }
   }
 
-  /** Stops the recount, and saves the size. Waits for `pending`, which must cover all running changes. */
+  /**
+   * Stops the recount, and saves the size. Waits for `pending`, which must cover all running changes. If that returns
+   * false, the disk is gone and nothing is saved.
+   */
   async close (pending: () => Promise<unknown>): Promise<void> {
     this.#closed.abort()
     await this.#counting
-    await pending()
+    if (await pending() === false) return
     if (this.#accuracy === 'estimated') await this.#saveEstimate()
     if (this.#accuracy !== 'exact') return
     await this.#saving

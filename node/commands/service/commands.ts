@@ -73,6 +73,22 @@ const identity = command({
   }
 })
 
+const store = command({
+  summary: 'Manage the embedded store',
+  commands: {
+    accept: command({
+      summary: 'Use a replaced disk or a changed folder for the embedded store, and fetch what is missing',
+      usage: '[folder]',
+      notes:
+        `A peer whose store is missing or has another ID reports failed storage. If the disk is only unmounted, mount it instead:
+this command would create a new store on the disk below the mount point.
+
+The command deletes nothing, and also works while the daemon runs. [folder] defaults to \`ipfs_connector.helia.folder\`.`,
+      run: async (context) => await (await import('./store-accept.ts')).storeAccept(context, context.args[0])
+    })
+  }
+})
+
 const token = command({
   summary: 'Manage API tokens with restricted permissions',
   notes: `Clients send a token as \`Authorization: Bearer <token>\`. With ipfs-cluster-ctl, pass it in --basic-auth or
@@ -208,6 +224,7 @@ export const serviceProgram: Program<ServiceContext> = {
       }
     }),
     state: stateCommand,
+    store,
     secret,
     identity,
     token,

@@ -1,9 +1,10 @@
 import { mkdir, readdir, rename, rm, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { FileBlocks } from '../../../node/ipfs/file-blocks.ts'
+import { blockFile, FileBlocks } from '../../../node/ipfs/file-blocks.ts'
 import { FileSync } from '../../../node/ipfs/file-sync.ts'
 import { silentLogger } from '../../../src/component.ts'
+import { blockKey } from '../../../src/ipfs/block.ts'
 import { HeliaConnector } from '../../../src/ipfs/embedded/helia.ts'
 import { pinWith } from '../../../src/pin/pin.ts'
 import { MemoryStore } from '../../../src/store/memory.ts'
@@ -118,4 +119,19 @@ describe('the embedded store after a failed sync', async () => {
     await ipfs.pin(pin)
     expect(await storage.get(block.cid)).toEqual(block.bytes)
   })
+})
+
+it.each(['an add', 'a pin'])('syncs a file that a killed process left before %s that reuses it ends', async (use) => {
+  const [folder, block, log] = [await temporaryFolder(), await writerBlock(1), silentLogger.forComponent('test')]
+  await (await FileBlocks.open(folder, 10_000_000n, log)).put(block)
+  const storage = await FileBlocks.open(folder, 10_000_000n, log)
+  const ipfs = new HeliaConnector({ storage, store: new MemoryStore(), network: silentNetwork, logger: silentLogger })
+  onTestFinished(() => ipfs.stop())
+  // Only a sync of this file can notice that it is broken after it was read.
+  const sync = storage.sync.bind(storage)
+  vi.spyOn(storage, 'sync').mockImplementationOnce(async () => {
+    await breakSync(blockFile(folder, blockKey(block.cid)).file)
+    await sync()
+  })
+  await expect(use === 'a pin' ? ipfs.pin(pinWith(block.cid)) : putAll(ipfs, block)).rejects.toMatchObject(syncError)
 })

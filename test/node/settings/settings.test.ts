@@ -154,8 +154,8 @@ it('passwords and unlimited admin tokens count as admin, but a password does not
 it('the storage reports an error while its block folder is missing, and the settings stay readable', async () => {
   const { folder, peer, admin } = await started()
   await rename(folder.at('helia/blocks'), folder.at('unmounted'))
-  await expect(peer.cluster.storage()).rejects.toThrow('the block folder is not writable (ENOENT)')
+  await expect(peer.cluster.storage()).rejects.toThrow(/blocks has no store ID/)
   expect(await admin.get()).not.toHaveProperty('storage_used')
   await rename(folder.at('unmounted'), folder.at('helia/blocks'))
-  expect(await admin.get()).toHaveProperty('storage_used')
+  await expect.poll(async () => await admin.get(), { timeout: 20_000 }).toHaveProperty('storage_used')
 })

@@ -1,0 +1,40 @@
+/** Tests quickly whether a block folder has the files that the pin records refer to. */
+import type { CID } from 'multiformats/cid'
+import { blockKey, inlineBlock, linksOf } from '../../src/ipfs/block.ts'
+import { PinRecords } from '../../src/ipfs/embedded/pin-records.ts'
+import type { Store } from '../../src/store/store.ts'
+import { blockFile } from './file-blocks.ts'
+import { stat } from './file-io.ts'
+import { SmallBlocks } from './small-blocks.ts'
+
+/** The check passes once this many pins have each led to a block file. */
+const wantedFiles = 64
+/** Maximum number of blocks that the check visits. */
+const maxBlocks = 10_000
+
+/**
+ * Returns false if a block is missing, or if the check ends early without having seen a file. Small blocks are stored
+ * with the pin records and say nothing about the folder, so each pin is followed down to its first block file.
+ */
+export async function passesSpotCheck (store: Store, folder: string): Promise<boolean> {
+  const small = new SmallBlocks(store, { sync: false, reserve: () => {} })
+  let [files, blocks] = [0, 0]
+  for await (const { cid: root, maxDepth, isIncomplete } of new PinRecords(store).all()) {
+    const waiting: CID[] = isIncomplete ? [] : [root]
+    for (let cid = waiting.pop(); cid !== undefined; cid = waiting.pop()) {
+      if (++blocks > maxBlocks) return files > 0
+      const bytes = inlineBlock(cid) ?? await small.get(blockKey(cid))
+      try {
+        if (bytes === undefined) {
+          await stat(blockFile(folder, blockKey(cid)).file)
+          if (++files === wantedFiles) return true
+          break
+        }
+        if (maxDepth !== 0) waiting.push(...linksOf(cid, bytes))
+      } catch {
+        return false
+      }
+    }
+  }
+  return true
+}
