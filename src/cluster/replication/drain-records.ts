@@ -92,7 +92,10 @@ export class DrainRecords {
     await this.#writes.run(async () => {
       const known = this.#records.get(peer.toString())
       if (expected !== undefined && known !== expected) return
-      const time = Math.min(Math.max(this.#components.clock.now(), (known?.time ?? 0) + 1), Number.MAX_SAFE_INTEGER)
+      const time = Math.min(
+        Math.max(Math.floor(this.#components.clock.now()), (known?.time ?? 0) + 1),
+        Number.MAX_SAFE_INTEGER
+      )
       const records = this.#merged([{ peer, state, time }])
       if (records.get(peer.toString())?.state !== state) {
         throw new Error(

@@ -23,6 +23,8 @@ export class BlockDisk {
   changes = 0
   /** Called after an intact block has gone. */
   onLoss: (key: string, cause: LossCause) => void = () => {}
+  /** Can delay each read. */
+  onRead: (() => Promise<void>) | undefined
   readonly #blocks = new Map<string, Block>()
   readonly #unsynced = new Set<string>()
   /** The blocks that were damaged and not written since. The peer cannot know of that without reading them. */
@@ -83,6 +85,7 @@ export class BlockDisk {
     const storage: BlockStorage = {
       storageMax,
       get: async (cid) => {
+        await this.onRead?.()
         await life.pass()
         const key = blockKey(cid)
         const block = blocks.get(key)

@@ -27,16 +27,22 @@ export class EmbeddedIpfs implements SimIpfs {
   readonly settings = { repair: true, budget: 0 }
   /** Called when the peer unpins a CID from its store. */
   onUnpin: (cid: CID) => void = () => {}
-  #replication: Replication | undefined
+  #peer: ClusterPeer | undefined
 
   constructor (clock: Clock, random: () => number) {
     this.records = new Disk(clock, random)
   }
 
-  /** The replication service of the last start. */
+  /** The peer of the last start. */
+  get peer (): ClusterPeer {
+    if (this.#peer === undefined) throw new Error('the peer has never started')
+    return this.#peer
+  }
+
   get replication (): Replication {
-    if (this.#replication === undefined) throw new Error('the peer has never started')
-    return this.#replication
+    const { replication } = this.peer
+    if (replication === undefined) throw new Error('the peer has no replication service')
+    return replication
   }
 
   createPeer ({ components, options, store, life }: SimProcess): ReturnType<SimIpfs['createPeer']> {
@@ -58,7 +64,7 @@ export class EmbeddedIpfs implements SimIpfs {
       await unpin(cid)
       this.onUnpin(cid)
     }
-    const peer = new ClusterPeer(
+    const peer = this.#peer = new ClusterPeer(
       { ...components, connector, store, services: [...components.services ?? [], members], pinEditor: pinEditor() },
       {
         ...options,
@@ -67,7 +73,7 @@ export class EmbeddedIpfs implements SimIpfs {
         scrubInterval,
         tracker: { share: budget === 0 ? undefined : shareWithin(budget) }
       },
-      (parts) => this.#replication = new Replication(parts)
+      (parts) => new Replication(parts)
     )
     const ready = async (): Promise<void> => await peer.ready()
     return { peer, services: [new Scrub({ ...peer.context, store, measures: newMeasures(), ready }, scrubInterval)] }

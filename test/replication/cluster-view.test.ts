@@ -1,0 +1,71 @@
+import { describe, expect, it } from 'vitest'
+import { ClusterView } from '../../src/replication/cluster-view.ts'
+import type { HolderStatus, StatusResponse } from '../../src/replication/host.ts'
+import { timingFor } from '../../src/replication/timing.ts'
+import { ManualClock } from '../contract/values.ts'
+import { pinJson } from './fixtures.ts'
+
+const hour = 3_600_000
+const timing = timingFor(hour)
+const [large, next] = [pinJson('large', 1, 1, ['b']), pinJson('next', 1, 1, ['b'])]
+
+const statusOf = (pin: typeof large, status: HolderStatus['status'], progress?: number): HolderStatus => ({
+  ...pin,
+  status,
+  outOfSpace: false,
+  progress
+})
+
+/** Polls the holder `b` once per hour, and returns the view. */
+async function after (hours: number, respond: (hour: number) => StatusResponse): Promise<ClusterView> {
+  let now = 0
+  const view = new ClusterView({
+    self: 'a',
+    clock: new ManualClock(),
+    monotonic: () => now * hour,
+    peers: () => ['a', 'b'].map((id) => ({ id, online: true, light: false })),
+    pinsetVersion: () => '',
+    pins: async function* () {}
+  }, timing)
+  const unfinished = async (peer: string): Promise<StatusResponse> => peer === 'b' ? respond(now) : []
+  for (; now <= hours; now++) await view.poll({ unfinished, statuses: unfinished }, {})
+  return view
+}
+
+const stateOf = (view: ClusterView, { cid }: typeof large): string => view.replica(cid, 'b', hour).state
+
+describe('after three days, a transfer', () => {
+  it('that makes progress is still pending, and so is one that waits behind it', async () => {
+    const view = await after(72, (time) => [statusOf(large, 'pinning', time), statusOf(next, 'pin_queued')])
+    expect([stateOf(view, large), stateOf(view, next)]).toEqual(['pending', 'pending'])
+  })
+
+  it('that stopped two days ago has failed', async () => {
+    const view = await after(
+      72,
+      (time) => [statusOf(large, 'pinning', Math.min(24, time)), statusOf(next, 'pin_queued')]
+    )
+    expect([stateOf(view, large), stateOf(view, next)]).toEqual(['failed', 'failed'])
+  })
+
+  it('whose retries never get further has failed', async () => {
+    const view = await after(
+      72,
+      (time) => [time % 4 === 3 ? statusOf(large, 'pin_error') : statusOf(large, 'pinning', time % 4)]
+    )
+    expect([stateOf(view, large), view.assess(large).state]).toEqual(['failed', 'unavailable'])
+  })
+
+  it('that gets further after each error is still pending', async () => {
+    const view = await after(
+      71,
+      (time) => [time % 4 === 3 ? statusOf(large, 'pin_error') : statusOf(large, 'pinning', time)]
+    )
+    expect(stateOf(view, large)).toBe('pending')
+  })
+})
+
+it('a pin that an incomplete listing omits is unknown, not safe', async () => {
+  const view = await after(0, () => Object.assign([statusOf(large, 'pinning', 1)], { isPartial: true }))
+  expect([view.assess(large).state, view.assess(next).state]).toEqual(['pending', 'unknown'])
+})
