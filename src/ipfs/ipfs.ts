@@ -61,7 +61,10 @@ export interface PinProgressOptions extends AbortOptions {
 export interface ResolveOptions extends AbortOptions {
   /** Whether the embedded store may request missing blocks on the public IPFS network. @default false */
   external?: boolean | undefined
-  /** The root of the DAG that is being read, whose providers probably have its other blocks too. */
+  /**
+   * The root of the DAG that is being read. Its providers probably have the block too, and its local pin is damaged if
+   * the block is missing.
+   */
   root?: CID | undefined
 }
 
@@ -185,7 +188,7 @@ export interface IpfsConnector extends Startable {
    * Returns a block from the local repository, or undefined if it is not there. Never returns bytes that do not match
    * the CID: for a corrupt block it returns undefined or throws an error named `CorruptBlockError`.
    */
-  blockGetLocal: (cid: CID, options?: AbortOptions) => Promise<Uint8Array | undefined>
+  blockGetLocal: (cid: CID, options?: Omit<ResolveOptions, 'external'>) => Promise<Uint8Array | undefined>
   /** Returns a block from the local repository or the network. */
   blockGet: (cid: CID, options?: ResolveOptions) => Promise<Uint8Array>
 }

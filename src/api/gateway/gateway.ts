@@ -211,7 +211,7 @@ export class Gateway implements Api {
       if (!followsLinks && !cid.equals(root)) throw notFound()
       signal.throwIfAborted()
       return inlineBlock(cid) ?? await withTimeout(clock, blockTimeout, { signal }, async (options) => {
-        const local = await this.#localBlock(cid, options)
+        const local = await this.#localBlock(cid, { ...options, root })
         if (local === undefined && isCacheOnly(request)) throw notCached()
         const bytes = local ?? await this.#components.members.fetchNow(cid, { ...options, from: pin.allocations })
         if (bytes === undefined) throw new ApiError(502, 'no reachable peer has this content. Try again later')
@@ -223,7 +223,7 @@ export class Gateway implements Api {
   }
 
   /** Treats a failure as a missing block, so that other peers stand in for a corrupt block or a stopped kubo. */
-  async #localBlock (cid: CID, options: AbortOptions): Promise<Uint8Array | undefined> {
+  async #localBlock (cid: CID, options: AbortOptions & { readonly root: CID }): Promise<Uint8Array | undefined> {
     return await this.#components.connector.blockGetLocal(cid, options).catch((error: unknown) => {
       options.signal?.throwIfAborted()
       this.#log.warn(`failed to read block ${cid}:`, errorText(error))

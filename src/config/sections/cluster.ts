@@ -217,7 +217,7 @@ export const clusterSchema = schema({
     rebalance: flag(false, { extension: true, hide: 'when zero' }),
     /**
      * How long a holder may be offline before its replicas are replaced, and how long a pin may stay
-     * [under-replicated](../replication.md#check-replication-health) before an alert.
+     * [under-replicated](../safety.md#states) before an alert.
      */
     gracePeriod: duration(hour, { extension: true, hide: 'at default' }),
     /** The interval in which the peer reads and hashes all of its pinned content once. `0s` disables scrubbing. */

@@ -418,8 +418,8 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     await (this.#collecting ??= collect())
   }
 
-  async blockGetLocal (cid: CID): Promise<Uint8Array | undefined> {
-    return await this.#read(cid, cid)
+  async blockGetLocal (cid: CID, { root = cid }: ResolveOptions = {}): Promise<Uint8Array | undefined> {
+    return await this.#read(cid, root)
   }
 
   /** Reads a block of the DAG of `root`. If the block is missing although a pin of `root` needs it, marks that pin. */

@@ -50,7 +50,12 @@ export function withMembers (components: WithMembersComponents, options: WithMem
   const feeder = new Feeder(components, options)
   return replacing(connector, {
     pin: (pin, progress) => feeder.pin(pin, progress),
-    blockGet: (cid, abort) => feeder.blockGet(cid, abort)
+    blockGet: (cid, abort) => feeder.blockGet(cid, abort),
+    blockGetLocal: async (cid, { root, signal } = {}) => {
+      const bytes = await connector.blockGetLocal(cid, { signal })
+      if (bytes === undefined && root !== undefined) await feeder.noteMissing(root, cid, { signal })
+      return bytes
+    }
   })
 }
 
@@ -176,7 +181,7 @@ class Feeder {
   async blockGet (cid: CID, { signal, root }: ResolveOptions = {}): Promise<Uint8Array> {
     const local = await this.#read(cid, { signal })
     if (local !== undefined) return local
-    if (root !== undefined) await this.#noteMissing(root, cid, { signal })
+    if (root !== undefined) await this.noteMissing(root, cid, { signal })
     const other = new AbortController()
     const detach = abortWith(other, signal)
     const searching = new AbortController()
@@ -196,7 +201,7 @@ class Feeder {
   }
 
   /** Marks the pin of `root` as damaged, if kubo has one. A read of content that it lacks misses every block. */
-  async #noteMissing (root: CID, block: CID, options: AbortOptions): Promise<void> {
+  async noteMissing (root: CID, block: CID, options: AbortOptions): Promise<void> {
     const key = root.toString()
     if (timeSince(this.#clock, this.#missedAt.get(key) ?? -Infinity) < missInterval) return
     this.#missedAt.set(key, this.#clock.now())

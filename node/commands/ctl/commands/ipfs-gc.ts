@@ -15,7 +15,7 @@ wait for the collection. Kubo's own garbage collection (\`ipfs repo gc\`, --enab
   examples: [['ipfs gc', 'run on all peers'], ['ipfs gc --local', 'run only on the contacted peer']],
   flags: {
     local: toggle('run only on the contacted peer'),
-    force: toggle('do not wait for adds in progress; their content may be lost')
+    force: toggle('do not protect adds whose pins have not arrived; their content may be lost')
   },
   run: async ({ client, flags, out, signal }) => {
     const { gcPartsOf } = await import('../gc-parts.ts')

@@ -42,8 +42,8 @@ export const ipfsVerify = command({
     `Checks that the IPFS node of the contacted peer holds every pin allocated to it, and lists lost and damaged pins. The
 exit code is 4 if damage remains.
 
---full also reads and hashes every block of pinned content. With kubo, a damaged pin gets the status PIN_ERROR. Nothing
-is fetched without --repair.
+--full also reads and hashes every block of pinned content. A damaged pin stops counting as a copy: the embedded store
+fetches it again, and with kubo it gets the status PIN_ERROR. Nothing else is fetched without --repair.
 
 --repair restores lost pins, fetches missing blocks and replaces corrupt ones with a copy from another peer. It never
 removes a pin. Content that no peer has is listed as NOT REPAIRED. To replace a block, kubo (0.39 or later) scans its

@@ -128,7 +128,7 @@ export const healthOperations = {
       local,
       inQuery(
         'force',
-        'skip the wait (up to 60 s) for add operations in progress on kubo. Content that is still being added may be lost',
+        'do not protect add operations whose pins have not arrived, for which kubo waits up to 60 s. Content that is still being added may be lost',
         boolean()
       )
     ],
