@@ -1,7 +1,6 @@
 /** Real daemons whose block folder is emptied, whose disk is missing, or whose power fails. */
 import { spawnSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { readdirSync } from 'node:fs'
 import { mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
@@ -14,6 +13,10 @@ const frequent = { CLUSTER_MONITORPINGINTERVAL: '3s', CLUSTER_DISK_METRICTTL: '6
 
 const problems = async (server: Server): Promise<string> =>
   (await server.ctl('--enc', 'json', 'health', 'problems')).stdout.toString()
+
+const blockFiles = async (store: string): Promise<string[]> =>
+  (await readdir(join(store, 'blocks'), { recursive: true })).filter((name) => name.includes('/'))
+    .map((name) => join(store, 'blocks', name))
 
 it('reports an emptied block folder, and fetches everything again after `store accept`', { timeout }, async (test) => {
   const { a, b } = await createServers(test, frequent, { a: {}, b: {} })
@@ -84,9 +87,11 @@ it('keeps a file that was added after a killed fetch through a power loss', { ti
   }
   await a.start()
   const cid = await addFile(a)
-  const fetched = (): number => readdirSync(join(mount, 'blocks')).filter((name) => name.length === 2).length
+  // Without one of the blocks, the fetch cannot reach its final sync.
+  const [withheld = '', ...others] = await blockFiles(join(a.folder, 'helia'))
+  await rm(withheld)
   await b.start(['--bootstrap', `${a.env['CLUSTER_LISTENMULTIADDRESS']?.split(',')[0]}/p2p/${a.id}`])
-  await expect.poll(fetched, { interval: 1, timeout }).toBeGreaterThan(5)
+  await eventually(async () => expect((await blockFiles(mount)).length).toBeGreaterThan(others.length / 2))
   await Promise.all([b.stop('SIGKILL'), a.stop('SIGKILL')])
 
   await b.start()
