@@ -91,7 +91,7 @@ export interface WebPeer extends Startable {
   readonly persist: () => Promise<boolean>
   /**
    * Adds and pins files. When iteration ends, the files are stored in this browser. The last entry's `durable` field
-   * reports whether a server in the cluster also has them. With the `durable` option, iteration ends only once a server
+   * reports whether a server in the cluster also has all of them. With the `durable` option, iteration ends only once a server
    * has the files. To wait for a server's copy later instead, call `client.waitFor(cid, 'pinned', { durable: true })`.
    */
   readonly add: (

@@ -5,14 +5,15 @@
  */
 import type { Added } from '../../src/adder/adder.ts'
 import type { AddCallOptions, ClusterClient, UploadEntry } from '../../src/api/client.ts'
+import { hasOwnPin } from '../../src/api/client/wait.ts'
 import { withTimeout } from '../../src/async/signals.ts'
 import { systemClock } from '../../src/component.ts'
 
 /** An entry added in this browser. */
 export interface AddedHere extends Added {
   /**
-   * Whether a server in the cluster has a copy. Set only on the last entry, which is the root. If false, this browser
-   * may have the only copy.
+   * Whether a server in the cluster has a copy of everything that was added. Set only on the last entry. If false,
+   * this browser may have the only copy.
    */
   readonly durable?: boolean | undefined
 }
@@ -50,32 +51,35 @@ export class LocalOnlyContent {
   ): AsyncGenerator<AddedHere> {
     const release = this.#hold()
     let last: Added | undefined
+    const pinned = new Map<string, Added['cid']>()
+    const roots = () => [...pinned.values(), last?.cid].flatMap((cid) => cid ?? [])
     try {
       // Yield each entry only when the next one arrives, so that the last entry is yielded after the pin has been
       // created. The caller can then safely stop iterating at the last entry.
       for await (const added of this.#client.add(entries, options)) {
+        if (added.cid !== undefined && hasOwnPin(added.name, added.cid, options)) pinned.set(added.name, added.cid)
         if (last !== undefined) yield last
         last = added
       }
       if (last === undefined) return
-      const wanted = durable && options.noPin !== true ? last.cid : undefined
-      if (wanted !== undefined) {
-        await this.#client.waitFor(wanted, 'pinned', { durable, interval, signal: options.signal })
-      }
-      yield { ...last, durable: wanted !== undefined }
+      const wanted = durable && options.noPin !== true ? roots() : []
+      for (const cid of wanted) await this.#client.waitFor(cid, 'pinned', { durable, interval, signal: options.signal })
+      yield { ...last, durable: wanted.length > 0 }
     } catch (error) {
       // Yield the last entry before rethrowing, because the pin may exist despite the error. That happens if the add
       // failed only because too few other peers stored the content.
       if (last !== undefined) yield { ...last, durable: false }
       throw error
     } finally {
-      void this.#untilDurable(last?.cid).finally(release)
+      void (async () => {
+        for (const cid of roots()) await this.#untilDurable(cid)
+      })().finally(release)
     }
   }
 
   /** Resolves once a server has the content, the CID is not pinned, or the peer has stopped. Never rejects. */
-  async #untilDurable (cid: Added['cid']): Promise<void> {
-    while (cid !== undefined && await this.#client.pinGet(cid).then(() => true, () => false)) {
+  async #untilDurable (cid: NonNullable<Added['cid']>): Promise<void> {
+    while (await this.#client.pinGet(cid).then(() => true, () => false)) {
       const round = systemClock.sleep(roundTimeout)
       try {
         await withTimeout(

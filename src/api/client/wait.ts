@@ -1,4 +1,6 @@
 /** Polls the status of a CID until enough peers report it as pinned or unpinned. */
+import type { CID } from 'multiformats/cid'
+import type { AddOptions } from '../../adder/adder.ts'
 import type { AbortOptions, Clock } from '../../component.ts'
 import { systemClock } from '../../component.ts'
 import type { JsonObject } from '../../encoding/go/json.ts'
@@ -17,6 +19,17 @@ export interface WaitOptions extends AbortOptions {
   readonly interval?: number | undefined
   /** @default systemClock */
   readonly clock?: Clock | undefined
+}
+
+/** Tells whether a result of an add has its own pin. The last result has one too, whatever this returns. */
+export function hasOwnPin (
+  name: string,
+  cid: CID,
+  { shard, format, wrapWithDirectory }: Pick<AddOptions, 'shard' | 'format' | 'wrapWithDirectory'>
+): boolean {
+  // A shard is DAG-CBOR, unlike a file with the same name.
+  if (shard === true) return cid.code === 0x71 && name.startsWith('shard-')
+  return format === 'car' || (wrapWithDirectory !== true && !name.includes('/'))
 }
 
 /** Thrown when a peer reports an error for the CID that the caller is waiting for. */

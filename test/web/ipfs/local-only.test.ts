@@ -5,6 +5,7 @@ import { ClusterClient, localTransport } from '../../../src/api/client.ts'
 import type { Member } from '../../../src/cluster/types.ts'
 import { LocalOnlyContent } from '../../../web/ipfs/local-only.ts'
 import { alpha, beta, MemoryCluster } from '../../api/memory-cluster.ts'
+import { testCid } from '../../contract/values.ts'
 
 const entries = [{ kind: 'file', path: 'note.txt', content: new Blob(['mine']) }] as const
 
@@ -91,4 +92,23 @@ it('does not prompt on close if nothing was pinned, the add failed or prompts ar
   await all(silent.localOnly.add(entries, {}))
   expect(promptsOnClose()).toBe(false)
   expect([cluster.pinset.size, silent.cluster.pinset.size]).toEqual([0, 1])
+})
+
+it('is not durable if a server has only the last of several files', async () => {
+  const { cluster } = setup()
+  cluster.statusOfPins = 'pinned'
+  const client = new ClusterClient({ transport: localTransport(createApi(cluster)) })
+  const [a, b] = [testCid(1), testCid(2)]
+  client.add = async function* () {
+    yield { name: 'folder/inner', cid: testCid(3), allocations: [] }
+    yield { name: 'folder', cid: a, allocations: [] }
+    yield { name: 'b', cid: b, allocations: [] }
+  }
+  client.waitFor = async (cid) => {
+    if (String(cid) !== String(b)) throw new Error(`no room for ${String(cid)}`)
+    return undefined as never
+  }
+  const localOnly = new LocalOnlyContent(client, false)
+  await expect(all(localOnly.add(entries, { durable: true }))).rejects.toThrow(`no room for ${String(a)}`)
+  expect((await all(localOnly.add(entries, { durable: true, wrapWithDirectory: true }))).at(-1)?.durable).toBe(true)
 })
