@@ -7,6 +7,7 @@ import { peerIdFromText } from '../encoding/peer-ids.ts'
 import { timingFor } from '../replication/timing.ts'
 import { challengedPin } from './audit/challenge-generator.ts'
 import type { Journal } from './audit/journal.ts'
+import { provenReason, unpaidQuestion } from './audit/unpaid-proof.ts'
 import { callTimeout, type RewardsContext } from './context.ts'
 import type { Roster } from './ledger/roster.ts'
 import { epochAt } from './policy.ts'
@@ -20,7 +21,7 @@ const keptMisses = 100
 const concurrentRequests = 16
 
 interface History {
-  /** The latest audit, other than those of a peer that held no paid pin. */
+  /** The latest audit, other than those without a challenge. */
   latest: Pick<AuditJson, 'at' | 'verdict'>
   passedAt: number
   /** The pins of the missed audits, by the time of the audit. */
@@ -79,13 +80,14 @@ export class Standings implements Admission {
 
   /** Records an audit. Audits may be repeated and out of order, because a verdict is final only after the retries. */
   record (peer: string, audit: AuditJson): void {
-    const { at, verdict } = audit
-    if (verdict === 'empty') return
+    if (audit.verdict === 'empty' && !audit.question.startsWith(unpaidQuestion)) return
+    const { at } = audit
+    const verdict = audit.verdict === 'empty' && audit.reason === provenReason ? 'pass' : audit.verdict
     const history = this.#histories.get(peer) ?? { latest: { at, verdict }, passedAt: -Infinity, misses: new Map() }
     // An audit from the future was made before the clock was set back, and must not hide newer ones.
     const isNewer = (than: number): boolean => at >= than || than > this.#context.clock.now()
     if (isNewer(history.latest.at)) history.latest = { at, verdict }
-    if (verdict === 'pass' && isNewer(history.passedAt)) history.passedAt = at
+    if (audit.verdict === 'pass' && isNewer(history.passedAt)) history.passedAt = at
     if (verdict === 'missed') history.misses.set(at, challengedPin(audit))
     if (history.misses.size > keptMisses) history.misses.delete(Math.min(...history.misses.keys()))
     this.#histories.set(peer, history)

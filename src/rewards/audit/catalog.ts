@@ -42,6 +42,8 @@ export interface PaidPin extends Facts {
 export interface Holdings {
   readonly allocated: ReadonlyMap<string, readonly PaidPin[]>
   readonly everywhere: readonly PaidPin[]
+  /** The CIDs of the shards and other pins that never earn rewards, by the peers that they are allocated to. */
+  readonly unpaid?: ReadonlyMap<string, readonly string[]> | undefined
 }
 
 const canBeAudited = (cid: CID): boolean =>
@@ -83,12 +85,22 @@ export class Catalog {
     const known = this.#pins ??= await this.#load()
     const gone = new Set(known.keys())
     const excluded = new Set(unpaid.map(contentOf))
-    const holdings = { allocated: new Map<string, PaidPin[]>(), everywhere: [] as PaidPin[] }
+    const holdings = {
+      allocated: new Map<string, PaidPin[]>(),
+      everywhere: [] as PaidPin[],
+      unpaid: new Map<string, string[]>()
+    }
+    const noteUnpaid = (cid: string, peers: readonly string[]): void => {
+      for (const peer of peers) if (holdings.unpaid.get(peer)?.push(cid) === undefined) holdings.unpaid.set(peer, [cid])
+    }
     const now = clock.now()
-    for await (const lines of pinset.listed({ types: pinTypeFlag('pin'), signal })) {
+    for await (const lines of pinset.listed({ types: pinTypeFlag('pin') | pinTypeFlag('shard-pin'), signal })) {
       const updates: StoreOperation[] = []
-      for (const { cid, max_depth: depth, replication_factor_min: factor, allocations } of lines) {
-        if (depth >= 0) continue
+      for (const { cid, type, max_depth: depth, replication_factor_min: factor, allocations } of lines) {
+        if (depth >= 0 || type === 'shard-pin') {
+          noteUnpaid(cid, allocations ?? [])
+          continue
+        }
         gone.delete(cid)
         const before = known.get(cid)
         let pin = before
@@ -107,7 +119,9 @@ export class Catalog {
           known.set(cid, pin)
         }
         if (noteAllocations(pin, allocations ?? [], now) || pin !== before) updates.push(saved(pin))
-        if (pin.size === 0 || excluded.has(pin.content) || now - pin.seenAt < minAgeSeconds * 1000) continue
+        const isUnpaid = pin.size === 0 || excluded.has(pin.content)
+        if (isUnpaid) noteUnpaid(cid, allocations ?? [])
+        if (isUnpaid || now - pin.seenAt < minAgeSeconds * 1000) continue
         if (factor < 0) holdings.everywhere.push(pin)
         else {
           for (const peer of allocations ?? []) {

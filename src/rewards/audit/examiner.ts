@@ -26,6 +26,7 @@ import {
   unpaidPartOf
 } from './paid-bytes.ts'
 import type { Prover, Provers } from './provers.ts'
+import { isProvable, provenReason, unpaidQuestion, walkAtRandom } from './unpaid-proof.ts'
 
 /**
  * Maximum number of pins selected at random per audit. Another pin is selected if one turns out to be unpinned or to
@@ -72,7 +73,9 @@ export class Examiner {
     const { self, clock, random } = this.#context
     const { policy } = round
     const blank = { auditor: self, at: Math.floor(clock.now()), bytes: 0, question: '', reason: '' }
-    let [prover, shares, duplicateBytes] = await this.#contact(peer, round, options)
+    const { allocated, unpaid } = round.holdings
+    const provable = new Set([...unpaid?.get(peer) ?? [], ...allocated.get(peer)?.map(({ cid }) => cid) ?? []])
+    let [prover, shares, duplicateBytes] = await this.#contact(peer, round, (cid) => provable.delete(cid), options)
     if (typeof prover === 'string') return { audit: { ...blank, verdict: 'absent', reason: prover } }
     for (let draws = 0; draws < maxDraws; draws++) {
       const pin = drawPin(shares, random())
@@ -94,7 +97,34 @@ export class Examiner {
       shares = shares.filter((share) => share.pin !== pin)
     }
     const reason = `the peer holds no paid pin; a new pin counts after ${Math.ceil(policy.minAgeSeconds / 60)} min`
-    return { audit: { ...blank, ...unpaidPartOf([], duplicateBytes), verdict: 'empty', reason } }
+    const proof = await this.#proveUnpaid(peer, prover, [...provable], policy, options)
+    return { audit: { ...blank, ...unpaidPartOf([], duplicateBytes), verdict: 'empty', reason, ...proof } }
+  }
+
+  /** Challenges one of the pins that a peer holds without pay. Returns undefined if there is none. */
+  async #proveUnpaid (
+    peer: string,
+    prover: Prover,
+    cids: readonly string[],
+    { deadlineMs }: Policy,
+    options: AbortOptions
+  ): Promise<Pick<AuditJson, 'question' | 'reason'> | undefined> {
+    const { consensus, clock, random } = this.#context
+    for (const text of shuffled(cids, random).slice(0, maxDraws)) {
+      const cid = CID.parse(text)
+      const pin = await consensus.log.pinset.get(cid)
+      if (pin === undefined || !isProvable(cid) || !isAllocatedTo(pin, peerIdOfText(peer))) continue
+      const reason = await within(
+        clock,
+        deadlineMs,
+        options,
+        async (limited) =>
+          await prover.withBlocks(limited, async (fetch) => await walkAtRandom(cid, pin.maxDepth, random, fetch))
+      ).then(() => provenReason, asSentence)
+      options.signal?.throwIfAborted()
+      return { question: unpaidQuestion + text, reason }
+    }
+    return undefined
   }
 
   /**
@@ -104,10 +134,12 @@ export class Examiner {
   async #contact (
     peer: string,
     { policy, holdings, siblings }: Round,
+    onNotHeld: (cid: string) => void,
     options: AbortOptions
   ): Promise<[Prover | string, readonly Share[], number]> {
     const notHeld = new Set<PaidPin>()
     const note = (cid: string): void => {
+      onNotHeld(cid)
       const pin = this.#catalog.find(cid)
       if (pin !== undefined) notHeld.add(pin)
     }

@@ -146,6 +146,27 @@ describe('allocations', { timeout: 240_000 }, () => {
     expect(Math.min(...await loads())).toBeGreaterThanOrEqual(8)
   })
 
+  it.each(['unpaid', 'shard'])('leave a draining peer once an owner has proven its only pin (%s)', async (kind) => {
+    const { cid } = first.root
+    const { community, payer, admit, holders, until, lose, cutOff } = await open({
+      unpaid: kind === 'unpaid' ? [String(cid)] : []
+    })
+    const leaving = await admit('leaving')
+    await community.payer.context.consensus.log.put({
+      ...pinWith(cid, { replicationFactorMin: 2, replicationFactorMax: 2 }),
+      ...kind === 'shard' ? { type: 'shard-pin', maxDepth: 1 } : {},
+      allocations: ids(payer, leaving).map((id) => peerIdFromString(id))
+    })
+    const owner = await admit('owner')
+    await payer.peer.replication?.drains.drain(peerIdFromString(leaving.id))
+    await until(async () => expect(await holders(cid)).toEqual(ids(payer, owner)))
+    expect(await payer.rewards.auditNow(owner.id, {})).toMatchObject({ verdict: 'empty', bytes: 0 })
+
+    cutOff.add('owner')
+    lose(owner)
+    await until(() => expect(payer.rewards.standings.audit(owner.id, String(cid))).toBe('unproven'))
+  })
+
   it('are reconciled only by an auditor', async () => {
     const { community, payer, until } = await open({}, ['payer', 'second'])
     const [lowest, other] = ids(payer, community.member('second'))
