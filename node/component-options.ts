@@ -9,6 +9,7 @@ import { shareWithin } from '../src/tracker/share/share-keeper.ts'
 import type { BootstrapOptions } from '../src/transport/dial/bootstrap.ts'
 import type { Libp2pTransportOptions } from '../src/transport/libp2p/libp2p.ts'
 import { version } from '../src/version.ts'
+import { hostIdOf } from './system/host-id.ts'
 
 const dialTimeout = (cluster: Config['cluster']): number => Math.min(cluster.dialPeerTimeout, longestTimer)
 
@@ -64,6 +65,7 @@ export const peerOptions = (
   { cluster, ipfsConnector: ipfs, pinTracker: { stateless: { maxStorage, ...stateless } } }: Config
 ): PeerOptions => ({
   peername: cluster.peername,
+  hostId: hostIdOf(cluster.hostId, cluster.secret),
   replicationFactorMin: cluster.replicationFactorMin,
   replicationFactorMax: cluster.replicationFactorMax,
   stateSyncInterval: cluster.stateSyncInterval,

@@ -26,6 +26,8 @@ export interface AllocationRequest {
   readonly chance?: ((peer: PeerId, free: number) => number) | undefined
   /** With rewards, returns the payout address of an admitted peer, which is its outermost failure domain. */
   readonly operatorOf?: ((peer: PeerId) => string | undefined) | undefined
+  /** Returns the ID of a peer's machine, which is its innermost failure domain. A peer without one shares no machine. */
+  readonly hostOf?: ((peer: PeerId) => string | undefined) | undefined
 }
 
 export interface Allocator {

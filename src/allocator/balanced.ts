@@ -46,14 +46,16 @@ function allocate (
   const available = priority.length + candidates.length
   if (available < needed) throw new InsufficientAllocationsError(needed, wanted, available)
   const chance = metricNames.includes('freespace') ? request.chance : undefined
+  const hosts = new Set([...holding, ...priority, ...candidates].map(({ peer }) => hostKey(peer, request)))
+  const hostsMatter = hosts.size > 1 && hosts.size < holding.length + available
   const chosen = [...holding]
   for (const peers of [priority, candidates]) {
     const ordered = chance === undefined ? sortByPartitions(shuffled(peers, random)) : drawn(peers, chance, random)
     const count = replicationFactorMax - chosen.length
     chosen.push(
-      ...holding.length === 0 && (chance ?? operatorOf) === undefined
+      ...holding.length === 0 && (chance ?? operatorOf) === undefined && !hostsMatter
         ? ordered.slice(0, count)
-        : spread(chosen, ordered, count, operatorOf)
+        : spread(chosen, ordered, count, request)
     )
   }
   return chosen.map(({ peer }) => peer)
@@ -86,14 +88,14 @@ function spread (
   holders: readonly RankedPeer[],
   candidates: readonly RankedPeer[],
   count: number,
-  operatorOf: AllocationRequest['operatorOf']
+  request: AllocationRequest
 ): readonly RankedPeer[] {
   const used = new Map<string, number>()
   const use = (peer: RankedPeer): void => {
-    for (const domain of domainsOf(peer, operatorOf)) used.set(domain, (used.get(domain) ?? 0) + 1)
+    for (const domain of domainsOf(peer, request)) used.set(domain, (used.get(domain) ?? 0) + 1)
   }
   holders.forEach(use)
-  const left = candidates.map((peer) => ({ peer, domains: domainsOf(peer, operatorOf) }))
+  const left = candidates.map((peer) => ({ peer, domains: domainsOf(peer, request) }))
   const load = (domain = ''): number => used.get(domain) ?? 0
   const chosen: RankedPeer[] = []
   while (chosen.length < count && left.length > 0) {
@@ -108,11 +110,16 @@ function spread (
   return chosen
 }
 
-/** Returns a key for each of the peer's nested failure domains, outermost first. */
-function domainsOf ({ peer, metrics }: RankedPeer, operatorOf: AllocationRequest['operatorOf']): readonly string[] {
+const hostKey = (peer: PeerId, { hostOf }: AllocationRequest): string => `host ${hostOf?.(peer) ?? peer.toString()}`
+
+/** Returns a key for each of the peer's nested failure domains, outermost first, and then one for its machine. */
+function domainsOf ({ peer, metrics }: RankedPeer, request: AllocationRequest): readonly string[] {
   const values = metrics.flatMap(({ partitionable, value }) => partitionable ? value : [])
   let path = ''
-  return [operatorOf?.(peer) ?? values[0] ?? '', ...values].map((value) => path += JSON.stringify(value))
+  const nested = [request.operatorOf?.(peer) ?? values[0] ?? '', ...values].map((value) =>
+    path += JSON.stringify(value)
+  )
+  return [...nested, hostKey(peer, request)]
 }
 
 interface Classified {

@@ -14,6 +14,8 @@ export interface Member {
    * Only pinswarm peers report themselves as tabs.
    */
   readonly kind: 'server' | 'tab'
+  /** The hashed ID of the peer's machine, if the peer announces one. */
+  readonly host?: string | undefined
   /**
    * - `present`: the peer's ping is valid.
    * - `awaited`: the peer was known earlier, and the local peer has not run long enough to receive its ping.

@@ -71,34 +71,40 @@ export function layoutOf (peers: readonly ObservedPeer[], replicas: number): Lay
   }
 }
 
-function preferring (sites: readonly Site[], test: (site: Site) => boolean): readonly Site[] {
-  const preferred = sites.filter(test)
-  return preferred.length > 0 ? preferred : sites
+/** Returns the items that pass the test, or all items if none does. */
+export function preferring<T> (items: readonly T[], test: (item: T) => boolean): readonly T[] {
+  const preferred = items.filter(test)
+  return preferred.length > 0 ? preferred : items
 }
 
 /**
- * Selects up to `count` of the candidates: unused failure domains first, then stable peers, then at random by free
- * space. If all peers in unused domains are at their transfer limit, selects no more, so that the caller waits for them.
+ * Selects up to `count` of the candidates: unused failure domains first, then unused hosts, then stable peers, then at
+ * random by free space. If all peers in unused domains and hosts are at their transfer limit, selects no more, so that
+ * the caller waits for them.
  */
 export function place (
   candidates: readonly Site[],
   usedDomains: readonly string[],
   count: number,
-  random: () => number
+  random: () => number,
+  usedHosts: readonly string[] = []
 ): readonly string[] {
   const domains = new Set(usedDomains)
+  const hosts = new Set(usedHosts)
   const chosen: string[] = []
   while (chosen.length < count) {
     const diverse = preferring(
       candidates.filter(({ id }) => !chosen.includes(id)),
       ({ domain }) => !domains.has(domain)
     )
-    const best = preferring(diverse.filter(({ incoming }) => incoming < maxTransfers), ({ stable }) => stable)
+    const apart = preferring(diverse, ({ id, host = id }) => !hosts.has(host))
+    const best = preferring(apart.filter(({ incoming }) => incoming < maxTransfers), ({ stable }) => stable)
     let draw = random() * best.reduce((sum, { weight }) => sum + weight, 0)
     const site = best.find(({ weight }) => (draw -= weight) < 0) ?? best.at(-1)
     if (site === undefined) break
     chosen.push(site.id)
     domains.add(site.domain)
+    hosts.add(site.host ?? site.id)
   }
   return chosen
 }

@@ -1,5 +1,5 @@
 /** Decides how the allocations of one pin change. Pure. docs/contributors/replication.md gives the reasons. */
-import { isUnderused, type Layout, place, type Site } from './placement.ts'
+import { isUnderused, type Layout, place, preferring, type Site } from './placement.ts'
 import type { BlockedReason } from './report.ts'
 
 export type ReplicaState = 'healthy' | 'pending' | 'unreachable' | 'failed' | 'unverified'
@@ -78,18 +78,29 @@ function remove ({ min, max, replicas, safe }: Situation): Change | undefined {
 }
 
 const domainOf = ({ sites }: Layout, peer: string): string => sites.get(peer)?.domain ?? peer
+const hostOf = ({ sites }: Layout, peer: string): string => sites.get(peer)?.host ?? peer
+
+function placeBeside (
+  { layout, random }: Situation,
+  holders: readonly string[],
+  candidates: readonly Site[],
+  count: number
+): readonly string[] {
+  const domains = holders.map((peer) => domainOf(layout, peer))
+  return place(candidates, domains, count, random, holders.map((peer) => hostOf(layout, peer)))
+}
+
 const excessOf = (site: Site | undefined): number => site === undefined ? 0 : site.load - site.share
 
 /**
- * Returns the holder to trim first: the most overloaded one, preferring those that share a failure domain. `added` is a
- * new holder, whose load does not include this pin yet.
+ * Returns the holder to trim first: the most overloaded one, preferring those that share a failure domain, and among
+ * them those that share a host. `added` is a new holder, whose load does not include this pin yet.
  */
 function mostDispensable (layout: Layout, holders: readonly string[], added?: string): string {
-  const shared = holders.filter((peer) =>
-    holders.some((other) => other !== peer && domainOf(layout, other) === domainOf(layout, peer))
-  )
+  const shares = (keyOf: typeof domainOf) => (peer: string): boolean =>
+    holders.some((other) => other !== peer && keyOf(layout, other) === keyOf(layout, peer))
   const excess = (peer: string): number => excessOf(layout.sites.get(peer)) + (peer === added ? 1 : 0)
-  return (shared.length > 0 ? shared : holders).reduce((worst, peer) =>
+  return preferring(preferring(holders, shares(domainOf)), shares(hostOf)).reduce((worst, peer) =>
     excess(peer) > excess(worst) || (excess(peer) === excess(worst) && peer > worst) ? peer : worst
   )
 }
@@ -105,7 +116,7 @@ const newcomers = ({ holders, wasRemoved }: Situation, sites: readonly Site[]): 
   sites.filter(({ id }) => !holders.includes(id) && !wasRemoved(id))
 
 function repair (situation: Situation): Decision | undefined {
-  const { min, max, replicas, holders, layout, random } = situation
+  const { min, max, replicas, holders, layout } = situation
   const counted = replicas.filter(({ state, draining }) => !draining && state !== 'failed' && state !== 'unreachable')
   if (counted.length >= min) return undefined
   const hasSource = replicas.some(({ confirmed }) => confirmed)
@@ -116,7 +127,7 @@ function repair (situation: Situation): Decision | undefined {
   }
   const candidates = newcomers(situation, layout.eligible)
   if (candidates.length === 0) return { rule: 'blocked', reason: 'no eligible peer' }
-  const added = place(candidates, counted.map(({ peer }) => domainOf(layout, peer)), min - counted.length, random)
+  const added = placeBeside(situation, counted.map(({ peer }) => peer), candidates, min - counted.length)
   return added.length === 0 ? { rule: 'wait' } : { rule: 'repair', allocations: [...holders, ...added] }
 }
 
@@ -129,7 +140,7 @@ function replacedBy ({ holders, layout }: Situation, target: Site): string | und
 }
 
 function balance (situation: Situation): Decision | undefined {
-  const { max, rebalance, replicas, holders, safe, layout, random } = situation
+  const { max, rebalance, replicas, holders, safe, layout } = situation
   if (!rebalance || max < 2) return undefined
   const isMove = holders.length >= max
   // A move ends with a removal, so it also waits until the holders have passed their audits.
@@ -140,7 +151,7 @@ function balance (situation: Situation): Decision | undefined {
     ? newcomers(situation, layout.underused).filter((site) => replacedBy(situation, site) !== undefined)
     : newcomers(situation, layout.targets)
   if (candidates.length === 0) return undefined
-  const [added] = place(candidates, holders.map((peer) => domainOf(layout, peer)), 1, random)
+  const [added] = placeBeside(situation, holders, candidates, 1)
   const target = candidates.find(({ id }) => id === added)
   if (target === undefined) return { rule: 'wait' }
   const replaces = isMove ? replacedBy(situation, target) : undefined

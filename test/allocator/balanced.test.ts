@@ -43,6 +43,21 @@ describe('balanced allocator', () => {
     expect(order(requestOf(hosts))).toEqual(names(3, 2, 4, 5, 1))
   })
 
+  it.each([undefined, (_: unknown, free: number) => free])('puts no pin twice on one host (chance: %s)', (chance) => {
+    const peers = [1, 2, 3].map((number) => ({ number, region: 'eu', free: number === 3 ? 1n : 100n }))
+    const hostOf = (peer: unknown): string | undefined => names(1, 2).includes(String(peer)) ? 'shared' : undefined
+    const request = requestOf(peers, { replicationFactorMin: 2, replicationFactorMax: 2, chance, hostOf })
+    const pins = Array.from({ length: 30 }, () => order(request))
+    expect(pins.filter((holders) => holders.every(hostOf))).toEqual([])
+    expect(order({ ...request, replicationFactorMax: 3 })).toHaveLength(3)
+  })
+
+  it('prefers another group to another host', () => {
+    const peers = [1, 2, 3].map((number) => ({ number, region: number === 2 ? 'us' : 'eu', free: 9n - BigInt(number) }))
+    const hostOf = (peer: unknown): string => names(1, 2).includes(String(peer)) ? 'shared' : 'other'
+    expect(order(requestOf(peers, { replicationFactorMax: 2, hostOf }))).toEqual(names(1, 2))
+  })
+
   it('orders groups of the same weight by their tag value', () => {
     expect(order(requestOf([{ number: 1, region: 'b', free: 7n }, { number: 2, region: 'a', free: 7n }]))).toEqual(
       names(2, 1)

@@ -25,6 +25,7 @@ test('replaces LevelDB with Pebble, removes pinswarm-only settings and keeps all
       ...kept,
       cluster: {
         peername: 'a',
+        host_id: 'rack 1',
         allow_light_peers: true,
         replication: { grace_period: '2h', scrub_interval: '30d' },
         tls_cert_file: 'c',

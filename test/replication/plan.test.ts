@@ -63,6 +63,25 @@ function decide (
   return decision.rule === 'blocked' ? decision.reason : `${decision.rule} ${decision.allocations.join('')}`
 }
 
+describe('hosts', () => {
+  const host = 'shared'
+
+  it('repairs on another host, or on the same one if there is no other', () => {
+    expect(decide([2, 2], { a: ok }, { a: { host }, b: { host }, c: {} })).toBe('repair ac')
+    expect(decide([2, 2], { a: ok }, { a: { host }, b: { host } })).toBe('repair ab')
+  })
+
+  it('trims a replica that shares a host', () => {
+    expect(decide([2, 2], { a: ok, b: ok, c: ok }, { a: { host }, b: { host }, c: { load: 90 } })).toBe('trim ac')
+  })
+
+  it('does not rebalance onto the host of the other replica', () => {
+    const peers = { a: { host, load: 1 }, b: { host, load: 0 }, c: { load: 90 } }
+    expect(decide([2, 2], { a: ok, c: ok }, peers, { rebalance: true })).toBeUndefined()
+    expect(decide([2, 2], { a: ok, c: ok }, { ...peers, b: { load: 0 } }, { rebalance: true })).toBe('rebalance acb')
+  })
+})
+
 describe('remove', () => {
   it('drops draining and failed holders once the minimum is confirmed', () => {
     expect(decide([2, 3], { a: ok, b: draining, c: failed, d: ok })).toBe('remove ad')

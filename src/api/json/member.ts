@@ -6,12 +6,13 @@ import { DecodeError } from '../../errors.ts'
 import { peerIdOf } from './ids.ts'
 
 /** Encodes a member. `last_seen` is in Unix ms, and is omitted if the peer has never been seen. */
-export const memberToJson = ({ id, name, kind, state, lastSeen }: Member): JsonObject => ({
+export const memberToJson = ({ id, name, kind, state, lastSeen, host }: Member): JsonObject => ({
   id: id.toString(),
   name,
   kind,
   state,
-  last_seen: lastSeen
+  last_seen: lastSeen,
+  host
 })
 
 export function memberFromJson (value: Json): Member {
@@ -32,6 +33,7 @@ export function memberFromJson (value: Json): Member {
     name: asText(member['name'], 'name'),
     kind,
     state,
-    lastSeen: lastSeen === undefined ? undefined : asInteger(lastSeen, 'last_seen')
+    lastSeen: lastSeen === undefined ? undefined : asInteger(lastSeen, 'last_seen'),
+    ...member['host'] === undefined ? {} : { host: asText(member['host'], 'host') }
   }
 }

@@ -98,6 +98,7 @@ export class PinAllocation {
       metrics,
       eligible: (peer) => unfit(peer) === undefined,
       chance: replicationRepair ? this.#chances(metrics) : undefined,
+      hostOf: (peer) => monitor.latestPing(peer)?.host,
       operatorOf: admission && ((peer) => admission.operatorOf(peer.toString()))
     }
     try {

@@ -58,6 +58,11 @@ export const clusterSchema = schema({
   /** The name under which other peers and tools display this peer. @default the host name */
   peername: text('', { zeroIsDefault: true }),
   /**
+   * A name for the machine on which this peer runs. Replicas are placed on peers with different names where possible.
+   * Only a hash of the name is announced. If it is empty, the machine is detected.
+   */
+  hostId: text('', { extension: true, hide: 'when zero', zeroIsDefault: true }),
+  /**
    * The cluster secret, as 64 hexadecimal characters. Only peers with the same secret can connect. If it is empty, the
    * network is open to anyone.
    * @default a random secret; `""` if absent

@@ -1,0 +1,20 @@
+/** Identifies the machine on which a peer runs, so that replicas can be placed on different machines. */
+import { createHmac } from 'node:crypto'
+import { readFileSync } from 'node:fs'
+import { hostname } from 'node:os'
+
+/**
+ * Prefers the kernel's boot ID to `/etc/machine-id`. Containers on one machine share the boot ID, and cloned virtual
+ * machines do not. With the machine ID, the opposite is often true.
+ */
+function machineName (): string {
+  try {
+    return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()
+  } catch {
+    return hostname()
+  }
+}
+
+/** Hashes the configured name, or else the machine's own. The secret makes the ID meaningless outside the cluster. */
+export const hostIdOf = (configured: string, secret: string): string =>
+  createHmac('sha256', secret.toLowerCase()).update(`host ${configured || machineName()}`).digest('hex').slice(0, 16)
