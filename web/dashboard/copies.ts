@@ -70,3 +70,16 @@ export function tallyOf (
     unreachable: tally.unreachable + Math.max(0, Math.min(silent, wantedOf(wanted, members) - reported))
   }
 }
+
+/** Returns the groups of servers that hold a pin on the same machine. */
+export function sharingHosts (
+  statuses: Iterable<readonly [peer: string, info: Pick<PinInfoShort, 'status'>]>,
+  members: Pick<Members, 'get'>
+): ReadonlyArray<readonly string[]> {
+  const byHost = new Map<string, readonly string[]>()
+  for (const [peer, { status }] of statuses) {
+    const host = members.get(peer)?.host
+    if (host !== undefined && status === 'pinned') byHost.set(host, [...byHost.get(host) ?? [], peer])
+  }
+  return [...byHost.values()].filter((peers) => peers.length > 1)
+}

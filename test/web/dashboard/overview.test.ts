@@ -136,6 +136,13 @@ describe('machines', () => {
     expect(remedies({ reconciler: { id: 'c', name: 'c' } })).not.toContain('enable-repair')
   })
 
+  it('include an alert with an unknown name', () => {
+    const alerts = ['offline', 'from_the_future'].map((name) => ({ name, since: '', text: `${name}.` }) as never)
+    expect(tasksOf({ machines: [], inventory: undefined, report: undefined, alerts })).toMatchObject([
+      { title: 'from_the_future.' }
+    ])
+  })
+
   it('offer to replace an offline holder that is still a member', () => {
     const inventory = inventoryOf({ safe: 6, unavailable: 4 }, { peers: [peer('a'), dead] })
     const members = [member('a'), member('b', { state: 'silent' })]

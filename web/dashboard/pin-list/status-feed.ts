@@ -2,32 +2,18 @@
  * Derives the health of rows from pin statuses, for a peer that has no inventory. The member list and one listing of the
  * unfinished pins reveal the problems of all rows. Only the visible rows are confirmed, so the others stay unknown.
  */
-import type { MissingReason } from '../../../src/api/client.ts'
 import { pauseFor } from '../../../src/async/signals.ts'
 import { systemClock } from '../../../src/component.ts'
-import type { PinInfoShort } from '../../../src/pin/pin-info.ts'
-import { parseStatusFilter, type TrackerStatus } from '../../../src/pin/status.ts'
-import { assess } from '../../../src/replication/inventory/assessment.ts'
+import { parseStatusFilter } from '../../../src/pin/status.ts'
 import type { Members } from '../session/members.ts'
 import type { Session } from '../session/session.ts'
+import { assessStatuses, type Statuses } from './assess-statuses.ts'
 import type { Health } from './health.ts'
 import type { Layout } from './pin-table.ts'
-
-type Statuses = ReadonlyMap<string, Pick<PinInfoShort, 'status'>>
 
 const unfinished = parseStatusFilter('pin_error,pin_queued,pinning,unexpectedly_unpinned')
 /** Polling is needed, because changes on other peers emit no local events. The intervals are in ms. */
 const intervals = { afterChange: 120, visible: 3_000, listing: 30_000 }
-
-const reasons: Readonly<Partial<Record<TrackerStatus, MissingReason>>> = {
-  pinning: 'fetching',
-  pin_queued: 'fetching',
-  // A holder reports these two until it has received the pin.
-  unpinned: 'fetching',
-  remote: 'fetching',
-  pin_error: 'error',
-  unexpectedly_unpinned: 'error'
-}
 
 export class StatusFeed {
   readonly #session: Session
@@ -56,8 +42,8 @@ export class StatusFeed {
 
   healthOf (cid: string, layout: Layout): Health {
     const statuses = this.#statuses.get(cid)
-    if (statuses !== undefined) return this.#assess(layout, statuses)
-    const health = this.#byLayout.get(layout) ?? this.#assess(layout, new Map())
+    if (statuses !== undefined) return assessStatuses(layout, statuses, this.#members)
+    const health = this.#byLayout.get(layout) ?? assessStatuses(layout, new Map(), this.#members)
     this.#byLayout.set(layout, health)
     return health
   }
@@ -83,23 +69,6 @@ export class StatusFeed {
     this.#stopped.abort()
     this.#unsubscribe()
     this.interrupted()
-  }
-
-  #assess ({ minimum, holders }: Layout, statuses: Statuses): Health {
-    const members = this.#members
-    const servers = members.all.filter(({ isTab }) => !isTab).map(({ id }) => id)
-    const health = assess(
-      minimum < 0 ? Math.min(2, servers.length) : minimum,
-      minimum < 0 ? servers : holders,
-      (peer) => {
-        const status = statuses.get(peer)?.status ?? 'undefined'
-        if (members.isSilent(peer)) return 'offline'
-        // A peer with a storage budget may skip a pin with factor -1 for good.
-        if (status === 'remote' && minimum < 0) return 'unverified'
-        return status === 'pinned' ? undefined : reasons[status] ?? 'unverified'
-      }
-    )
-    return minimum < 0 && servers.length === 0 ? { ...health, state: 'unknown' } : health
   }
 
   async #run (): Promise<void> {

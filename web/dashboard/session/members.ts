@@ -11,6 +11,8 @@ export interface Member {
   readonly id: string
   readonly name: string
   readonly isTab: boolean
+  /** The hashed ID of its machine, if known. */
+  readonly host?: string | undefined
   /**
    * Whether the member is sending pings. The state is `awaited` if the dashboard's peer has just started and has not
    * received a ping from this member yet.
@@ -20,12 +22,13 @@ export interface Member {
   readonly lastSeen?: number | undefined
 }
 
-const memberOf = ({ id, name, kind, lastSeen }: ClusterMember, state: Member['state']): Member => ({
+const memberOf = ({ id, name, kind, lastSeen, host }: ClusterMember, state: Member['state']): Member => ({
   id: id.toString(),
   name,
   isTab: kind === 'tab',
   state,
-  lastSeen
+  lastSeen,
+  host
 })
 
 export class Members {

@@ -91,7 +91,8 @@ function* clusterTasks ({ machines, inventory, report }: TaskSources): Generator
   }
 }
 
-/** The alerts that no other task covers, with their remedies. */
+/** The alerts that other tasks cover. Any other alert is shown, even one from a newer release. */
+const coveredAlerts = new Set(['offline', 'storage_failed', 'storage_full', 'unavailable', 'under_replicated'])
 const alertRemedies: Partial<Record<ActiveAlert['name'], string>> = {
   clock: 'Turn on time synchronization on that machine.',
   identity: 'A copied configuration folder causes this. Join the second machine as a new peer.'
@@ -103,7 +104,7 @@ export const tasksOf = (sources: TaskSources): readonly Task[] =>
     ...sources.machines.flatMap((machine) => machine.isTab ? [] : machineTask(machine) ?? []),
     ...clusterTasks(sources),
     ...sources.alerts.flatMap(({ name, text: title }): readonly Task[] => {
-      const text = alertRemedies[name]
-      return text === undefined ? [] : [{ tone: 'busy', title, text }]
+      const text = alertRemedies[name] ?? 'To list all alerts, run “pinswarm health problems”.'
+      return coveredAlerts.has(name) ? [] : [{ tone: 'busy', title, text }]
     })
   ].toSorted((one, other) => Number(other.tone === 'bad') - Number(one.tone === 'bad'))

@@ -5,7 +5,8 @@ import type { Pin } from '../../../../src/pin/pin.ts'
 import { isEverywhere } from '../../../../src/pin/pin.ts'
 import type { PinProgress } from '../../../../src/tracker/tracker.ts'
 import type { Tally } from '../../copies.ts'
-import { kindOf, tallyOf, wantedOf } from '../../copies.ts'
+import { kindOf, sharingHosts, tallyOf, wantedOf } from '../../copies.ts'
+import { assessStatuses } from '../../pin-list/assess-statuses.ts'
 import { explainError } from '../../problem.ts'
 import type { Members } from '../../session/members.ts'
 import type { Session } from '../../session/session.ts'
@@ -27,6 +28,7 @@ import {
   Tag,
   useMembers
 } from '../../ui/index.ts'
+import { labelOf } from '../pins/row-text.ts'
 import type { Statuses } from './details.ts'
 
 /** One peer's row. `info` is undefined for a server that was not queried because it has stopped sending pings. */
@@ -165,20 +167,34 @@ export function PinHolders ({ session, pin, statuses, progress, onRetry }: PinHo
   const { durable, tabs, unreachable } = tallyOfPin(pin, statuses.value, members)
   const hasAttempts = rows.some(({ info }) => info !== undefined && info.attemptCount > 0)
   const shown = columns.filter(({ key }) => key !== 'attempts' || hasAttempts)
+  const sharing = sharingHosts(statuses.value, members)
+  const layout = { minimum: pin.replicationFactorMin, holders: pin.allocations.map(String) }
+  const [tone, state] = labelOf(assessStatuses(layout, statuses.value, members))
   const all = wantedOf(copiesWanted(pin), members)
   return (
     <Panel
       title="Status by peer"
       aside={
-        <p class="num" role="status">
-          <strong>{durable} of {all}</strong> durable {all === 1 ? 'copy' : 'copies'}
-          {unreachable > 0 && <span>, {unreachable} unreachable</span>}
-          {tabs > 0 && <span class="muted">, plus {plural(tabs, 'browser tab')}</span>}
+        <p class="num">
+          {/* The statuses of a sharded file say nothing about its shards. */}
+          {pin.type !== 'meta-pin' && <Badge tone={tone}>{state}</Badge>}{' '}
+          <span role="status">
+            <strong>{durable} of {all}</strong> durable {all === 1 ? 'copy' : 'copies'}
+            {unreachable > 0 && <span>, {unreachable} unreachable</span>}
+            {tabs > 0 && <span class="muted">, plus {plural(tabs, 'browser tab')}</span>}
+          </span>
         </p>
       }
     >
       {progress !== undefined && <ProgressLine progress={progress} />}
       <Table caption="Pin status on each peer" columns={shown} rows={rows} keyOf={({ peer }) => peer} />
+      {sharing.map((peers) => (
+        <p key={peers[0]} class="muted">
+          {new Intl.ListFormat('en').format(peers.map((peer) => members.nameOf(peer) || peer.slice(-6)).toSorted())}
+          {' '}
+          run on the same machine, so one failure could destroy {peers.length === 2 ? 'both' : 'all'} of their copies.
+        </p>
+      ))}
     </Panel>
   )
 }

@@ -34,7 +34,7 @@ const labels: Readonly<Record<FileState, readonly [Tone, string]>> = {
 }
 
 /** As on the overview, a file with one copy is not called safe, even if that is its minimum. */
-const labelOf = ({ state, copies }: Health): readonly [Tone, string] =>
+export const labelOf = ({ state, copies }: Health): readonly [Tone, string] =>
   state === 'safe' && copies === 1 ? ['idle', 'One copy'] : labels[state]
 
 const reasonTexts: Readonly<Record<MissingReason, (peers: string) => string>> = {

@@ -1,0 +1,37 @@
+/** Derives the health of a pin from its statuses, with the same assessment as the peer's inventory. */
+import type { MissingReason } from '../../../src/api/client.ts'
+import type { PinInfoShort } from '../../../src/pin/pin-info.ts'
+import type { TrackerStatus } from '../../../src/pin/status.ts'
+import { assess, everywhereMinimum } from '../../../src/replication/inventory/assessment.ts'
+import type { Members } from '../session/members.ts'
+import type { Health } from './health.ts'
+import type { Layout } from './pin-table.ts'
+
+export type Statuses = ReadonlyMap<string, Pick<PinInfoShort, 'status'>>
+
+const reasons: Readonly<Partial<Record<TrackerStatus, MissingReason>>> = {
+  pinning: 'fetching',
+  pin_queued: 'fetching',
+  // A holder reports these two until it has received the pin.
+  unpinned: 'fetching',
+  remote: 'fetching',
+  pin_error: 'error',
+  unexpectedly_unpinned: 'error'
+}
+
+export function assessStatuses ({ minimum, holders }: Layout, statuses: Statuses, members: Members): Health {
+  const servers = members.all.filter(({ isTab }) => !isTab).map(({ id }) => id)
+  // Storage budgets are not known here. Counting every server can only raise the minimum.
+  const health = assess(
+    minimum < 0 ? everywhereMinimum(servers.length) : minimum,
+    minimum < 0 ? servers : holders,
+    (peer) => {
+      const status = statuses.get(peer)?.status ?? 'undefined'
+      if (members.isSilent(peer)) return 'offline'
+      // A peer with a storage budget may skip a pin with factor -1 for good.
+      if (status === 'remote' && minimum < 0) return 'unverified'
+      return status === 'pinned' ? undefined : reasons[status] ?? 'unverified'
+    }
+  )
+  return minimum < 0 && servers.length === 0 ? { ...health, state: 'unknown' } : health
+}
