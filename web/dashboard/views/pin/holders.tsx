@@ -177,7 +177,7 @@ export function PinHolders ({ session, pin, statuses, progress, onRetry }: PinHo
       aside={
         <p class="num">
           {/* The statuses of a sharded file say nothing about its shards. */}
-          {pin.type !== 'meta-pin' && <Badge tone={tone}>{state}</Badge>}{' '}
+          {pin.type !== 'meta-pin' && <Badge tone={tone}>{state}:</Badge>}{' '}
           <span role="status">
             <strong>{durable} of {all}</strong> durable {all === 1 ? 'copy' : 'copies'}
             {unreachable > 0 && <span>, {unreachable} unreachable</span>}
