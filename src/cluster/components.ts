@@ -22,8 +22,6 @@ import type { StatelessTrackerOptions } from '../tracker/stateless.ts'
 import type { PinTracker } from '../tracker/tracker.ts'
 import type { AddressBook, Transport } from '../transport/transport.ts'
 import type { Admission } from './admission.ts'
-import type { Holders } from './holders/holders.ts'
-import type { Acceptance } from './members/acceptance.ts'
 import type { PeerTracing } from './traced-components.ts'
 import type { StorageState } from './types.ts'
 
@@ -64,10 +62,8 @@ export interface PeerAdderComponents {
 
 /** The dependencies that the peer passes to its pin editor. */
 export interface PinEditorComponents extends PeerContext {
-  /** @internal */
-  readonly holders: Holders
-  /** @internal */
-  readonly acceptance?: Pick<Acceptance, 'require'> | undefined
+  /** Rejects if nobody trusts this peer. */
+  readonly requireTrust?: ((options: AbortOptions) => Promise<void>) | undefined
   readonly store: Store
   /** Completes the `current` holders of a pin. Those in `counted` count even if they are full or offline. */
   readonly place: (pin: Pin, current: readonly PeerId[], counted: readonly PeerId[]) => readonly PeerId[]

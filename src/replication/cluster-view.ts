@@ -4,10 +4,16 @@
  */
 import type { AbortOptions } from '../component.ts'
 import type { PinJson } from '../pin/pin-json.ts'
+import {
+  assess,
+  type Assessment,
+  everywhereMinimum,
+  type MissingReason,
+  missingShard,
+  unknownShards
+} from './assessment.ts'
 import { Downtime } from './downtime.ts'
 import type { PeerFacts, PeerPresence, ReconcilerHost, ReportHost, StatusRequests } from './host.ts'
-import { assess, type Assessment, everywhereMinimum, missingShard, unknownShards } from './inventory/assessment.ts'
-import type { InventoryPeer, MissingReason } from './inventory/report.ts'
 import { type Layout, layoutOf } from './placement.ts'
 import type { Replica, ReplicaState } from './plan.ts'
 import { type Problem, StatusLog } from './status-log.ts'
@@ -150,7 +156,7 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
   }
 
   /** Returns the reason why no copy of a peer counts, or null if it responds. */
-  problemOf (peer: string): InventoryPeer['problem'] {
+  problemOf (peer: string): 'offline' | 'unresponsive' | 'unverified' | null {
     if (!this.isOnline(peer)) {
       const known = this.peers.get(peer)
       return (known === undefined ? this.#host.isStarting?.() : known.awaited) === true ? 'unverified' : 'offline'

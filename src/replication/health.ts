@@ -1,5 +1,5 @@
 /** The health states of pins, and the findings that count them. */
-import type { Assessment } from './inventory/assessment.ts'
+import type { Assessment } from './assessment.ts'
 import type { Decision, Replica } from './plan.ts'
 import type { ReplicationReport, ReplicationState } from './report.ts'
 

@@ -2,7 +2,7 @@
 import { formatTime, timeOf } from '../encoding/go/json-time.ts'
 import type { Json, JsonObject } from '../encoding/go/json.ts'
 import { asInteger, asList, asNumber, asObject, asText } from '../encoding/go/json.ts'
-import { fileStates } from './inventory/report.ts'
+import { fileStates } from './assessment.ts'
 import type {
   BlockedReason,
   NamedPeer,

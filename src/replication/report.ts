@@ -1,5 +1,5 @@
 /** The replication report of a peer, as the REST API and its client present it. */
-import type { FileState } from './inventory/report.ts'
+import type { FileState } from './assessment.ts'
 
 /**
  * A pin can be in several of these states at once:

@@ -109,8 +109,7 @@ export function assemblePeer (
   const editor = components.store && components.pinEditor?.({
     ...context,
     store: components.store,
-    holders,
-    acceptance,
+    requireTrust: async (abort) => await acceptance.require(abort),
     place: (pin, current, full) => pipeline.allocation.allocate(pin, { current, full }),
     isEligible: (peer) => pipeline.allocation.isEligible(peer)
   })

@@ -63,10 +63,6 @@ export function rpcHandlers (components: ServedComponents): RpcHandlers {
     'IPFSConnector.BlockStream': async function* (blocks, call) {
       yield* await putBlocks(components, blocks, call)
     },
-    'IPFSConnector.ExpectNoPin': async (roots) => {
-      for (const root of roots) connector.expectNoPin?.(root)
-      return {}
-    },
     'IPFSConnector.RepoStat': async (_, call) => await connector.repoStat(call),
     'IPFSConnector.SwarmPeers': async (_, call) => await connector.swarmPeers(call),
     'Consensus.LogPin': async (pin, call) => {

@@ -13,11 +13,11 @@ const concurrentChunks = 4
 
 /** Rejects if this peer cannot write. Otherwise waits until the pinset has every acknowledged change. */
 export async function catchUp (
-  { options, consensus: { log }, acceptance }: PinEditorComponents,
+  { options, consensus: { log }, requireTrust }: PinEditorComponents,
   abort: AbortOptions
 ): Promise<void> {
   if (options.followerMode) throw new FollowerModeError()
-  await acceptance?.require(abort)
+  await requireTrust?.(abort)
   await log.confirm?.(abort)
   await log.settled()
 }

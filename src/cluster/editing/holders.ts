@@ -7,6 +7,7 @@ import { candidatesIn, candidatesText, PinRefusedError } from '../../errors.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { isEverywhere } from '../../pin/pin.ts'
 import type { PinEditorComponents } from '../components.ts'
+import { awaitConfirmation, Holders } from '../holders/holders.ts'
 import { MemberVersions } from '../members/versions.ts'
 import { type LostPeers, StatusQueries } from '../status/status-queries.ts'
 
@@ -25,11 +26,13 @@ export const losesHolders = (before: Pin, after: Pin): boolean =>
 export class HolderChoice {
   readonly #components: PinEditorComponents
   readonly #queries: StatusQueries
+  readonly #holders: Holders
   readonly #lost: LostPeers = new Map()
   readonly #mutex = new Mutex()
 
   constructor (components: PinEditorComponents) {
     this.#components = components
+    this.#holders = new Holders(components)
     this.#queries = new StatusQueries(components, new MemberVersions(components))
   }
 
@@ -70,14 +73,14 @@ export class HolderChoice {
     { before, after }: { readonly before: Pin, readonly after: Pin },
     options: AbortOptions
   ): Promise<void> {
-    const { holders, monitor } = this.#components
+    const [holders, { monitor, clock }] = [this.#holders, this.#components]
     if (!losesHolders(before, after)) return
     const former = isEverywhere(before) ? monitor.latestValid('ping').map(({ peer }) => peer) : before.allocations
     const isUnprotected = (peer: PeerId): boolean =>
       !after.allocations.some((kept) => kept.equals(peer)) && !holders.verifies(peer)
       && monitor.latestPing(peer)?.light !== true
     if (!after.allocations.some((peer) => holders.verifies(peer)) || !former.some(isUnprotected)) return
-    const { isEnough, problems } = await holders.awaitConfirmation(after.cid, after.allocations, 1, options)
+    const { isEnough, problems } = await awaitConfirmation({ holders, clock }, after.cid, after.allocations, options)
     if (isEnough) return
     throw new PinRefusedError(
       `no remaining holder has all blocks (${problems.join('; ')}), so all holders are kept. Try again later`

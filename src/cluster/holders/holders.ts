@@ -4,7 +4,7 @@ import type { CID } from 'multiformats/cid'
 import { within } from '../../async/signals.ts'
 import { LruMap } from '../../collections/bounded-map.ts'
 import { shuffled } from '../../collections/shuffle.ts'
-import type { AbortOptions } from '../../component.ts'
+import type { AbortOptions, Clock } from '../../component.ts'
 import { errorText, monotonicTime } from '../../component.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { isEverywhere } from '../../pin/pin.ts'
@@ -144,22 +144,6 @@ export class Holders {
     return { isEnough: confirmed >= needed, isChecking, hashedBy, confirmed, bytes, problems }
   }
 
-  /** Like `confirm`, but waits for the checks to end. */
-  async awaitConfirmation (
-    cid: CID,
-    holders: readonly PeerId[],
-    needed: number,
-    options: ConfirmOptions,
-    onBytes?: (bytes: number) => void
-  ): Promise<Confirmation> {
-    for (;;) {
-      const confirmation = await this.confirm(cid, holders, needed, options)
-      if (!confirmation.isChecking) return confirmation
-      onBytes?.(confirmation.bytes)
-      await this.#components.clock.sleep(1000, options)
-    }
-  }
-
   /** Returns false only if the peer responds that it does not have the pin. */
   async mayHold (peer: PeerId, cid: CID, options: AbortOptions): Promise<boolean> {
     const copy = await this.#query(peer, { cid, hash: false, maxAge: 0 }, false, options)
@@ -205,5 +189,21 @@ export class Holders {
       }
     }
     return (await rpc.call(peer, 'PinTracker.Status', cid, options)).status === 'pinned'
+  }
+}
+
+/** Waits until one of the `candidates` has confirmed its copy, or none can. `onBytes` receives the progress. */
+export async function awaitConfirmation (
+  { holders, clock }: { readonly holders: Holders, readonly clock: Clock },
+  cid: CID,
+  candidates: readonly PeerId[],
+  options: ConfirmOptions,
+  onBytes?: (bytes: number) => void
+): Promise<Confirmation> {
+  for (;;) {
+    const confirmation = await holders.confirm(cid, candidates, 1, options)
+    if (!confirmation.isChecking) return confirmation
+    onBytes?.(confirmation.bytes)
+    await clock.sleep(1000, options)
   }
 }

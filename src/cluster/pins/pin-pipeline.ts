@@ -23,6 +23,7 @@ import type { PeerContext } from '../components.ts'
 import { type AllocationComponents, noHolders, PinAllocation } from './allocation.ts'
 import { NoDestinationsError, requireCopies } from './copies.ts'
 import { preparePin } from './pin-rules.ts'
+import { removeOldParts, removePart, removeSharded } from './shard-removal.ts'
 import { hasHigherFactor } from './shards.ts'
 
 type Components = AllocationComponents & Pick<PeerContext, 'self' | 'connector' | 'clock' | 'log' | 'isExternal'>
@@ -104,11 +105,11 @@ export class PinPipeline {
       case 'pin':
         break
       case 'meta-pin':
-        await (await import('./shard-removal.ts')).removeSharded(this.#components, pin, { ...abort, unlessChanged })
+        await removeSharded(this.#components, pin, { ...abort, unlessChanged })
         return pin
       case 'shard-pin':
       case 'clusterdag-pin':
-        await (await import('./shard-removal.ts')).removePart(this.#components, pin, { ...abort, unlessChanged })
+        await removePart(this.#components, pin, { ...abort, unlessChanged })
         return pin
       case 'bad-type':
         throw new PinRefusedError('unrecognized pin type')
@@ -214,7 +215,7 @@ export class PinPipeline {
   async #dropParts (before: Pin, now: Pin, abort: AbortOptions): Promise<void> {
     if (before.reference === undefined || now.reference?.equals(before.reference) === true) return
     try {
-      await (await import('./shard-removal.ts')).removeOldParts(this.#components, before, abort)
+      await removeOldParts(this.#components, before, abort)
     } catch (error) {
       this.#components.log.warn(`failed to unpin the old shards of ${now.cid.toString()}:`, errorText(error))
     }

@@ -7,6 +7,7 @@ import { CID } from 'multiformats/cid'
 import { forEachConcurrently } from '../../async/concurrently.ts'
 import { FingerprintSet } from '../../collections/fingerprint-set.ts'
 import { monotonicTime } from '../../component.ts'
+import { awaitConfirmation } from '../holders/holders.ts'
 import type { Verification } from './drain-status.ts'
 import { DrainSurvey, type SurveyComponents } from './drain-survey.ts'
 
@@ -58,13 +59,14 @@ export class DrainEvidence {
   async #collect (ignored: ReadonlySet<string>): Promise<void> {
     const options = { signal: this.#abort.signal, since: this.#since }
     const survey = new DrainSurvey(this.#components, this.#peer, { signal: options.signal })
+    const asking = { holders: survey.holders, clock: this.#components.clock }
     const counts = this.#counts = { pins: 0, checked: 0 }
     for await (const _ of survey.copies(ignored)) counts.pins++
     await forEachConcurrently(survey.copies(ignored), concurrency, async (copy) => {
       const { cid, others } = copy
       if (await survey.needsEvidence(copy, this.isHashed)) {
         const onBytes = (bytes: number): void => void this.#reading.set(cid, bytes)
-        const { hashedBy } = await survey.holders.awaitConfirmation(CID.parse(cid), others, 1, options, onBytes)
+        const { hashedBy } = await awaitConfirmation(asking, CID.parse(cid), others, options, onBytes)
           .finally(() => this.#reading.delete(cid))
         if (hashedBy !== undefined) this.#add(this.#processOf(hashedBy), cid)
       }

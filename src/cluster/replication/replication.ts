@@ -120,6 +120,10 @@ export class Replication implements Startable {
     return {
       ...this.inventory.handlers,
       'Replication.Drains': async (records) => await this.drains.exchange(records),
+      'IPFSConnector.ExpectNoPin': async (roots) => {
+        for (const root of roots) this.#components.connector.expectNoPin?.(root)
+        return {}
+      },
       'Replication.Gaps': async () => this.gaps.givenUp,
       'PinTracker.Check': async (request, call) => await this.copies.check(request, call),
       'Replication.Report': async (isFresh) => JSON.stringify(replicationToJson(await this.#ownReport(isFresh))),

@@ -1,9 +1,9 @@
 /** Holds the size and the assessment of every pin, and remembers in which version of the table each last changed. */
 import type { AbortOptions } from '../../component.ts'
 import { type PinJson, timeOfPinJson } from '../../pin/pin-json.ts'
+import { type Assessment, assessShards } from '../assessment.ts'
 import { isLiveRoot, needsReplicas, propagationTime } from '../scanner.ts'
 import type { Timing } from '../timing.ts'
-import { type Assessment, assessShards } from './assessment.ts'
 import { CopySurvey, type SurveyHost } from './copy-survey.ts'
 import type { FileSizes, Measurement, Unmeasured } from './file-sizes.ts'
 import type { InventoryFile } from './report.ts'

@@ -1,28 +1,8 @@
 /** The inventory: the size and the reachable copies of every file, with totals. These types are also its JSON form. */
+import type { FileState, MissingReason } from '../assessment.ts'
 import type { ReplicationCaveat } from '../report.ts'
 
-/**
- * A file is in exactly one of these states, listed from worst to best:
- * - `unavailable`: it has no reachable copy.
- * - `at_risk`: it has fewer reachable copies than its minimum.
- * - `unknown`: whether it has enough copies depends on holders that could not be checked.
- * - `pending`: it will have enough copies when its holders have fetched it.
- * - `safe`: it has at least its minimum number of reachable copies.
- */
-export const fileStates = ['unavailable', 'at_risk', 'unknown', 'pending', 'safe'] as const
-export type FileState = typeof fileStates[number]
-
-/**
- * Why the copy of a holder does not count:
- * - `offline`: the holder sends no pings.
- * - `unresponsive`: it sends pings, but it or its IPFS node fails to report statuses.
- * - `full`: it has no space for the content.
- * - `error`: it failed to pin the content, has lost it, or has missed an audit.
- * - `unverified`: it refuses status requests, or this peer has just started and has not received its ping yet.
- * - `fetching`: it has not finished pinning.
- */
-export const missingReasons = ['offline', 'unresponsive', 'full', 'error', 'unverified', 'fetching'] as const
-export type MissingReason = typeof missingReasons[number]
+export { type FileState, fileStates, type MissingReason, missingReasons } from '../assessment.ts'
 
 /** `data` is any DAG that is not UnixFS. A `part` is a shard or a cluster DAG, and is left out of all totals. */
 export const fileKinds = ['file', 'folder', 'data', 'part'] as const

@@ -23,7 +23,7 @@ export const pinOf = async (member: Member, { root }: SimFile): Promise<Pin | un
 
 const hasPin = async (member: Member, file: SimFile): Promise<boolean> => await pinOf(member, file) !== undefined
 
-function editorOf ({ pinSet, pinRestore }: Peer): Pick<PinEditing, 'pinSet' | 'pinRestore'> {
+export function editorOf ({ pinSet, pinRestore }: Peer): Pick<PinEditing, 'pinSet' | 'pinRestore'> {
   if (pinSet === undefined || pinRestore === undefined) throw new Error('the peer has no pin editor')
   return { pinSet, pinRestore }
 }

@@ -1,6 +1,7 @@
 /** No copy is deleted unless the bytes of another one have been checked. */
 import { describe, expect, it } from 'vitest'
 import { collect } from '../../contract/values.ts'
+import { editorOf } from './actions.ts'
 import { gracePeriod } from './embedded-ipfs.ts'
 import { addArguments, createFile } from './files.ts'
 import { factor, hasCopy, minute, scripted } from './scripted.ts'
@@ -189,10 +190,10 @@ describe('shards that two uploads share', async () => {
     await scripted({}, async (script, a) => {
       for (const each of [one, other]) await script.add(a, each, factor(2))
       await script.wait(minute)
-      const results = await script.run(collect(a.peer.pinSet?.([other.root], factor(1)) ?? a.peer.pins()))
+      const results = await script.run(collect(editorOf(a.peer).pinSet([other.root], factor(1))))
       expect(results).toMatchObject([{ outcome: 'changed' }])
       const shards = (await collect(a.peer.pins())).filter(({ type }) => type === 'shard-pin')
-      expect(shards.map((shard) => shard.replicationFactorMin).toSorted()).toEqual([1, 1, 2, 2, 2])
+      expect(shards.map((shard) => shard.replicationFactorMin).toSorted((x, y) => x - y)).toEqual([1, 1, 2, 2, 2])
     })
   })
 

@@ -2,7 +2,7 @@
 import type { MissingReason } from '../../../src/api/client.ts'
 import type { PinInfoShort } from '../../../src/pin/pin-info.ts'
 import type { TrackerStatus } from '../../../src/pin/status.ts'
-import { assess, everywhereMinimum } from '../../../src/replication/inventory/assessment.ts'
+import { assess, everywhereMinimum } from '../../../src/replication/assessment.ts'
 import type { Members } from '../session/members.ts'
 import type { Health } from './health.ts'
 import type { Layout } from './pin-table.ts'

@@ -1,5 +1,27 @@
 /** Derives the state of a file from the copies of its holders. Pure. */
-import { type FileState, fileStates, type MissingReason } from './report.ts'
+
+/**
+ * A file is in exactly one of these states, listed from worst to best:
+ * - `unavailable`: it has no reachable copy.
+ * - `at_risk`: it has fewer reachable copies than its minimum.
+ * - `unknown`: whether it has enough copies depends on holders that could not be checked.
+ * - `pending`: it will have enough copies when its holders have fetched it.
+ * - `safe`: it has at least its minimum number of reachable copies.
+ */
+export const fileStates = ['unavailable', 'at_risk', 'unknown', 'pending', 'safe'] as const
+export type FileState = typeof fileStates[number]
+
+/**
+ * Why the copy of a holder does not count:
+ * - `offline`: the holder sends no pings.
+ * - `unresponsive`: it sends pings, but it or its IPFS node fails to report statuses.
+ * - `full`: it has no space for the content.
+ * - `error`: it failed to pin the content, has lost it, or has missed an audit.
+ * - `unverified`: it refuses status requests, or this peer has just started and has not received its ping yet.
+ * - `fetching`: it has not finished pinning.
+ */
+export const missingReasons = ['offline', 'unresponsive', 'full', 'error', 'unverified', 'fetching'] as const
+export type MissingReason = typeof missingReasons[number]
 
 /** Files with the same minimum and the same copies share one assessment. */
 export interface Assessment {
