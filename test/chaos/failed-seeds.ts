@@ -1,5 +1,5 @@
 /** Stores failed seeds in failed-seeds.json, so that later runs try them first. */
-import { readFile, writeFile } from 'node:fs/promises'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Suite } from './options.ts'
 
@@ -7,10 +7,10 @@ type FailedSeeds = Readonly<Record<Suite, readonly number[]>>
 
 const path = join(import.meta.dirname, 'failed-seeds.json')
 
-export async function failedSeeds (): Promise<FailedSeeds> {
+export function failedSeeds (): FailedSeeds {
   let text: string
   try {
-    text = await readFile(path, 'utf8')
+    text = readFileSync(path, 'utf8')
   } catch {
     return { sim: [], processes: [], content: [] }
   }
@@ -18,10 +18,11 @@ export async function failedSeeds (): Promise<FailedSeeds> {
   return { sim: seedsOf(kept.sim), processes: seedsOf(kept.processes), content: seedsOf(kept.content) }
 }
 
-export async function keepFailedSeed (suite: Suite, seed: number): Promise<void> {
-  const kept = await failedSeeds()
+/** Synchronous, so that seeds that fail at the same time do not overwrite each other. */
+export function keepFailedSeed (suite: Suite, seed: number): void {
+  const kept = failedSeeds()
   if (kept[suite].includes(seed)) return
-  await writeFile(path, JSON.stringify({ ...kept, [suite]: [...kept[suite], seed] }) + '\n')
+  writeFileSync(path, JSON.stringify({ ...kept, [suite]: [...kept[suite], seed] }) + '\n')
 }
 
 function seedsOf (value: unknown): readonly number[] {

@@ -1,4 +1,5 @@
 /** Command line of `npm run test:chaos`. */
+import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import { type Feature, features } from './content/simulation.ts'
 
@@ -7,6 +8,8 @@ export type Suite = 'sim' | 'processes' | 'content'
 export interface ChaosOptions {
   /** Number of seeds per suite. */
   readonly seeds: Readonly<Record<Suite, number>>
+  /** Number of seeds that run at once, per suite. */
+  readonly jobs: Readonly<Record<Suite, number>>
   readonly suites: readonly Suite[]
   /** Runs only this seed. */
   readonly seed: number | undefined
@@ -18,10 +21,12 @@ export interface ChaosOptions {
   readonly features: readonly Feature[] | undefined
   /** Prints the trace of each seed. */
   readonly trace: boolean
+  /** Adds the seeds that fail to failed-seeds.json. */
+  readonly record: boolean
 }
 
 export const usage =
-  `npm run test:chaos -- [--seeds 200] [--processes 20] [--seed N] [--from N] [--only sim|processes|content] [--features A,B] [--minutes M] [--trace]`
+  `npm run test:chaos -- [--seeds 200] [--processes 20] [--seed N] [--from N] [--only sim|processes|content] [--features A,B] [--minutes M] [--jobs N] [--no-record] [--trace]`
 
 export function readOptions (args: readonly string[]): ChaosOptions {
   const { values } = parseArgs({
@@ -34,6 +39,8 @@ export function readOptions (args: readonly string[]): ChaosOptions {
       only: { type: 'string' },
       features: { type: 'string' },
       minutes: { type: 'string' },
+      jobs: { type: 'string' },
+      'no-record': { type: 'boolean' },
       trace: { type: 'boolean' }
     }
   })
@@ -43,14 +50,19 @@ export function readOptions (args: readonly string[]): ChaosOptions {
   }
   if (values.features !== undefined && only !== 'content') throw new Error('--features needs --only content')
   const seeds = whole('seeds', values.seeds) ?? 200
+  const jobs = whole('jobs', values.jobs)
+  if (jobs === 0) throw new Error('--jobs 0: expected at least 1')
+  const simulations = jobs ?? availableParallelism()
   return {
     seeds: { sim: seeds, content: seeds, processes: whole('processes', values.processes) ?? 20 },
+    jobs: { sim: simulations, content: simulations, processes: jobs ?? 1 },
     suites: only === undefined ? ['sim', 'processes'] : [only],
     seed: whole('seed', values.seed),
     from: whole('from', values.from) ?? 1,
     minutes: whole('minutes', values.minutes),
     features: values.features?.split(',').filter((name) => name !== '').map(featureOf),
-    trace: values.trace ?? false
+    trace: values.trace ?? false,
+    record: values['no-record'] !== true
   }
 }
 
