@@ -1,19 +1,20 @@
 /** Some components use the platform's timers and randomness instead of injected ones. A seed must control those too. */
-import type { Clock } from '../../../src/component.ts'
+import type { SimClock } from '../simulation/sim-clock.ts'
+import { Timer } from '../simulation/timer-queue.ts'
 
 /** Runs `work` with the global timers, clocks and random numbers replaced. Nothing else may run meanwhile. */
-export async function withSimulatedGlobals<T> (clock: Clock, random: () => number, work: () => Promise<T>): Promise<T> {
+export async function withSimulatedGlobals<T> (
+  clock: SimClock,
+  random: () => number,
+  work: () => Promise<T>
+): Promise<T> {
   const start = clock.now()
   const realClear = clearTimeout
   const replacements: ReadonlyArray<readonly [target: object, name: string, value: unknown]> = [
-    [globalThis, 'setTimeout', (onTimeout: () => void, ms = 0) => {
-      const timer = new AbortController()
-      // A timer takes at least 1 ms, as in Node.js.
-      clock.sleep(Math.max(1, ms), timer).then(() => timer.signal.aborted || onTimeout(), () => {})
-      return timer
-    }],
-    [globalThis, 'clearTimeout', (timer?: AbortController | NodeJS.Timeout) => {
-      if (timer instanceof AbortController) timer.abort('cleared')
+    // A timer takes at least 1 ms, as in Node.js.
+    [globalThis, 'setTimeout', (onTimeout: () => void, ms = 0) => clock.schedule(Math.max(1, ms), onTimeout)],
+    [globalThis, 'clearTimeout', (timer?: Timer | NodeJS.Timeout) => {
+      if (timer instanceof Timer) clock.cancel(timer)
       else realClear(timer)
     }],
     [Date, 'now', clock.now],

@@ -1,8 +1,8 @@
 /** A cluster in one process, on one simulated clock and network, with the faults that every workload shares. */
 import { errorText } from '../../../src/component.ts'
-import { ManualClock, settle } from '../../contract/values.ts'
 import { createMemoryNetwork, type MemoryNetwork } from '../../doubles/memory-network.ts'
 import { drawConditions, idealConditions, type NetworkConditions, RandomSource, type Scenario } from './scenario.ts'
+import { SimClock } from './sim-clock.ts'
 import { type SimIpfs, SimMember, type SimMemberOptions } from './sim-member.ts'
 
 /** How long the peers have to converge, start or stop, in simulated ms. */
@@ -14,7 +14,7 @@ export type SharedAction = 'start' | 'pause' | 'resume' | 'part' | 'join' | 'cut
 
 export class SimCluster<Ipfs extends SimIpfs> {
   readonly dice: RandomSource
-  readonly clock = new ManualClock()
+  readonly clock = new SimClock()
   readonly network: MemoryNetwork
   readonly members: ReadonlyArray<SimMember<Ipfs>>
   readonly trace: string[] = []
@@ -191,7 +191,7 @@ export class SimCluster<Ipfs extends SimIpfs> {
   async within (check: () => Promise<boolean>, limit = timeout, interval = 1_000): Promise<boolean> {
     const end = this.clock.now() + limit
     for (;;) {
-      await settle()
+      await this.clock.settle()
       if (await check()) return true
       if (this.clock.now() >= end) return false
       await this.clock.advance(interval)

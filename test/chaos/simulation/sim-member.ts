@@ -11,7 +11,6 @@ import { bitswapExchange } from '../../../src/exchange/bitswap.ts'
 import { informers } from '../../../src/informer/index.ts'
 import { Bootstrap } from '../../../src/transport/dial/bootstrap.ts'
 import type { Transport } from '../../../src/transport/transport.ts'
-import type { ManualClock } from '../../contract/values.ts'
 import { testPeer } from '../../contract/values.ts'
 import type { MemoryNetwork } from '../../doubles/memory-network.ts'
 import { seededRandom } from '../../doubles/random.ts'
@@ -39,7 +38,7 @@ export interface SimIpfs {
 export interface SimMemberOptions<Ipfs extends SimIpfs> {
   readonly number: number
   readonly seed: number
-  readonly clock: ManualClock
+  readonly clock: Clock
   readonly network: MemoryNetwork
   readonly crdt: CrdtConsensusOptions
   /** The cluster size. Peers are numbered from 1 to this value. */
