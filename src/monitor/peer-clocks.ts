@@ -36,7 +36,7 @@ const longestSilence = 900_000
 const settling = 60_000
 
 export class PeerClocks {
-  readonly #byPeer = new LruMap<string, { readonly peer: PeerId, readonly samples: readonly Sample[] }>(maxPeers)
+  readonly #byPeer = new LruMap<string, PeerClock & { readonly samples: readonly Sample[] }>(maxPeers)
   #since: number
 
   constructor (now: number) {
@@ -52,10 +52,8 @@ export class PeerClocks {
   record ({ peer, expire }: Pick<Metric, 'peer' | 'expire'>, now: number): void {
     const key = peer.toString()
     const before = this.#byPeer.get(key)?.samples ?? []
-    this.#byPeer.set(key, {
-      peer,
-      samples: [...before, { expire: Number(expire / 1_000_000n), receivedAt: now }].slice(-samples)
-    })
+    const pings = [...before, { expire: Number(expire / 1_000_000n), receivedAt: now }].slice(-samples)
+    this.#byPeer.set(key, { peer, samples: pings, ahead: aheadBy(pings) })
   }
 
   /** Returns the offsets of recently seen peers, or undefined if it is too early to know. */
@@ -63,7 +61,7 @@ export class PeerClocks {
     const clocks = this.#byPeer.values().filter(({ samples }) =>
       now - (samples.at(-1)?.receivedAt ?? 0) < longestSilence
     )
-      .map(({ peer, samples }) => ({ peer, ahead: aheadBy(samples) }))
+      .map(({ peer, ahead }) => ({ peer, ahead }))
     return clocks.length === 0 && now - this.#since < settling ? undefined : clocks
   }
 }

@@ -51,15 +51,16 @@ export interface MemoryNetwork {
 
 export const createMemoryNetwork = (options: MemoryNetworkOptions = {}): MemoryNetwork => new Network(options)
 
-const linkKey = (one: Member, other: Member): string => [one.name, other.name].sort().join(' ')
-
 class Network implements MemoryNetwork, NetworkBackend {
   readonly clock: Clock
   readonly logger: ComponentLogger
   readonly #options: MemoryNetworkOptions
   readonly #random: () => number
   readonly #members = new Map<string, Member>()
-  readonly #links = new Map<string, MemoryLink>()
+  /** The two ends of each link, in the order of connection. */
+  readonly #ends = new Map<MemoryLink, readonly [Member, Member]>()
+  /** The links of each member, by neighbor. */
+  readonly #links = new Map<Member, Map<Member, MemoryLink>>()
   readonly #inFlight = new Set<Promise<void>>()
   #group: ((name: string) => number) | undefined
   #cut: Array<readonly [Member, Member]> = []
@@ -75,6 +76,7 @@ class Network implements MemoryNetwork, NetworkBackend {
     const member = new Member(this, peerId, key)
     if (this.#members.has(member.name)) throw new Error(`${member.name} has already joined`)
     this.#members.set(member.name, member)
+    this.#links.set(member, new Map())
     return member
   }
 
@@ -93,7 +95,7 @@ class Network implements MemoryNetwork, NetworkBackend {
   partition (...groups: ReadonlyArray<readonly PeerId[]>): void {
     const names = groups.map((group) => new Set(group.map(String)))
     this.#group = (name) => names.findIndex((group) => group.has(name))
-    for (const [one, other] of this.#pairs()) {
+    for (const [one, other] of Array.from(this.#ends.values())) {
       if (this.#reachable(one, other)) continue
       this.unlink(one, other)
       this.#cut.push([one, other])
@@ -120,11 +122,11 @@ class Network implements MemoryNetwork, NetworkBackend {
   }
 
   neighbours (member: Member): Member[] {
-    return this.#pairs().filter((pair) => pair.includes(member)).map(([one, other]) => one === member ? other : one)
+    return [...this.#links.get(member)?.keys() ?? []]
   }
 
   linked (one: Member, other: Member): MemoryLink | undefined {
-    return this.#links.get(linkKey(one, other))
+    return this.#links.get(one)?.get(other)
   }
 
   dial (one: Member, target: PeerId): Member {
@@ -142,7 +144,10 @@ class Network implements MemoryNetwork, NetworkBackend {
       this.linked(one, other) !== undefined || one.misconduct.isRefused(other.peerId)
       || other.misconduct.isRefused(one.peerId)
     ) return
-    this.#links.set(linkKey(one, other), new MemoryLink())
+    const link = new MemoryLink()
+    this.#ends.set(link, one.name < other.name ? [one, other] : [other, one])
+    this.#links.get(one)?.set(other, link)
+    this.#links.get(other)?.set(one, link)
     one.announce('connect', other)
     other.announce('connect', one)
   }
@@ -150,7 +155,9 @@ class Network implements MemoryNetwork, NetworkBackend {
   unlink (one: Member, other: Member): void {
     const link = this.linked(one, other)
     if (link === undefined) return
-    this.#links.delete(linkKey(one, other))
+    this.#ends.delete(link)
+    this.#links.get(one)?.delete(other)
+    this.#links.get(other)?.delete(one)
     link.close()
     one.announce('disconnect', other)
     other.announce('disconnect', one)
@@ -206,14 +213,5 @@ class Network implements MemoryNetwork, NetworkBackend {
 
   #reachable (one: Member, other: Member): boolean {
     return this.#group === undefined || this.#group(one.name) === this.#group(other.name)
-  }
-
-  #pairs (): Array<readonly [Member, Member]> {
-    const pairs: Array<readonly [Member, Member]> = []
-    for (const key of this.#links.keys()) {
-      const [one, other] = key.split(' ').map((name) => this.#members.get(name))
-      if (one !== undefined && other !== undefined) pairs.push([one, other])
-    }
-    return pairs
   }
 }
