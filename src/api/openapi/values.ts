@@ -172,8 +172,9 @@ const peers = {
     name: text('the peer name; empty if unknown'),
     kind: choice(['server', 'tab']),
     state: choice(['present', 'awaited', 'silent', 'gone']),
-    last_seen: int64('when the peer was last seen, as Unix time in ms; omitted if it has never been seen')
-  }, ['last_seen']),
+    last_seen: int64('when the peer was last seen, as Unix time in ms; omitted if it has never been seen'),
+    host: text('the hashed ID of its machine; omitted if the peer announces none')
+  }, ['last_seen', 'host']),
   Version: object({ version: text() }),
   ConnectGraph: object({
     cluster_id: peerId,

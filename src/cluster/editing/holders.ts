@@ -120,11 +120,15 @@ export class HolderChoice {
       admission?.()?.operatorOf(peer.toString()) ?? groups.get(peer.toString())
     const load = (peer: PeerId): number => used.get(domainOf(peer)) ?? 0
     const kept: PeerId[] = []
+    const hostOf = (peer: PeerId): string => monitor.latestPing(peer)?.host ?? peer.toString()
+    const beside = (peer: PeerId): number => kept.filter((other) => hostOf(other) === hostOf(peer)).length
     for (const peers of [confirmed, others.filter(isOnline), others.filter((peer) => !isOnline(peer))]) {
       // Break ties at random, so that a bulk edit spreads the pins over the peers.
       const left = [...shuffled(peers, random)]
       while (kept.length < max && left.length > 0) {
-        const best = left.reduce((one, other) => load(other) < load(one) ? other : one)
+        const best = left.reduce((one, other) =>
+          (load(other) - load(one) || beside(other) - beside(one)) < 0 ? other : one
+        )
         left.splice(left.indexOf(best), 1)
         used.set(domainOf(best), load(best) + 1)
         kept.push(best)

@@ -90,13 +90,14 @@ export class Members {
 
   /** Lists all known peers, starting with the local one. */
   all (): readonly Member[] {
-    const { self, options: { peername, lightPeer }, clock } = this.#components
+    const { self, options: { peername, lightPeer, hostId }, clock } = this.#components
     return [{
       id: self,
       name: peername,
       kind: lightPeer === undefined ? 'server' : 'tab',
       state: 'present',
-      lastSeen: clock.now()
+      lastSeen: clock.now(),
+      host: hostId || undefined
     }, ...[...this.#known.values()].map(plain)]
   }
 
@@ -174,6 +175,7 @@ export class Members {
         kind: ping === undefined ? before?.kind ?? 'server' : ping.light === true ? 'tab' : 'server',
         state: 'present',
         lastSeen: at,
+        host: ping?.host,
         since: at,
         isHolder: before?.isHolder ?? false,
         savedSeen: before?.savedSeen ?? 0
@@ -251,7 +253,7 @@ export class Members {
     const before = this.#known.get(key)
     if (before === undefined && this.#known.size >= maxMembers) return
     const isChanged = before === undefined || before.name !== member.name || before.kind !== member.kind
-      || before.state !== member.state
+      || before.state !== member.state || before.host !== member.host
     const { lastSeen = 0 } = member
     const isSaved = !isChanged && before.isHolder === member.isHolder
       && Math.abs(lastSeen - member.savedSeen) < saveInterval
@@ -312,4 +314,4 @@ export class Members {
   }
 }
 
-const plain = ({ id, name, kind, state, lastSeen }: Member): Member => ({ id, name, kind, state, lastSeen })
+const plain = ({ id, name, kind, state, lastSeen, host }: Member): Member => ({ id, name, kind, state, lastSeen, host })

@@ -1,5 +1,7 @@
 /** `ipfs-cluster-ctl add`. */
+import { CID } from 'multiformats/cid'
 import type { AddRequest } from '../../../../src/api/client/query.ts'
+import { hasOwnPin } from '../../../../src/api/client/wait.ts'
 import type { JsonObject } from '../../../../src/encoding/go/json.ts'
 import { asText } from '../../../../src/encoding/go/json.ts'
 import { listText } from '../../../../src/format-list.ts'
@@ -111,12 +113,17 @@ Without --name, \`pinswarm add\` names the pin after the path. The \`ctl\` progr
       : undefined
     const modified: string[] = []
     const added: JsonObject[] = []
+    const roots = new Map<string, string>()
     let last: JsonObject | undefined
     const entries = entriesOf(sources, given, signal, (path, what) => {
       modified.push(`${path.toWellFormed()} was ${what}`)
     })
     for await (const one of client.add(entries, { ...request, name: pinName, signal, onUpload: bar?.update })) {
       last = one
+      const [name, cid] = [asText(one['name'] ?? '', 'name'), one['cid']]
+      if (given.wait && typeof cid === 'string' && cid !== '' && hasOwnPin(name, CID.parse(cid), request)) {
+        roots.set(name, cid)
+      }
       bar?.clear()
       if (given.noStream && !given.quieter) added.push(one)
       else if (!given.quieter) await printOne(one, given, out)
@@ -128,13 +135,9 @@ Without --name, \`pinswarm add\` names the pin after the path. The \`ctl\` progr
     else for (const one of added) await printOne(one, given, out)
     // Print the CIDs before waiting for the pin, because the content is added even if the wait times out.
     if (given.wait && !given.noPin) {
-      await waitUntil(
-        context,
-        asText(last['cid'], 'cid'),
-        'pinned',
-        Math.max(0, given.replicationMin),
-        given.waitTimeout
-      )
+      for (const cid of new Set([...roots.values(), asText(last['cid'], 'cid')])) {
+        await waitUntil(context, cid, 'pinned', Math.max(0, given.replicationMin), given.waitTimeout)
+      }
     }
     if (modified.length > 0) {
       throw new Error(`the added content may be inconsistent: ${listed(modified)} while being read`)

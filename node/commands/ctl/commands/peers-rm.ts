@@ -25,11 +25,13 @@ async function withProgress (
     line?.update(progress)
     shown = progress
   }, { signal: ended.signal, onError: () => {} })
-  await remove.finally(async () => {
+  try {
+    await remove
+  } finally {
     ended.abort()
     await showing
     line?.clear()
-  })
+  }
 }
 
 export const peersRm = command({
