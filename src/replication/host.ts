@@ -109,6 +109,8 @@ export interface ReconcilerHost extends ReportHost<PeerFacts>, StatusRequests {
   isCurrent: () => boolean
   /** Returns true if the pinset is not current only because of changes that nobody has supplied for the grace period. */
   hasGap?: (() => boolean) | undefined
+  /** Returns the CIDs of those pins whose content an online server has, whether it is a holder or not. */
+  locate?: ((pins: readonly PinJson[], options: AbortOptions) => Promise<ReadonlySet<string>>) | undefined
   /** Has the holders check their blocks before another copy is given up. `checking` means that it must be called again. */
   verify?:
     | ((cid: string, holders: readonly string[], options: AbortOptions) => Promise<'confirmed' | 'checking' | 'failed'>)

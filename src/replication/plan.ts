@@ -29,6 +29,8 @@ export interface Policy {
   readonly rebalance: boolean
   /** Returns true if the peer was removed from this pin within the last day. */
   readonly wasRemoved: (peer: string) => boolean
+  /** True if a peer that is not a holder has the content. @default false */
+  readonly hasOtherSource?: boolean | undefined
   readonly random: () => number
 }
 
@@ -58,14 +60,14 @@ export function plan (
   { min, max }: Factors,
   replicas: readonly Replica[],
   layout: Layout,
-  { mayRemove, rebalance, wasRemoved, random }: Policy
+  policy: Policy
 ): Decision | undefined {
   if (min < 1 || max < min) return undefined
   const holders = replicas.map(({ peer }) => peer)
   const safe = replicas.filter(({ confirmed, draining, unproven }) => confirmed && !draining && !unproven)
     .map(({ peer }) => peer)
-  const situation = { min, max, mayRemove, rebalance, wasRemoved, random, replicas, holders, safe, layout }
-  if (!mayRemove) return repair(situation)
+  const situation = { min, max, ...policy, replicas, holders, safe, layout }
+  if (!policy.mayRemove) return repair(situation)
   return remove(situation) ?? trim(situation) ?? repair(situation) ?? balance(situation)
 }
 
@@ -119,7 +121,7 @@ function repair (situation: Situation): Decision | undefined {
   const { min, max, replicas, holders, layout } = situation
   const counted = replicas.filter(({ state, draining }) => !draining && state !== 'failed' && state !== 'unreachable')
   if (counted.length >= min) return undefined
-  const hasSource = replicas.some(({ confirmed }) => confirmed)
+  const hasSource = situation.hasOtherSource === true || replicas.some(({ confirmed }) => confirmed)
   const lacksSpace = replicas.every(({ responded }) => responded) && replicas.some(({ outOfSpace }) => outOfSpace)
   if (!hasSource && !lacksSpace) return { rule: 'blocked', reason: 'no source' }
   if (replicas.filter(({ state }) => state === 'failed').length >= max + 2) {

@@ -51,6 +51,8 @@ export class Reconciler {
   #waiting: string[] = []
   /** The CIDs that wait for their holders to check their blocks. */
   #checking: string[] = []
+  /** The CIDs without a source among their holders, whose content another server has. */
+  #located: ReadonlySet<string> = new Set()
   #findings: Findings | undefined
   /** The peers as they were at the last scan. */
   #presence: string | undefined
@@ -206,17 +208,27 @@ export class Reconciler {
       this.#findings = { ...this.#findings, scannedAt: this.#host.clock.now() }
       return
     }
+    const lost: PinJson[] = []
+    let lostCount = 0
     const { findings, backlog } = await this.#scanner.scan({
       ...options,
       requests: this.#host,
-      decide: (pin, replicas) => this.#decide(pin, replicas, layout),
+      decide: (pin, replicas) => {
+        const decision = this.#decide(pin, replicas, layout)
+        if (decision?.rule !== 'blocked' || decision.reason !== 'no source') return decision
+        // Take a random sample, so that each pin gets its turn.
+        const place = lostCount++ < batchSize ? lost.length : Math.floor(this.#host.random() * lostCount)
+        if (place < batchSize) lost[place] = pin
+        return decision
+      },
       mayRebalance: ({ allocations, replication_factor_max: max }) =>
         this.#rebalance && max >= 2 && ((allocations?.length ?? 0) < max ? layout.targets : layout.underused).length > 0
     })
     const isIdle = isQuiet && backlog.length + findings.offline.size + findings.counts.under_replicated === 0
     this.#idle = isIdle ? { inputs, at } : undefined
     this.#findings = findings
-    this.#backlog = backlog
+    this.#located = await (lost.length > 0 ? this.#host.locate?.(lost, options) : undefined) ?? new Set()
+    this.#backlog = [...this.#located, ...backlog]
     this.#waiting = []
     this.#checking = []
   }
@@ -286,6 +298,7 @@ export class Reconciler {
       mayRemove: this.#mayRemove(),
       rebalance: this.#rebalance,
       wasRemoved: (peer) => this.#removals.has(pin.cid, peer),
+      hasOtherSource: this.#located.has(pin.cid),
       random: this.#host.random
     })
   }

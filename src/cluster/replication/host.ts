@@ -1,4 +1,5 @@
 /** Connects the reconciler to the pinset, the monitor and the RPC client of a peer. */
+import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import { Semaphore } from '../../async/semaphore.ts'
 import { within } from '../../async/signals.ts'
@@ -16,6 +17,7 @@ import type {
   StatusResponse
 } from '../../replication/host.ts'
 import { activeAmong } from '../../replication/reconciler.ts'
+import { responseTimeout } from '../../rpc/rpc.ts'
 import { timedCall } from '../../rpc/timed-call.ts'
 import type { PeerContext } from '../components.ts'
 import type { Holders } from '../holders/holders.ts'
@@ -138,6 +140,28 @@ export class PeerHost implements ReconcilerHost {
         this.#listFailedAt = this.monotonic()
         throw error
       })
+  }
+
+  /** Finds retained copies, which may be too large to check in time, and other content that is not collected yet. */
+  locate: NonNullable<ReconcilerHost['locate']> = async (pins, options) => {
+    const { holders, rpc, clock, log } = this.#components
+    const roots = pins.map(({ cid, max_depth: maxDepth }) => ({ cid: CID.parse(cid), maxDepth }))
+    const found = new Set<string>()
+    const ask = async (peer: PeerId): Promise<void> => {
+      await within(clock, responseTimeout, options, async (limited) => {
+        for await (const cid of rpc.stream(peer, 'PinTracker.Retained', [], limited)) {
+          if (roots.some((root) => root.cid.equals(cid))) found.add(cid.toString())
+        }
+      })
+      const states = await timedCall(this.#components, peer, 'IPFSConnector.HasContent', roots, options)
+      for (const [index, { cid }] of pins.entries()) if (states[index] === 'present') found.add(cid)
+    }
+    await Promise.all(
+      holders.servers((peer) => holders.verifies(peer)).map(async (peer) => {
+        await ask(peer).catch((error: unknown) => log.debug('failed to ask %s for content: %s', peer, errorText(error)))
+      })
+    )
+    return found
   }
 
   verify: NonNullable<ReconcilerHost['verify']> = async (cid, holders, options) => {

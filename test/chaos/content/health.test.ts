@@ -76,6 +76,17 @@ it.for(['read', 'verify'])('a %s that misses a pinned block changes the status',
   })
 })
 
+it('repair uses the retained copy of a former holder if the holders are dead', async () => {
+  await scripted({}, async (script, a, b, c) => {
+    await script.add(a, file, factor(1, b))
+    await script.wait(minute)
+    await c.crash(false)
+    await script.run(a.peer.consensus.log.put({ ...await a.peer.pinGet(file.root), allocations: [c.id] }))
+    await script.wait(2 * gracePeriod)
+    expect((await script.report(a)).states).toMatchObject({ safe: 1 })
+  })
+})
+
 it('repair continues across a gap in the history, and removes holders once the gap is given up', async () => {
   await scripted({}, async (script, a, b, c) => {
     const { network } = script.cluster
