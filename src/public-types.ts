@@ -87,7 +87,15 @@ export type { BlockStorage, DamageHandler } from './ipfs/embedded/block-storage.
 export type { HeliaComponents, HeliaOptions } from './ipfs/embedded/helia.ts'
 export type { IncompletePinListener, IncompletePinSource } from './ipfs/embedded/pin-check.ts'
 export type { ContentNetwork, MemberBlocks, NetworkFetchOptions } from './ipfs/embedded/remote-blocks.ts'
-export type { Block, BlockPutOptions, GcOptions, PinProgressOptions, RepoGcKey, ResolveOptions } from './ipfs/ipfs.ts'
+export type {
+  Block,
+  BlockPutOptions,
+  ClusterPins,
+  GcOptions,
+  PinProgressOptions,
+  RepoGcKey,
+  ResolveOptions
+} from './ipfs/ipfs.ts'
 export type { FreeAt } from './ipfs/kubo/disk.ts'
 export type { KuboPost, KuboPostAll, KuboReply, KuboRequest, KuboResponse } from './ipfs/kubo/http.ts'
 export type { KuboComponents, KuboOptions } from './ipfs/kubo/kubo.ts'
@@ -122,6 +130,8 @@ export type {
 } from './replication/report.ts'
 export type {
   Call as RpcSignature,
+  CopyReply,
+  CopyRequest,
   DrainRecord,
   Empty as RpcEmpty,
   NodeWithMeta,

@@ -157,8 +157,9 @@ class GroupWriter<T extends object> implements ReplicaWriter<T> {
 interface Waiter {
   readonly count: number
   readonly resolve: () => void
-  /** Only set by `flush`. */
-  readonly reject?: (error: unknown) => void
+  readonly reject: (error: unknown) => void
+  /** True if the waiter needs a commit now, and fails with it. */
+  readonly isFlush: boolean
 }
 
 interface Batching {
@@ -217,17 +218,18 @@ class BatchWriter<T extends object> implements ReplicaWriter<T> {
   }
 
   async settled (): Promise<void> {
-    if (this.#queue.length === 0) return
-    const { promise, resolve } = Promise.withResolvers<void>()
-    this.#waiters = [...this.#waiters, { count: this.#committed + this.#queue.length, resolve }]
-    await promise
+    await this.#wait(false)
   }
 
   async flush (): Promise<void> {
+    await this.#wait(true)
+  }
+
+  async #wait (isFlush: boolean): Promise<void> {
     if (this.#queue.length === 0) return
     const { promise, resolve, reject } = Promise.withResolvers<void>()
-    this.#waiters = [...this.#waiters, { count: this.#committed + this.#queue.length, resolve, reject }]
-    this.#commit()
+    this.#waiters = [...this.#waiters, { count: this.#committed + this.#queue.length, resolve, reject, isFlush }]
+    if (isFlush || this.#stopped) this.#commit()
     await promise
   }
 
@@ -280,13 +282,14 @@ class BatchWriter<T extends object> implements ReplicaWriter<T> {
           await this.#components.announce(block)
         }
         again = this.#queue.length >= this.#batching.maxBatchSize || (this.#stopped && this.#queue.length > 0)
-          || this.#waiters.some(({ reject }) => reject !== undefined)
+          || this.#waiters.some(({ isFlush }) => isFlush)
       }
     } catch (error) {
       failed = true
       this.#components.logger.error('error committing batch', errorText(error))
-      for (const { reject } of this.#waiters) reject?.(error)
-      this.#waiters = this.#waiters.filter(({ reject }) => reject === undefined)
+      // After a stop, there is no retry to wait for.
+      for (const { reject, isFlush } of this.#waiters) if (isFlush || this.#stopped) reject(error)
+      this.#waiters = this.#waiters.filter(({ isFlush }) => !isFlush && !this.#stopped)
     }
     this.#committing = undefined
     if (!failed) this.#next()

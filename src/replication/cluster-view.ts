@@ -43,6 +43,8 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
   draining: ReadonlySet<string> = new Set()
   /** The number of pins allocated to each holder. */
   loads = new Map<string, number>()
+  /** The shards whose own minimum is below that of a root that lists them, with that minimum. */
+  floors: ReadonlyMap<string, number> = new Map()
   /** The number of allocations, without those beyond a pin's maximum. */
   total = 0
   #servers: readonly string[] = []
@@ -119,7 +121,7 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
 
   assess (pin: PinJson): Assessment {
     const isOrdinary = this.statuses.problemsOf(pin.cid) === undefined && this.#host.audit === undefined
-    const layout = `${pin.replication_factor_min}/${pin.allocations?.join() ?? ''}`
+    const layout = `${pin.replication_factor_min < 0 ? -1 : this.minimumOf(pin)}/${pin.allocations?.join() ?? ''}`
     const known = isOrdinary ? this.#assessments.get(layout) : undefined
     if (known !== undefined) return known
     const found = assess(
@@ -137,11 +139,12 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
 
   /**
    * Assesses the parts of sharded content. A shard that another root shares must also meet the minimum of this root.
-   * `isOwn` marks the assessments that differ from those of the parts as pins.
+   * `isOwn` marks the assessments that differ from those of the parts as pins. Such minimums are added to `floors`.
    */
   async assessParts (
     root: PinJson,
-    options: AbortOptions
+    options: AbortOptions,
+    floors = new Map<string, number>()
   ): Promise<ReadonlyArray<{ readonly assessment: Assessment, readonly isOwn: boolean }>> {
     if (this.#host.partsOf === undefined) return []
     const parts = await this.#host.partsOf(root, options)
@@ -150,7 +153,9 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
       if (part === undefined) return { assessment: missingShard, isOwn: true }
       if (part.type === 'clusterdag-pin') return []
       const min = this.minimumOf(root)
-      const isOwn = part.replication_factor_min >= 0 && part.replication_factor_min < min
+      const isWeaker = part.replication_factor_min >= 0 && part.replication_factor_min < min
+      if (isWeaker) floors.set(part.cid, Math.max(min, floors.get(part.cid) ?? 0))
+      const isOwn = isWeaker && this.minimumOf(part) < min
       return { assessment: this.assess(isOwn ? { ...part, replication_factor_min: min } : part), isOwn }
     })
   }
@@ -189,8 +194,8 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
   }
 
   /** Returns the number of healthy replicas below which a pin is under-replicated. */
-  minimumOf ({ replication_factor_min: min }: PinJson): number {
-    return min < 0 ? this.#minimumOfAll : min
+  minimumOf ({ cid, replication_factor_min: min }: PinJson): number {
+    return min < 0 ? this.#minimumOfAll : this.floors.size === 0 ? min : Math.max(min, this.floors.get(cid) ?? 0)
   }
 
   /**

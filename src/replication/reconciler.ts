@@ -294,7 +294,8 @@ export class Reconciler {
   }
 
   #decide (pin: PinJson, replicas: readonly Replica[], layout: Layout): Decision | undefined {
-    return plan({ min: pin.replication_factor_min, max: pin.replication_factor_max }, replicas, layout, {
+    const min = pin.replication_factor_min < 0 ? -1 : this.#view.minimumOf(pin)
+    return plan({ min, max: Math.max(min, pin.replication_factor_max) }, replicas, layout, {
       mayRemove: this.#mayRemove(),
       rebalance: this.#rebalance,
       wasRemoved: (peer) => this.#removals.has(pin.cid, peer),

@@ -149,8 +149,9 @@ export class Scanner {
       unchecked = []
     }
     if (requests !== undefined) await this.#check(requests, unchecked, assess, options)
+    const floors = new Map<string, number>()
     for (const root of roots) {
-      const assessment = await this.#assessRoot(root, options)
+      const assessment = await this.#assessRoot(root, options, floors)
       if (assessment === undefined) continue
       pins++
       count(root, assessment)
@@ -161,6 +162,7 @@ export class Scanner {
       else counts.reappeared++
     }
     view.statuses.sweep()
+    view.floors = floors
     view.loads = loads
     view.total = total
     this.#shortSince = shortSince
@@ -203,8 +205,12 @@ export class Scanner {
   }
 
   /** Assesses sharded content that has a problem which the assessments of its parts do not show. */
-  async #assessRoot (root: PinJson, options: AbortOptions): Promise<Assessment | undefined> {
-    const parts = await this.#view.assessParts(root, options)
+  async #assessRoot (
+    root: PinJson,
+    options: AbortOptions,
+    floors?: Map<string, number>
+  ): Promise<Assessment | undefined> {
+    const parts = await this.#view.assessParts(root, options, floors)
     const short = parts.flatMap(({ assessment, isOwn }) => isOwn && assessment.state !== 'safe' ? assessment : [])
     return short.length === 0 ? undefined : assessShards(short)
   }

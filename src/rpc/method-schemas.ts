@@ -65,6 +65,7 @@ const copyRequest = struct<CopyRequest>('CopyRequest', { cid: ['c', cid], hash: 
 const copyReply = struct<CopyReply>('CopyReply', { state: ['s', str], bytes: ['b', int] })
 
 export const maxGaps = 1024
+export const maxHeads = 1024
 export const maxDrainRecords = 1024
 const drainRecords = list(
   struct<DrainRecord>('DrainRecord', { peer: ['p', peerId], state: ['s', str], time: ['t', int] }),
@@ -122,6 +123,7 @@ export const methodSchemas: { readonly [M in RpcMethodName]: MethodSchema<M> } =
   'Replication.Sizes': method('unary', list(str, 100), list(str, 100), { maxArgument: 128 * kib }),
   'Replication.Drains': method('unary', drainRecords, drainRecords, { maxArgument: 256 * kib }),
   'Replication.Gaps': method('unary', empty, list(str, maxGaps), { maxReply: 256 * kib }),
+  'Replication.Heads': method('unary', empty, list(cid, maxHeads), { maxReply: 256 * kib }),
   'IPFSConnector.ExpectNoPin': method('unary', list(cid, 100), empty, { maxArgument: 128 * kib }),
   // An IPFS block is normally at most 2 MiB. The limit is higher because a user can force a larger block.
   'IPFSConnector.BlockStream': method('stream', nodeWithMeta, empty, { maxArgument: 8 * mib }),

@@ -105,6 +105,8 @@ export interface RpcMethods {
   'Replication.Drains': Unary<readonly DrainRecord[], readonly DrainRecord[]>
   /** Only on peers whose ping has `verifies`: lists the missing CRDT blocks that an operator has given up. */
   'Replication.Gaps': Unary<Empty, readonly string[]>
+  /** Only on peers whose ping has `verifies`: returns the CRDT heads, once all acknowledged changes are committed. */
+  'Replication.Heads': Unary<Empty, readonly CID[]>
   /** Only on peers whose ping has `verifies`: reports that the uploads of these roots will not be pinned. */
   'IPFSConnector.ExpectNoPin': Unary<readonly CID[], Empty>
   'IPFSConnector.BlockStream': Stream<NodeWithMeta, Empty>
@@ -182,6 +184,7 @@ export const rpcPolicy = {
   'PinTracker.Holds': 'open',
   'PinTracker.Check': 'open',
   'Replication.Gaps': 'open',
+  'Replication.Heads': 'trusted',
   'IPFSConnector.ExpectNoPin': 'trusted',
   'Cluster.PeerRemove': 'trusted',
   'Cluster.Peers': 'trusted',

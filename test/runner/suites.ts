@@ -79,7 +79,7 @@ const withModuleMocks = ['node/commands/ctl/get']
 const slow = [
   'node/project/{bench,container,docs-shell,raft-builds,replication-builds}',
   'node/{raft,rewards/cheats,rewards/rewards}',
-  'e2e/servers/{faults,full-disk,repair,store-disk}',
+  'e2e/servers/{faults,full-disk,repair,safety,store-disk}',
   'chaos/processes/*'
 ]
 

@@ -214,7 +214,7 @@ export class JsonClient {
     return await this.#value('DELETE', `/health/replication/reappeared/${encodeURIComponent(cid.toString())}`, options)
   }
   async giveUpMissing (options: AbortOptions = {}): Promise<JsonObject> {
-    return await this.#value('DELETE', '/health/sync/missing', options)
+    return await this.#value('DELETE', '/sync/missing', options)
   }
   retained (options: AbortOptions = {}): AsyncGenerator<JsonObject> {
     return this.#stream('GET', '/health/retained', options)

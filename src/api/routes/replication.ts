@@ -21,7 +21,7 @@ export const replicationRoutes = (
     if (state === undefined) throw new ApiError(400, `state must be one of ${replicationStates.join(', ')}`)
     return await listing(request, linesOf(health.list(state, request), pinReplicationToJson))
   }, 'replicationPins'],
-  ['DELETE', '/health/sync/missing', async () => json({ changes: await health.gaps.giveUp() }), 'giveUpMissing'],
+  ['DELETE', '/sync/missing', async () => json({ changes: await health.gaps.giveUp() }), 'giveUpMissing'],
   ['DELETE', '/health/replication/reappeared/:cid', async ({ request, param }) => {
     const cid = cidParameter(param('cid'))
     const pin = await health.removeReappeared(cid, request)

@@ -8,6 +8,7 @@ import type { DrainEvidence } from './drain-evidence.ts'
 import type { DrainState } from './drain-records.ts'
 import type { BlockedPin } from './drain-status.ts'
 import { DrainSurvey, notHashed, type SurveyComponents } from './drain-survey.ts'
+import { hasChangesOf } from './known-changes.ts'
 
 export interface DrainRemovalComponents extends SurveyComponents {
   readonly membership: Pick<Members, 'all' | 'left' | 'isClockReliable'>
@@ -95,6 +96,11 @@ export async function removeSafely (
   const survey = new DrainSurvey(components, peer, options)
   const isRunning = await survey.isRunning()
   if (isRunning && !force) {
+    if (!await hasChangesOf(components, peer, options)) {
+      throw new DrainRefusedError(
+        `peer ${id} may hold pins that this peer does not know yet. Try again when "health sync" shows no missing changes`
+      )
+    }
     const allocated = repairs ? await firstCids(survey.allocated()) : ''
     if (allocated !== '') {
       throw new DrainRefusedError(

@@ -25,6 +25,7 @@ import {
 } from './drain-removal.ts'
 import type { BlockedPin, DrainStatus } from './drain-status.ts'
 import { DrainSurvey, notHashed, type SurveyComponents } from './drain-survey.ts'
+import { hasChangesOf } from './known-changes.ts'
 
 /** The reconciler, which moves the pins of draining peers. It may run on another server. */
 export interface DrainReconciler {
@@ -136,6 +137,7 @@ export class Drains implements Startable {
     const { reconciler, consensus } = this.#components
     const survey = new DrainSurvey(this.#components, peer, options)
     const draining = this.draining().has(peer.toString())
+    const isBehind = draining && await survey.isRunning() && !await hasChangesOf(this.#components, peer, options)
     let [allocated, unprotected, blocked] = [0, 0, 0]
     const blockedPins: BlockedPin[] = []
     const block = (pin: BlockedPin): void => {
@@ -166,7 +168,7 @@ export class Drains implements Startable {
       peer: peer.toString(),
       draining,
       // Missing parts of the pinset may name the peer.
-      complete: draining && allocated + blocked + unhashed === 0 && isSynchronized(consensus.progress()),
+      complete: draining && allocated + blocked + unhashed === 0 && !isBehind && isSynchronized(consensus.progress()),
       online: await survey.isRunning(),
       reconciler: reconciler.active(),
       allocated,

@@ -29,6 +29,7 @@ import { Drains, type DrainsComponents } from './drains.ts'
 import { HistoryGaps } from './history-gaps.ts'
 import { PeerHost } from './host.ts'
 import { InventoryService } from './inventory.ts'
+import { currentHeads } from './known-changes.ts'
 import { Repair, type RepairComponents } from './repair.ts'
 
 export type ReplicationComponents = RepairComponents & Omit<DrainsComponents, 'reconciler'>
@@ -124,6 +125,7 @@ export class Replication implements Startable {
         for (const root of roots) this.#components.connector.expectNoPin?.(root)
         return {}
       },
+      'Replication.Heads': async () => await currentHeads(this.#components),
       'Replication.Gaps': async () => this.gaps.givenUp,
       'PinTracker.Check': async (request, call) => await this.copies.check(request, call),
       'Replication.Report': async (isFresh) => JSON.stringify(replicationToJson(await this.#ownReport(isFresh))),

@@ -35,6 +35,19 @@ describe('a drain', () => {
     })
   })
 
+  it('waits for a pin that only the draining peer knows', async () => {
+    await scripted(
+      { peers: 2, crdt: { batching: { maxBatchSize: 100, maxBatchAge: 5 * minute } } },
+      async (script, a, b) => {
+        await script.add(b, file, factor(1, b))
+        const { drains } = a.ipfs.replication
+        await script.run(drains.drain(b.id))
+        expect(await script.run(drains.status(b.id))).toMatchObject({ complete: false })
+        await expect(script.run(a.peer.peerRemove(b.id))).rejects.toThrow('does not know yet')
+      }
+    )
+  })
+
   it('shows the progress of a slow check, which it does not repeat', async () => {
     await scripted({ peers: 2 }, async (script, a, b) => {
       await script.add(a, file)
@@ -194,6 +207,19 @@ describe('shards that two uploads share', async () => {
       expect(results).toMatchObject([{ outcome: 'changed' }])
       const shards = (await collect(a.peer.pins())).filter(({ type }) => type === 'shard-pin')
       expect(shards.map((shard) => shard.replicationFactorMin).toSorted((x, y) => x - y)).toEqual([1, 1, 2, 2, 2])
+    })
+  })
+
+  it('get the replicas that their root needs, even if a concurrent upload has lowered their factor', async () => {
+    await scripted({}, async (script, a, b) => {
+      await script.add(a, one, factor(2))
+      for (const shard of (await collect(a.peer.pins())).filter(({ type }) => type === 'shard-pin')) {
+        await script.run(a.peer.consensus.log.put({ ...shard, ...factor(1), allocations: shard.allocations.slice(1) }))
+      }
+      await script.wait(gracePeriod)
+      expect((await script.report(b)).counts.under_replicated).toBe(0)
+      const shards = (await collect(a.peer.pins())).filter(({ type }) => type === 'shard-pin')
+      expect(shards.map(({ allocations }) => allocations.length)).toEqual([2, 2, 2])
     })
   })
 

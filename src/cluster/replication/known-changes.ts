@@ -1,0 +1,43 @@
+/** Makes sure that this peer knows every pin that another peer knows, before it decides what depends on that peer. */
+import type { PeerId } from '@libp2p/interface'
+import type { CID } from 'multiformats/cid'
+import type { AbortOptions } from '../../component.ts'
+import type { Consensus } from '../../consensus/consensus.ts'
+import type { CrdtConsensus } from '../../consensus/crdt/crdt-consensus.ts'
+import { maxHeads } from '../../rpc/method-schemas.ts'
+import { timedCall } from '../../rpc/timed-call.ts'
+import type { PeerContext } from '../components.ts'
+import { isAuthorizationError } from '../errors.ts'
+
+const pollInterval = 250
+const maxPolls = 12
+
+const isCrdt = (consensus: Consensus): consensus is CrdtConsensus => 'stats' in consensus
+
+/** Serves `Replication.Heads`. The heads include the changes that wait in a batch. */
+export async function currentHeads ({ consensus }: Pick<PeerContext, 'consensus'>): Promise<readonly CID[]> {
+  await consensus.log.settled()
+  return isCrdt(consensus) ? consensus.stats().heads.slice(0, maxHeads).map(({ cid }) => cid) : []
+}
+
+/**
+ * Returns false if a running peer has changes that do not arrive here within seconds. Go peers and earlier releases
+ * cannot tell, and the changes of an untrusted peer never arrive.
+ */
+export async function hasChangesOf (components: PeerContext, peer: PeerId, options: AbortOptions): Promise<boolean> {
+  const { consensus, monitor, clock } = components
+  if (!isCrdt(consensus) || !consensus.trust.isTrusted(peer) || monitor.latestPing(peer)?.verifies !== true) return true
+  let heads: readonly CID[]
+  try {
+    heads = await timedCall(components, peer, 'Replication.Heads', {}, options)
+  } catch (error) {
+    options.signal?.throwIfAborted()
+    return isAuthorizationError(error)
+  }
+  for (let polls = 0; polls < maxPolls; polls++) {
+    const blocks = await Promise.all(heads.map(async (cid) => await consensus.blocks.get(cid, options)))
+    if (!blocks.includes(undefined) && consensus.progress().wanted === 0) return true
+    await clock.sleep(pollInterval, options)
+  }
+  return false
+}
