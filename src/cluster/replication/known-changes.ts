@@ -26,7 +26,10 @@ export async function currentHeads ({ consensus }: Pick<PeerContext, 'consensus'
  */
 export async function hasChangesOf (components: PeerContext, peer: PeerId, options: AbortOptions): Promise<boolean> {
   const { consensus, monitor, clock } = components
-  if (!isCrdt(consensus) || !consensus.trust.isTrusted(peer) || monitor.latestPing(peer)?.verifies !== true) return true
+  const ping = monitor.latestPing(peer)
+  if (!isCrdt(consensus) || !consensus.trust.isTrusted(peer)) return true
+  // A peer whose ping has not arrived is the most likely to have unknown pins.
+  if (ping !== undefined && ping.verifies !== true) return true
   let heads: readonly CID[]
   try {
     heads = await timedCall(components, peer, 'Replication.Heads', {}, options)

@@ -94,10 +94,14 @@ export class HealthCheck {
     return report?.counts.under_replicated === 0 && report.caveats.length === 0
   }
 
-  /** Returns 0 if the observer does not know the pin. A pin for all peers needs at least one copy. */
+  /**
+   * Returns 0 if the observer does not know the pin. A pin for all peers needs at least one copy. The report may come
+   * from a peer with another version of the pin, so the lowest minimum counts.
+   */
   async #minimum (observer: Member, file: SimFile): Promise<number> {
-    const pin = await pinOf(observer, file)
-    return pin === undefined ? 0 : Math.max(1, pin.replicationFactorMin)
+    if (await pinOf(observer, file) === undefined) return 0
+    const pins = await Promise.all(this.#actions.members.map(async (member) => await pinOf(member, file)))
+    return Math.max(1, Math.min(...pins.flatMap((pin) => pin?.replicationFactorMin ?? [])))
   }
 
   async #short (observer: Member, counts?: typeof seemsIntact): Promise<readonly SimFile[]> {
