@@ -33,6 +33,7 @@ export class MetricsPublisher {
   #identity: PingValue
   #isIpfsUp = false
   #storageFailure = ''
+  #hasPinged = false
   #onIpfsBack: (() => void) | undefined
   /** Whether the ping announces this peer as a reconciler candidate. */
   isReconciler = false
@@ -63,7 +64,7 @@ export class MetricsPublisher {
   }
 
   /** Requests and caches the IPFS identity. Rejects if IPFS does not respond, but not if its storage has failed. */
-  async refreshIdentity (options: AbortOptions = {}): Promise<void> {
+  async refreshIdentity (options: AbortOptions = {}, checksStorage = true): Promise<void> {
     try {
       const { id, addresses, error } = await withTimeout(
         this.#components.clock,
@@ -78,7 +79,7 @@ export class MetricsPublisher {
       throw error
     }
     const wasUp = this.#isIpfsUp
-    this.#isIpfsUp = await this.#hasStorage(options)
+    this.#isIpfsUp = checksStorage ? await this.#hasStorage(options) : this.#storageFailure === ''
     if (this.#isIpfsUp && !wasUp) this.#onIpfsBack?.()
   }
 
@@ -95,7 +96,10 @@ export class MetricsPublisher {
   }
 
   async publishPing (options: AbortOptions = {}): Promise<void> {
-    await this.refreshIdentity(options).catch((error: unknown) => {
+    // The storage was checked when the peer became ready. Until the first ping, it cannot receive an add.
+    const isFirst = !this.#hasPinged
+    this.#hasPinged = true
+    await this.refreshIdentity(options, !isFirst).catch((error: unknown) => {
       this.#components.log.debug('IPFS ID request failed:', errorText(error))
     })
     options.signal?.throwIfAborted()

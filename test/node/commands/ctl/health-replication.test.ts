@@ -28,13 +28,13 @@ it('exits with 0 if all is well, with 1 if it cannot tell yet, and with 4 and th
     "Pins:             1
     Under-replicated: 1 (0 for longer than the grace period of 1h0m0s)
     Unavailable:      0
+    Unverified:       0
 
     Offline peers:
       C | peer-3 | last seen … | 1 pin allocated
 
     No peer is repairing pins, so lost replicas are not replaced.
     To turn repair on, run "ipfs-cluster-service replication enable" on the trusted servers.
-    This report uses only pings: it assumes that an online holder has the content.
 
     What to do:
       - Bring the offline peers back online.
@@ -149,7 +149,7 @@ it('a Raft daemon reports a killed holder', { timeout: 120_000 }, async ({ onTes
   await startReady(b, ['--bootstrap', address])
   expect(await get('/health/replication')).toMatchObject({ pins: 0 })
   await vi.waitFor(async () => {
-    const response = await fetch(`${a.base}/pins/${testCid(1).toString()}?replication=2`, { method: 'POST' })
+    const response = await fetch(`${a.base}/pins/bafkqaaa?replication=2`, { method: 'POST' })
     expect(response.status, await response.text()).toBe(200)
   }, waitOptions)
   await vi.waitFor(async () => {
