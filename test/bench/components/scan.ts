@@ -134,7 +134,11 @@ async function openPeer (folder: string) {
     requests,
     host: new PeerHost({ ...context, members: () => members.all() }),
     ping: async () => {
-      publish('ping', 2 * pingInterval, (peer) => JSON.stringify({ instance: 'a', reconciler: peer === self }))
+      publish(
+        'ping',
+        2 * pingInterval,
+        (peer) => JSON.stringify({ instance: 'a', verifies: true, reconciler: peer === self })
+      )
       await members.refresh()
     },
     close: async () => {
