@@ -24,6 +24,7 @@ import { Scrub } from '../src/cluster/tasks/scrub.ts'
 import type { PeerTracing } from '../src/cluster/traced-components.ts'
 import { type AbortOptions, type ComponentLogger, systemClock } from '../src/component.ts'
 import type { Config } from '../src/config/config.ts'
+import { createCrdtConsensus } from '../src/consensus/crdt/crdt-consensus.ts'
 import { RaftConsensus } from '../src/consensus/raft/raft-consensus.ts'
 import { bitswapExchange } from '../src/exchange/bitswap.ts'
 import { ContentExchange } from '../src/exchange/content.ts'
@@ -38,6 +39,7 @@ import { newMeasures } from '../src/observations/measures.ts'
 import { HeadRelay } from '../src/replica/relay/head-relay.ts'
 import type { RelayHost } from '../src/replica/relay/relay.ts'
 import type { Rewards } from '../src/rewards/rewards.ts'
+import { statelessTracker } from '../src/tracker/stateless.ts'
 import { isWebRtcDirect } from '../src/transport/addresses.ts'
 import { Bootstrap } from '../src/transport/dial/bootstrap.ts'
 import { createLibp2pTransport, type Libp2pTransport } from '../src/transport/libp2p/libp2p.ts'
@@ -180,7 +182,8 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
           raft === undefined
             ? libp2pCrdt(
               { ...shared, hooks: recorder.hooks(hooks), monitor, store, exchange, stateBlocks, measures, relay },
-              crdtOptions(config)
+              crdtOptions(config),
+              createCrdtConsensus
             )
             : new RaftConsensus(
               {
@@ -209,7 +212,8 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
         logger
       },
       peerOptions(config),
-      (components) => new Replication(components)
+      (components) => new Replication(components),
+      statelessTracker
     )
     await stack.start(peer, abort)
 

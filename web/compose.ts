@@ -1,7 +1,7 @@
 /** Assembles the peer that runs in the leader tab: creates its components and starts them in order. */
 import { createAdder } from '../src/adder/unixfs.ts'
 import { balancedAllocator } from '../src/allocator/balanced.ts'
-import { type Api, createApi } from '../src/api/api.ts'
+import { type Api, createLocalApi } from '../src/api/api.ts'
 import { historyRoutes } from '../src/api/routes/history.ts'
 import { inventoryRoutes } from '../src/api/routes/inventory.ts'
 import { libp2pCrdt } from '../src/cluster/assembly/libp2p-crdt.ts'
@@ -9,6 +9,7 @@ import { StopStack } from '../src/cluster/assembly/stop-stack.ts'
 import { ipfsSources } from '../src/cluster/ipfs/ipfs-sources.ts'
 import { ClusterPeer, type Peer } from '../src/cluster/peer.ts'
 import { type AbortOptions, type ComponentLogger, errorText, systemClock } from '../src/component.ts'
+import { createLightCrdtConsensus } from '../src/consensus/crdt/crdt-consensus.ts'
 import { bitswapExchange } from '../src/exchange/bitswap.ts'
 import { ContentExchange } from '../src/exchange/content.ts'
 import { ServedBlocks } from '../src/exchange/served-blocks.ts'
@@ -140,7 +141,8 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
       consensus: ({ hooks }) =>
         libp2pCrdt(
           { transport, logger, hooks: recorder.hooks(hooks), monitor, store: state, exchange, stateBlocks },
-          { clusterName: link.clusterName, trustedPeers: link.trustedPeers }
+          { clusterName: link.clusterName, trustedPeers: link.trustedPeers },
+          createLightCrdtConsensus
         ),
       informers: [...link.allowLightPeers ? [informers.disk()] : [], informers.pinqueue()],
       allocator: balancedAllocator(),
@@ -201,7 +203,7 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
 
     // 6. The REST API and the operations of Helia, which all tabs call. Background replication pauses while it is in use.
     const routes = [...inventoryRoutes(forwardedInventory(peer)), ...historyRoutes(recorder)]
-    const served = createApi(peer, { invitation: () => link, routes })
+    const served = createLocalApi(peer, { invitation: () => link, routes })
     stack.defer(() => served.close())
     const api: Api = {
       ...served,

@@ -3,7 +3,9 @@ import type { Cluster } from '../cluster/cluster.ts'
 import type { JsonObject } from '../encoding/go/json.ts'
 import { restScopes } from './auth/scopes.ts'
 import { clusterOf } from './auth/token-gate.ts'
+import { failureWith } from './http/response.ts'
 import type { Endpoint } from './openapi/operations.ts'
+import { createRouter } from './router.ts'
 import { addRoutes } from './routes/add.ts'
 import { contentRoutes } from './routes/content.ts'
 import { eventRoutes } from './routes/events.ts'
@@ -74,4 +76,23 @@ export function createApi (cluster: Cluster, { invitation, describe, routes = []
       tokens: options.tokens
     })
   })
+}
+
+/**
+ * Creates the API for callers in the same process. It has no authentication and no CORS rules, which keeps that code
+ * out of the browser bundle. Never serve it over a network.
+ */
+export function createLocalApi (
+  cluster: Cluster,
+  { invitation, routes = [] }: Pick<ApiOptions, 'invitation' | 'routes'>
+): Api {
+  const { route, close } = createRouter<RouteContext>({
+    routes: [
+      ...[...restRoutes, ...routes].map(([method, path, handler]) => [method, path, handler] as const),
+      ['POST', '/token', () => failureWith(401, 'unauthorized')]
+    ],
+    context: (parts) => ({ ...parts, cluster, invitation, openApi: undefined, tokens: undefined }),
+    problem: failureWith
+  })
+  return { close, fetch: async (request) => await route(request, { isAuthenticated: false, grant: undefined }) }
 }

@@ -2,21 +2,19 @@
  * The request handling shared by all HTTP APIs of a peer: authentication, CORS, redirects and routing. An API is one
  * function from request to response; HTTP server adapters only handle the transport.
  */
-import { TrieRouter } from 'hono/router/trie-router'
 import type { Clock } from '../component.ts'
-import { errorText, systemClock } from '../component.ts'
-import { percentDecode } from '../encoding/file-names.ts'
-import { candidatesIn } from '../errors.ts'
-import type { Login } from './auth/auth.ts'
+import { systemClock } from '../component.ts'
+import type { Caller, Login } from './auth/auth.ts'
 import type { TokenGate } from './auth/token-gate.ts'
-import type { Grant } from './auth/tokens.ts'
-import { badRequest, statusOf } from './errors.ts'
 import type { CorsOptions } from './http/cors.ts'
 import { createCors } from './http/cors.ts'
 import type { Problem } from './http/problem.ts'
 import type { ApiRequest, HeaderList } from './http/response.ts'
 import { ApiResponse, empty, failureWith } from './http/response.ts'
+import { createRouter, errorResponse, splitUrl } from './router.ts'
 import type { RequestParts, Route } from './routes/route.ts'
+
+export { splitUrl } from './router.ts'
 
 /**
  * Serves a static page, or returns undefined if the request is not for a static page. `path` is the raw path without
@@ -59,31 +57,6 @@ export interface Api {
   readonly close: () => void
 }
 
-// Creates a hono router for the routes. Hono's application class is not used, because it cannot send trailers, treats
-// HEAD as GET, and never responds with 405.
-function createRouter<C> (routes: ReadonlyArray<Route<C>>): TrieRouter<Route<C> | undefined> {
-  const router = new TrieRouter<Route<C> | undefined>()
-  for (const route of routes) router.add(route[0], route[1], route)
-  for (const path of new Set(routes.map(([, path]) => path))) router.add('ALL', path, undefined)
-  return router
-}
-
-/**
- * Percent-decodes a path parameter. With `allowBytes`, the result need not be valid UTF-8. Only `GET /ipfs/…` allows
- * this, because the other routes pass their parameters to kubo as text.
- */
-function decodeSegment (text: string, allowBytes: boolean): string {
-  const decoded = percentDecode(text)
-  if (decoded !== undefined && (allowBytes || decoded.isWellFormed())) return decoded
-  throw badRequest(`invalid URL escape in ${JSON.stringify(text.slice(0, 64))}`)
-}
-
-/** Splits a URL into its raw path and query. The `URL` class is avoided because it would normalize both. */
-export function splitUrl (url: string): { readonly path: string, readonly search: string } {
-  const [, path = '', search = ''] = /^[a-z][a-z0-9+.-]*:\/\/[^/?#]*([^?#]*)(\?[^#]*)?/i.exec(url) ?? []
-  return { path: path === '' ? '/' : path, search }
-}
-
 export function createService<C> (
   {
     routes,
@@ -97,36 +70,14 @@ export function createService<C> (
     clock = systemClock
   }: ServiceComponents<C>
 ): Api {
-  const router = createRouter(routes)
   const cors = createCors(corsOptions)
-  const closing = new AbortController()
   const auth = login?.(problem, { tokens, clock })
   const extra: HeaderList = Object.entries(headers).flatMap(([name, values]) =>
     values.map((value) => [name, value] as const)
   )
+  const router = createRouter({ routes, context, problem, extra, clock })
 
-  const errorResponse = (error: unknown): ApiResponse =>
-    problem(statusOf(error), errorText(error), [], candidatesIn(error))
-
-  const route = async (
-    request: ApiRequest,
-    path: string,
-    search: string,
-    user: string | undefined,
-    grant: Grant | undefined
-  ): Promise<ApiResponse> => {
-    if (path.length > 1 && path.endsWith('/')) {
-      const location = path.replaceAll(/\/{2,}/g, '/').replace(/\/$/, '') + search
-      const href = location.replaceAll('&', '&amp;').replaceAll('"', '&#34;').replaceAll('<', '&lt;')
-      return new ApiResponse({
-        status: 307,
-        headers: [['Content-Type', 'text/html; charset=utf-8'], ['Location', location === '' ? '/' : location]],
-        body: request.method === 'GET' ? `<a href="${href}">Temporary Redirect</a>.\n\n` : undefined
-      })
-    }
-    if (path.includes('//')) {
-      return new ApiResponse({ status: 301, headers: [['Location', path.replaceAll(/\/{2,}/g, '/') + search]] })
-    }
+  const route = async (request: ApiRequest, path: string, { user, grant }: Caller): Promise<ApiResponse> => {
     if (path === '/token') {
       if (request.method !== 'POST') return empty(405)
       if (grant !== undefined) return problem(403, 'forbidden: a scoped token cannot create other tokens').with(extra)
@@ -134,45 +85,24 @@ export function createService<C> (
         extra
       )
     }
-    const [matches] = router.match(request.method, path)
-    const found = matches[0]
-    if (found === undefined) return problem(404, 'not found').with(extra)
-    const [route, params] = found as [Route<C> | undefined, Readonly<Record<string, string>>]
-    if (route === undefined) return empty(405)
-    const [, , handler, needed = ['admin']] = route
-    const missing = grant === undefined || grant.scopes.includes('admin')
-      ? []
-      : needed.filter((scope) => !grant.scopes.includes(scope))
-    if (missing.length > 0) {
-      return problem(403, `forbidden: this token lacks the scope ${missing.join(', ')}`).with(extra)
-    }
-    // The router reuses its result object, so copy the parameters before the first await.
-    const variables = { ...params }
-    try {
-      const response = await handler(
-        context({
-          clock,
-          closing: closing.signal,
-          request,
-          isAuthenticated: user !== undefined || grant?.scopes.includes('admin') === true,
-          grant,
-          query: new URLSearchParams(search),
-          param: (name) => decodeSegment(variables[name] ?? '', path.startsWith('/ipfs/'))
-        })
-      )
-      return response.with(extra)
-    } catch (error) {
-      return errorResponse(error).with(extra)
-    }
+    const isAdmin = grant?.scopes.includes('admin') === true
+    return await router.route(request, {
+      isAuthenticated: user !== undefined || isAdmin,
+      grant,
+      refusal: ([, , , needed = ['admin']]) => {
+        const missing = grant === undefined || isAdmin ? [] : needed.filter((scope) => !grant.scopes.includes(scope))
+        return missing.length > 0
+          ? problem(403, `forbidden: this token lacks the scope ${missing.join(', ')}`)
+          : undefined
+      }
+    })
   }
 
   return {
-    close: () => {
-      closing.abort()
-    },
+    close: router.close,
     fetch: async (request) => {
-      const { path, search } = splitUrl(request.url)
-      const page = await pages?.(request, path).catch(errorResponse)
+      const { path } = splitUrl(request.url)
+      const page = await pages?.(request, path).catch((error: unknown) => errorResponse(problem, error))
       if (page !== undefined) return page.with(extra)
       const checked = auth === undefined ? {} : await auth.check(request, path)
       if (checked instanceof ApiResponse) return checked.with(extra)
@@ -183,7 +113,7 @@ export function createService<C> (
           403,
           'forbidden: cors_allowed_origins and cors_allowed_methods do not allow this cross-origin request'
         ).with(extra)
-        : await route(request, path, search, checked.user, checked.grant)
+        : await route(request, path, checked)
       return response.with(cors.headers(request))
     }
   }

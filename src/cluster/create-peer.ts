@@ -1,3 +1,4 @@
+import { statelessTracker } from '../tracker/stateless.ts'
 import type { PeerComponents, PeerOptions } from './components.ts'
 import { ClusterPeer, type Peer } from './peer.ts'
 import { Replication } from './replication/replication.ts'
@@ -8,5 +9,6 @@ export const createPeer = (components: PeerComponents, options: PeerOptions): Pe
     components,
     options,
     (parts) =>
-      parts.options.replicationRepair && parts.options.lightPeer === undefined ? new Replication(parts) : undefined
+      parts.options.replicationRepair && parts.options.lightPeer === undefined ? new Replication(parts) : undefined,
+    statelessTracker
   )

@@ -23,7 +23,7 @@ import type { PeerInfo, RepoGc } from '../rpc/methods.ts'
 import type { RetainedCopy } from '../tracker/tracker.ts'
 import type { Bandwidth } from '../transport/transport.ts'
 import { version } from '../version.ts'
-import { assemblePeer, type PeerServices, type ReplicationFactory } from './assembly/assembly.ts'
+import { assemblePeer, type PeerServices, type ReplicationFactory, type TrackerFactory } from './assembly/assembly.ts'
 import type { Cluster, ClusterEvents, RemoveOptions } from './cluster.ts'
 import type { PeerComponents, PeerContext, PeerOptions } from './components.ts'
 import { repoGc, repoGcParts } from './ipfs/repo-gc.ts'
@@ -67,9 +67,14 @@ export class ClusterPeer implements Peer {
   #state: 'new' | 'started' | 'stopped' = 'new'
   #starting: Promise<void> = Promise.resolve()
 
-  constructor (components: PeerComponents, options: PeerOptions, replicate?: ReplicationFactory) {
+  constructor (
+    components: PeerComponents,
+    options: PeerOptions,
+    replicate?: ReplicationFactory,
+    track?: TrackerFactory
+  ) {
     this.#components = components
-    this.#parts = assemblePeer(components, options, replicate)
+    this.#parts = assemblePeer(components, options, replicate, track)
   }
 
   /** The peer's components, for services that are built on top of the peer, such as rewards. */

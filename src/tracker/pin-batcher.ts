@@ -49,11 +49,6 @@ export interface PinBatcherComponents {
  * exceeds the cost of one pin.
  */
 const batchDelay = 3
-export const gather = async (): Promise<void> => {
-  await new Promise((resolve) => {
-    setTimeout(resolve, batchDelay)
-  })
-}
 
 export class PinBatcher {
   readonly #components: PinBatcherComponents
@@ -61,6 +56,13 @@ export class PinBatcher {
 
   constructor (components: PinBatcherComponents) {
     this.#components = components
+  }
+
+  /** Waits briefly for more pins to batch. */
+  readonly gather = async (): Promise<void> => {
+    await new Promise((resolve) => {
+      setTimeout(resolve, batchDelay)
+    })
   }
 
   /** Takes more operations to batch with this one, if enough are queued. */

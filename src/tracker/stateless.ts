@@ -18,6 +18,7 @@ import { matchesFilter, trackerStatusBits } from '../pin/status.ts'
 import type { PinsetReader } from '../pinset/pinset.ts'
 import type { Store } from '../store/store.ts'
 import type { Transport } from '../transport/transport.ts'
+import { bulkWork } from './bulk-work.ts'
 import type { Keeper, KeeperComponents } from './keeper.ts'
 import { keepAllocated } from './keeper.ts'
 import type { LightOptions } from './light/light-keeper.ts'
@@ -98,7 +99,11 @@ export interface StatelessTrackerOptions {
 export const statelessTracker = (
   components: StatelessTrackerComponents,
   options: StatelessTrackerOptions = {}
-): PinTracker => new StatelessTracker(components, options)
+): PinTracker => new StatelessTracker(components, options, bulkWork)
+
+/** Creates a tracker without `bulkWork`, which then stays out of the browser bundle. */
+export const basicTracker = (components: StatelessTrackerComponents, options: StatelessTrackerOptions): PinTracker =>
+  new StatelessTracker(components, options)
 
 const recoverableBits = trackerStatusBits.pin_error | trackerStatusBits.unexpectedly_unpinned
 
@@ -126,7 +131,8 @@ class StatelessTracker implements PinTracker {
       priorityPinMaxRetries = 5,
       share = keepAllocated,
       light
-    }: StatelessTrackerOptions
+    }: StatelessTrackerOptions,
+    bulk?: typeof bulkWork
   ) {
     this.#components = components
     this.#clock = components.clock ?? systemClock
@@ -178,6 +184,7 @@ class StatelessTracker implements PinTracker {
         reports: this.#reports,
         reclaimer: this.#reclaimer,
         retention: this.#retention,
+        bulk,
         onEnded: (operation, result) => {
           this.#listing.ended(operation, result)
         },

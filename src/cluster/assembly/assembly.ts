@@ -13,7 +13,7 @@ import { pubsubMonitor } from '../../monitor/pubsub-monitor.ts'
 import { createRpcClient } from '../../rpc/client.ts'
 import type { RpcHandlers } from '../../rpc/rpc.ts'
 import { timedCall } from '../../rpc/timed-call.ts'
-import { statelessTracker } from '../../tracker/stateless.ts'
+import { basicTracker } from '../../tracker/stateless.ts'
 import type {
   PeerAdderComponents,
   PeerComponents,
@@ -64,10 +64,14 @@ export interface PeerServices {
 /** Creates the replication service. The caller supplies it, so that the service stays out of the browser bundle. */
 export type ReplicationFactory = (components: ReplicationComponents) => Replication | undefined
 
+/** Creates the pin tracker. Servers pass `statelessTracker`, parts of which stay out of the browser bundle. */
+export type TrackerFactory = typeof basicTracker
+
 export function assemblePeer (
   components: PeerComponents,
   chosen: PeerOptions,
-  replicate?: ReplicationFactory
+  replicate?: ReplicationFactory,
+  track: TrackerFactory = basicTracker
 ): PeerServices {
   if (components.informers.length === 0) throw new InvalidConfigError('informer', 'no informers are passed')
   const { transport, bootstrap, addressBook, services = [], tracing, logger = silentLogger } = components
@@ -89,7 +93,7 @@ export function assemblePeer (
     }
   }
   const handlers: RpcHandlers = {}
-  const { context, metrics, holders } = createContext(components, resolveOptions(chosen), hooks, handlers)
+  const { context, metrics, holders } = createContext(components, resolveOptions(chosen), hooks, handlers, track)
   const { connector, consensus, monitor, options, tracker } = context
   if (!options.followerMode) consensus.attach?.(context)
 
@@ -200,7 +204,8 @@ function createContext (
   components: PeerComponents,
   options: ResolvedPeerOptions,
   hooks: PinsetHooks,
-  local: RpcHandlers
+  local: RpcHandlers,
+  track: TrackerFactory
 ): { readonly context: PeerContext, readonly metrics: MetricsPublisher, readonly holders: Holders } {
   const { transport, store, tracing, clock = systemClock, logger = silentLogger, random = Math.random } = components
   const self = transport.peerId
@@ -214,7 +219,7 @@ function createContext (
   const metrics = new MetricsPublisher({ self, options, connector, monitor, clock, log })
   const identity = (): PingValue => metrics.identity
   const holders = new Holders({ monitor, rpc, clock, random, log })
-  const tracker = statelessTracker(
+  const tracker = track(
     {
       peerId: self,
       pinset: consensus.log.pinset,

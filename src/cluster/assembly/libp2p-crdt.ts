@@ -1,7 +1,10 @@
 import { systemClock } from '../../component.ts'
 import type { Consensus } from '../../consensus/consensus.ts'
-import type { CrdtConsensusComponents, CrdtConsensusOptions } from '../../consensus/crdt/crdt-consensus.ts'
-import { createCrdtConsensus } from '../../consensus/crdt/crdt-consensus.ts'
+import type {
+  CrdtConsensus,
+  CrdtConsensusComponents,
+  CrdtConsensusOptions
+} from '../../consensus/crdt/crdt-consensus.ts'
 import type { ServedBlocks } from '../../exchange/served-blocks.ts'
 import type { Libp2pTransport } from '../../transport/libp2p/libp2p.ts'
 
@@ -19,9 +22,10 @@ export interface Libp2pCrdtComponents extends
 /** Creates a CRDT consensus that replicates over a libp2p transport. */
 export function libp2pCrdt (
   { transport, stateBlocks, ...components }: Libp2pCrdtComponents,
-  options: CrdtConsensusOptions
+  options: CrdtConsensusOptions,
+  create: (components: CrdtConsensusComponents, options: CrdtConsensusOptions) => CrdtConsensus
 ): Consensus {
-  const consensus = createCrdtConsensus({
+  const consensus = create({
     ...components,
     peerId: transport.peerId,
     pubsub: transport.pubsub,

@@ -37,7 +37,7 @@ import type {
 import { HeadsRequester } from './heads-requester.ts'
 import { createMetricPeerset } from './metric-peerset.ts'
 import { pinRules } from './pin-rules.ts'
-import { crdtReconciliation, ifUnchanged } from './reconciliation.ts'
+import { crdtReconciliation, ifUnchanged, passiveReconciliation } from './reconciliation.ts'
 import { createTrust } from './trust.ts'
 
 export interface CrdtConsensusComponents {
@@ -118,7 +118,13 @@ export interface CrdtConsensus extends Consensus {
 export const createCrdtConsensus = (
   components: CrdtConsensusComponents,
   options: CrdtConsensusOptions = {}
-): CrdtConsensus => new MerkleCrdtConsensus(components, options)
+): CrdtConsensus => new MerkleCrdtConsensus(components, options, crdtReconciliation)
+
+/** Creates the consensus of a peer that runs no reconciler, whose write path then stays out of the browser bundle. */
+export const createLightCrdtConsensus = (
+  components: CrdtConsensusComponents,
+  options: CrdtConsensusOptions
+): CrdtConsensus => new MerkleCrdtConsensus(components, options, passiveReconciliation)
 
 class MerkleCrdtConsensus implements CrdtConsensus {
   readonly name = 'crdt'
@@ -133,7 +139,11 @@ class MerkleCrdtConsensus implements CrdtConsensus {
   readonly #ready = Promise.withResolvers<void>()
   #headsRequester: HeadsRequester | undefined
 
-  constructor (components: CrdtConsensusComponents, options: CrdtConsensusOptions) {
+  constructor (
+    components: CrdtConsensusComponents,
+    options: CrdtConsensusOptions,
+    reconcile: typeof crdtReconciliation
+  ) {
     const { monitor, peerId, hooks, logger, tracer, onTrusted } = components
     const trust = createTrust(peerId, options.trustedPeers ?? '*', {
       onTrusted,
@@ -178,7 +188,7 @@ class MerkleCrdtConsensus implements CrdtConsensus {
         await this.#replica.settled()
       },
       pinset,
-      reconciliation: crdtReconciliation(this.#replica, pinset)
+      reconciliation: reconcile(this.#replica, pinset)
     }
   }
 

@@ -19,6 +19,23 @@ import { ContestedKeys } from './contested-keys.ts'
 export const ifUnchanged = (pin: Pin) => (now: Pin | undefined): boolean =>
   now !== undefined && equals(encodePin(now), encodePin(pin))
 
+/** The access of a peer that runs no reconciler: it only reads the versions of a pin. */
+export const passiveReconciliation = (replica: Replica<Pin>): Reconciliation => ({
+  async elements (cid: string, { signal }: AbortOptions = {}): Promise<readonly PinElement[]> {
+    signal?.throwIfAborted()
+    const key = cidKey(CID.parse(cid))
+    const elements = (await replica.liveValues(key)).map((value) => {
+      const pin = pinOf(key, value)
+      return pin && { pin: pinToJson(asStored(pin)), marked: isMarked(value) }
+    })
+    // A key whose winner cannot be decoded is not in the pinset.
+    return elements[0] === undefined ? [] : elements.filter((element) => element !== undefined)
+  },
+  async *contested () {},
+  write: async () => false,
+  onForeignWrite: () => () => {}
+})
+
 export function crdtReconciliation (replica: Replica<Pin>, pinset: PinsetReader): Reconciliation {
   const contested = new ContestedKeys(replica)
   const listeners = new Set<() => void>()
@@ -32,16 +49,7 @@ export function crdtReconciliation (replica: Replica<Pin>, pinset: PinsetReader)
     reloaded: () => contested.reset()
   })
   return {
-    async elements (cid: string, { signal }: AbortOptions = {}): Promise<readonly PinElement[]> {
-      signal?.throwIfAborted()
-      const key = cidKey(CID.parse(cid))
-      const elements = (await replica.liveValues(key)).map((value) => {
-        const pin = pinOf(key, value)
-        return pin && { pin: pinToJson(asStored(pin)), marked: isMarked(value) }
-      })
-      // A key whose winner cannot be decoded is not in the pinset.
-      return elements[0] === undefined ? [] : elements.filter((element) => element !== undefined)
-    },
+    ...passiveReconciliation(replica),
     async *contested (options: AbortOptions = {}): AsyncGenerator<string> {
       for (const key of await contested.list(options)) {
         // The key of an undecodable pin need not be a CID.

@@ -10,6 +10,7 @@ import { ServedBlocks } from '../../../src/exchange/served-blocks.ts'
 import { BatchingConnector } from '../../../src/ipfs/embedded/single-block-pins.ts'
 import { newMeasures } from '../../../src/observations/measures.ts'
 import { shareWithin } from '../../../src/tracker/share/share-keeper.ts'
+import { statelessTracker } from '../../../src/tracker/stateless.ts'
 import { silentNetwork } from '../../doubles/silent-network.ts'
 import { Disk, FragileStore } from '../simulation/fragile-store.ts'
 import type { SimIpfs, SimProcess } from '../simulation/sim-member.ts'
@@ -73,7 +74,8 @@ export class EmbeddedIpfs implements SimIpfs {
         scrubInterval,
         tracker: { share: budget === 0 ? undefined : shareWithin(budget) }
       },
-      (parts) => new Replication(parts)
+      (parts) => new Replication(parts),
+      statelessTracker
     )
     const ready = async (): Promise<void> => await peer.ready()
     return { peer, services: [new Scrub({ ...peer.context, store, measures: newMeasures(), ready }, scrubInterval)] }

@@ -1,0 +1,108 @@
+/** Passes each request to its route, and handles redirects and errors. Access control is in service.ts. */
+import { PatternRouter } from 'hono/router/pattern-router'
+import type { Clock } from '../component.ts'
+import { errorText, systemClock } from '../component.ts'
+import { percentDecode } from '../encoding/file-names.ts'
+import { candidatesIn } from '../errors.ts'
+import { badRequest, statusOf } from './errors.ts'
+import type { Problem } from './http/problem.ts'
+import type { ApiRequest, HeaderList } from './http/response.ts'
+import { ApiResponse, empty } from './http/response.ts'
+import type { RequestParts, Route } from './routes/route.ts'
+
+export interface RouterComponents<C> {
+  readonly routes: ReadonlyArray<Route<C>>
+  /** Builds a handler's context from the parsed request. */
+  readonly context: (parts: RequestParts) => C
+  /** Formats error responses. */
+  readonly problem: Problem
+  /** Headers added to every response except redirects and 405. @default none */
+  readonly extra?: HeaderList | undefined
+  /** @default systemClock */
+  readonly clock?: Clock | undefined
+}
+
+/** What the sender of a request may do. */
+export interface Access<C> extends Pick<RequestParts, 'isAuthenticated' | 'grant'> {
+  /** Returns the error response if the sender may not use the route. */
+  readonly refusal?: ((route: Route<C>) => ApiResponse | undefined) | undefined
+}
+
+export interface Router<C> {
+  /** Handles a request. Never rejects: errors become responses. */
+  readonly route: (request: ApiRequest, access: Access<C>) => Promise<ApiResponse>
+  /** Ends all long-lived responses. */
+  readonly close: () => void
+}
+
+export const errorResponse = (problem: Problem, error: unknown): ApiResponse =>
+  problem(statusOf(error), errorText(error), [], candidatesIn(error))
+
+/**
+ * Percent-decodes a path parameter. With `allowBytes`, the result need not be valid UTF-8. Only `GET /ipfs/…` allows
+ * this, because the other routes pass their parameters to kubo as text.
+ */
+function decodeSegment (text: string, allowBytes: boolean): string {
+  const decoded = percentDecode(text)
+  if (decoded !== undefined && (allowBytes || decoded.isWellFormed())) return decoded
+  throw badRequest(`invalid URL escape in ${JSON.stringify(text.slice(0, 64))}`)
+}
+
+/** Splits a URL into its raw path and query. The `URL` class is avoided because it would normalize both. */
+export function splitUrl (url: string): { readonly path: string, readonly search: string } {
+  const [, path = '', search = ''] = /^[a-z][a-z0-9+.-]*:\/\/[^/?#]*([^?#]*)(\?[^#]*)?/i.exec(url) ?? []
+  return { path: path === '' ? '/' : path, search }
+}
+
+export function createRouter<C> (
+  { routes, context, problem, extra = [], clock = systemClock }: RouterComponents<C>
+): Router<C> {
+  // Hono's application class is not used, because it cannot send trailers, treats HEAD as GET, and never responds with
+  // 405. PatternRouter is the smallest of its routers.
+  const router = new PatternRouter<Route<C> | undefined>()
+  for (const route of routes) router.add(route[0], route[1], route)
+  for (const path of new Set(routes.map(([, path]) => path))) router.add('ALL', path, undefined)
+  const closing = new AbortController()
+
+  return {
+    close: () => {
+      closing.abort()
+    },
+    route: async (request, { isAuthenticated, grant, refusal }) => {
+      const { path, search } = splitUrl(request.url)
+      if (path.length > 1 && path.endsWith('/')) {
+        const location = path.replaceAll(/\/{2,}/g, '/').replace(/\/$/, '') + search
+        const href = location.replaceAll('&', '&amp;').replaceAll('"', '&#34;').replaceAll('<', '&lt;')
+        return new ApiResponse({
+          status: 307,
+          headers: [['Content-Type', 'text/html; charset=utf-8'], ['Location', location === '' ? '/' : location]],
+          body: request.method === 'GET' ? `<a href="${href}">Temporary Redirect</a>.\n\n` : undefined
+        })
+      }
+      if (path.includes('//')) {
+        return new ApiResponse({ status: 301, headers: [['Location', path.replaceAll(/\/{2,}/g, '/') + search]] })
+      }
+      const [[found]] = router.match(request.method, path)
+      if (found === undefined) return problem(404, 'not found').with(extra)
+      const [route, params] = found as [Route<C> | undefined, Readonly<Record<string, string>>]
+      if (route === undefined) return empty(405)
+      const [, , handler] = route
+      try {
+        const response = refusal?.(route) ?? await handler(
+          context({
+            clock,
+            closing: closing.signal,
+            request,
+            isAuthenticated,
+            grant,
+            query: new URLSearchParams(search),
+            param: (name) => decodeSegment(params[name] ?? '', path.startsWith('/ipfs/'))
+          })
+        )
+        return response.with(extra)
+      } catch (error) {
+        return errorResponse(problem, error).with(extra)
+      }
+    }
+  }
+}
