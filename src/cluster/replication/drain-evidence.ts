@@ -9,19 +9,19 @@ import { FingerprintSet } from '../../collections/fingerprint-set.ts'
 import { monotonicTime } from '../../component.ts'
 import { awaitConfirmation } from '../holders/holders.ts'
 import type { Verification } from './drain-status.ts'
-import { DrainSurvey, type SurveyComponents } from './drain-survey.ts'
+import { DrainSurvey, type Evidence, type SurveyComponents } from './drain-survey.ts'
 
 /** Requests that are open at once, so that a holder never waits for the next one. */
 const concurrency = 8
 
-export class DrainEvidence {
-  /** When a request last used this evidence, in monotonic time. */
-  usedAt = 0
+export class DrainEvidence implements Evidence {
+  readonly since: number
+  /** When a removal last used this evidence, in monotonic time. */
+  usedAt = -Infinity
   /** The number of pins that only Go peers or earlier releases confirmed in the last survey. */
   statusOnly = 0
   readonly #components: SurveyComponents
   readonly #peer: PeerId
-  readonly #since: number
   readonly #abort = new AbortController()
   /** The CIDs that each process has hashed. */
   readonly #hashed = new Map<string, FingerprintSet>()
@@ -33,7 +33,7 @@ export class DrainEvidence {
   constructor (components: SurveyComponents, peer: PeerId) {
     this.#components = components
     this.#peer = peer
-    this.#since = monotonicTime(components.clock)
+    this.since = monotonicTime(components.clock)
   }
 
   /** Undefined unless evidence is being collected. */
@@ -57,24 +57,25 @@ export class DrainEvidence {
   }
 
   async #collect (ignored: ReadonlySet<string>): Promise<void> {
-    const options = { signal: this.#abort.signal, since: this.#since }
+    const options = { signal: this.#abort.signal, since: this.since }
     const survey = new DrainSurvey(this.#components, this.#peer, { signal: options.signal })
     const asking = { holders: survey.holders, clock: this.#components.clock }
     const counts = this.#counts = { pins: 0, checked: 0 }
     for await (const _ of survey.copies(ignored)) counts.pins++
     await forEachConcurrently(survey.copies(ignored), concurrency, async (copy) => {
       const { cid, others } = copy
-      if (await survey.needsEvidence(copy, this.isHashed)) {
+      if (await survey.needsEvidence(copy, this)) {
         const onBytes = (bytes: number): void => void this.#reading.set(cid, bytes)
         const { hashedBy } = await awaitConfirmation(asking, CID.parse(cid), others, options, onBytes)
           .finally(() => this.#reading.delete(cid))
-        if (hashedBy !== undefined) this.#add(this.#processOf(hashedBy), cid)
+        if (hashedBy !== undefined) this.add(hashedBy, cid)
       }
       counts.checked++
     })
   }
 
-  #add (process: string, cid: string): void {
+  add = (holder: PeerId, cid: string): void => {
+    const process = this.#processOf(holder)
     const cids = this.#hashed.get(process) ?? new FingerprintSet()
     this.#hashed.set(process, cids)
     cids.add(cid)

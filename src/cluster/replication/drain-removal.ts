@@ -53,7 +53,7 @@ async function lastAfterChecks (
     const survey = new DrainSurvey(components, peer, options)
     const last: BlockedPin[] = []
     let isUnhashed = false
-    for await (const pin of survey.lastReplicas(new Set(), evidence.isHashed)) {
+    for await (const pin of survey.lastReplicas(new Set(), evidence)) {
       if (pin.reason === notHashed && round <= maxRounds) isUnhashed = true
       else if (last.push(pin) > maxNamed) break
     }

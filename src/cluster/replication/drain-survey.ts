@@ -3,7 +3,7 @@ import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import { mapInOrder } from '../../async/concurrently.ts'
 import { within } from '../../async/signals.ts'
-import type { AbortOptions } from '../../component.ts'
+import { type AbortOptions, monotonicTime } from '../../component.ts'
 import type { PinJson } from '../../pin/pin-json.ts'
 import { needsReplicas } from '../../replication/scanner.ts'
 import { responseTimeout } from '../../rpc/rpc.ts'
@@ -18,8 +18,13 @@ export interface SurveyComponents extends PeerContext {
   readonly membership: Pick<Members, 'isClockReliable'>
 }
 
-/** Returns true if a holder has hashed its copy of a pin. */
-type IsHashed = (holder: PeerId, cid: string) => boolean
+/** Remembers which holders have hashed their copies. */
+export interface Evidence {
+  /** The monotonic time from which a check counts. */
+  readonly since: number
+  readonly isHashed: (holder: PeerId, cid: string) => boolean
+  readonly add: (holder: PeerId, cid: string) => void
+}
 
 /** A pin that the peer may hold, with the other peers that should have it too. */
 interface Copy extends BlockedPin {
@@ -28,6 +33,8 @@ interface Copy extends BlockedPin {
 }
 
 export const notHashed = 'no other server has hashed its copy yet'
+/** The time in ms that one survey spends on requests for evidence, summed over the requests. */
+const checkBudget = 4000
 const anyCid = CID.parse('bafkqaaa')
 
 /** Returns true if the remote peer sent the error, for example because it lacks the method or denies the call. */
@@ -47,6 +54,7 @@ export class DrainSurvey {
   readonly #retains = new Map<string, boolean>()
   #responds: Promise<boolean> | undefined
   #reportsStatus = true
+  #checkTime = 0
 
   constructor (components: SurveyComponents, peer: PeerId, options: AbortOptions) {
     this.#components = components
@@ -96,12 +104,12 @@ export class DrainSurvey {
 
   /**
    * Yields the pins that the peer may hold, and that no other server confirms. The `ignored` servers do not count. With
-   * `isHashed`, a pin for which only the evidence is missing is yielded with the reason `notHashed`.
+   * `evidence`, a pin for which only the evidence is missing is yielded with the reason `notHashed`.
    */
-  async *lastReplicas (ignored: ReadonlySet<string> = new Set(), isHashed?: IsHashed): AsyncGenerator<BlockedPin> {
+  async *lastReplicas (ignored: ReadonlySet<string> = new Set(), evidence?: Evidence): AsyncGenerator<BlockedPin> {
     const checked = mapInOrder(this.copies(ignored), async (copy) => ({
       cid: copy.cid,
-      reason: await this.#reasonToKeep(copy, isHashed)
+      reason: await this.#reasonToKeep(copy, evidence)
     }))
     for await (const { cid, reason } of checked) if (reason !== undefined) yield { cid, reason }
   }
@@ -165,7 +173,7 @@ export class DrainSurvey {
   }
 
   /** Returns true unless a holder that has hashed the pin still has it, or the peer itself lacks it. */
-  async needsEvidence (copy: Copy, isHashed: IsHashed): Promise<boolean> {
+  async needsEvidence (copy: Copy, { isHashed }: Evidence): Promise<boolean> {
     const hashed = copy.others.filter((peer) => isHashed(peer, copy.cid))
     return !await this.#isPinnedBy(copy.cid, hashed) && await this.mayHold(copy)
   }
@@ -174,7 +182,8 @@ export class DrainSurvey {
     return (await this.holders.confirm(CID.parse(cid), peers, 1, { ...this.#options, isExempt: () => true })).isEnough
   }
 
-  async #reasonToKeep (copy: Copy, isHashed: IsHashed = () => true): Promise<string | undefined> {
+  async #reasonToKeep (copy: Copy, evidence: Evidence | undefined): Promise<string | undefined> {
+    const isHashed = evidence?.isHashed ?? (() => true)
     const { cid, others } = copy
     const current = others.filter((peer) => this.holders.verifies(peer))
     if (await this.#isPinnedBy(cid, current.filter((peer) => isHashed(peer, cid)))) return undefined
@@ -182,7 +191,24 @@ export class DrainSurvey {
     if (!isUnhashed && await this.#isPinnedBy(cid, others.filter((peer) => !current.includes(peer)))) {
       return void this.statusOnly++
     }
-    return !await this.mayHold(copy) ? undefined : isUnhashed ? notHashed : copy.reason
+    if (!await this.mayHold(copy)) return undefined
+    return !isUnhashed || evidence === undefined ? copy.reason : await this.#checkNow(copy, evidence)
+  }
+
+  /**
+   * Asks for evidence until that has taken a few seconds in total. Pins that keep arriving thus need no further round of
+   * checks, which would never end.
+   */
+  async #checkNow ({ cid, others, reason }: Copy, { since, add }: Evidence): Promise<string | undefined> {
+    const { clock } = this.#components
+    if (this.#checkTime >= checkBudget) return notHashed
+    const started = monotonicTime(clock)
+    const { isEnough, isChecking, hashedBy } = await this.holders
+      .confirm(CID.parse(cid), others, 1, { ...this.#options, since })
+    this.#checkTime += monotonicTime(clock) - started
+    if (hashedBy !== undefined) add(hashedBy, cid)
+    else if (isEnough) this.statusOnly++
+    return isEnough ? undefined : isChecking ? notHashed : reason
   }
 
   /**

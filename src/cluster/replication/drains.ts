@@ -2,7 +2,7 @@
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import { Mutex } from '../../async/mutex.ts'
-import { pauseFor, TimeoutError, withAnySignal, within } from '../../async/signals.ts'
+import { TimeoutError, within } from '../../async/signals.ts'
 import { type AbortOptions, errorText, every, monotonicTime, type Startable } from '../../component.ts'
 import { FollowerModeError } from '../../errors.ts'
 import { isSynchronized } from '../../records/progress.ts'
@@ -45,8 +45,6 @@ export interface DrainsComponents extends SurveyComponents {
 }
 
 const maxListed = 100
-/** How long a status request waits for the checks of other servers, in ms. */
-const longestWait = 2000
 /** How long evidence outlasts a removal, in ms, so that its client can ask what the removal relied on. */
 const evidenceGrace = 30_000
 
@@ -151,18 +149,19 @@ export class Drains implements Startable {
       if (reason !== undefined) block({ cid: pin.cid, reason })
     }
     const evidence = draining ? this.#evidenceFor(peer) : this.#evidence.get(peer.toString())
-    if (draining && allocated === 0) await this.#briefly(this.#evidenceFor(peer).collect(this.draining()), options)
-    const verification = evidence?.progress
-    let unhashed = verification === undefined ? 0 : Math.max(1, verification.pins - verification.checked)
+    let unhashed = 0
     if (allocated > 0 && blocked === 0) { for await (const pin of this.#blocked(peer, options)) block(pin) }
-    if (allocated === 0 && verification === undefined) {
-      for await (const pin of survey.lastReplicas(this.draining(), draining ? evidence?.isHashed : undefined)) {
+    if (allocated === 0 && evidence?.progress === undefined) {
+      for await (const pin of survey.lastReplicas(this.draining(), draining ? evidence : undefined)) {
         if (pin.reason === notHashed) unhashed++
         else block(pin)
       }
+      if (unhashed > 0) this.#collect(peer)
+    } else if (evidence?.progress !== undefined) {
+      unhashed = Math.max(1, evidence.progress.pins - evidence.progress.checked)
     }
     return {
-      verification,
+      verification: evidence?.progress,
       statusOnly: draining && allocated === 0 ? survey.statusOnly : evidence?.statusOnly ?? 0,
       hasGap,
       peer: peer.toString(),
@@ -224,7 +223,6 @@ export class Drains implements Startable {
 
   #evidenceFor (peer: PeerId): DrainEvidence {
     const evidence = this.#evidence.get(peer.toString()) ?? new DrainEvidence(this.#components, peer)
-    evidence.usedAt = monotonicTime(this.#components.clock)
     this.#evidence.set(peer.toString(), evidence)
     return evidence
   }
@@ -233,21 +231,18 @@ export class Drains implements Startable {
   #expireEvidence (): void {
     const now = monotonicTime(this.#components.clock)
     for (const [id, evidence] of this.#evidence) {
-      if (id === this.#removing || this.draining().has(id)) evidence.usedAt = now
-      else if (now - evidence.usedAt >= evidenceGrace && this.#evidence.delete(id)) void evidence.stop()
+      if (id === this.#removing) evidence.usedAt = now
+      else if (!this.draining().has(id) && now - evidence.usedAt >= evidenceGrace && this.#evidence.delete(id)) {
+        void evidence.stop()
+      }
     }
   }
 
-  /** Waits for `work`, which continues in the background if it takes long. */
-  async #briefly (work: Promise<void>, { signal }: AbortOptions): Promise<void> {
-    const ended = new AbortController()
-    void work.catch((error: unknown) => {
+  /** Collects the evidence for a draining peer in the background. */
+  #collect (peer: PeerId): void {
+    this.#evidence.get(peer.toString())?.collect(this.draining()).catch((error: unknown) => {
       this.#components.log.debug('failed to check the copies of a draining peer:', errorText(error))
-    }).finally(() => ended.abort())
-    await withAnySignal(
-      [ended.signal, signal],
-      async (either) => await pauseFor(this.#components.clock, longestWait, either)
-    )
+    })
   }
 
   async *#blocked (peer: PeerId, options: AbortOptions): AsyncGenerator<BlockedPin> {

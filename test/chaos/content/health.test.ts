@@ -68,9 +68,9 @@ it.for(['read', 'verify'])('a %s that misses a pinned block changes the status',
     a.ipfs.blocks.restore(new Map([...a.ipfs.blocks.snapshot()].filter(([key]) => key !== leaf)))
     const read = async (): Promise<unknown> => {
       const node = await a.peer.content(`/ipfs/${file.root.toString()}`)
-      return node.kind === 'file' && node.content && await collect(node.content()).catch(() => {})
+      return node.kind === 'file' && await collect(node.content()).catch(() => {})
     }
-    await script.run(finder === 'read' ? read() : collect(a.peer.verify({ full: true })))
+    await script.run(finder === 'read' ? read() : collect(a.ipfs.peer.verify({ full: true })))
     await script.wait(1000)
     expect((await script.report(a)).counts.unavailable).toBe(1)
   })

@@ -35,6 +35,19 @@ describe('a drain', () => {
     })
   })
 
+  it('completes although asking about all pins takes longer than a check may', async () => {
+    await scripted({ peers: 2 }, async (script, a, b) => {
+      for (let number = 0; number < 300; number++) await script.add(a, await createFile(number, 'direct'))
+      await script.wait(2 * minute)
+      // The requests of `b` cross the network.
+      const { drains } = b.ipfs.replication
+      await script.run(drains.drain(b.id))
+      expect(await script.run(drains.status(b.id))).toMatchObject({ complete: false, blocked: 0 })
+      await script.wait(minute)
+      expect(await script.run(drains.status(b.id))).toMatchObject({ complete: true })
+    })
+  })
+
   it('waits for a pin that only the draining peer knows', async () => {
     await scripted(
       { peers: 2, crdt: { batching: { maxBatchSize: 100, maxBatchAge: 5 * minute } } },

@@ -26,7 +26,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'a trim ignores failure domains',
     invariant: 2,
-    change: ['plan', 'shared.length > 0 ? shared : holders', 'holders']
+    change: ['plan', 'preferring(holders, shares(domainOf))', 'holders']
   },
   {
     name: 'a former holder unpins its copy without retention',

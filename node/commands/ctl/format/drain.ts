@@ -29,7 +29,7 @@ export const statusOnlyNote = ({ statusOnly = 0 }: DrainStatus): string =>
 /** Returns one line that says what remains to be done. */
 export function drainProgress (status: DrainStatus): string {
   const { allocated, unconfirmed = 0, blocked, reconciler, verification, hasGap } = status
-  if (verification !== undefined) return verificationProgress(verification)
+  if (verification !== undefined && verification.pins > 0) return verificationProgress(verification)
   if (allocated === 0) {
     return unconfirmed > 0
       ? `${pinCount(unconfirmed)} not yet confirmed by another server`
