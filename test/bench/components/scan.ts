@@ -108,6 +108,7 @@ async function openPeer (folder: string) {
     options: { peername: 'bench', replicationRepair: true, monitorPingInterval: pingInterval },
     allocator: { metricNames: ['tag:group', 'freespace'] },
     isReady: () => true,
+    acceptance: { known: 'accepted' },
     rpc: {
       async *stream (_: PeerId, method: string, cids: readonly CID[]) {
         requests[method === 'PinTracker.StatusAll' ? 'polls' : 'checks']++
