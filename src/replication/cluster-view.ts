@@ -254,11 +254,12 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
     return new Set([...this.peers.keys()].filter((peer) => this.problemOf(peer) === null && !this.#isLeaving(peer)))
   }
 
-  /** Returns the peers that pins depend on and that are down. Pins with factor -1 need any two servers. */
+  /** Returns the peers that pins depend on and that are down, and all servers whose storage has failed. */
   offline (): readonly string[] {
     const full = this.#servers.filter((peer) => this.peers.get(peer)?.partial !== true)
     const needed = full.filter((peer) => this.isUp(peer)).length < this.#minimumOfAll ? this.#servers : []
-    return [...new Set([...this.loads.keys(), ...needed])].filter((peer) => !this.isUp(peer))
+    const failed = this.#servers.filter((peer) => this.peers.get(peer)?.storageFailed === true)
+    return [...new Set([...this.loads.keys(), ...needed, ...failed])].filter((peer) => !this.isUp(peer))
   }
 
   /** Summarizes the peers as far as they affect the assessments. Tabs and followers that come and go mostly do not. */

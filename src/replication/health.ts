@@ -18,13 +18,14 @@ export const healthyCount = (replicas: readonly Replica[]): number =>
 
 /** Returns the states that follow from a pin's assessment, which is all of them except `reappeared`. */
 export function statesOf (
-  { state, copies }: Assessment,
+  { state, copies, holders }: Assessment,
   isUnverified: boolean,
   decision: Decision | undefined
 ): ReplicationState[] {
   const states: ReplicationState[] = []
   if (state !== 'safe') states.push('under_replicated')
-  if (copies === 0) states.push('unavailable')
+  // Nothing is known about sharded content whose list of shards cannot be read.
+  if (copies === 0 && (state !== 'unknown' || holders.length > 0)) states.push('unavailable')
   if (decision?.rule === 'blocked') states.push('blocked')
   if (isUnverified) states.push('unverified')
   return states

@@ -1,4 +1,8 @@
 /** Test helpers for a Raft cluster of real processes. */
+import { CID } from 'multiformats/cid'
+import * as raw from 'multiformats/codecs/raw'
+import { identity } from 'multiformats/hashes/identity'
+import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, onTestFailed, onTestFinished } from 'vitest'
 import { freshCid } from '../bench/load/load.ts'
@@ -18,9 +22,12 @@ export function openProcesses (env: NodeJS.ProcessEnv = {}): RaftProcesses {
   return cluster
 }
 
-/** Pins a new CID. Retries on failure, because a leader may lose its lease on a busy machine. */
+/**
+ * Pins a new CID. It contains its own block, so that even a stand-in for kubo passes a check of its content. Retries on
+ * failure, because a leader may lose its lease on a busy machine.
+ */
 export async function pinAt ({ base }: Pick<RaftProcess, 'base'>, query = ''): Promise<string> {
-  const cid = freshCid()
+  const cid = CID.createV1(raw.code, identity.digest(randomBytes(32))).toString()
   return await eventually(async () => await pinOnce(base, cid, query))
 }
 

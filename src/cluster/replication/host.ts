@@ -3,6 +3,7 @@ import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import { Semaphore } from '../../async/semaphore.ts'
 import { within } from '../../async/signals.ts'
+import { LruMap } from '../../collections/bounded-map.ts'
 import { type AbortOptions, errorText, monotonicTime } from '../../component.ts'
 import { peerIdFromText } from '../../encoding/peer-ids.ts'
 import type { Metric } from '../../monitor/metric.ts'
@@ -46,6 +47,8 @@ export interface HostComponents extends PeerContext {
 const concurrentChecks = 16
 /** Timeout in ms for fetching a list of shards. After a failure, none is fetched for ten times as long. */
 const listTimeout = 3000
+/** Longer lists are read for each scan, which bounds the memory. */
+const maxCachedShards = 100
 
 function bytesOf (metric: Metric | undefined): number {
   const bytes = Number(metric?.value)
@@ -59,6 +62,8 @@ export class PeerHost implements ReconcilerHost {
   /** The used plus free space of peers, in bytes. No metric contains both. */
   readonly #capacities = new Map<string, number>()
   readonly #checks = new Semaphore(concurrentChecks)
+  /** The shards of cluster DAGs, which stay known if the storage fails. */
+  readonly #lists = new LruMap<string, readonly CID[]>(1000)
   #listFailedAt = -Infinity
   readonly self: string
   readonly clock: ReconcilerHost['clock']
@@ -128,7 +133,9 @@ export class PeerHost implements ReconcilerHost {
     if (list === undefined) return [undefined]
     const blockGet = async (cid: CID): Promise<Uint8Array> =>
       await connector.blockGetLocal(cid, options) ?? await this.#fetchList(cid, options)
-    const shards = await shardsOf({ blockGet }, CID.parse(list.cid), options).catch(() => undefined)
+    const shards = this.#lists.get(list.cid)
+      ?? await shardsOf({ blockGet }, CID.parse(list.cid), options).catch(() => undefined)
+    if (shards !== undefined && shards.length <= maxCachedShards) this.#lists.set(list.cid, shards)
     return shards && [list, ...await Promise.all(shards.map(pinOf))]
   }
 

@@ -51,6 +51,20 @@ describe.for([true, false])('with repair set to %s, a pin is unavailable', (repa
   })
 })
 
+it('sharded content stays safe if only the storage of the reporting server fails', async () => {
+  await scripted({}, async (script, a, b, c) => {
+    await script.add(b, await createFile(1, 'sharded'), factor(2, b, c))
+    await script.wait(2 * minute)
+    expect((await script.report(b)).reconciler?.id).toBe(a.id.toString())
+    a.ipfs.blocks.state = 'failed'
+    await script.wait(minute)
+    expect(await script.report(b)).toMatchObject({
+      counts: { under_replicated: 0 },
+      offline: [{ storageFailed: true }]
+    })
+  })
+})
+
 it('a pin that only servers with a storage budget hold is safe', async () => {
   await scripted({ peers: 2, repair: false }, async (script, a, b) => {
     for (const member of [a, b]) await script.restart(member, () => member.ipfs.settings.budget = 3000)

@@ -96,16 +96,17 @@ describe.runIf(has('go'))(`partially trusted writers${needed}`, () => {
     for (const round of [1, 2]) {
       for (const { name, base } of cluster.members) {
         const cid = freshCid()
-        byWriter.set(`${name} ${round}`, cid)
-        expect((await call(base, 'POST', `/pins/${cid}?name=${encodeURIComponent(`${name} ${round}`)}`)).status).toBe(
-          200
-        )
+        const { status, body } = await call(base, 'POST', `/pins/${cid}?name=${encodeURIComponent(`${name} ${round}`)}`)
+        // A pinswarm peer that nobody trusts refuses the change.
+        if (name === 'our alone') expect(body).toContain('no trusted peer accepts changes')
+        else expect(status).toBe(200)
+        if (status === 200) byWriter.set(`${name} ${round}`, cid)
       }
     }
     const expected = (reader: string): string[] =>
       [reader, ...trusts[reader] ?? []].flatMap((
         writer
-      ) => [byWriter.get(`${writer} 1`) ?? '', byWriter.get(`${writer} 2`) ?? '']).toSorted()
+      ) => [1, 2].flatMap((round) => byWriter.get(`${writer} ${round}`) ?? [])).toSorted()
     await vi.waitFor(async () => {
       for (const member of cluster.members) expect(await pinnedAt(member), member.name).toEqual(expected(member.name))
     }, wait)

@@ -106,11 +106,14 @@ function sourceLines ({ reconciler, basis, repair }: ReplicationReport): readonl
 }
 
 function shortageRemedies (report: ReplicationReport, program: string): readonly string[] {
-  const { counts, offline, reconciler, repair } = report
-  const failed = offline.filter(({ storageFailed }) => storageFailed === true).length
+  const { counts, offline, draining, reconciler, repair } = report
   const steps = [
-    ...offline.length > failed ? ['Bring the offline peers back online.'] : [],
-    ...failed > 0 ? ['Fix the failed storage. The log of its peer gives the cause.'] : []
+    ...offline.some(({ id, storageFailed }) => storageFailed !== true && !draining.some((peer) => peer.id === id))
+      ? ['Bring the offline peers back online.']
+      : [],
+    ...offline.some(({ storageFailed }) => storageFailed === true)
+      ? ['Fix the failed storage. The log of its peer gives the cause.']
+      : []
   ]
   if (offline.length > 0 && offline.every(({ pins }) => pins === 0)) {
     steps.push(`If a server is lost for good, add another one, and run "${program} peers rm ID".`)

@@ -19,7 +19,7 @@ missing changes added or removed keep their earlier state.`,
   run: async ({ client, flags, out, err, signal }) => {
     if (flags.giveUp) {
       const changes = Number((await client.giveUpMissing({ signal }))['changes'])
-      if (changes === 0) throw new Error('this peer has no change that has been missing for long enough to give it up')
+      if (changes === 0) throw new Error('nothing was given up, because no change has been missing for half a minute')
       err(`Gave up ${changes} missing ${changes === 1 ? 'change' : 'changes'}.\n`)
     }
     await out.value(await client.sync({ signal }), formatSync)
