@@ -16,7 +16,7 @@ import { pieces } from '../fuzz/decoder.ts'
 import { freePort } from '../ports.ts'
 import { createPeerProcess, run } from '../processes.ts'
 import { checkHistory } from '../raft/history.ts'
-import { raftOf, startReady } from '../raft/processes.ts'
+import { eventually, raftOf, startReady } from '../raft/processes.ts'
 import { expectEverywhere, openProcesses, pinAt, pinOnce, shortLog } from '../raft/under-test.ts'
 import { temporaryFolder } from './temporary-folder.ts'
 
@@ -79,6 +79,8 @@ describe('Raft peer processes', { timeout: 300_000 }, () => {
     await service('state', 'cleanup', '--force')
     await startReady(second, ['--bootstrap', first.address, '--leave'])
     expect((await second.ctl('pin', 'ls')).stdout.toString().trim().split('\n')).toHaveLength(3)
+    // A peer that holds content leaves only once it has the ping of another holder.
+    await eventually(async () => (await (await fetch(`${second.base}/monitor/metrics/ping`)).text()).includes('ours-0'))
     await second.stop()
     expect((await readdir(second.folder)).filter((name) => name.includes('.old.'))).toEqual([
       'raft.old.0',
