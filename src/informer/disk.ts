@@ -1,4 +1,5 @@
 /** Free or used space of the IPFS repository as a metric. */
+import { freeSpaceOf } from '../ipfs/disk-space.ts'
 import type { IpfsConnector } from '../ipfs/ipfs.ts'
 import type { Measures } from '../observations/measures.ts'
 import { newMeasures } from '../observations/measures.ts'
@@ -44,12 +45,13 @@ export function diskInformer (
     name: 'disk',
     metricTtl,
     metrics: async (options) => {
-      const { repoSize, storageMax } = await connector.repoStat(options).catch((error: unknown) => {
+      const stat = await connector.repoStat(options).catch((error: unknown) => {
         measures.diskWeight = 0
         throw error
       })
       const left = budgetLeft?.()
-      const available = storageMax > repoSize ? storageMax - repoSize : 0n
+      const available = freeSpaceOf(stat)
+      const { repoSize } = stat
       const free = left === undefined || available < BigInt(left) ? available : BigInt(left)
       const metric: MetricValue = metricType === 'freespace'
         ? {

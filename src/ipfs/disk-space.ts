@@ -14,3 +14,9 @@ export function withinDisk ({ repoSize, storageMax }: RepoStat, free: bigint | u
   const capacity = repoSize + (free < BigInt(maxBlockSize) ? 0n : free)
   return { repoSize, storageMax: capacity < storageMax ? capacity : storageMax }
 }
+
+/** Returns the bytes that a store can still take, including those that it would first reclaim. */
+export function freeSpaceOf ({ repoSize, storageMax, reclaimable = 0n }: RepoStat): bigint {
+  const free = storageMax - repoSize + (reclaimable < repoSize ? reclaimable : repoSize)
+  return free > 0n ? free : 0n
+}

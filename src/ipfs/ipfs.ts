@@ -20,6 +20,25 @@ export interface RepoStat {
   readonly repoSize: bigint
   /** Storage limit in bytes. */
   readonly storageMax: bigint
+  /** The part of `repoSize` that the store deletes by itself when it needs the space: garbage and the bin. */
+  readonly reclaimable?: bigint | undefined
+  /** The part of `reclaimable` that belongs to removed pins. Undefined if the store has no bin. */
+  readonly binSize?: bigint | undefined
+}
+
+export interface UnpinOptions extends AbortOptions {
+  /** The pin has left the pinset, so the embedded store moves its content to the bin. @default false */
+  readonly isRemoved?: boolean | undefined
+}
+
+/** The result of erasing one removed pin from a store. */
+export interface ErasedContent {
+  /** The number of deleted blocks. */
+  readonly deleted: number
+  /** The number of blocks that remain, because another pin, another removed pin or an upload uses them. */
+  readonly shared: number
+  /** True if the root block is among the remaining blocks, so that the content can still be read. */
+  readonly isStored: boolean
 }
 
 export interface RepoGcKey {
@@ -118,7 +137,19 @@ export interface IpfsConnector extends Startable {
    */
   pinSingleBlocks?: ((pins: readonly Pin[], options?: AbortOptions) => Promise<readonly boolean[]>) | undefined
   /** Unpins a CID. Succeeds if it is not pinned. */
-  unpin: (cid: CID, options?: AbortOptions) => Promise<void>
+  unpin: (cid: CID, options?: UnpinOptions) => Promise<void>
+  /**
+   * Deletes the blocks of unpinned content now, and returns one result per root. This method is optional: without it,
+   * only `repoGc` deletes blocks.
+   */
+  erase?:
+    | ((
+      roots: ReadonlyArray<Pick<Pin, 'cid' | 'maxDepth'>>,
+      options?: AbortOptions
+    ) => Promise<readonly ErasedContent[]>)
+    | undefined
+  /** Deletes garbage and the content of all removed pins. A store without a bin omits this method. */
+  emptyBin?: ((options?: AbortOptions) => Promise<void>) | undefined
   /**
    * Returns false only if the CID is certainly not pinned locally. It is synchronous, so that millions of pins
    * allocated to other peers can be skipped cheaply. This method is optional: without it, callers assume that any CID

@@ -116,7 +116,9 @@ export const version: Schema<string> = mapped(
 
 export const repoStat: Schema<RepoStat> = struct<RepoStat>('IPFSRepoStat', {
   repoSize: ['r', uint64],
-  storageMax: ['s', uint64, 'always']
+  storageMax: ['s', uint64, 'always'],
+  reclaimable: ['pr', optional(uint64)],
+  binSize: ['pb', optional(uint64)]
 })
 
 export const nodeWithMeta: Schema<Omit<NodeWithMeta, 'isVerified'>> = struct<Omit<NodeWithMeta, 'isVerified'>>(
