@@ -3,7 +3,7 @@ import { statfs } from 'node:fs/promises'
 import { ApiError, orBadRequest } from '../../src/api/errors.ts'
 import type { SettingsHost } from '../../src/api/routes/settings.ts'
 import { within } from '../../src/async/signals.ts'
-import type { Cluster } from '../../src/cluster/cluster.ts'
+import type { ClusterPeer } from '../../src/cluster/peer.ts'
 import { systemClock } from '../../src/component.ts'
 import type { Config } from '../../src/config/config.ts'
 import type { History } from '../../src/history/history.ts'
@@ -15,7 +15,7 @@ import { changeTokens, readTokens } from '../folder/tokens.ts'
 import type { ConfigFile } from './config-file.ts'
 
 export interface SettingsComponents {
-  readonly cluster: Pick<Cluster, 'storage'>
+  readonly cluster: Pick<ClusterPeer, 'storage' | 'context'>
   readonly config: () => Config
   readonly file: ConfigFile
   readonly folder: Folder
@@ -77,6 +77,11 @@ export const settingsHost = (
       (document) => orBadRequest(() => withSettings(document, changes), (reason) => reason)
     )
   },
+
+  emptyBin: cluster.context.connector.emptyBin && (async (options) => {
+    await cluster.context.connector.emptyBin?.(options)
+    history.add({ kind: 'settings:changed', text: 'Emptied the bin' })
+  }),
 
   testWebhook: async (options) => {
     if (config().cluster.alertWebhookUrl === '') throw new Error('no webhook is set')

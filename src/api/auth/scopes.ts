@@ -93,6 +93,7 @@ export const restScopes = {
   activeAlerts: ['read'],
   settings: ['read'],
   settingsChange: ['admin'],
+  binEmpty: ['admin'],
   webhookTest: ['admin'],
   tokens: ['admin'],
   tokenCreate: ['admin'],

@@ -3,6 +3,7 @@ import type { StorageState, SyncState } from '../../cluster/types.ts'
 import type { Json, JsonObject } from '../../encoding/go/json.ts'
 import { asBigInt, asBoolean, asInteger, asObject, asText } from '../../encoding/go/json.ts'
 import { DecodeError } from '../../errors.ts'
+import type { RepoStat } from '../../ipfs/ipfs.ts'
 import type { PinInfo } from '../../pin/pin-info.ts'
 import { pinFromJson, pinToJson } from '../../pin/pin-json.ts'
 import { shortToJson } from '../../pin/status-text.ts'
@@ -89,11 +90,28 @@ export function syncFromJson (value: Json): SyncState {
   }
 }
 
+export const repoStatToJson = (stat: RepoStat): JsonObject => ({
+  repo_size: stat.repoSize,
+  storage_max: stat.storageMax,
+  reclaimable: stat.reclaimable,
+  bin_size: stat.binSize
+})
+
+export function repoStatFromJson (stat: JsonObject): RepoStat {
+  const bytes = (key: string): bigint => asBigInt(stat[key], key)
+  const optional = (key: string): bigint | undefined => stat[key] === undefined ? undefined : bytes(key)
+  return {
+    repoSize: bytes('repo_size'),
+    storageMax: bytes('storage_max'),
+    reclaimable: optional('reclaimable'),
+    binSize: optional('bin_size')
+  }
+}
+
 /** Encodes the storage state. `persisted` is omitted unless the storage is of a kind that a browser can evict. */
 export const storageToJson = (state: StorageState): JsonObject => ({
   kind: state.kind,
-  repo_size: state.repoSize,
-  storage_max: state.storageMax,
+  ...repoStatToJson(state),
   persisted: state.persisted
 })
 
@@ -106,8 +124,7 @@ export function storageFromJson (value: Json): StorageState {
   const persisted = state['persisted']
   return {
     kind,
-    repoSize: asBigInt(state['repo_size'], 'repo_size'),
-    storageMax: asBigInt(state['storage_max'], 'storage_max'),
+    ...repoStatFromJson(state),
     persisted: typeof persisted === 'boolean' ? persisted : undefined
   }
 }

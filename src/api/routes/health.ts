@@ -5,7 +5,7 @@ import { withKeepAlive } from '../http/keep-alive.ts'
 import { ApiResponse, json, jsonType, noContent } from '../http/response.ts'
 import { linesOf, listing } from '../http/stream.ts'
 import { bandwidthToJson, graphToJson } from '../json/cluster.ts'
-import { storageToJson, syncToJson } from '../json/events.ts'
+import { repoStatToJson, storageToJson, syncToJson } from '../json/events.ts'
 import { alertToJson, metricToJson } from '../json/metric.ts'
 import { gcPartsToJson, repoGcText } from '../json/repo-gc.ts'
 import { verifyStepToJson } from '../json/verify.ts'
@@ -51,8 +51,7 @@ const storage: Handler = async ({ cluster, request, query }) => {
     cluster.storage(request),
     query.get('peers') === 'true' ? cluster.peerStorage?.(request) : undefined
   ])
-  const peers = stats
-    && [...stats].map(([peer, stat]) => ({ peer, repo_size: stat.repoSize, storage_max: stat.storageMax }))
+  const peers = stats && [...stats].map(([peer, stat]) => ({ peer, ...repoStatToJson(stat) }))
   return json({ ...storageToJson(own), peers })
 }
 

@@ -12,8 +12,8 @@ import type { Grant, TokenRecord } from '../auth/tokens.ts'
 import { isOwner, newToken } from '../auth/tokens.ts'
 import { ApiError, orBadRequest } from '../errors.ts'
 import { bodyText } from '../http/body.ts'
-import type { ApiResponse } from '../http/response.ts'
-import { json, noContent } from '../http/response.ts'
+import { withKeepAlive } from '../http/keep-alive.ts'
+import { ApiResponse, json, jsonType, noContent } from '../http/response.ts'
 import type { Handler, RestRoute, RouteContext } from './route.ts'
 
 export interface SettingsHost {
@@ -21,6 +21,8 @@ export interface SettingsHost {
   readonly read: (options: AbortOptions) => Promise<Omit<Settings, 'is_admin'>>
   /** Validates, saves and applies all of the changes, or none. */
   readonly change: (changes: JsonObject) => Promise<void>
+  /** Undefined if the store has no bin. */
+  readonly emptyBin?: ((options: AbortOptions) => Promise<void>) | undefined
   readonly testWebhook: (options: AbortOptions) => Promise<void>
   readonly tokens: () => Promise<readonly TokenRecord[]>
   readonly addToken: (record: TokenRecord) => Promise<void>
@@ -60,6 +62,15 @@ function tokenRequestOf ({ owner, scopes: wanted, expires, ...rest }: JsonObject
   return { owner, scopes: list, life }
 }
 
+/** Runs a task that may outlast a proxy's timeout. The response starts at once, so a failure is reported in its body. */
+function slowResponse ({ clock, request }: RouteContext, task: (options: AbortOptions) => Promise<void>): ApiResponse {
+  async function* outcome (): AsyncGenerator<string> {
+    yield '{'
+    yield `"error":${JSON.stringify(await task({ signal: request.signal }).then(() => null, errorText))}}\n`
+  }
+  return new ApiResponse({ status: 200, headers: jsonType, body: withKeepAlive(outcome(), clock) })
+}
+
 export function settingsRoutes (host: SettingsHost): readonly RestRoute[] {
   const read: Handler = async (context) => {
     const [settings, isAdmin] = [await host.read(context.request), typeof await adminOf(context) !== 'string']
@@ -74,6 +85,11 @@ export function settingsRoutes (host: SettingsHost): readonly RestRoute[] {
       await host.change(await bodyOf(context))
       return await read(context)
     }, 'settingsChange'],
+    ['DELETE', '/settings/bin', async (context) => {
+      await requireAdmin(context)
+      if (host.emptyBin !== undefined) return slowResponse(context, host.emptyBin)
+      throw new ApiError(409, 'kubo has no bin. To delete unpinned content, run "pinswarm ipfs gc --local"')
+    }, 'binEmpty'],
     ['POST', '/settings/webhook/test', async (context) => {
       await requireAdmin(context)
       await host.testWebhook(context.request).catch((error: unknown) => {

@@ -65,6 +65,14 @@ export const settingsOperations = {
       409: 'a setting is read-only, or service.json is invalid or cannot be written. Nothing was changed'
     }
   },
+  binEmpty: {
+    summary: "Delete the content of all removed pins from this peer's embedded store",
+    description: `${description} The response starts at once, and ends when the content is deleted.`,
+    answers: {
+      200: jsonResponse('the outcome', object({ error: { anyOf: [text('why it failed'), { type: 'null' }] } }))
+    },
+    failures: { ...forbidden, 409: 'the peer uses kubo, which has no bin' }
+  },
   webhookTest: {
     summary: 'Send a test message to the alert webhook',
     description,
