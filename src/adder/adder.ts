@@ -60,6 +60,12 @@ export interface AddOptions extends AbortOptions {
    * fails.
    */
   readonly beforePins?: ((cids: readonly CID[]) => void) | undefined
+  /**
+   * The expected size of the content in bytes. Peers with that much free space are preferred. It is not stored in the
+   * pin, and a wrong value does not fail the add operation.
+   * @default unknown
+   */
+  readonly size?: number | undefined
   /** @default 'unixfs' */
   readonly format?: 'unixfs' | 'car' | undefined
   /** @default 'balanced' */

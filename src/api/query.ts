@@ -26,7 +26,7 @@ const list = (query: URLSearchParams, name: string): readonly string[] =>
   (query.get(name) ?? '').split(',').map((item) => item.trim()).filter((item) => item !== '')
 
 /** Parses a decimal integer within [min, max]. An absent or empty value is 0. */
-function integer (
+export function integer (
   query: URLSearchParams,
   name: string,
   min: number,

@@ -19,6 +19,7 @@ export type AddRequest =
     | 'progress'
     | 'local'
     | 'noPin'
+    | 'size'
   >
   & {
     /** Store a reference to the source URL instead of a copy of the data. @default false */
@@ -63,6 +64,7 @@ export const addQuery = (add: AddRequest): URLSearchParams => new URLSearchParam
     ['progress', add.progress?.toString()],
     ['local', add.local?.toString()],
     ['no-pin', add.noPin?.toString()],
+    ['size', add.size?.toString()],
     ['nocopy', add.nocopy === true ? 'true' : undefined],
     ['shard', 'false'],
     ['stream-channels', String(add.streamChannels ?? true)]

@@ -15,7 +15,7 @@ import { addedTexts, addedToJson } from '../json/cluster.ts'
 import { entryOf } from '../multipart/entries.ts'
 import type { Part } from '../multipart/parser.ts'
 import { boundaryOf, partGroups } from '../multipart/parser.ts'
-import { choice, flag, pinOptions } from '../query.ts'
+import { choice, flag, integer, pinOptions } from '../query.ts'
 import type { Handler, RestRoute } from './route.ts'
 
 export const uploadHeaders: HeaderList = [['Cache-Control', 'no-cache'], ['Connection', 'close']]
@@ -58,6 +58,7 @@ export function addOptions (
     local: flag(query, 'local'),
     noPin: flag(query, 'no-pin'),
     shard: flag(query, 'shard'),
+    size: integer(query, 'size', 0, Number.MAX_SAFE_INTEGER) || undefined,
     streamed: flag(query, 'stream-channels') ?? true
   }
 }
