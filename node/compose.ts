@@ -168,7 +168,10 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
         isWriter: (): boolean => peer.consensus.trust.includesSelf?.() !== false
       })
     let rewards: Rewards | undefined
-    const clusterUsed = async (abort: AbortOptions): Promise<number> => Number((await peer.repoStat(abort)).repoSize)
+    const clusterUsed = async (abort: AbortOptions): Promise<number> => {
+      const { repoSize, reclaimable = 0n } = await peer.repoStat(abort)
+      return Number(repoSize - reclaimable)
+    }
     const recorder = new Recorder({ cluster: () => peer, store, clock: systemClock, log, clusterUsed })
     const peer: ClusterPeer = new ClusterPeer(
       {

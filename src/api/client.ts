@@ -18,7 +18,7 @@ import type {
 } from '../cluster/types.ts'
 import type { AbortOptions } from '../component.ts'
 import type { Json, JsonObject } from '../encoding/go/json.ts'
-import { asBigInt, asList, asObject, asText, parseJson } from '../encoding/go/json.ts'
+import { asList, asObject, asText, parseJson } from '../encoding/go/json.ts'
 import type { RepoStat } from '../ipfs/ipfs.ts'
 import type { Alert, Metric } from '../monitor/metric.ts'
 import type { EditResult, PinEdit, RemovedPin, RestoreResult } from '../pin/editing.ts'
@@ -47,7 +47,7 @@ import type { ApiEvent } from './events.ts'
 import { addedFromJson, bandwidthFromJson, graphFromJson, readinessFromJson, repoGcFromJson } from './json/cluster.ts'
 import { drainFromJson } from './json/drain.ts'
 import { editResultFromJson, removedFromJson, restoreResultFromJson } from './json/editing.ts'
-import { eventFromJson, storageFromJson, syncFromJson } from './json/events.ts'
+import { eventFromJson, repoStatFromJson, storageFromJson, syncFromJson } from './json/events.ts'
 import { cidOf } from './json/ids.ts'
 import type { Invite } from './json/invite.ts'
 import { inviteFromJson } from './json/invite.ts'
@@ -357,11 +357,8 @@ export class ClusterClient {
     const { peers = [] } = asObject(await this.json.request('GET', '/storage?peers=true', options), 'storage')
     return new Map(
       asList(peers, 'peers').map((item) => {
-        const { peer, repo_size: used, storage_max: limit } = asObject(item, 'peers')
-        return [asText(peer, 'peer'), {
-          repoSize: asBigInt(used, 'repo_size'),
-          storageMax: asBigInt(limit, 'storage_max')
-        }]
+        const stat = asObject(item, 'peers')
+        return [asText(stat['peer'], 'peer'), repoStatFromJson(stat)]
       })
     )
   }

@@ -121,6 +121,13 @@ const pins = {
   })
 } satisfies Record<string, Schema>
 
+const repoStat = {
+  repo_size: int64(),
+  storage_max: int64(),
+  reclaimable: int64('the part of `repo_size` that the store deletes when it needs the space'),
+  bin_size: int64('the part of `reclaimable` that belongs to removed pins')
+}
+
 const peers = {
   IpfsId: object({
     id: peerId,
@@ -316,11 +323,10 @@ const peers = {
   Readiness: object({ ready: boolean(), missing: listOf(choice(['consensus', 'ipfs', 'sync'])) }),
   StorageState: object({
     kind: choice(['helia', 'kubo', 'tab']),
-    repo_size: int64(),
-    storage_max: int64(),
+    ...repoStat,
     persisted: boolean(),
-    peers: listOf(object({ peer: peerId, repo_size: int64(), storage_max: int64() }))
-  }, ['persisted', 'peers']),
+    peers: listOf(object({ peer: peerId, ...repoStat }, ['reclaimable', 'bin_size']))
+  }, ['reclaimable', 'bin_size', 'persisted', 'peers']),
   Invite: object({
     fragment: text('the URL fragment of the join link, after the #'),
     has_secret: boolean(),

@@ -18,7 +18,11 @@ export async function repoStat (components: Components, { signal }: AbortOptions
   const peers = await components.consensus.peerset.peers()
   const stats = await statsOf(components, peers, { signal, timeout: responseTimeout, level: 'error' })
   return [...stats.values()].reduce(
-    (sum, { repoSize, storageMax }) => ({ repoSize: sum.repoSize + repoSize, storageMax: sum.storageMax + storageMax }),
+    (sum, { repoSize, storageMax, reclaimable }) => ({
+      repoSize: sum.repoSize + repoSize,
+      storageMax: sum.storageMax + storageMax,
+      reclaimable: reclaimable === undefined ? sum.reclaimable : reclaimable + (sum.reclaimable ?? 0n)
+    }),
     { repoSize: 0n, storageMax: 0n }
   )
 }
