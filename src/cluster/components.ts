@@ -15,7 +15,7 @@ import type { Measures } from '../observations/measures.ts'
 import type { ContentState, PinEditing } from '../pin/editing.ts'
 import type { Pin, PinOptions } from '../pin/pin.ts'
 import type { DagRoot } from '../rpc/methods.ts'
-import type { RpcClient } from '../rpc/rpc.ts'
+import type { RpcClient, RpcHandlers } from '../rpc/rpc.ts'
 import type { Store } from '../store/store.ts'
 import type { LightOptions } from '../tracker/light/light-keeper.ts'
 import type { StatelessTrackerOptions } from '../tracker/stateless.ts'
@@ -23,7 +23,7 @@ import type { PinTracker } from '../tracker/tracker.ts'
 import type { AddressBook, Transport } from '../transport/transport.ts'
 import type { Admission } from './admission.ts'
 import type { PeerTracing } from './traced-components.ts'
-import type { StorageState } from './types.ts'
+import type { Member, StorageState } from './types.ts'
 
 /** The dependencies that the peer passes to its consensus: hooks for pinset changes, and the monitor of live peers. */
 export interface ConsensusComponents {
@@ -65,6 +65,8 @@ export interface PinEditorComponents extends PeerContext {
   /** Rejects if nobody trusts this peer. */
   readonly requireTrust?: ((options: AbortOptions) => Promise<void>) | undefined
   readonly store: Store
+  /** Lists the known peers, including those that are offline. */
+  readonly members?: (() => readonly Member[]) | undefined
   /** Completes the `current` holders of a pin. Those in `counted` count even if they are full or offline. */
   readonly place: (pin: Pin, current: readonly PeerId[], counted: readonly PeerId[]) => readonly PeerId[]
   /** Returns true if pins may be allocated to the peer. */
@@ -76,6 +78,8 @@ export interface PinEditor extends PinEditing, Startable {
   unpinned: (pin: Pin) => void
   /** Checks whether the local IPFS node stores each of the DAGs, pinned or not. */
   hasContent: (roots: readonly DagRoot[], options: AbortOptions) => Promise<readonly ContentState[]>
+  /** Further RPC methods that the editor serves. */
+  readonly handlers?: RpcHandlers | undefined
 }
 export type PinEditorFactory = (components: PinEditorComponents) => PinEditor
 
