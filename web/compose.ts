@@ -173,8 +173,7 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
       storage,
       store: pins,
       logger,
-      onLost: async (cid) => await peer.recover(cid, { local: true }),
-      isWanted: async (cid) => peer.pinCount() === 0 || await peer.consensus.log.pinset.has(cid)
+      onLost: async (cid) => await peer.recover(cid, { local: true })
     })
     const announce = async (options?: Parameters<Peer['announce']>[0]): Promise<void> => {
       await peer.announce(options).catch((error: unknown) => {

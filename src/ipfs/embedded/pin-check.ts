@@ -5,12 +5,12 @@
  * links of all codecs. An interrupted check resumes after a restart.
  */
 import type { CID } from 'multiformats/cid'
-import type { Logger } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import type { Store } from '../../store/store.ts'
 import { checkDag } from '../dag/check-dag.ts'
 import { type BlockStorage, existenceReader } from './block-storage.ts'
-import type { PinRecord, PinRecords } from './pin-records.ts'
+import { type PinPass, pinPass, type PinPassComponents } from './pin-pass.ts'
+import type { PinRecord } from './pin-records.ts'
 
 export type IncompletePinListener = (cid: CID, reason: string) => void
 
@@ -20,14 +20,9 @@ export interface IncompletePinSource {
   readonly onIncomplete: (listener: IncompletePinListener) => void
 }
 
-export interface PinCheckComponents {
+export interface PinCheckComponents extends PinPassComponents {
   readonly storage: BlockStorage
-  readonly store: Store
-  readonly records: PinRecords
   readonly markIncomplete: (cid: CID, reason: string) => Promise<unknown>
-  readonly log: Logger
-  /** Fires when the connector stops. */
-  readonly signal: AbortSignal
 }
 
 /**
@@ -46,6 +41,7 @@ export async function schedulePinCheck (store: Store): Promise<void> {
 
 export class PinCheck {
   readonly #components: PinCheckComponents
+  readonly #pass: PinPass
   #requests = 0
   /** True if the running pass over the pins may have missed damage, in which case another pass must follow. */
   #isOutdated = false
@@ -53,6 +49,7 @@ export class PinCheck {
 
   constructor (components: PinCheckComponents) {
     this.#components = components
+    this.#pass = pinPass(components, progressKey)
   }
 
   /** The number of checks requested so far. It changes whenever a stored block may have been lost. */
@@ -62,7 +59,7 @@ export class PinCheck {
 
   /** Continues an unfinished check in the background. */
   async resume (): Promise<void> {
-    const after = new TextDecoder().decode(await this.#components.store.get(progressKey))
+    const after = await this.#pass.position()
     if (after !== done) this.#running ??= this.#run(after)
   }
 
@@ -90,17 +87,7 @@ export class PinCheck {
 
   async #invalidate (): Promise<void> {
     this.#isOutdated = true
-    await this.#save('', true)
-  }
-
-  /** Saves the progress of the check. Write errors are ignored, so that the check can run even if the disk is full. */
-  async #save (progress: string, sync = false): Promise<void> {
-    const { store, log } = this.#components
-    try {
-      await store.batch([{ type: 'put', key: progressKey, value: new TextEncoder().encode(progress) }], { sync })
-    } catch (error) {
-      log.warn('failed to save the progress of the pin check: %s', errorText(error))
-    }
+    await this.#pass.save('', true)
   }
 
   async #run (resumeAfter: string): Promise<void> {
@@ -110,7 +97,7 @@ export class PinCheck {
       do {
         if (this.#isOutdated) after = ''
         this.#isOutdated = false
-        await this.#pass(after)
+        await this.#checkAll(after)
       } while (this.#isOutdated)
     } catch (error) {
       if (!signal.aborted) log.error('the pin check failed and resumes at the next start: %s', errorText(error))
@@ -118,23 +105,16 @@ export class PinCheck {
     this.#running = undefined
   }
 
-  async #pass (after: string): Promise<void> {
-    const { records, signal } = this.#components
-    let group: PinRecord[] = []
-    const checkGroup = async (progress: string): Promise<void> => {
-      await Promise.all(group.map(async (record) => await this.#check(record)))
-      signal.throwIfAborted()
-      group = []
-      if (!this.#isOutdated) await this.#save(progress)
+  async #checkAll (after: string): Promise<void> {
+    for await (const position of this.#pass.run(after, groupSize, async (record) => await this.#check(record))) {
+      if (!this.#isOutdated) await this.#pass.save(position)
     }
-    for await (const record of records.all({ after, signal })) {
-      if (!record.isIncomplete && group.push(record) === groupSize) await checkGroup(record.cid.toString())
-    }
-    await checkGroup(done)
+    if (!this.#isOutdated) await this.#pass.save(done)
   }
 
   async #check (record: PinRecord): Promise<void> {
     const { storage, markIncomplete, signal } = this.#components
+    if (record.isIncomplete) return
     const error = await checkDag(record, existenceReader(storage), { signal, concurrency: 2, isStrict: true })
       .then((damage) => damage?.error, (failure: unknown) => failure)
     if (error !== undefined && !signal.aborted) await markIncomplete(record.cid, errorText(error))

@@ -50,8 +50,7 @@ async function setup (members?: MemberBlocks) {
         store,
         clock,
         logger: silentLogger,
-        onLost: (cid) => tracker.recover(cid),
-        isWanted: async (cid) => await pinset.get(cid) !== undefined
+        onLost: (cid) => tracker.recover(cid)
       },
       { delay: 0, ...options }
     )
@@ -144,13 +143,14 @@ it('does not report direct pins or identity CIDs as lost', async () => {
   expect(await runThrough(search(), clock)).toBe(0)
 })
 
-it('deletes the record of a pin that is no longer in the pinset', async () => {
+it('keeps a pin that the pinset lacks, which may be the only copy', async () => {
   const { hold, search, clock, pinset, connector } = await setup()
   const block = await rawBlock('orphan')
   await hold([block], pinWith(block.cid, everywhere))
   pinset.delete(block.cid)
   expect(await runThrough(search(), clock)).toBe(0)
-  expect(await collect(connector.pins())).toEqual([])
+  await collect(connector.repoGc({ force: true }))
+  expect(await connector.blockGetLocal(block.cid)).toEqual(block.bytes)
 })
 
 it('reads at the configured rate and resumes where it was stopped', async () => {
