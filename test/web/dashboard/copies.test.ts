@@ -1,49 +1,41 @@
-/** Tests how the dashboard counts the copies of a pin in browser tabs, and on reachable and unreachable servers. */
+/** Tests how the page of a pin counts its copies. */
 import { expect, it } from 'vitest'
+import { type Pin, pinWith } from '../../../src/pin/pin.ts'
 import type { TrackerStatus } from '../../../src/pin/status.ts'
-import { tallyOf } from '../../../web/dashboard/copies.ts'
+import { type Copies, copiesOf } from '../../../web/dashboard/copies.ts'
+import type { Health } from '../../../web/dashboard/pin-list/health.ts'
+import type { Members } from '../../../web/dashboard/session/members.ts'
+import { testCid } from '../../contract/values.ts'
 
-/**
- * Returns the tally of a pin with these statuses by peer name. Peers with uppercase names are servers,
- * and peers with lowercase names are browser tabs.
- */
-function summary (
-  servers: string,
-  silent: string,
-  statuses: Readonly<Record<string, TrackerStatus>>,
-  wanted = -1
-): string {
+const pin = pinWith(testCid(1), { replicationFactorMin: -1, replicationFactorMax: -1 })
+const safe: Health = { state: 'safe', copies: 2, minimum: 2, missing: {} }
+const atRisk: Health = { state: 'at_risk', copies: 1, minimum: 2, missing: { B: 'offline' } }
+
+/** A and B are servers, and all other peers are tabs. A server without a status is offline. */
+function count (statuses: Readonly<Record<string, TrackerStatus>>, reported?: Health, of: Pin = pin): Copies {
   const members = {
-    isTab: (peer: string) => peer === peer.toLowerCase(),
-    isSilent: (peer: string) => silent.includes(peer),
-    fullCount: servers.length,
-    silentCount: silent.length
-  }
-  const tally = tallyOf(Object.entries(statuses).map(([peer, status]) => [peer, { status }]), wanted, members)
-  return Object.entries(tally).filter(([, count]) => count > 0).map(([kind, count]) => `${count} ${kind}`).join(', ')
+    all: ['A', 'B'].map((id) => ({ id, isTab: false })),
+    isTab: (peer: string) => !'AB'.includes(peer),
+    isSilent: (peer: string) => !(peer in statuses)
+  } as unknown as Members
+  return copiesOf(of, new Map(Object.entries(statuses).map(([peer, status]) => [peer, { status }])), members, reported)
 }
 
-it('ignores failures in browser tabs', () => {
-  expect(summary('AB', '', { A: 'pinned', B: 'pinned', t: 'pinned' })).toBe('2 durable, 1 tabs')
-  expect(summary('AB', '', { A: 'pinned', B: 'pinned', t: 'cluster_error', u: 'pin_error', v: 'pinning' })).toBe(
-    '2 durable'
-  )
+it('shows the assessment of the inventory, although every holder claims to have the pin', () => {
+  expect(count({ A: 'pinned', B: 'pinned' }, atRisk)).toEqual({ ...atRisk, expected: 2, unreachable: 1, tabs: 0 })
 })
 
-it('counts a copy as unreachable if its server stopped sending pings, even if that server was not queried', () => {
-  expect(summary('ABC', '', { A: 'pinned', B: 'pinned', C: 'cluster_error' })).toBe('2 durable, 1 unreachable')
-  expect(summary('ABC', 'C', { A: 'pinned', B: 'pinned', C: 'cluster_error' })).toBe('2 durable, 1 unreachable')
-  expect(summary('ABC', 'C', { A: 'pinned', B: 'pinned' })).toBe('2 durable, 1 unreachable')
-  // The pin is allocated to A and C, but not to B. C has stopped sending pings.
-  expect(summary('ABC', 'C', { A: 'pinned', B: 'remote' }, 2)).toBe('1 durable, 1 unreachable')
-  expect(summary('ABC', 'C', { A: 'pinned', B: 'remote' }, 1)).toBe('1 durable')
-  expect(summary('ABC', 'C', { A: 'remote', B: 'remote', C: 'cluster_error' }, 1)).toBe('1 unreachable')
+it('takes the copies of a sharded file from its shards, and never from the statuses of its root', () => {
+  const root: Pin = { ...pin, type: 'meta-pin', replicationFactorMin: 2, replicationFactorMax: 2 }
+  expect(count({ A: 'sharded', B: 'sharded' }, atRisk, root)).toMatchObject(atRisk)
+  expect(count({ A: 'sharded', B: 'sharded' }, undefined, root)).toMatchObject({ state: 'unknown', copies: 0 })
 })
 
-it('counts failed and unfinished copies on servers', () => {
-  expect(summary('ABC', 'C', { A: 'pin_error', B: 'pinning', C: 'cluster_error' })).toBe(
-    '1 busy, 1 failed, 1 unreachable'
-  )
-  expect(summary('ABC', '', { A: 'pinned', B: 'pinning', C: 'pinned' })).toBe('2 durable, 1 busy')
-  expect(summary('A', '', { A: 'remote', t: 'pinned' }, 0)).toBe('1 tabs')
+it('shows a pin error that the inventory has not seen yet', () => {
+  expect(count({ A: 'pinned', B: 'pin_error' }, safe)).toMatchObject({ state: 'at_risk', copies: 1, expected: 2 })
+})
+
+it('assesses the statuses if there is no inventory, and counts tabs separately', () => {
+  expect(count({ A: 'pinned', B: 'pinned', t: 'pinned', u: 'pin_error' })).toMatchObject({ ...safe, tabs: 1 })
+  expect(count({ A: 'pinned' })).toMatchObject({ ...atRisk, unreachable: 1 })
 })

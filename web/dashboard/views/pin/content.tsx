@@ -4,14 +4,14 @@ import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { Pin } from '../../../../src/pin/pin.ts'
 import type { Item } from '../../content/location.ts'
 import { hrefOfPath, itemFinder, parsePath } from '../../content/location.ts'
-import type { Tally } from '../../copies.ts'
+import type { Copies } from '../../copies.ts'
 import { useRoute } from '../../route.ts'
 import type { ContentLinks, Session } from '../../session/session.ts'
 import type { Loaded } from '../../ui/hooks.ts'
-import { useLoaded, useMembers } from '../../ui/hooks.ts'
+import { useLoaded } from '../../ui/hooks.ts'
 import { Empty, ErrorState, Loading } from '../../ui/index.ts'
 import type { Statuses } from './details.ts'
-import { tallyOfPin } from './holders.tsx'
+import { useCopies } from './holders.tsx'
 import { ItemContent } from './item.tsx'
 import { Crumbs, Stepper } from './navigation.tsx'
 
@@ -19,8 +19,10 @@ import { Crumbs, Stepper } from './navigation.tsx'
 const hintDelay = 5_000
 
 /** Explains why the content is not arriving and what the user can do. */
-export function missingText ({ durable, tabs, unreachable }: Tally): readonly [title: string, text: string] {
-  if (durable + tabs > 0) return ['The content is loading slowly', 'The peers that have it are busy or hard to reach.']
+function missingText ({ state, copies, tabs, unreachable }: Copies): readonly [title: string, text: string] {
+  if (copies + tabs > 0 || state === 'unknown') {
+    return ['The content is loading slowly', 'The peers that have it are busy or hard to reach.']
+  }
   return unreachable > 0
     ? ['The peers that store this content are unreachable', 'Restart one of them, or add the file again.']
     : ['No cluster peer has this content', 'Add the file again from a device that has it.']
@@ -30,7 +32,10 @@ export function missingText ({ durable, tabs, unreachable }: Tally): readonly [t
  * Shows a waiting message while the content is being fetched. The fetch never ends with "not found"; it continues until
  * a peer provides the content.
  */
-function Searching ({ tally }: { readonly tally: Tally | undefined }): JSX.Element {
+function Searching (
+  { session, pin, statuses }: { readonly session: Session, readonly pin: Pin, readonly statuses: Loaded<Statuses> }
+): JSX.Element {
+  const copies = useCopies(session, pin, statuses)
   const [isLate, setIsLate] = useState(false)
   useEffect(() => {
     const timer = setTimeout(() => {
@@ -40,8 +45,8 @@ function Searching ({ tally }: { readonly tally: Tally | undefined }): JSX.Eleme
       clearTimeout(timer)
     }
   }, [])
-  if (!isLate || tally === undefined) return <Loading text="Looking for the content…" />
-  const [title, text] = missingText(tally)
+  if (!isLate || copies === undefined) return <Loading text="Looking for the content…" />
+  const [title, text] = missingText(copies)
   return <Empty icon="search" title={title}>{text} The content will appear once a peer provides it.</Empty>
 }
 
@@ -56,7 +61,6 @@ interface PinContentProps {
 
 export function PinContent ({ session, pin, statuses }: PinContentProps): JSX.Element {
   const root = pin.cid.toString()
-  const members = useMembers(session)
   const path = parsePath(useRoute().query['path'])
   const href = hrefOfPath(root, path)
   const find = useMemo(() => itemFinder(session.client, root), [session, root])
@@ -94,12 +98,7 @@ export function PinContent ({ session, pin, statuses }: PinContentProps): JSX.El
           {folder !== undefined && <Stepper root={root} folderPath={folderPath} folder={folder} name={name} />}
         </div>
       )}
-      {loaded.kind === 'loading' && (
-        <Searching
-          key={href}
-          tally={statuses.kind === 'loaded' ? tallyOfPin(pin, statuses.value, members) : undefined}
-        />
-      )}
+      {loaded.kind === 'loading' && <Searching key={href} session={session} pin={pin} statuses={statuses} />}
       {loaded.kind === 'failed' && (
         <ErrorState title="Could not load the content" error={loaded.error} onRetry={reload} />
       )}

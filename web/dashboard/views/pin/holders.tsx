@@ -4,9 +4,8 @@ import type { PinInfoShort } from '../../../../src/pin/pin-info.ts'
 import type { Pin } from '../../../../src/pin/pin.ts'
 import { isEverywhere } from '../../../../src/pin/pin.ts'
 import type { PinProgress } from '../../../../src/tracker/tracker.ts'
-import type { Tally } from '../../copies.ts'
-import { kindOf, sharingHosts, tallyOf, wantedOf } from '../../copies.ts'
-import { assessStatuses } from '../../pin-list/assess-statuses.ts'
+import { type Copies, copiesOf, sharingHosts } from '../../copies.ts'
+import { pinListOf } from '../../pin-list/pin-list.ts'
 import { explainError } from '../../problem.ts'
 import type { Members } from '../../session/members.ts'
 import type { Session } from '../../session/session.ts'
@@ -26,8 +25,10 @@ import {
   StatusBadge,
   Table,
   Tag,
+  useChanges,
   useMembers
 } from '../../ui/index.ts'
+import { toneOf } from '../../ui/status.tsx'
 import { labelOf } from '../pins/row-text.ts'
 import type { Statuses } from './details.ts'
 
@@ -90,10 +91,12 @@ const columns: ReadonlyArray<Column<Row>> = [
   }
 ]
 
-const order: ReadonlyArray<keyof Tally> = ['failed', 'unreachable', 'busy', 'durable', 'tabs']
+/** Sorts the servers that need attention first, and tabs and peers without the pin last. */
 function rankOf ({ info, isTab, isUnreachable }: Row): number {
-  const kind = info === undefined ? 'unreachable' : kindOf(info.status, { isTab, isSilent: isUnreachable })
-  return kind === undefined ? order.length : order.indexOf(kind)
+  if (info === undefined || isUnreachable) return 1
+  const tone = toneOf(info.status)
+  if (isTab) return tone === 'good' ? 4 : 5
+  return { bad: 0, busy: 2, good: 3, idle: 5 }[tone]
 }
 
 /**
@@ -133,11 +136,29 @@ function ProgressLine ({ progress }: { readonly progress: PinProgress }): JSX.El
   )
 }
 
-const copiesWanted = (pin: Pin): number => isEverywhere(pin) ? -1 : pin.allocations.length
+/** Returns the copies of a pin, or undefined until its statuses are loaded. */
+export function useCopies (session: Session, pin: Pin, statuses: Loaded<Statuses>): Copies | undefined {
+  const members = useMembers(session)
+  const { inventory } = useChanges(pinListOf(session))
+  const reported = inventory.isUnavailable ? undefined : inventory.health.get(pin.cid.toString())
+  return statuses.kind === 'loaded' ? copiesOf(pin, statuses.value, members, reported) : undefined
+}
 
-/** Counts a pin's copies by status. */
-export const tallyOfPin = (pin: Pin, statuses: Statuses, members: Members): Tally =>
-  tallyOf(statuses, copiesWanted(pin), members)
+function Summary (counts: Copies): JSX.Element {
+  const { state, copies, expected, unreachable, tabs } = counts
+  const [tone, label] = labelOf(counts)
+  return (
+    <p class="num">
+      <Badge tone={tone}>{label}:</Badge>{' '}
+      <span role="status">
+        <strong>{copies} of {expected}</strong> durable {expected === 1 ? 'copy' : 'copies'}
+        {state === 'unknown' && ' confirmed'}
+        {unreachable > 0 && <span>, {unreachable} unreachable</span>}
+        {tabs > 0 && <span class="muted">, plus {plural(tabs, 'browser tab')}</span>}
+      </span>
+    </p>
+  )
+}
 
 export interface PinHoldersProps {
   readonly session: Session
@@ -149,6 +170,7 @@ export interface PinHoldersProps {
 
 export function PinHolders ({ session, pin, statuses, progress, onRetry }: PinHoldersProps): JSX.Element {
   const members = useMembers(session)
+  const copies = useCopies(session, pin, statuses)
   if (statuses.kind === 'loading') {
     return (
       <Panel title="Status by peer">
@@ -164,28 +186,11 @@ export function PinHolders ({ session, pin, statuses, progress, onRetry }: PinHo
     )
   }
   const rows = rowsOf(pin, statuses.value, members)
-  const { durable, tabs, unreachable } = tallyOfPin(pin, statuses.value, members)
   const hasAttempts = rows.some(({ info }) => info !== undefined && info.attemptCount > 0)
   const shown = columns.filter(({ key }) => key !== 'attempts' || hasAttempts)
   const sharing = sharingHosts(statuses.value, members)
-  const layout = { minimum: pin.replicationFactorMin, holders: pin.allocations.map(String) }
-  const [tone, state] = labelOf(assessStatuses(layout, statuses.value, members))
-  const all = wantedOf(copiesWanted(pin), members)
   return (
-    <Panel
-      title="Status by peer"
-      aside={
-        <p class="num">
-          {/* The statuses of a sharded file say nothing about its shards. */}
-          {pin.type !== 'meta-pin' && <Badge tone={tone}>{state}:</Badge>}{' '}
-          <span role="status">
-            <strong>{durable} of {all}</strong> durable {all === 1 ? 'copy' : 'copies'}
-            {unreachable > 0 && <span>, {unreachable} unreachable</span>}
-            {tabs > 0 && <span class="muted">, plus {plural(tabs, 'browser tab')}</span>}
-          </span>
-        </p>
-      }
-    >
+    <Panel title="Status by peer" aside={copies && <Summary {...copies} />}>
       {progress !== undefined && <ProgressLine progress={progress} />}
       <Table caption="Pin status on each peer" columns={shown} rows={rows} keyOf={({ peer }) => peer} />
       {sharing.map((peers) => (
