@@ -1,17 +1,13 @@
 /** Chooses the holders of a pin whose replication factors change. */
 import type { PeerId } from '@libp2p/interface'
-import { Mutex } from '../../async/mutex.ts'
 import { shuffled } from '../../collections/shuffle.ts'
 import type { AbortOptions } from '../../component.ts'
 import { candidatesIn, candidatesText, PinRefusedError } from '../../errors.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { isEverywhere } from '../../pin/pin.ts'
 import type { PinEditorComponents } from '../components.ts'
+import { HolderQueries } from '../holders/holder-queries.ts'
 import { awaitConfirmation, Holders } from '../holders/holders.ts'
-import { MemberVersions } from '../members/versions.ts'
-import { type LostPeers, StatusQueries } from '../status/status-queries.ts'
-
-const queryBatchSize = 100
 
 const hasSameFactors = (before: Pin, after: Pin): boolean =>
   before.replicationFactorMin === after.replicationFactorMin
@@ -25,33 +21,29 @@ export const losesHolders = (before: Pin, after: Pin): boolean =>
 /** Serves one request. A peer that fails to respond is not queried again during that request. */
 export class HolderChoice {
   readonly #components: PinEditorComponents
-  readonly #queries: StatusQueries
+  readonly #queries: HolderQueries
   readonly #holders: Holders
-  readonly #lost: LostPeers = new Map()
-  readonly #mutex = new Mutex()
 
   constructor (components: PinEditorComponents) {
     this.#components = components
     this.#holders = new Holders(components)
-    this.#queries = new StatusQueries(components, new MemberVersions(components))
+    this.#queries = new HolderQueries(components, 'pinned')
   }
 
   /** Returns the servers that report `pinned` for each of the pins, and that may hold allocations. */
   async confirmed (pins: readonly Pin[], options: AbortOptions): Promise<ReadonlyMap<Pin, readonly PeerId[]>> {
-    const { monitor, isEligible } = this.#components
-    const confirmed = new Map<Pin, readonly PeerId[]>()
-    for (let at = 0; at < pins.length; at += queryBatchSize) {
-      const batch = pins.slice(at, at + queryBatchSize)
-      const cids = batch.map(({ cid }) => cid)
-      const infos = await this.#mutex.run(async () => await this.#queries.many(cids, options, this.#lost))
-      const servers = (await this.#queries.members()).filter((peer) =>
-        isEligible(peer) && monitor.latestPing(peer)?.light !== true
-      )
-      for (const [index, pin] of batch.entries()) {
-        confirmed.set(pin, servers.filter((peer) => infos[index]?.peerMap.get(peer.toString())?.status === 'pinned'))
-      }
-    }
-    return confirmed
+    const { monitor, consensus, isEligible } = this.#components
+    if (pins.length === 0) return new Map()
+    const servers = (await consensus.peerset.peers()).filter((peer) =>
+      isEligible(peer) && monitor.latestPing(peer)?.light !== true
+    )
+    const ids = new Set(servers.map(String))
+    const holdersOf = (pin: Pin): readonly PeerId[] =>
+      isEverywhere(pin) ? servers : pin.allocations.filter((peer) => ids.has(peer.toString()))
+    const copies = await this.#queries.copies(pins, holdersOf, options)
+    return new Map(
+      [...copies].map(([pin, each]) => [pin, each.flatMap(({ peer, state }) => state === 'present' ? peer : [])])
+    )
   }
 
   /** Returns the allocations for `after`. Throws if too few peers qualify, or if the content could be lost. */

@@ -86,8 +86,10 @@ class EditRequest {
           before,
           after: { ...after, allocations: this.#holders.allocations(before, after, confirmed.get(before)) }
         }))
-        if (!dryRun) { for (const change of changes) await this.#holders.protect(change, { signal }) }
-        if (!dryRun) await writeAll(this.#components, changes, { signal })
+        if (!dryRun) {
+          for (const change of changes) await this.#holders.protect(change, { signal })
+          await writeAll(this.#components, changes, { signal })
+        }
         return { root: changes.find(({ before }) => before === root)?.after ?? root, changes }
       } catch (error) {
         return failure(root.cid, error)

@@ -9,10 +9,11 @@ import { isEverywhere } from '../../pin/pin.ts'
 import { meets } from '../../pin/selection.ts'
 import { unshared } from '../../pin/sharing.ts'
 import type { PinEditorComponents } from '../components.ts'
+import { type Copy, HolderQueries } from '../holders/holder-queries.ts'
+import { Holders } from '../holders/holders.ts'
 import { partsOf } from '../pins/shards.ts'
 import { catchUp, distinct, failure, inChunks, writeAll } from './bulk.ts'
 import type { RemovalLog } from './removal-log.ts'
-import { ContentQueries, type Copy } from './stored-content.ts'
 
 type Components = PinEditorComponents & { readonly removals: RemovalLog }
 
@@ -65,12 +66,12 @@ function contentOf (parts: ReadonlyArray<readonly Copy[]>): ContentState {
 class RestoreRequest {
   readonly #components: Components
   readonly #options: RestoreOptions
-  readonly #queries: ContentQueries
+  readonly #queries: HolderQueries
 
   constructor (components: Components, options: RestoreOptions) {
     this.#components = components
     this.#options = options
-    this.#queries = new ContentQueries(components)
+    this.#queries = new HolderQueries(components, 'stored')
   }
 
   async run (targets: ReadonlyArray<CID | RemovedPin>): Promise<readonly RestoreResult[]> {
@@ -82,8 +83,10 @@ class RestoreRequest {
       )
     )
     const hasContent = ({ type }: Pin): boolean => type !== 'meta-pin'
+    const servers = new Holders(this.#components).servers()
     const copies = await this.#queries.copies(
       plans.flatMap((plan) => 'pins' in plan ? plan.pins.filter(hasContent) : []),
+      (pin) => isEverywhere(pin) ? servers : pin.allocations,
       { signal }
     )
     const results = await Promise.all(plans.map(async (plan): Promise<RestoreResult> => {

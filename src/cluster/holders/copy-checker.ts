@@ -51,13 +51,16 @@ export class CopyChecker implements Startable {
   }
 
   async start (): Promise<void> {
-    this.#unsubscribe = this.#components.tracker.onChange(({ cid, status }, progress) => {
+    const { connector, tracker } = this.#components
+    // The embedded store hashes every block that it reads. kubo does not hash the blocks that it already has.
+    const hashesOnFetch = connector.markLost !== undefined
+    this.#unsubscribe = tracker.onChange(({ cid, status }, progress) => {
       const key = cid.toString()
       if (progress !== undefined) this.#fetching.set(key, true)
       // A change of the pin's options passes through these statuses without touching a block.
       if (status === 'pinning' || status === 'pin_queued') return
       if (status !== 'pinned') this.#discard(key)
-      else if (this.#fetching.has(key)) this.#record(key, true)
+      else if (this.#fetching.has(key)) this.#record(key, hashesOnFetch)
       this.#fetching.delete(key)
     })
   }

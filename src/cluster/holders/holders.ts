@@ -36,8 +36,8 @@ export interface Confirmation {
 export interface ConfirmOptions extends AbortOptions {
   /** The monotonic time from which evidence counts. @default the first of consecutive calls for this CID */
   readonly since?: number | undefined
-  /** Returns true for a holder whose status is enough. @default only those that cannot check their blocks */
-  readonly isExempt?: ((peer: PeerId) => boolean) | undefined
+  /** Accepts the status `pinned` also from holders that can check their blocks. @default false */
+  readonly byStatus?: boolean | undefined
 }
 
 /**
@@ -47,7 +47,9 @@ export interface ConfirmOptions extends AbortOptions {
 const failureBackoff = 60_000
 const maxPeers = 4096
 /** Maximum number of servers that are asked about a pin with replication factor -1. */
-export const maxServers = 16
+const maxServers = 16
+/** The number of those that stay the same between calls. The others are a random sample, so each gets its turn. */
+const steadyServers = 8
 /** Calls for a CID count as consecutive if they are at most this many ms further apart than the wait has lasted. */
 const pollSlack = 300_000
 const refuses = 'refuses status requests from this peer'
@@ -60,9 +62,11 @@ export class Holders {
   /** The first and the last call for each CID whose checks are running. */
   readonly #waits = new LruMap<string, { readonly first: number, readonly last: number }>(10_000)
   /** The order in which servers are asked. It stays the same, so that repeated calls wait for the same check. */
-  #servers: readonly string[] = []
+  readonly #order: { ids: readonly string[] }
 
-  constructor (components: Components) {
+  /** With `parent`, asks servers in the same order as that instance, but does not inherit its failed requests. */
+  constructor (components: Components, parent?: Holders) {
+    this.#order = parent === undefined ? { ids: [] } : parent.#order
     this.#components = components
   }
 
@@ -78,18 +82,18 @@ export class Holders {
       monitor.latestValid('ping').filter(({ peer }) => monitor.latestPing(peer)?.light !== true)
         .map(({ peer }) => [peer.toString(), peer])
     )
-    this.#servers = [
-      ...new Set([...this.#servers.filter((id) => online.has(id)), ...shuffled([...online.keys()], random)])
-    ]
+    const order = this.#order
+    order.ids = [...new Set([...order.ids.filter((id) => online.has(id)), ...shuffled([...online.keys()], random)])]
     const isPartial = (peer: PeerId): number => Number(monitor.latestPing(peer)?.partial === true)
-    return this.#servers.flatMap((id) => online.get(id) ?? []).filter(isWanted)
-      .sort((one, other) => isPartial(one) - isPartial(other)).slice(0, maxServers)
+    const servers = order.ids.flatMap((id) => online.get(id) ?? []).filter(isWanted)
+      .sort((one, other) => isPartial(one) - isPartial(other))
+    return [...servers.splice(0, steadyServers), ...shuffled(servers, random)].slice(0, maxServers)
   }
 
   /**
    * Returns the reason why this peer must keep content that it should not store, or undefined once other peers have
-   * confirmed the pin's minimum. For a copy on which the cluster never relied, it is also enough that a server without a
-   * storage budget refuses to tell, as a Go peer does with its followers.
+   * confirmed the pin's minimum. For a copy on which the cluster never relied, it is also enough that a server without
+   * a storage budget refuses to tell, as a Go peer does with its followers.
    */
   async reasonToRetain (pin: Pin, options: AbortOptions, isSpare = false): Promise<string | undefined> {
     const isAll = isEverywhere(pin)
@@ -113,30 +117,33 @@ export class Holders {
     cid: CID,
     holders: readonly PeerId[],
     needed: number,
-    { since, isExempt, signal }: ConfirmOptions
+    { since, byStatus, signal }: ConfirmOptions
   ): Promise<Confirmation> {
     const { clock } = this.#components
     const [key, last] = [cid.toString(), monotonicTime(clock)]
     const wait = this.#waits.get(key)
     const first = wait !== undefined && last - wait.last <= wait.last - wait.first + pollSlack ? wait.first : last
     const problems: string[] = []
-    let [confirmed, checking, bytes, isHashing] = [0, 0, 0, false]
+    let [confirmed, checking, bytes] = [0, 0, 0]
     let hashedBy: PeerId | undefined
     for (const peer of holders.toSorted((one, other) => Number(this.verifies(other)) - Number(this.verifies(one)))) {
       if (confirmed + checking >= needed) break
       const maxAge = Math.ceil(monotonicTime(clock) - (since ?? first) + confirmationLifetime)
-      const request = { cid, hash: hashedBy === undefined && !isHashing, maxAge }
-      const copy = await this.#query(peer, request, this.verifies(peer) && isExempt?.(peer) !== true, { signal })
+      const request = { cid, hash: hashedBy === undefined && checking === 0, maxAge }
+      const copy = await this.#query(peer, request, this.verifies(peer) && byStatus !== true, { signal })
       if ('unknown' in copy) problems.push(`${peer.toString()} ${copy.unknown}`)
       else if (copy.state === 'checking') {
         checking++
         bytes += copy.bytes
-        isHashing = true
         problems.push(`${peer.toString()} is checking its blocks, and has read ${copy.bytes} bytes`)
       } else if (['hashed', 'complete', 'pinned'].includes(copy.state)) {
         confirmed++
         if (copy.state === 'hashed') hashedBy ??= peer
       } else problems.push(`${peer.toString()} has not pinned it`)
+      // A server from the random sample has the pin, so ask it first from now on.
+      if (needed === 1 && confirmed + checking > 0 && holders.indexOf(peer) >= steadyServers) {
+        this.#order.ids = [...new Set([peer.toString(), ...this.#order.ids])]
+      }
     }
     const isChecking = checking > 0 && confirmed + checking >= needed
     if (isChecking) this.#waits.set(key, { first, last })

@@ -28,6 +28,17 @@ const spaceError = /store is full|no space left|not enough space|disk quota exce
 /** A peer with a storage budget reports `remote` for a pin with factor -1 that it has skipped. */
 const isSkipped = ({ status, allocations }: PinInfo): boolean => status === 'remote' && allocations.length === 0
 
+/** Yields a peer's status of each CID, in order. Go peers, whose pings have no instance ID, take one CID per call. */
+export const requestStatuses = (
+  { rpc, monitor }: Pick<Components, 'rpc' | 'monitor'>,
+  peer: PeerId,
+  cids: readonly CID[],
+  options: AbortOptions
+): AsyncIterable<PinInfo> =>
+  monitor.latestPing(peer)?.instance === undefined
+    ? mapInOrder(cids, async (cid) => await rpc.call(peer, 'PinTracker.Status', cid, options))
+    : rpc.stream(peer, 'PinTracker.StatusMany', cids, options)
+
 export function statusRequests ({ rpc, monitor, consensus, clock, log }: Components): StatusRequests {
   const statusOf = (info: PinInfo, peer: PeerId): HolderStatus => {
     const { cid, allocations, created, status, error, timestamp, blocks } = info
@@ -75,12 +86,10 @@ export function statusRequests ({ rpc, monitor, consensus, clock, log }: Compone
         for await (const info of infos) if (matchesFilter(info.status, filter) || isSkipped(info)) yield info
       }),
     statuses: async (id, texts, options) =>
-      await collect(id, options, (peer, limited) => {
-        const cids = texts.map((text) => CID.parse(text))
-        // Go peers, whose pings have no instance ID, accept only one CID per call.
-        return monitor.latestPing(peer)?.instance === undefined
-          ? mapInOrder(cids, async (cid) => await rpc.call(peer, 'PinTracker.Status', cid, limited))
-          : rpc.stream(peer, 'PinTracker.StatusMany', cids, limited)
-      })
+      await collect(
+        id,
+        options,
+        (peer, limited) => requestStatuses({ rpc, monitor }, peer, texts.map((text) => CID.parse(text)), limited)
+      )
   }
 }

@@ -19,18 +19,20 @@ export async function heldVersion (
 /**
  * Changes the status of a pin in which a check has found a bad block. The embedded store then fetches the pin again,
  * and with kubo it goes to `pin_error`. Returns false, and does nothing, if the pin was removed during the check.
+ * `isFirst` is false for further bad blocks of the same check, which do not queue the pin again.
  */
 export async function reportDamage (
   components: Components,
   pin: Pin,
   block: CID,
-  options: AbortOptions
+  options: AbortOptions,
+  isFirst = true
 ): Promise<boolean> {
   const { connector, tracker } = components
   const current = await heldVersion(components, pin, options)
   if (current === undefined) return false
   await connector.markLost?.(pin.cid, block)
   connector.markDamaged?.(pin.cid, block)
-  if (connector.markDamaged !== undefined) tracker.track(current)
+  if (isFirst && connector.markDamaged !== undefined) tracker.track(current)
   return true
 }

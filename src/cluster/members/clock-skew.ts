@@ -39,7 +39,8 @@ export function clockLead (components: Components): number | undefined {
 
 /** Returns the trusted peers whose clocks agree with this peer's, unless this peer's clock is ahead of most. */
 export function agreeingPeers (components: Components): readonly PeerId[] {
-  const clocks = clockLead(components) === 0 ? clocksOf(components)?.clocks ?? [] : []
+  const { clocks, median } = clocksOf(components) ?? { clocks: [], median: 0 }
+  if (-median > tolerance) return []
   return clocks.flatMap(({ peer, ahead }) => Math.abs(ahead) <= tolerance && !peer.equals(components.self) ? peer : [])
 }
 

@@ -38,6 +38,8 @@ export type MembersComponents =
 const prefix = '/member/'
 /** Interval in ms at which the member list is updated from the peers' pings. */
 const pollInterval = 1_000
+/** Number of polls after which a failed load of the stored members is retried. */
+const pollsPerLoad = 60
 /** Number of ping intervals to wait for a previously known peer before marking it as `silent` (unresponsive). */
 const awaitedPings = 3
 /** Time in ms to wait for a disconnected peer to reconnect before checking whether it is still alive. */
@@ -70,8 +72,8 @@ export class Members {
   }
 
   /**
-   * Returns true if this peer may act on its system time: it hears a trusted server whose clock agrees, it knows no such
-   * server, or it has run alone for a week. A peer that boots without a network may have any time.
+   * Returns true if this peer may act on its system time: it hears a trusted server whose clock agrees, it knows no
+   * such server, or it has run alone for a week. A peer that boots without a network may have any time.
    */
   isClockReliable (): boolean {
     const { monitor, clock } = this.#components
@@ -107,8 +109,11 @@ export class Members {
     const onError = (error: unknown): void => {
       log.warn('failed to update the list of peers:', errorText(error))
     }
-    await this.#load({ signal }).then(() => this.#isLoaded = true, onError)
+    const load = async (): Promise<unknown> => await this.#load({ signal }).then(() => this.#isLoaded = true, onError)
+    await load()
+    let polls = 0
     await every(clock, pollInterval, async (options) => {
+      if (!this.#isLoaded && ++polls % pollsPerLoad === 0) await load()
       await this.refresh(options)
     }, { signal, onError })
   }

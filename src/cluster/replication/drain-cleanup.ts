@@ -4,7 +4,7 @@ import { type AbortOptions, timeSince } from '../../component.ts'
 import { isSynchronized } from '../../records/progress.ts'
 import { timingFor } from '../../replication/timing.ts'
 import type { Members } from '../members/members.ts'
-import type { DrainRecords, KnownRecord } from './drain-records.ts'
+import { type DrainRecords, isRemoval, type KnownRecord } from './drain-records.ts'
 import { DrainSurvey, type SurveyComponents } from './drain-survey.ts'
 
 interface Components extends SurveyComponents {
@@ -29,10 +29,12 @@ export class DrainCleanup {
 
   async run (options: AbortOptions): Promise<void> {
     const { membership, consensus } = this.#components
-    const silent = membership.all().filter(({ state }) => state === 'silent')
-    for (const record of this.#records.all()) {
-      const isRemoved = consensus.name === 'crdt' && record.state !== 'draining' && record.state !== 'ended'
-      if (isRemoved && silent.some(({ id }) => id.equals(record.peer))) await membership.forget(record.peer, options)
+    const members = new Map(membership.all().map((member) => [member.id.toString(), member]))
+    for (const record of consensus.name === 'crdt' ? this.#records.all().filter(isRemoval) : []) {
+      const { state, lastSeen = 0 } = members.get(record.peer.toString()) ?? {}
+      // A `gone` peer can receive pins as soon as it sends a ping, so its next outage must raise an alert.
+      if (record.state === 'gone' && lastSeen > record.learnedAt) await this.#rejoined(record)
+      else if (state === 'silent') await membership.forget(record.peer, options)
     }
     if (!isSynchronized(consensus.progress())) return
     for (const record of this.#records.all()) {
@@ -42,7 +44,7 @@ export class DrainCleanup {
   }
 
   async #check (record: KnownRecord, options: AbortOptions): Promise<void> {
-    const { self, membership, clock, log, consensus: { peerset: { has } } } = this.#components
+    const { self, membership, clock, consensus: { peerset: { has } } } = this.#components
     const { peer, state, time, learnedAt } = record
     const settling = settlingPings * this.#components.options.monitorPingInterval
     const member = membership.all().find(({ id }) => id.equals(peer))
@@ -55,11 +57,15 @@ export class DrainCleanup {
     if (member?.state === 'present') {
       this.#gone.delete(record)
       if (state === 'leaving' || (member.lastSeen ?? 0) - learnedAt < settling) return
-      log.info(`the removed peer ${peer.toString()} has joined again, so it is no longer drained`)
-      return await this.#records.set(peer, 'ended', record)
+      return await this.#rejoined(record)
     }
     if (state === 'gone' || await this.#isNeeded(record, settling, options)) return
     await this.#records.set(peer, has === undefined ? 'gone' : 'ended', record)
+  }
+
+  async #rejoined (record: KnownRecord): Promise<void> {
+    this.#components.log.info(`the removed peer ${record.peer.toString()} has joined again, so it is no longer drained`)
+    await this.#records.set(record.peer, 'ended', record)
   }
 
   /** Returns false once the peer has been gone for `settling` ms, and no pin names it. */

@@ -8,8 +8,8 @@ import type { DrainRecord } from '../../rpc/methods.ts'
 import type { Store } from '../../store/store.ts'
 
 /**
- * The states of a record. The peer is draining in all of them except `gone` and `ended`. Between records with the same time, the
- * later state wins.
+ * The states of a record. The peer is draining in all of them except `gone` and `ended`. Between records with the
+ * same time, the later state wins.
  * - `draining`: an operator started a drain.
  * - `leaving`: the peer was removed from a CRDT cluster, but is a member until it stops.
  * - `removed`: the peer was removed, and pins may still name it.
@@ -25,6 +25,8 @@ export interface KnownRecord extends DrainRecord {
   /** When this process learned of the record, by the local clock. */
   readonly learnedAt: number
 }
+
+export const isRemoval = ({ state }: KnownRecord): boolean => state !== 'draining' && state !== 'ended'
 
 export interface DrainRecordsComponents {
   /** If omitted, the records are lost on restart. */

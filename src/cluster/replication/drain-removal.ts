@@ -40,9 +40,7 @@ async function firstCids (pins: AsyncIterable<Pick<BlockedPin, 'cid'>> | readonl
   return cids.join(', ')
 }
 
-/**
- * Has other servers hash their copies of what the peer holds, and returns the first pins for which that failed.
- */
+/** Has other servers hash their copies of the peer's pins. Returns a few of the pins that have no other intact copy. */
 async function lastAfterChecks (
   components: DrainRemovalComponents,
   peer: PeerId,
@@ -72,7 +70,20 @@ export async function requireOtherReplicas (
 ): Promise<void> {
   const survey = new DrainSurvey(components, peer, options)
   if (!await survey.isRunning()) return
-  const last = await firstCids(byStatus ? survey.lastReplicas() : await lastAfterChecks(components, peer, options))
+  await refuseIfAny(
+    components,
+    peer,
+    byStatus ? survey.lastReplicas() : await lastAfterChecks(components, peer, options)
+  )
+}
+
+/** Rejects unless `lastReplicas` is empty. */
+async function refuseIfAny (
+  components: DrainRemovalComponents,
+  peer: PeerId,
+  lastReplicas: AsyncIterable<BlockedPin> | readonly BlockedPin[]
+): Promise<void> {
+  const last = await firstCids(lastReplicas)
   if (last === '') return
   const id = peer.toString()
   const remedy = components.repairs()
@@ -107,7 +118,7 @@ export async function removeSafely (
         `peer ${id} is running and still holds ${allocated}. Run "peers drain --wait ${id}" first. To remove the peer now, at the risk of losing content, use "peers rm --force"`
       )
     }
-    await requireOtherReplicas(components, peer, options)
+    await refuseIfAny(components, peer, await lastAfterChecks(components, peer, options))
   }
   if (consensus.name === 'crdt') {
     const member = membership.all().find((each) => each.id.equals(peer))

@@ -19,6 +19,8 @@ export interface DrainStatus {
   readonly draining: boolean
   /** True if the peer is draining, no pin names it, and `unconfirmed` is 0. */
   readonly complete: boolean
+  /** True if the peer was removed. With CRDT, it remains a member until it stops. */
+  readonly removed?: boolean | undefined
   /** True if the peer responds to requests. */
   readonly online: boolean
   /** The active reconciler. Without one, no pin is moved. */

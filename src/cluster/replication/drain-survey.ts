@@ -2,14 +2,13 @@
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import { mapInOrder } from '../../async/concurrently.ts'
-import { within } from '../../async/signals.ts'
 import { type AbortOptions, monotonicTime } from '../../component.ts'
 import type { PinJson } from '../../pin/pin-json.ts'
 import { needsReplicas } from '../../replication/scanner.ts'
-import { responseTimeout } from '../../rpc/rpc.ts'
 import { timedCall } from '../../rpc/timed-call.ts'
 import type { PeerContext } from '../components.ts'
-import { Holders, maxServers } from '../holders/holders.ts'
+import { retainedBy } from '../holders/holder-queries.ts'
+import { Holders } from '../holders/holders.ts'
 import type { Members } from '../members/members.ts'
 import type { BlockedPin } from './drain-status.ts'
 
@@ -61,7 +60,7 @@ export class DrainSurvey {
     this.#peer = peer
     this.#id = peer.toString()
     this.#options = options
-    this.holders = new Holders(components)
+    this.holders = new Holders(components, components.holders)
     this.#online = new Map(components.monitor.latestValid('ping').map((ping) => [ping.peer.toString(), ping.peer]))
   }
 
@@ -135,8 +134,8 @@ export class DrainSurvey {
       [...ids].flatMap((id) => id === this.#id || ignored.has(id) ? [] : this.#online.get(id) ?? [])
     const isOther = (peer: PeerId): boolean => others([peer.toString()]).length > 0
     const servers = [true, false].flatMap((isTrusted) =>
-      this.#components.holders.servers((peer) => isOther(peer) && trust.isTrusted(peer) === isTrusted)
-    ).slice(0, maxServers)
+      this.holders.servers((peer) => isOther(peer) && trust.isTrusted(peer) === isTrusted)
+    )
     for await (const pins of this.#pins()) {
       for (const { cid, allocations, replication_factor_max: max } of pins) {
         if (max < 0) yield { cid, others: servers, reason: 'no other server confirms this pin with factor -1' }
@@ -159,17 +158,11 @@ export class DrainSurvey {
 
   /** Returns the retained copies of the peer. A peer without the method has none. */
   async #retained (): Promise<readonly CID[]> {
-    const { rpc, clock } = this.#components
-    const cids: CID[] = []
-    if (!await this.isRunning()) return cids
-    try {
-      await within(clock, responseTimeout, this.#options, async (limited) => {
-        for await (const cid of rpc.stream(this.#peer, 'PinTracker.Retained', [], limited)) cids.push(cid)
-      })
-    } catch (error) {
+    if (!await this.isRunning()) return []
+    return await retainedBy(this.#components, this.#peer, this.#options).catch((error: unknown) => {
       if (!isResponse(error)) throw error
-    }
-    return cids
+      return []
+    })
   }
 
   /** Returns true unless a holder that has hashed the pin still has it, or the peer itself lacks it. */
@@ -179,7 +172,7 @@ export class DrainSurvey {
   }
 
   async #isPinnedBy (cid: string, peers: readonly PeerId[]): Promise<boolean> {
-    return (await this.holders.confirm(CID.parse(cid), peers, 1, { ...this.#options, isExempt: () => true })).isEnough
+    return (await this.holders.confirm(CID.parse(cid), peers, 1, { ...this.#options, byStatus: true })).isEnough
   }
 
   async #reasonToKeep (copy: Copy, evidence: Evidence | undefined): Promise<string | undefined> {
@@ -196,8 +189,8 @@ export class DrainSurvey {
   }
 
   /**
-   * Asks for evidence until that has taken a few seconds in total. Pins that keep arriving thus need no further round of
-   * checks, which would never end.
+   * Asks for evidence until that has taken a few seconds in total. Pins that keep arriving thus need no further round
+   * of checks, which would never end.
    */
   async #checkNow ({ cid, others, reason }: Copy, { since, add }: Evidence): Promise<string | undefined> {
     const { clock } = this.#components

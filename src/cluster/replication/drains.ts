@@ -14,7 +14,7 @@ import type { Members } from '../members/members.ts'
 import { DrainCleanup } from './drain-cleanup.ts'
 import { DrainEvidence } from './drain-evidence.ts'
 import { DrainExchange } from './drain-exchange.ts'
-import { DrainRecords, type DrainState } from './drain-records.ts'
+import { DrainRecords, type DrainState, isRemoval } from './drain-records.ts'
 import {
   afterRemoval,
   DrainRefusedError,
@@ -164,6 +164,7 @@ export class Drains implements Startable {
       verification: evidence?.progress,
       statusOnly: draining && allocated === 0 ? survey.statusOnly : evidence?.statusOnly ?? 0,
       hasGap,
+      ...this.#records.all().some((record) => record.peer.equals(peer) && isRemoval(record)) && { removed: true },
       peer: peer.toString(),
       draining,
       // Missing parts of the pinset may name the peer.
@@ -183,8 +184,8 @@ export class Drains implements Startable {
   }
 
   /**
-   * Runs `remove` when this peer leaves by itself. It cannot drain first or force the removal, so that is refused only for
-   * a last replica. The check relies on statuses and has a time limit, because a shutdown waits for it.
+   * Runs `remove` when this peer leaves by itself. It cannot drain first or force the removal, so that is refused only
+   * for a last replica. The check relies on statuses and has a time limit, because a shutdown waits for it.
    */
   async leave (remove: () => Promise<void>): Promise<void> {
     await this.#removeInTime(this.#components.self, remove, true)

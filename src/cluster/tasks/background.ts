@@ -238,7 +238,7 @@ export class Background implements Startable {
     } = this.#components
     const repeat = (
       name: string,
-      interval: number,
+      interval: number | (() => number),
       now: boolean,
       work: (options: AbortOptions) => Promise<void>
     ): void => {
@@ -266,6 +266,10 @@ export class Background implements Startable {
     }
     repeat('ping', options.monitorPingInterval, true, async (abort) => {
       await metrics.publishPing(abort)
+    })
+    // Announce a repaired disk without waiting for the next ping, because no pin can move to this peer until then.
+    repeat('storage check', () => metrics.isIpfsUp ? options.monitorPingInterval : 1000, false, async (abort) => {
+      if (await metrics.hasStorageAgain(abort)) await this.announce(abort)
     })
     repeat('trust check', options.monitorPingInterval, false, async () => await this.#components.acceptance.review())
     const duplicates = new DuplicateIdentityDetector(this.#components.context)

@@ -100,17 +100,19 @@ export class Maintenance {
   async syncState (options: AbortOptions = {}): Promise<void> {
     const { options: { followerMode }, consensus, clock, pipeline, members, acceptance, log } = this.#components
     this.#clocks.report()
+    // The whole run uses the time that is confirmed here, so a later jump of the clock expires nothing.
+    const now = clock.now()
     if (followerMode || !members.isClockReliable() || await acceptance.check() === 'refused') return
     await this.#exclusive(options, async () => {
       const isResponsible = await closestFor(this.#components)
       const { pinset, reconciliation } = consensus.log
-      for await (const { cid } of pinset.expired(clock.now(), options)) {
+      for await (const { cid } of pinset.expired(now, options)) {
         options.signal?.throwIfAborted()
         if (!isResponsible(cid)) continue
         try {
           // Read the pin again, because its expiry may have been extended while earlier pins were being unpinned.
           const pin = await pinset.get(cid, options)
-          if (pin?.expireAt === undefined || pin.expireAt > clock.now() || !members.isClockReliable()) continue
+          if (pin?.expireAt === undefined || pin.expireAt > Math.min(now, clock.now())) continue
           // Parts leave with their last root.
           if (pin.type === 'shard-pin' || pin.type === 'clusterdag-pin') continue
           // An edit that lost against a reconciler's write may have extended the expiry. Wait until it is restored.

@@ -83,6 +83,11 @@ export class MetricsPublisher {
     if (this.#isIpfsUp && !wasUp) this.#onIpfsBack?.()
   }
 
+  /** Checks a storage that has failed, and returns true if it works again. */
+  async hasStorageAgain (options: AbortOptions): Promise<boolean> {
+    return this.#storageFailure !== '' && await this.#hasStorage(options)
+  }
+
   /** Logs each new failure once. */
   async #hasStorage (options: AbortOptions): Promise<boolean> {
     const { connector, clock, log } = this.#components

@@ -171,7 +171,7 @@ export class Scrub implements Startable {
   async #report (pin: Pin, { block, error }: Damage): Promise<boolean> {
     const { measures, log } = this.#components
     const progress = this.#progress
-    const isHeld = await reportDamage(this.#components, pin, block, this.#options)
+    const isHeld = await reportDamage(this.#components, pin, block, this.#options, !progress.isPinDamaged)
     this.#step = undefined
     if (isHeld && !progress.isPinDamaged) {
       progress.isPinDamaged = true

@@ -75,9 +75,9 @@ describe('replication factors', () => {
     expect(new Set(results.map(({ pin }) => holdersOf(pin).join()))).toEqual(
       new Set([0, 1].map((at) => ids(cluster.at(at), cluster.at(2)).join()))
     )
-    // One request to each other peer covers all pins.
+    // One request to each holder, including a local call, covers all pins.
     expect([...calls.mock.calls, ...streams.mock.calls].map(([, name]) => name).filter((name) => /Status/.test(name)))
-      .toEqual(Array(3).fill('PinTracker.StatusMany'))
+      .toEqual(Array(4).fill('PinTracker.StatusMany'))
   })
 
   it.each([2, -1])('lowering from %i changes nothing without a confirmed holder', async (factor) => {

@@ -198,3 +198,19 @@ it('decodes stored peer records and tolerates corrupt ones', () => {
     if (read !== undefined) expect([typeof read.name, typeof read.isHolder]).toEqual(['string', 'boolean'])
   }
 })
+
+it('expires pins without a restart after it has failed to load its member records', async () => {
+  const store = new MemoryStore()
+  const entries = store.entries.bind(store)
+  const failing = vi.spyOn(store, 'entries').mockImplementation((range) => {
+    if (JSON.stringify(range).includes('/member/')) throw new Error('too many open files')
+    return entries(range)
+  })
+  const cluster = await runningCluster(1, { components: { store }, stateSyncInterval: 10_000 })
+  const { peer } = cluster.at(0)
+  await peer.pin(testCid(1), { expireAt: cluster.clock.now() + 5000 })
+  await cluster.clock.advance(100_000)
+  expect(peer.consensus.log.pinset.count()).toBe(1)
+  failing.mockRestore()
+  await cluster.until(() => expect(peer.consensus.log.pinset.count()).toBe(0), 100_000)
+})

@@ -71,6 +71,21 @@ describe('a drain', () => {
     expect(await drainsOf(a).status(c.id)).toMatchObject({ complete: true, unconfirmed: 0 })
   })
 
+  it('can use a server whose storage works again before its next regular ping', async () => {
+    const cluster = await runningCluster(2, { ...repairing, monitorPingInterval: 60_000 })
+    const [a, b] = [cluster.at(0), cluster.at(1)]
+    const { monitor } = (a.peer as ClusterPeer).context
+    const seen = (): unknown => [monitor.latestPing(b.id)?.storageFailed === true, a.peer.metrics('freespace').length]
+    const checkStorage = vi.fn<() => Promise<void>>().mockRejectedValue(new Error('the disk is missing'))
+    Object.assign(b.connector, { checkStorage }).fail('repoStat', new Error('the disk is missing'))
+    await cluster.clock.advance(130_000)
+    expect(seen()).toEqual([true, 1])
+    checkStorage.mockResolvedValue()
+    b.connector.fail('repoStat')
+    await cluster.clock.advance(2000)
+    expect(seen()).toEqual([false, 2])
+  })
+
   it('counts the pins whose holders all lack retention', async () => {
     const { a, b, c } = await three()
     await a.peer.pin(cid, heldBy(c.id))
@@ -137,6 +152,20 @@ describe('peers rm with CRDT', () => {
     await c.peer.stop()
     await cluster.until(() => expect([a, b].flatMap(drainingAt)).toEqual([]), 300_000)
     for (const { peer } of [a, b]) expect(peer.members?.()).toHaveLength(2)
+  })
+
+  it('does not forget a removed peer that has joined again briefly', async () => {
+    const { cluster, a, b, c } = await three()
+    const states = (): unknown => [a, b].map(({ peer }) => peer.members?.().find(({ id }) => id.equals(c.id))?.state)
+    cluster.network.partition([c.id])
+    await cluster.clock.advance(20_000)
+    await a.peer.peerRemove(c.id)
+    await cluster.until(() => expect(states()).toEqual([undefined, undefined]))
+    cluster.network.heal()
+    await cluster.until(() => expect(states()).toEqual(['present', 'present']))
+    cluster.network.partition([c.id])
+    await cluster.clock.advance(60_000)
+    expect(states()).toEqual(['silent', 'silent'])
   })
 
   it('with force, drains a running holder', async () => {

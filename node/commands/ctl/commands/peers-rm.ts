@@ -3,6 +3,8 @@ import { drainFromJson } from '../../../../src/api/json/drain.ts'
 import { memberFromJson } from '../../../../src/api/json/member.ts'
 import type { DrainStatus } from '../../../../src/cluster/replication/drain-status.ts'
 import { every, systemClock } from '../../../../src/component.ts'
+import { asObject, asText } from '../../../../src/encoding/go/json.ts'
+import { decodePingValue } from '../../../../src/monitor/ping-value.ts'
 import { command, type CtlContext, toggle } from '../command.ts'
 import { statusOnlyNote, verificationProgress } from '../format/drain.ts'
 import { parsePeer } from '../ids.ts'
@@ -34,6 +36,13 @@ async function withProgress (
   }
 }
 
+/** Returns true if a server is online that cannot check its blocks: a Go peer or an earlier release. */
+const hasStatusOnlyServers = async ({ client, signal }: CtlContext): Promise<boolean> =>
+  (await client.metrics('ping', { signal })).some((metric) => {
+    const { verifies, light } = decodePingValue(asText(asObject(metric, 'metric')['value'], 'value'))
+    return verifies !== true && light !== true
+  })
+
 export const peersRm = command({
   usage: '<peer ID>',
   description:
@@ -52,7 +61,10 @@ A running peer is refused if it holds the last replica of a pin or, with repair,
     const status = async (abort: AbortSignal | undefined): Promise<DrainStatus> =>
       drainFromJson(await client.peerDrainStatus(peer, { signal: abort }))
     await withProgress(context, status, client.peerRemove(peer, { signal, force: flags.force }))
-    if (!flags.force) err(await status(signal).then(statusOnlyNote, () => ''))
+    // The status costs a request for each pin, so skip it if there can be no note.
+    if (!flags.force && await hasStatusOnlyServers(context).catch(() => true)) {
+      err(await status(signal).then(statusOnlyNote, () => ''))
+    }
     // Only a CRDT peer, which lacks the Raft route, keeps running. Failures of these requests do not affect the result.
     const members = await client.raft({ signal }).then(() => [], async () => await client.members({ signal }))
       .catch(() => [])

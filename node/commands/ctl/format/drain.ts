@@ -1,12 +1,14 @@
 /** Formats the status of a drain as text. */
 import type { DrainStatus, Verification } from '../../../../src/cluster/replication/drain-status.ts'
 import { formatCount, humanBytes } from './humanize.ts'
-
-const pinCount = (count: number): string => `${formatCount(count)} ${count === 1 ? 'pin' : 'pins'}`
+import { pinCount } from './replication.ts'
 
 /** Remedies for the reasons why a pin is blocked, by the start of the reason. */
 const remedies: ReadonlyArray<readonly [string, string]> = [
-  ['no eligible peer', 'Add a peer, free up space on another one, or lower the replication factor of these pins.'],
+  [
+    'no eligible peer',
+    'Add a peer, fix one that "health problems" lists, free up space, or lower the replication factor of these pins.'
+  ],
   ['no source', 'No online holder has the content. Bring a holder back, add the content again, or unpin it.'],
   ['too many failed', 'Too many holders failed to store these pins. Check "status CID", and pin them again.'],
   ['no other server', 'Pins with factor -1 need another online server that has the content and is not draining.'],
@@ -57,7 +59,12 @@ export function formatBlocked ({ blocked, blockedPins }: DrainStatus): string {
 }
 
 export function formatDrain (status: DrainStatus, program: string): string {
-  const { peer, draining, complete, online } = status
+  const { peer, draining, complete, online, removed } = status
+  if (removed === true && (complete || !draining)) {
+    return `${peer} has been removed.${
+      online && draining ? ' It is drained, and leaves the cluster when you stop it.' : ''
+    }\n`
+  }
   if (!draining) return `${peer} is not draining.\n`
   if (complete) return `${peer} is drained. Remove it with "${program} peers rm ${peer}".\n`
   return `${peer} is ${online ? '' : 'offline and '}draining: ${drainProgress(status)}.\n${formatBlocked(status)}`

@@ -80,7 +80,9 @@ it('pin restore lists removed pins, and exits with 1 if content is missing', asy
   expect(await ctl('pin', 'restore', '--since', '1h')).toEqual({
     code: 1,
     out: `${one.toString()} | a/1 | content missing\n1 restored\n`,
-    error: 'error : not everything was restored: no former holder has the content of 1 pin\n'
+    error: expect.stringMatching(
+      /is back in the pinset.*Add the original files again.*\n.*content of 1 pin is missing\n$/
+    ) as string
   })
   expect(await ctl('pin', 'restore', String(one))).toMatchObject({ code: 0, out: '0 restored, 1 already pinned\n' })
 })

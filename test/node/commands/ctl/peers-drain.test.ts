@@ -29,7 +29,7 @@ it('starts, shows and cancels a drain, and exits with 0 after --wait only if it 
     'ID is draining: 1 pin left to move, 1 blocked.',
     'Blocked pins:',
     '  CID | no eligible peer',
-    'Add a peer, free up space on another one, or lower the replication factor of these pins.\n'
+    'Add a peer, fix one that "health problems" lists, free up space, or lower the replication factor of these pins.\n'
   ].join('\n'))
 
   await a.peer.unpin(testCid(1))

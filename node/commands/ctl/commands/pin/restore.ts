@@ -11,6 +11,13 @@ import { filterFlags, filterOf } from '../../selection.ts'
 const formatRemoved = ({ cid, name, removed_at: time }: JsonObject): string =>
   `${asText(cid, 'cid')} | ${asText(name, 'name')} | Removed: ${asText(time, 'removed_at').slice(0, 19)}Z\n`
 
+const missingNote = (dryRun: boolean): string =>
+  `A pin marked "content missing" ${
+    dryRun ? 'would be' : 'is'
+  } back in the pinset, but no former holder has all of its blocks, `
+  + 'usually because of a garbage collection. It stays unreadable unless another IPFS node provides them. '
+  + `Add the original files again${dryRun ? '' : ', or remove the pin with "pin rm CID"'}.\n`
+
 /** Validates `--since`. A duration is sent as such, so that only the clock of the peer matters. */
 function sinceOf (given: string): string | undefined {
   if (given === '') return undefined
@@ -23,7 +30,7 @@ export const pinRestore = command({
     `Adds removed pins again, with their options and their former holders. Each server remembers removed pins for 30 days.
 Select them by CID, or with --since and the filters. Existing pins are never changed.
 
-The content survives only until the next garbage collection. Each pin is reported with "content present" if a former
+The content survives until a garbage collection deletes it. Each pin is reported with "content present" if a former
 holder has all of it, "missing" if none has, and "unknown" if a holder is offline, runs Go or takes too long to check.
 A pin with missing content is restored too, in case another IPFS node provides it; the exit code is then 1.`,
   examples: [
@@ -70,9 +77,10 @@ A pin with missing content is restored too, in case another IPFS node provides i
     }, context)
     const [missing = 0, unknown = 0] = [counts.get('missing'), counts.get('unknown')]
     if (unknown > 0) err(`The content of ${plural(unknown, 'pin')} could not be checked. Follow it with "status".\n`)
+    if (missing > 0) err(missingNote(dryRun))
     failOn([
       ...failed > 0 ? [`${plural(failed, 'pin')} failed`] : [],
-      ...missing > 0 ? [`no former holder has the content of ${plural(missing, 'pin')}`] : []
+      ...missing > 0 ? [`the content of ${plural(missing, 'pin')} is missing`] : []
     ], dryRun ? 'would be restored' : 'was restored')
   }
 })
