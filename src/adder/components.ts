@@ -1,11 +1,14 @@
 /** The dependencies of the adder. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
+import type { FitOf } from '../allocator/allocator.ts'
 import type { AbortOptions, Clock, ComponentLogger } from '../component.ts'
 import type { IpfsConnector } from '../ipfs/ipfs.ts'
 import type { Pin, PinOptions } from '../pin/pin.ts'
 import type { RpcClient } from '../rpc/rpc.ts'
 import type { AddedPinOptions } from './adder.ts'
+
+export type ChoosePeers = (fitOf?: FitOf) => readonly PeerId[] | Promise<readonly PeerId[]>
 
 export interface AdderComponents {
   readonly self: PeerId
@@ -14,7 +17,14 @@ export interface AdderComponents {
    * Returns the peers that should receive the blocks. These are the allocated peers, or all live peers if the content
    * is pinned everywhere.
    */
-  readonly allocate: (options: PinOptions) => readonly PeerId[] | Promise<readonly PeerId[]>
+  readonly allocate: (options: PinOptions, fitOf?: FitOf) => readonly PeerId[] | Promise<readonly PeerId[]>
+  /**
+   * Calls `choose` with a ranking of the peers by their space, and reserves `size` bytes on the peers that it returns.
+   * `upload` aborts when the blocks have been sent.
+   */
+  readonly reserve?:
+    | ((options: PinOptions, size: number, choose: ChoosePeers, upload?: AbortSignal) => Promise<readonly PeerId[]>)
+    | undefined
   /** The minimum replication factor of pins that set none. @default -1 */
   readonly replicationFactorMin?: number | undefined
   /**

@@ -2,6 +2,18 @@
 import type { PeerId } from '@libp2p/interface'
 import type { Metric } from '../monitor/metric.ts'
 
+/** How well a pin fits on a peer. Lower is better. */
+export const fit = {
+  free: 0,
+  /** It fits, but not together with the content that is on its way to the peer. */
+  reserved: 1,
+  /** It exceeds the free space. It may still fit, because the peer may already store some of its blocks. */
+  short: 2,
+  /** It exceeds the whole store. */
+  tooSmall: 3
+} as const
+export type FitOf = (peer: PeerId) => typeof fit[keyof typeof fit]
+
 export interface AllocationRequest {
   readonly replicationFactorMin: number
   readonly replicationFactorMax: number
@@ -24,6 +36,11 @@ export interface AllocationRequest {
    * free space, so that pins do not all go to the same peers between two metrics. It is given if repair is enabled.
    */
   readonly chance?: ((peer: PeerId, free: number) => number) | undefined
+  /**
+   * Ranks a peer by its space for the pin, from 0 (best) to 3. A peer with 2 or more lacks the free space, and should
+   * be chosen only to reach the minimum. Undefined if the size of the pin is unknown.
+   */
+  readonly fitOf?: FitOf | undefined
   /** With rewards, returns the payout address of an admitted peer, which is its outermost failure domain. */
   readonly operatorOf?: ((peer: PeerId) => string | undefined) | undefined
   /** Returns the ID of a peer's machine, which is its innermost failure domain. A peer without one shares no machine. */

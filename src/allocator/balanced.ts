@@ -3,7 +3,7 @@ import type { PeerId } from '@libp2p/interface'
 import { shuffled } from '../collections/shuffle.ts'
 import { InsufficientAllocationsError } from '../errors.ts'
 import type { Metric } from '../monitor/metric.ts'
-import type { AllocationRequest, Allocator } from './allocator.ts'
+import { type AllocationRequest, type Allocator, fit } from './allocator.ts'
 import type { RankedPeer } from './partition.ts'
 import { sortByPartitions } from './partition.ts'
 
@@ -49,11 +49,14 @@ function allocate (
   const hosts = new Set([...holding, ...priority, ...candidates].map(({ peer }) => hostKey(peer, request)))
   const hostsMatter = hosts.size > 1 && hosts.size < holding.length + available
   const chosen = [...holding]
-  for (const peers of [priority, candidates]) {
+  // The peers that the user prefers come first, whatever their space.
+  for (let rank = -1; rank <= fit.tooSmall; rank++) {
+    const peers = rank < 0 ? priority : candidates.filter(({ peer }) => (request.fitOf?.(peer) ?? fit.free) === rank)
+    const count = (rank < fit.short ? replicationFactorMax : replicationFactorMin) - chosen.length
+    if (count <= 0) break
     const ordered = chance === undefined ? sortByPartitions(shuffled(peers, random)) : drawn(peers, chance, random)
-    const count = replicationFactorMax - chosen.length
     chosen.push(
-      ...holding.length === 0 && (chance ?? operatorOf) === undefined && !hostsMatter
+      ...holding.length === 0 && rank <= fit.free && (chance ?? operatorOf) === undefined && !hostsMatter
         ? ordered.slice(0, count)
         : spread(chosen, ordered, count, request)
     )

@@ -109,7 +109,9 @@ export class ShardSink implements BlockSink {
     if (this.#shards.length === maxLinks) {
       throw new Error(`the upload exceeds the limit of ${maxLinks} shards. Increase shard-size`)
     }
-    return { ...await openStream(this.#components, this.#options, this.#signal), links: [], size: 0 }
+    const left = (this.#options.size ?? 0) - this.#totalSize
+    const size = Math.min(this.#pin.shardSize, left > 0 ? left : Infinity)
+    return { ...await openStream(this.#components, { ...this.#options, size }, this.#signal), links: [], size: 0 }
   }
 
   async #flush ({ allocations, streamer, links, size }: Shard): Promise<void> {

@@ -2,7 +2,7 @@
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { AddOptions } from '../adder.ts'
-import type { AdderComponents } from '../components.ts'
+import type { AdderComponents, ChoosePeers } from '../components.ts'
 import type { PutBlock } from '../directory.ts'
 import { BlockStreamer } from './block-streamer.ts'
 
@@ -51,11 +51,16 @@ export function streamTo (
  */
 export async function openStream (
   components: AdderComponents,
-  { pin, local, noPin }: AddOptions,
+  { pin, local, noPin, shard, size }: AddOptions,
   signal: AbortSignal
 ): Promise<OpenStream> {
   const { self, replicationFactorMin = -1 } = components
-  let allocations = await components.allocate({ ...pin, mode: 'recursive' })
+  const choose: ChoosePeers = (fitOf) => components.allocate({ ...pin, mode: 'recursive' }, fitOf)
+  // The signal aborts when the whole add operation ends, which may be long after a shard has been sent.
+  const reserved = size === undefined
+    ? undefined
+    : components.reserve?.(pin, size, choose, shard === true ? undefined : signal)
+  let allocations = await (reserved ?? choose())
   const toSelf = local === true && pin.userAllocations.length === 0 && !allocations.some((peer) => peer.equals(self))
   if (toSelf) allocations = [...allocations.slice(0, -1), self]
   const min = pin.replicationFactorMin || replicationFactorMin

@@ -102,6 +102,11 @@ export const addParameters: readonly Parameter[] = [
   inQuery('chunker', 'the chunking algorithm: size-N, rabin, rabin-min-avg-max or buzhash', text()),
   inQuery('hash', 'the multihash function name', text()),
   inQuery('cid-version', 'the CID version', choice(['', '0', '1'])),
+  inQuery(
+    'size',
+    'the expected size in bytes; peers that have this much free space are preferred',
+    orEmpty(integer(undefined, { minimum: 0, maximum: Number.MAX_SAFE_INTEGER }))
+  ),
   ...Object.entries(uploadFlags).map(([name, description]) => inQuery(name, description, goBoolean)),
   inQuery('stream-channels', '`false`: send a single response when the operation is complete', goBoolean),
   inQuery('nocopy', 'not supported; `true` is rejected', goBoolean)

@@ -3,6 +3,7 @@
  * which they start. Platform-specific components are passed in by `node/compose.ts` or `web/compose.ts`.
  */
 import type { Adder } from '../../adder/adder.ts'
+import type { AdderComponents } from '../../adder/components.ts'
 import { balancedAllocator } from '../../allocator/balanced.ts'
 import type { ComponentLogger, Startable } from '../../component.ts'
 import { silentLogger, systemClock } from '../../component.ts'
@@ -109,7 +110,12 @@ export function assemblePeer (
     }
   })
   const acceptance = new Acceptance({ ...context, store: components.store })
-  const pipeline = new PinPipeline({ ...context, replicas: holders, draining: () => drains?.draining() ?? new Set() })
+  const pipeline: PinPipeline = new PinPipeline({
+    ...context,
+    replicas: holders,
+    draining: () => drains?.draining() ?? new Set(),
+    space: () => replication?.space
+  })
   const editor = components.store && components.pinEditor?.({
     ...context,
     store: components.store,
@@ -261,7 +267,7 @@ const adderComponents = (
   { self, rpc, connector, monitor, clock, options, consensus: { log } }: PeerContext,
   pipeline: PinPipeline,
   logger: ComponentLogger
-): PeerAdderComponents => ({
+): PeerAdderComponents & Pick<AdderComponents, 'reserve'> => ({
   self,
   rpc,
   connector,
@@ -270,15 +276,17 @@ const adderComponents = (
   get replicationFactorMin () {
     return options.replicationFactorMin
   },
-  allocate: (options) => pipeline.allocateNew(options),
+  allocate: pipeline.allocateNew.bind(pipeline),
+  reserve: pipeline.reserve.bind(pipeline),
   pin: async (pin, options) => await pipeline.submit(pin, options),
   isPinned: async (cid, options) => await log.pinset.has(cid, options),
   expectNoPin: async (roots, peers) => {
-    // An upload is known by its last roots.
     await Promise.allSettled(
-      peers.filter((peer) => !peer.equals(self) && monitor.latestPing(peer)?.verifies === true).map(async (peer) =>
-        await timedCall({ rpc, clock }, peer, 'IPFSConnector.ExpectNoPin', roots.slice(-100), {})
-      )
+      peers.filter((peer) => !peer.equals(self) && monitor.latestPing(peer)?.verifies === true).map(async (peer) => {
+        for (let at = 0; at < roots.length; at += 100) {
+          await timedCall({ rpc, clock }, peer, 'IPFSConnector.ExpectNoPin', roots.slice(at, at + 100), {})
+        }
+      })
     )
   },
   unpinPart: async (part) => {

@@ -13,6 +13,9 @@ interface Components {
 /** Maximum number of peers listed by name for each reason. Further peers appear only in `count`. */
 const maxNamed = 20
 
+/** A full peer publishes no `freespace` metric. Neither does a Go peer whose IPFS node is down. */
+export const noSpace = 'no free space, or IPFS is not responding'
+
 /** Returns the reason why the local settings or the rewards ledger exclude a peer from allocations, if any. */
 export function exclusionOf (
   { consensus: { trust }, monitor, options, admission }: Pick<
@@ -64,7 +67,9 @@ export function candidatesFor (
       return unfit(peer) ?? (holding.has(id) ? 'already allocated' : 'eligible')
     }
     if (!alive.has(id)) return names.size === 0 ? 'unknown peer' : 'not responding'
-    if (missing === 'freespace') return 'no free space, or IPFS is not responding'
+    if (missing === 'freespace') {
+      return monitor.latestPing(peer)?.storageFailed === true ? 'IPFS is not responding' : noSpace
+    }
     return names.has(missing) ? `metric ${missing} has expired` : `no metric ${missing}`
   }
   const byReason = Map.groupBy(known, ([id, { peer, names }]) => reasonOf(id, peer, names))

@@ -2,6 +2,8 @@
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import type { AddedPinOptions } from '../../adder/adder.ts'
+import type { ChoosePeers } from '../../adder/components.ts'
+import { fit, type FitOf } from '../../allocator/allocator.ts'
 import type { AbortOptions, Logger } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import type { ChangeOptions } from '../../consensus/consensus.ts'
@@ -20,13 +22,19 @@ import type { Pin, PinOptions } from '../../pin/pin.ts'
 import { isEverywhere, pinWith } from '../../pin/pin.ts'
 import { unshared } from '../../pin/sharing.ts'
 import type { PeerContext } from '../components.ts'
-import { type AllocationComponents, noHolders, PinAllocation } from './allocation.ts'
+import { type AllocationComponents, PinAllocation } from './allocation.ts'
 import { NoDestinationsError, requireCopies } from './copies.ts'
 import { preparePin } from './pin-rules.ts'
 import { removeOldParts, removePart, removeSharded } from './shard-removal.ts'
 import { hasHigherFactor } from './shards.ts'
+import type { SpaceLedger } from './space-ledger.ts'
 
-type Components = AllocationComponents & Pick<PeerContext, 'self' | 'connector' | 'clock' | 'log' | 'isExternal'>
+interface Components
+  extends AllocationComponents, Pick<PeerContext, 'self' | 'connector' | 'clock' | 'log' | 'isExternal'>
+{
+  /** Without a ledger, as in a browser tab, the metrics alone decide where an upload fits. */
+  readonly space?: (() => SpaceLedger | undefined) | undefined
+}
 
 /** Handles pin, update and unpin requests, and allocates pins to peers. */
 export class PinPipeline {
@@ -76,25 +84,33 @@ export class PinPipeline {
     return peerName === '' ? peer.toString() : `${peerName} (${peer.toString()})`
   }
 
-  /** Returns the peers that should receive the blocks of a future pin: its allocations, or all live peers. */
-  async allocate (requested: Pin, abort: AbortOptions = {}): Promise<readonly PeerId[]> {
-    this.#refuseFollower()
-    const existing = await this.#components.consensus.log.pinset.get(requested.cid, abort)
-    const pin = this.#prepare(requested, existing)
-    return isEverywhere(pin) ? this.#livePeers() : await this.#choose(pin, existing, abort)
-  }
-
-  /** Like `allocate`, for content whose CID is not known yet. */
-  allocateNew (options: Partial<PinOptions>): readonly PeerId[] {
+  /** Returns the peers that should receive the blocks of an upload: its allocations, or the live peers. */
+  allocateNew (options: Partial<PinOptions>, fitOf?: FitOf): readonly PeerId[] {
     this.#refuseFollower()
     const pin = this.#prepare(pinWith(unknownCid, options), undefined)
-    if (isEverywhere(pin)) return this.#livePeers()
+    if (isEverywhere(pin)) return this.#livePeers(fitOf)
     try {
-      return this.allocation.allocate(pin, noHolders)
+      return this.allocation.allocate(pin, { current: [], fitOf })
     } catch (error) {
       this.#logCandidates(pin, 'new content', error)
       throw error
     }
+  }
+
+  /** See `AdderComponents.reserve`. */
+  async reserve (
+    options: PinOptions,
+    size: number,
+    choose: ChoosePeers,
+    upload?: AbortSignal
+  ): Promise<readonly PeerId[]> {
+    const { space, monitor } = this.#components
+    const ledger = space?.()
+    if (ledger !== undefined) return await ledger.reserve(options, size, choose, upload)
+    const short = new Set(
+      monitor.latestValid('freespace').filter(({ weight }) => weight < size).map(({ peer }) => peer.toString())
+    )
+    return await choose((peer) => short.has(peer.toString()) ? fit.short : fit.free)
   }
 
   async unpin (cid: CID, { unlessChanged, ...abort }: ChangeOptions = {}): Promise<Pin> {
@@ -158,7 +174,9 @@ export class PinPipeline {
   async #commit (prepared: Pin, existing: Pin | undefined, abort: AbortOptions): Promise<Pin> {
     const { consensus: { log }, clock } = this.#components
     const preset = prepared.type === 'meta-pin' || prepared.allocations.length > 0
-    const allocations = preset ? prepared.allocations : await this.#choose(prepared, existing, abort)
+    const allocations = preset
+      ? this.allocation.withHolders(prepared, existing)
+      : await this.#choose(prepared, existing, abort)
     const pin: Pin = { ...prepared, allocations, timestamp: clock.now() }
     await log.put(pin, abort)
     if (pin.type === 'meta-pin' && existing?.reference !== undefined) await this.#dropParts(existing, pin, abort)
@@ -175,7 +193,7 @@ export class PinPipeline {
   }
 
   /** Returns the peers that receive the blocks of a pin with replication factor -1. */
-  #livePeers (): readonly PeerId[] {
+  #livePeers (fitOf?: FitOf): readonly PeerId[] {
     // Do not send the blocks to other browser tabs, which fetch content themselves. A tab that adds content does store
     // the blocks itself. With rewards, a copy on a peer that is not admitted does not count.
     const { monitor, options, self, admission } = this.#components
@@ -188,10 +206,14 @@ export class PinPipeline {
       if (options.lightPeer !== undefined) return [self]
       throw new NoDestinationsError(`${this.#nameOf(self)}: not ready, because its IPFS node has not responded`)
     }
-    return alive
+    // A peer would empty its bin for blocks that do not fit. If it is skipped, it decides when it receives the pin.
+    const fitting = alive.filter((peer) => (fitOf?.(peer) ?? fit.free) < fit.short)
+    return fitting.length < 2 ? alive : fitting
   }
 
   async #choose (pin: Pin, existing: Pin | undefined, abort: AbortOptions): Promise<readonly PeerId[]> {
+    const size = existing === undefined ? await this.#components.space?.()?.sizeOf(pin) : undefined
+    if (size !== undefined) return await this.reserve(pin, size, (fitOf) => this.allocateNew(pin, fitOf))
     try {
       return await this.allocation.choose(pin, existing, abort)
     } catch (error) {

@@ -24,6 +24,7 @@ import type { RpcHandlers } from '../../rpc/rpc.ts'
 import { timedCall } from '../../rpc/timed-call.ts'
 import { CopyChecker } from '../holders/copy-checker.ts'
 import { statusRequests } from '../holders/status-requests.ts'
+import { SpaceLedger } from '../pins/space-ledger.ts'
 import type { BlockedPin } from './drain-status.ts'
 import { Drains, type DrainsComponents } from './drains.ts'
 import { HistoryGaps } from './history-gaps.ts'
@@ -44,6 +45,7 @@ export class Replication implements Startable {
   readonly copies: CopyChecker
   readonly gaps: HistoryGaps
   readonly inventory: InventoryService
+  readonly space: SpaceLedger
   readonly #components: ReplicationComponents
   readonly #timing: Timing
   readonly #abort = new AbortController()
@@ -73,6 +75,7 @@ export class Replication implements Startable {
       }
     })
     this.copies = new CopyChecker(components)
+    this.space = new SpaceLedger(components)
     this.gaps = new HistoryGaps(components, this.#timing)
     const host = this.#host = new PeerHost({
       ...components,

@@ -7,9 +7,9 @@ import type { Timing } from '../timing.ts'
 import { CopySurvey, type SurveyHost } from './copy-survey.ts'
 import type { FileSizes, Measurement, Unmeasured } from './file-sizes.ts'
 import type { InventoryFile } from './report.ts'
-import { type Totals, totalsOf } from './totals.ts'
+import { type AssessedFile, type Totals, totalsOf } from './totals.ts'
 
-interface Entry {
+interface Entry extends Pick<AssessedFile, 'stored'> {
   kind: InventoryFile['kind']
   size: InventoryFile['size']
   assessment: Assessment
@@ -106,7 +106,7 @@ export class FileTable {
       const known = this.#entries.get(pin.cid)
       const { kind, size } = fixedMeasurement(pin) ?? known ?? stored.get(pin.cid) ?? { kind: null, size: null }
       const version = known?.assessment.key === assessment.key ? known.version : ++this.#version
-      this.#entries.set(pin.cid, { kind, size, assessment, version, scan: this.#scans })
+      this.#entries.set(pin.cid, { kind, size, stored: storedBytes(pin), assessment, version, scan: this.#scans })
       if (kind !== null) continue
       // This peer comes first, because reading its own block needs no request.
       const sources = assessment.holders.filter((peer) => assessment.missing[peer] === undefined)
@@ -116,6 +116,9 @@ export class FileTable {
     return unmeasured
   }
 }
+
+const storedBytes = ({ type, shard_size: size }: PinJson): number | undefined =>
+  type === 'shard-pin' ? size : type === 'meta-pin' ? 0 : undefined
 
 /** Returns the measurement of a pin whose root block would declare more than the pin holds. */
 function fixedMeasurement ({ type, max_depth: depth }: PinJson): Measurement | undefined {

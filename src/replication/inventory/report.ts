@@ -47,6 +47,13 @@ export interface InventoryPeer extends FileTotal {
   readonly fetching: number
   /** The number of files whose copy on this peer is missing with the reason `error` or `full`. */
   readonly failed: number
+  /** The part of `failed` that does not fit on this peer. Absent before 0.4.0. */
+  readonly full?: number | undefined
+  /**
+   * The files that it stores: those that it should hold, without `fetching` and `failed`. Of a sharded file, only its
+   * own shards count toward `bytes`. Absent before 0.4.0.
+   */
+  readonly held?: FileTotal | undefined
 }
 
 /** `files` counts ordinary and sharded pins that have not expired. */

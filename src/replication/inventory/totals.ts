@@ -15,20 +15,37 @@ export interface Totals extends Pick<Inventory, 'files' | 'bytes' | 'unsized' | 
 }
 
 const zero = (): Total => ({ files: 0, bytes: 0 })
-const newPeer = () => ({ ...zero(), only_copy: zero(), unavailable: zero(), at_risk: zero(), fetching: 0, failed: 0 })
+const newPeer = () => ({
+  ...zero(),
+  only_copy: zero(),
+  unavailable: zero(),
+  at_risk: zero(),
+  fetching: 0,
+  failed: 0,
+  full: 0,
+  held: zero()
+})
 
 function add (total: Total, { files, bytes }: Total): void {
   total.files += files
   total.bytes += bytes
 }
 
-export function totalsOf (files: Iterable<Measurement & { readonly assessment: Assessment }>): Totals {
-  const groups = new Map<Assessment, Total>()
+export interface AssessedFile extends Measurement {
+  readonly assessment: Assessment
+  /** The bytes that each holder stores, if they differ from `size`, as for shards and their root. */
+  readonly stored?: number | undefined
+}
+
+export function totalsOf (files: Iterable<AssessedFile>): Totals {
+  const groups = new Map<Assessment, Total & { stored: number }>()
   let unsized = 0
-  for (const { assessment, kind, size } of files) {
-    if (kind === 'part') continue
-    const group = groups.get(assessment) ?? zero()
+  for (const { assessment, kind, size, stored } of files) {
+    if (kind === 'part' && stored === undefined) continue
+    const group = groups.get(assessment) ?? { ...zero(), stored: 0 }
     groups.set(assessment, group)
+    group.stored += stored ?? size ?? 0
+    if (kind === 'part') continue
     add(group, { files: 1, bytes: size ?? 0 })
     if (size === null) unsized++
   }
@@ -49,7 +66,9 @@ export function totalsOf (files: Iterable<Measurement & { readonly assessment: A
       if (soleHolders.includes(id)) add(peer.only_copy, group)
       if (reason !== undefined && (state === 'unavailable' || state === 'at_risk')) add(peer[state], group)
       if (reason === 'fetching') peer.fetching += group.files
-      if (reason === 'error' || reason === 'full') peer.failed += group.files
+      else if (reason === 'error' || reason === 'full') peer.failed += group.files
+      else add(peer.held, { files: group.files, bytes: group.stored })
+      if (reason === 'full') peer.full += group.files
     }
   }
   return { ...all, unsized, states, single_copy: singleCopy, peers }

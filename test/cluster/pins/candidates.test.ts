@@ -63,7 +63,7 @@ it('explains for every known peer why it can or cannot hold the pin', async () =
   }).catch((error: unknown) => error)
   if (!(failure instanceof InsufficientAllocationsError)) throw failure
   expect(failure.message).toBe(
-    'not enough peers to allocate CID. Needed at least: 2. Wanted at most: 2. Available candidates: 1. See logs for more info.'
+    'not enough peers to allocate CID. Needed at least: 2. Wanted at most: 2. Available candidates: 1. See logs for more info. Peers report not enough free space: remove pins, or run "pinswarm settings set storage-limit=SIZE" on them'
   )
   expect(
     Object.fromEntries(

@@ -88,7 +88,7 @@ it('counts only the copies that holders have, without repair', async () => {
     at_risk: { files: 1 }
   })
   expect(peers.find(({ peername }) => peername === 'peer-2'))
-    .toMatchObject({ problem: null, only_copy: { files: 2 }, failed: 2 })
+    .toMatchObject({ problem: null, only_copy: { files: 2 }, failed: 2, files: 5, held: { files: 3 } })
   expect((await collect(client.inventoryFiles(before.version))).map(({ cid }) => cid).toSorted())
     .toEqual([1, 2, 3, 4].map((number) => testCid(number).toString()).toSorted())
   await expect(collect(client.inventoryFiles(NaN))).rejects.toMatchObject({ code: 400 })

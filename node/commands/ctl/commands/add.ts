@@ -19,7 +19,7 @@ const flags = {
   recursive: toggle('add directories recursively', 'r'),
   quiet: toggle('print only CIDs', 'q'),
   quieter: toggle('print only the root CID', 'Q'),
-  noStream: toggle('print the results only when the add is complete (with `--enc json`, as one array)'),
+  noStream: toggle('with `--enc json`, print the results as one array when the add is complete'),
   local: toggle('upload blocks only to the contacted peer, which is faster. The other peers fetch the blocks later'),
   name,
   replicationMin,
@@ -108,9 +108,10 @@ Without --name, \`pinswarm add\` names the pin after the path. The \`ctl\` progr
     // `ipfs-cluster-ctl` leaves the pin without a name, as the Go program does.
     const named = context.program === 'pinswarm' ? sources.filter(({ path }) => path !== '-') : []
     const pinName = given.name === '' ? namesTogether(named.map((source) => source.name.toWellFormed())) : given.name
-    const bar = isInteractive() && !given.quiet && !given.quieter
-      ? progressBar(await sizeOf(sources, given), err)
-      : undefined
+    const size = await sizeOf(sources, given)
+    const bar = isInteractive() && !given.quiet && !given.quieter ? progressBar(size, err) : undefined
+    // The peer reports an entry when it has hashed it. Only the end of the response shows that it is stored.
+    const isStreamed = out.encoding === 'json' && !given.noStream
     const modified: string[] = []
     const added: JsonObject[] = []
     const roots = new Map<string, string>()
@@ -118,15 +119,17 @@ Without --name, \`pinswarm add\` names the pin after the path. The \`ctl\` progr
     const entries = entriesOf(sources, given, signal, (path, what) => {
       modified.push(`${path.toWellFormed()} was ${what}`)
     })
-    for await (const one of client.add(entries, { ...request, name: pinName, signal, onUpload: bar?.update })) {
+    for await (const one of client.add(entries, { ...request, name: pinName, size, signal, onUpload: bar?.update })) {
       last = one
       const [name, cid] = [asText(one['name'] ?? '', 'name'), one['cid']]
       if (given.wait && typeof cid === 'string' && cid !== '' && hasOwnPin(name, CID.parse(cid), request)) {
         roots.set(name, cid)
       }
-      bar?.clear()
-      if (given.noStream && !given.quieter) added.push(one)
-      else if (!given.quieter) await printOne(one, given, out)
+      if (given.quieter) continue
+      if (isStreamed) {
+        bar?.clear()
+        await printOne(one, given, out)
+      } else added.push(out.encoding === 'json' ? one : { name, cid: cid ?? null })
     }
     bar?.clear()
     if (last === undefined) return

@@ -6,7 +6,7 @@ import { execFileSync } from 'node:child_process'
 import { appendFileSync, rmSync } from 'node:fs'
 import { link, mkdir, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test, vi } from 'vitest'
 import { entriesAt } from '../../../../node/commands/ctl/upload-files.ts'
 import { createApi } from '../../../../src/api/api.ts'
 import type { Peer } from '../../../../src/cluster/peer.ts'
@@ -157,4 +157,15 @@ test('adds a folder of 20,000 files', { timeout: 120_000 }, async () => {
   }
   const { code, out } = await add('-r', '-Q', join(folder, 'many'))
   expect([code, out.trim().split('\n').length]).toEqual([0, 1])
+})
+
+test('sends the size of a folder, and prints "added" only if it is stored', async () => {
+  await files({ 'd/a': 'one', 'd/e/b': 'three' })
+  const adding = vi.spyOn(peer, 'add')
+  vi.spyOn(peer.consensus.log, 'put').mockRejectedValue(new Error('no space left'))
+  const { code, out } = await add('-r', join(folder, 'd'))
+  expect(adding.mock.calls[0]?.[1].size).toBe(8)
+  expect(code).not.toBe(0)
+  expect(out).toContain('no space left')
+  expect(out).not.toContain('added')
 })

@@ -1,0 +1,127 @@
+/**
+ * Tells the allocator of a server which peers can fit a pin. The `freespace` metric alone is not enough: it omits the
+ * content that is on its way to a peer, and the space that a removal has just freed.
+ */
+import type { PeerId } from '@libp2p/interface'
+import type { ChoosePeers } from '../../adder/components.ts'
+import { fit } from '../../allocator/allocator.ts'
+import { within } from '../../async/signals.ts'
+import { shuffled } from '../../collections/shuffle.ts'
+import { errorText, monotonicTime } from '../../component.ts'
+import { dagSize } from '../../ipfs/dag/dag-size.ts'
+import { freeSpaceOf } from '../../ipfs/disk-space.ts'
+import type { RepoStat } from '../../ipfs/ipfs.ts'
+import { isEverywhere, type Pin, type PinOptions } from '../../pin/pin.ts'
+import type { PeerContext } from '../components.ts'
+import { exclusionOf } from './candidates.ts'
+
+interface Reservation {
+  readonly size: number
+  /** The free space of the peer when the reservation was made. */
+  readonly free: number
+  readonly transfer: { readonly endsAt: number }
+}
+
+/** How long a reservation outlasts its transfer, in ms, so that a metric has reported the new content. */
+const metricDelay = 30_000
+/** The assumed speed of a transfer whose end is not observed, in bytes per ms, and its longest duration in ms. */
+const assumedSpeed = 10_000
+const longestTransfer = 3_600_000
+const sweepInterval = 1000
+/** Timeout in ms for reading a root block or the free space of a peer. Allocation continues without the result. */
+const lookupTimeout = 2000
+/** The number of peers that one allocation asks for their free space. */
+const maxRequests = 16
+
+export class SpaceLedger {
+  readonly #context: PeerContext
+  /** The reservations of each peer, oldest first, with the sum of their sizes. */
+  readonly #reserved = new Map<string, { bytes: number, readonly list: Reservation[] }>()
+  #sweptAt = -Infinity
+
+  constructor (context: PeerContext) {
+    this.#context = context
+  }
+
+  /** Returns the declared size of a pin whose root is in the embedded store. With kubo, each pin would cost a request. */
+  async sizeOf (pin: Pin): Promise<number | undefined> {
+    const { connector, clock } = this.#context
+    if (isEverywhere(pin) || pin.maxDepth >= 0 || connector.feed !== undefined) return undefined
+    const root = await within(
+      clock,
+      lookupTimeout,
+      {},
+      async (limited) => await connector.blockGetLocal(pin.cid, limited)
+    )
+      .catch(() => undefined)
+    return root && dagSize(pin.cid, root)
+  }
+
+  /** Calls `choose`, and reserves `size` bytes on the peers that it returns. `upload` aborts when the transfer ends. */
+  async reserve (
+    pin: PinOptions,
+    size: number,
+    choose: ChoosePeers,
+    upload?: AbortSignal
+  ): Promise<readonly PeerId[]> {
+    const { monitor, clock } = this.#context
+    const stats = await this.#statsOfShortPeers(pin, size)
+    const free = new Map(monitor.latestValid('freespace').map(({ peer, weight }) => [peer.toString(), Number(weight)]))
+    for (const [id, stat] of stats) free.set(id, Number(freeSpaceOf(stat)))
+    const now = monotonicTime(clock)
+    this.#sweep(now)
+    const choice = choose((peer) => {
+      const id = peer.toString()
+      const left = free.get(id) ?? Infinity
+      if (left < size) return (stats.get(id)?.storageMax ?? Infinity) < size ? fit.tooSmall : fit.short
+      const { bytes = 0, list = [] } = this.#reserved.get(id) ?? {}
+      // Subtract from the free space before the transfers, so that the bytes that have arrived do not count twice.
+      return Math.max(left, list[0]?.free ?? 0) - bytes < size ? fit.reserved : fit.free
+    })
+    // Without an `await`, no concurrent upload is allocated between this choice and its reservation.
+    const chosen = choice instanceof Promise ? await choice : choice
+    const transfer = {
+      endsAt: upload?.aborted === false ? Infinity : now + Math.min(longestTransfer, size / assumedSpeed)
+    }
+    upload?.addEventListener('abort', () => transfer.endsAt = monotonicTime(clock), { once: true })
+    for (const id of chosen.map(String)) {
+      const entry = this.#reserved.get(id) ?? { bytes: 0, list: [] }
+      entry.bytes += size
+      entry.list.push({ size, free: free.get(id) ?? 0, transfer })
+      this.#reserved.set(id, entry)
+    }
+    return chosen
+  }
+
+  /** If the metrics show too few peers with enough space, asks the other peers for their current space. */
+  async #statsOfShortPeers (pin: PinOptions, size: number): Promise<ReadonlyMap<string, RepoStat>> {
+    const { monitor, rpc, clock, log, random, options } = this.#context
+    const stats = new Map<string, RepoStat>()
+    const metrics = monitor.latestValid('freespace').filter(({ peer }) =>
+      exclusionOf(this.#context, peer) === undefined
+    )
+    const short = metrics.filter(({ weight }) => weight < size)
+    const max = pin.replicationFactorMax || options.replicationFactorMax
+    if (metrics.length - short.length >= (max < 0 ? 2 : max)) return stats
+    // Only the metric reflects a storage budget.
+    const asked = shuffled(short.filter(({ peer }) => monitor.latestPing(peer)?.partial !== true), random)
+    await Promise.all(
+      asked.slice(0, maxRequests).map(async ({ peer }) => {
+        await within(clock, lookupTimeout, {}, async (limited) => {
+          stats.set(peer.toString(), await rpc.call(peer, 'IPFSConnector.RepoStat', {}, limited))
+        }).catch((error: unknown) => log.debug('failed to get the free space of %s: %s', peer, errorText(error)))
+      })
+    )
+    return stats
+  }
+
+  #sweep (now: number): void {
+    if (now - this.#sweptAt < sweepInterval) return
+    this.#sweptAt = now
+    for (const [id, entry] of this.#reserved) {
+      const list = entry.list.filter(({ transfer }) => now < transfer.endsAt + metricDelay)
+      if (list.length === 0) this.#reserved.delete(id)
+      else this.#reserved.set(id, { list, bytes: list.reduce((sum, { size }) => sum + size, 0) })
+    }
+  }
+}
