@@ -21,7 +21,7 @@ import type { Json, JsonObject } from '../encoding/go/json.ts'
 import { asList, asObject, asText, parseJson } from '../encoding/go/json.ts'
 import type { RepoStat } from '../ipfs/ipfs.ts'
 import type { Alert, Metric } from '../monitor/metric.ts'
-import type { EditResult, PinEdit, RemovedPin, RestoreResult } from '../pin/editing.ts'
+import type { EditResult, EraseResult, PinEdit, RemovedPin, RestoreResult } from '../pin/editing.ts'
 import type { GlobalPinInfo } from '../pin/pin-info.ts'
 import { pinFromJson } from '../pin/pin-json.ts'
 import type { Identifier, Pin, PinRequest, PinType } from '../pin/pin.ts'
@@ -46,7 +46,7 @@ import { ApiError } from './errors.ts'
 import type { ApiEvent } from './events.ts'
 import { addedFromJson, bandwidthFromJson, graphFromJson, readinessFromJson, repoGcFromJson } from './json/cluster.ts'
 import { drainFromJson } from './json/drain.ts'
-import { editResultFromJson, removedFromJson, restoreResultFromJson } from './json/editing.ts'
+import { editResultFromJson, eraseResultFromJson, removedFromJson, restoreResultFromJson } from './json/editing.ts'
 import { eventFromJson, repoStatFromJson, storageFromJson, syncFromJson } from './json/events.ts'
 import { cidOf } from './json/ids.ts'
 import type { Invite } from './json/invite.ts'
@@ -169,7 +169,7 @@ export class ClusterClient {
   }
   /**
    * Changes the given options of the pins with these CIDs, or of all selected pins, and yields one result per pin. An
-   * empty selection means all pins. Go peers and browser tabs respond with 404, as for the next two methods.
+   * empty selection means all pins. Go peers and browser tabs respond with 404, as for the next three methods.
    */
   pinSet (
     pins: readonly Identifier[] | SelectionRequest,
@@ -188,6 +188,10 @@ export class ClusterClient {
     options?: RestoreCallOptions
   ): AsyncIterable<RestoreResult> {
     return mapped(this.json.pinRestore(pins, options), restoreResultFromJson)
+  }
+  /** Deletes the content of removed pins on every peer, and yields one result per pin. Requires the `admin` scope. */
+  pinErase (pins: readonly Identifier[], options?: AbortOptions): AsyncIterable<EraseResult> {
+    return mapped(this.json.pinErase(pins, options), eraseResultFromJson)
   }
   async pinGet (cid: Identifier, options?: AbortOptions): Promise<Pin> {
     return pinFromJson(await this.json.allocation(cid, options))

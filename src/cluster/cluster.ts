@@ -78,12 +78,16 @@ export interface Cluster {
   /** Returns the removed pin. Rejects with PinNotFoundError if the CID is not pinned. */
   unpin: (cid: CID, options?: AbortOptions) => Promise<Pin>
   unpinPath: (path: string, options?: AbortOptions) => Promise<Pin>
-  /** Changes some options of pins, and keeps the others. Browser tabs lack this optional method and the next two. */
+  /** Changes some options of pins, and keeps the others. Browser tabs lack this optional method and the next four. */
   pinSet?: PinEditing['pinSet'] | undefined
   /** Lists the pins that were removed in the last 30 days, latest first. */
   removedPins?: PinEditing['removedPins'] | undefined
   /** Adds removed pins again, with their options. */
   pinRestore?: PinEditing['pinRestore'] | undefined
+  /** Deletes the content of removed pins on every peer. */
+  pinErase?: PinEditing['pinErase']
+  /** Lists or drops the pins of the embedded store that are not in the pinset. */
+  orphanedPins?: PinEditing['orphanedPins']
   /** Returns the pin of a CID. Rejects with PinNotFoundError if it is not in the pinset. */
   pinGet: (cid: CID, options?: AbortOptions) => Promise<Pin>
   /** Like `pinGet`, but returns the pin as a line of REST API JSON, without the newline. */

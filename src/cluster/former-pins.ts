@@ -66,6 +66,9 @@ export async function chooseForFormer (store: Store, choice: FormerChoice): Prom
   await store.batch([{ type: 'put', key: choiceKey, value: new TextEncoder().encode(choice) }], { sync: true })
 }
 
+export const isFormerPin = async (store: Store, cid: CID, options?: AbortOptions): Promise<boolean> =>
+  await store.has(keyOf(cid), options)
+
 const hasAny = async (store: Store): Promise<boolean> => {
   for await (const keys of store.keys({ ...prefixRange(prefix), limit: 1 })) return keys.length > 0
   return false
@@ -96,7 +99,7 @@ export class FormerPins {
     this.#components = components
     this.#choice = choice
     const unpin: IpfsConnector['unpin'] = async (cid, options) => {
-      if (!await components.store.has(keyOf(cid), options)) await components.connector.unpin(cid, options)
+      if (!await isFormerPin(components.store, cid, options)) await components.connector.unpin(cid, options)
     }
     this.connector = replacing(components.connector, { unpin })
   }

@@ -189,6 +189,12 @@ export class ClusterPeer implements Peer {
   get pinRestore (): Cluster['pinRestore'] {
     return this.#parts.editor?.pinRestore
   }
+  get pinErase (): Cluster['pinErase'] {
+    return this.#parts.editor?.pinErase
+  }
+  get orphanedPins (): Cluster['orphanedPins'] {
+    return this.#parts.editor?.orphanedPins
+  }
 
   /**
    * Rejects if the consensus has no leader. Peers publish no metrics while there is no leader, so without this check,

@@ -73,6 +73,42 @@ export interface RestoreResult {
   readonly error?: string | undefined
 }
 
+export const eraseOutcomes = ['erased', 'absent', 'incomplete', 'failed'] as const
+export const remainingReasons = [
+  'offline',
+  'kubo',
+  'unsupported',
+  'tab',
+  'untrusted',
+  'pinned',
+  'shared',
+  'error'
+] as const
+
+/** A peer on which erased content may remain. */
+export interface RemainingCopy {
+  /** The peer ID. */
+  readonly peer: string
+  /** The peer name, or an empty string if it is unknown. */
+  readonly name: string
+  readonly reason: typeof remainingReasons[number]
+  /** The cause and the remedy. */
+  readonly message: string
+}
+
+export interface EraseResult {
+  readonly cid: CID
+  /** `absent` means that no peer had the content, and `incomplete` that it may remain on some. */
+  readonly outcome: typeof eraseOutcomes[number]
+  readonly remaining: readonly RemainingCopy[]
+  readonly error?: string | undefined
+}
+
+export interface OrphanOptions extends AbortOptions {
+  /** Moves the pins to the bin. Fails while the pinset is not synchronized. @default false */
+  readonly drop?: boolean | undefined
+}
+
 export interface PinEditing {
   /**
    * Changes the given options of the pins with these CIDs, or of all selected pins, and yields one result per pin. A
@@ -86,4 +122,8 @@ export interface PinEditing {
    * advances as results are consumed.
    */
   pinRestore: (pins: readonly CID[] | RemovedSelection, options?: RestoreOptions) => AsyncIterable<RestoreResult>
+  /** Deletes the content and the records of removed pins on every peer. A CID that is in the pinset fails. */
+  pinErase?: ((cids: readonly CID[], options?: AbortOptions) => AsyncIterable<EraseResult>) | undefined
+  /** Lists the pins of this peer's embedded store that are not in the pinset. Lists nothing with kubo. */
+  orphanedPins?: ((options?: OrphanOptions) => AsyncIterable<CID>) | undefined
 }

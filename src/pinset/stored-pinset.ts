@@ -23,35 +23,35 @@ const isLine = (line: Uint8Array): boolean => line[0] === 0x7b && line[line.leng
 
 /** Reads the pinset from the records of a log that uses `pinView`. */
 export class StoredPinset implements PinsetReader {
-  readonly #records: Records
+  readonly records: Records<Pin>
   readonly count: () => number
 
-  constructor (records: Records) {
-    this.#records = records
+  constructor (records: Records<Pin>) {
+    this.records = records
     this.count = records.count
   }
 
   async get (cid: CID, options?: AbortOptions): Promise<Pin | undefined> {
     const key = cidKey(cid)
-    const record = await this.#records.store.get(this.#records.layout.record(key), options)
+    const record = await this.records.store.get(this.records.layout.record(key), options)
     if (record === undefined) return undefined
     try {
       return pinOf(key, decodeRecord(record).winner.value)
     } catch (error) {
-      this.#records.onDamage()
+      this.records.onDamage()
       throw error
     }
   }
 
   async has (cid: CID, options?: AbortOptions): Promise<boolean> {
-    return await this.#records.store.has(this.#records.layout.record(cidKey(cid)), options)
+    return await this.records.store.has(this.records.layout.record(cidKey(cid)), options)
   }
 
   async line (cid: CID, options?: AbortOptions): Promise<Uint8Array | undefined> {
-    const record = await this.#records.store.get(this.#records.layout.record(cidKey(cid)), options)
+    const record = await this.records.store.get(this.records.layout.record(cidKey(cid)), options)
     const line = record === undefined ? undefined : partOf(record)
     if (line === undefined || isLine(line)) return line
-    this.#records.onDamage()
+    this.records.onDamage()
     throw new DecodeError('corrupt record in the datastore')
   }
 
@@ -80,7 +80,7 @@ export class StoredPinset implements PinsetReader {
       for (const record of records) {
         const line = partOf(record, types)
         if (line === undefined) continue
-        if (!isLine(line)) this.#records.onDamage()
+        if (!isLine(line)) this.records.onDamage()
         else if (isWanted(line) && lines.push(line) === left) break
       }
       if (lines.length > 0) yield lines
@@ -101,7 +101,7 @@ export class StoredPinset implements PinsetReader {
     try {
       return parseLines(lines)
     } catch {
-      this.#records.onDamage()
+      this.records.onDamage()
       return lines.flatMap((line) => {
         try {
           return parseLines([line])
@@ -114,8 +114,8 @@ export class StoredPinset implements PinsetReader {
 
   async *expired (now: number, options: AbortOptions = {}): AsyncGenerator<Pin> {
     for await (
-      const entries of this.#records.store.keys({
-        ...expiredRange(this.#records.layout.indexes, now),
+      const entries of this.records.store.keys({
+        ...expiredRange(this.records.layout.indexes, now),
         signal: options.signal
       })
     ) {
@@ -127,10 +127,10 @@ export class StoredPinset implements PinsetReader {
 
   /** Yields the records that may match the filter. Omits their keys, which makes it faster than `#entries`. */
   async *#values (filter: PinsFilter): AsyncGenerator<readonly Uint8Array[]> {
-    const keys = await candidates(this.#records.store, this.#records.layout.indexes, filter)
+    const keys = await candidates(this.records.store, this.records.layout.indexes, filter)
     if (keys === undefined) {
-      yield* this.#records.store.values({
-        ...rangeAfter(this.#records.layout.records, filter.after),
+      yield* this.records.store.values({
+        ...rangeAfter(this.records.layout.records, filter.after),
         signal: filter.signal
       })
     } else for await (const chunk of keys) yield (await this.#recordsOf(chunk, filter)).map(([, record]) => record)
@@ -138,11 +138,11 @@ export class StoredPinset implements PinsetReader {
 
   /** Yields records with their keys, stripped of the store prefix. */
   async *#entries (filter: PinsFilter): AsyncGenerator<PinRecords> {
-    const { records, indexes, keyOf } = this.#records.layout
-    const keys = await candidates(this.#records.store, indexes, filter)
+    const { records, indexes, keyOf } = this.records.layout
+    const keys = await candidates(this.records.store, indexes, filter)
     if (keys === undefined) {
       for await (
-        const chunk of this.#records.store.entries({ ...rangeAfter(records, filter.after), signal: filter.signal })
+        const chunk of this.records.store.entries({ ...rangeAfter(records, filter.after), signal: filter.signal })
       ) {
         yield chunk.map(([key, record]) => [keyOf(key), record])
       }
@@ -151,7 +151,7 @@ export class StoredPinset implements PinsetReader {
 
   /** Returns the records of the keys that still exist. */
   async #recordsOf (keys: readonly string[], { signal }: AbortOptions): Promise<PinRecords> {
-    const records = await this.#records.store.getMany(keys.map(this.#records.layout.record), { signal })
+    const records = await this.records.store.getMany(keys.map(this.records.layout.record), { signal })
     return keys.flatMap((key, at) => {
       const record = records[at]
       return record === undefined ? [] : [[key, record] as const]
@@ -162,7 +162,7 @@ export class StoredPinset implements PinsetReader {
     for (const [key, bytes] of records) {
       const record = readRecord(bytes)
       if (record === undefined) {
-        this.#records.onDamage()
+        this.records.onDamage()
         continue
       }
       const pin = pinOf(key, record.winner.value)

@@ -23,6 +23,8 @@ export interface ItemChange<T> {
   readonly item: T | undefined
   /** The last version of a removed item. */
   readonly removed?: T | undefined
+  /** The previous version of a changed item. */
+  readonly replaced?: T | undefined
   /** False if the item was written again with the same value, and true otherwise. */
   readonly isChanged: boolean
 }
@@ -59,12 +61,13 @@ export function recordEffects<T extends object> (
   }
   const item = view.read(key, winner.value)
   const part = isSame ? before.part : item && view.part(item)
+  const replaced = isSame ? undefined : itemOf(view, key, before)
   return {
-    operations: [put(part), ...isSame ? [] : indexed(view, layout, key, itemOf(view, key, before), item)],
+    operations: [put(part), ...isSame ? [] : indexed(view, layout, key, replaced, item)],
     count: countOf(part) - countOf(before?.part),
     // If the value cannot be decoded, report no change. A newer version of pinswarm may have written the value, and
     // reporting it as removed would unpin its content.
-    change: item && { key, item, isChanged: !isSame }
+    change: item && { key, item, replaced, isChanged: !isSame }
   }
 }
 

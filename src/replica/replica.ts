@@ -108,7 +108,7 @@ export class Replica<T extends object> implements Startable {
   /** The blocks that this peer serves. */
   readonly blocks: LocalBlocks
   /** The stored records, for use with the readers in records/read.ts. */
-  readonly records: Records
+  readonly records: Records<T>
   readonly #components: ReplicaComponents
   readonly #options: ReplicaOptions<T>
   readonly #stored: StoredReplica<T>

@@ -64,6 +64,7 @@ const repoGcRequest = struct<RepoGcRequest>('RepoGCRequest', { force: ['f', opti
 const copyRequest = struct<CopyRequest>('CopyRequest', { cid: ['c', cid], hash: ['h', bool], maxAge: ['a', int] })
 const copyReply = struct<CopyReply>('CopyReply', { state: ['s', str], bytes: ['b', int] })
 
+export const maxErased = 1024
 export const maxGaps = 1024
 export const maxHeads = 1024
 export const maxDrainRecords = 1024
@@ -128,6 +129,9 @@ export const methodSchemas: { readonly [M in RpcMethodName]: MethodSchema<M> } =
   // An IPFS block is normally at most 2 MiB. The limit is higher because a user can force a larger block.
   'IPFSConnector.BlockStream': method('stream', nodeWithMeta, empty, { maxArgument: 8 * mib }),
   'IPFSConnector.HasContent': method('unary', list(dagRoot, 100), list(str, 100), { maxArgument: 128 * kib }),
+  'IPFSConnector.Erase': method('unary', list(list(dagRoot), maxErased), list(str, maxErased), {
+    maxArgument: 8 * mib
+  }),
   'IPFSConnector.RepoStat': method('unary', empty, repoStat),
   'IPFSConnector.SwarmPeers': method('unary', empty, list(peerId)),
   'Consensus.LogPin': method('unary', pin, empty, { maxArgument: 2 * mib }),

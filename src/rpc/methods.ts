@@ -112,6 +112,8 @@ export interface RpcMethods {
   'IPFSConnector.BlockStream': Stream<NodeWithMeta, Empty>
   /** pinswarm servers only: returns `present`, `missing` or `unknown` for each DAG, whether it is pinned or not. */
   'IPFSConnector.HasContent': Unary<readonly DagRoot[], readonly string[]>
+  /** pinswarm servers only: erases removed content, each given as its root and parts, and returns the state of each. */
+  'IPFSConnector.Erase': Unary<ReadonlyArray<readonly DagRoot[]>, readonly string[]>
   'IPFSConnector.RepoStat': Unary<Empty, RepoStat>
   'IPFSConnector.SwarmPeers': Unary<Empty, readonly PeerId[]>
   'Consensus.LogPin': Unary<Pin, Empty>
@@ -204,6 +206,7 @@ export const rpcPolicy = {
   'Replication.Sizes': 'trusted',
   'IPFSConnector.BlockStream': 'trusted',
   'IPFSConnector.HasContent': 'trusted',
+  'IPFSConnector.Erase': 'trusted',
   'IPFSConnector.RepoStat': 'trusted',
   'IPFSConnector.SwarmPeers': 'trusted',
   'Consensus.LogPin': 'trusted',

@@ -118,7 +118,8 @@ export const repoStat: Schema<RepoStat> = struct<RepoStat>('IPFSRepoStat', {
   repoSize: ['r', uint64],
   storageMax: ['s', uint64, 'always'],
   reclaimable: ['pr', optional(uint64)],
-  binSize: ['pb', optional(uint64)]
+  // An empty bin is sent as 0, because an absent field means that the store has no bin.
+  binSize: ['pb', { ...optional(uint64), isZero: (value) => value === undefined }]
 })
 
 export const nodeWithMeta: Schema<Omit<NodeWithMeta, 'isVerified'>> = struct<Omit<NodeWithMeta, 'isVerified'>>(

@@ -33,6 +33,7 @@ const calls: Readonly<Record<Exclude<keyof ClusterClient, 'json'>, (client: Clus
   unpin: (client) => client.unpin(cid),
   pinSet: (client) => client.pinSet([cid], { name: 'a' }),
   removedPins: (client) => client.removedPins(),
+  pinErase: (client) => client.pinErase([cid]),
   pinRestore: (client) => client.pinRestore([cid]),
   pinGet: (client) => client.pinGet(cid),
   pins: (client) => client.pins(),

@@ -17,7 +17,12 @@ import { carRequest } from '../../src/api/gateway/car.ts'
 import { applyRedirects, parseRedirects } from '../../src/api/gateway/redirects.ts'
 import { parseRange } from '../../src/api/http/range.ts'
 import { encodeSentEvent, sentEvents } from '../../src/api/http/sse.ts'
-import { editFromJson, removedFromJson, restoreResultFromJson } from '../../src/api/json/editing.ts'
+import {
+  editFromJson,
+  eraseResultFromJson,
+  removedFromJson,
+  restoreResultFromJson
+} from '../../src/api/json/editing.ts'
 import { entryOf } from '../../src/api/multipart/entries.ts'
 import { parseMultipart } from '../../src/api/multipart/parser.ts'
 import { multipartChunks } from '../../src/api/multipart/writer.ts'
@@ -643,6 +648,12 @@ const texts: readonly Decoder[] = [
     [...decodeError, ...invalidValue],
     pins.map(({ pin }) => JSON.stringify({ cid: cid.toString(), outcome: 'restored', pin, expiry_cleared: true })),
     (text) => restoreResultFromJson(parseJson(text))
+  ),
+  ofText(
+    'erase-result',
+    [...decodeError, ...invalidValue],
+    [JSON.stringify({ cid: cid.toString(), outcome: 'incomplete', remaining: [{ name: 'a', reason: 'kubo' }] })],
+    (text) => eraseResultFromJson(parseJson(text))
   ),
   ofText(
     'removed-pin',

@@ -52,6 +52,10 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
           'List or restore removed pins',
           async () => (await import('./commands/pin/restore.ts')).pinRestore
         ),
+        erase: lazy(
+          'Delete the content of removed pins now',
+          async () => (await import('./commands/pin/erase.ts')).pinErase
+        ),
         import: lazy(
           'Import the pins of a pinning service',
           async () => (await import('./commands/pin/import.ts')).pinImport

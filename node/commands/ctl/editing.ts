@@ -1,4 +1,4 @@
-/** Progress, results and errors of `pin set` and `pin restore`. */
+/** Progress, results and errors of `pin set`, `pin restore` and `pin erase`. */
 import type { JsonObject } from '../../../src/encoding/go/json.ts'
 import { asText } from '../../../src/encoding/go/json.ts'
 import { printable } from '../../../src/encoding/printable.ts'
@@ -8,13 +8,16 @@ import { formatCount } from './format/humanize.ts'
 import { countBar, isInteractive, statusLine } from './progress.ts'
 
 /** Explains the 404 response of a peer that lacks the routes. */
-export async function* supported (results: AsyncIterable<JsonObject>): AsyncGenerator<JsonObject> {
+export async function* supported (
+  results: AsyncIterable<JsonObject>,
+  action = 'edit or restore pins'
+): AsyncGenerator<JsonObject> {
   try {
     yield* results
   } catch (cause) {
     if (!(cause instanceof Error && 'code' in cause && cause.code === 404)) throw cause
     throw new UsageError(
-      'error : this peer cannot edit or restore pins, because it runs Go IPFS Cluster or an older pinswarm. Use --host to contact another peer',
+      `error : this peer cannot ${action}, because it runs Go IPFS Cluster or an older pinswarm. Use --host to contact another peer`,
       { cause }
     )
   }

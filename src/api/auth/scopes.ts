@@ -33,6 +33,8 @@ export const restScopes = {
   pinSet: ['read', 'pin'],
   removedPins: ['read'],
   pinRestore: ['read', 'pin'],
+  pinErase: ['admin'],
+  orphans: ['admin'],
   sharing: ['read'],
   add: ['pin'],
   content: ['read'],

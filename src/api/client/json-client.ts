@@ -12,7 +12,7 @@ import { basicAuthHeader } from '../../encoding/basic-auth.ts'
 import { percentEncode } from '../../encoding/file-names.ts'
 import type { Json, JsonObject } from '../../encoding/go/json.ts'
 import { asList, asObject, asText } from '../../encoding/go/json.ts'
-import type { PinEdit } from '../../pin/editing.ts'
+import type { OrphanOptions, PinEdit } from '../../pin/editing.ts'
 import type { Identifier, PinRequest } from '../../pin/pin.ts'
 import { ApiError } from '../errors.ts'
 import type { SentEvent } from '../http/sse.ts'
@@ -264,6 +264,12 @@ export class JsonClient {
     options: RestoreCallOptions = {}
   ): AsyncGenerator<JsonObject> {
     for (const call of editingCalls(pins, undefined, options)) yield* this.#stream('POST', '/pinset/restore', call)
+  }
+  async *pinErase (pins: readonly Identifier[], options: AbortOptions = {}): AsyncGenerator<JsonObject> {
+    for (const call of editingCalls(pins, undefined, options)) yield* this.#stream('POST', '/pinset/erase', call)
+  }
+  orphanedPins ({ drop = false, signal }: OrphanOptions = {}): AsyncGenerator<JsonObject> {
+    return this.#stream('POST', '/pinset/orphans', { signal, query: new URLSearchParams({ drop: String(drop) }) })
   }
   async allocation (cid: Identifier, options: AbortOptions = {}): Promise<JsonObject> {
     return await this.#value('GET', `/allocations/${encodeURIComponent(cid.toString())}`, options)

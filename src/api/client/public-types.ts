@@ -6,6 +6,7 @@ export type { ConnectGraph, Lacking, Member, RepoGcOptions, StorageState, SyncSt
 export type { AbortOptions } from '../../component.ts'
 export type { Json, JsonObject } from '../../encoding/go/json.ts'
 export type { Alert, Metric } from '../../monitor/metric.ts'
+export type { EraseResult, OrphanOptions, RemainingCopy } from '../../pin/editing.ts'
 export type { GlobalPinInfo } from '../../pin/pin-info.ts'
 export type { Pin, PinType } from '../../pin/pin.ts'
 export type { StatusFilter } from '../../pin/status.ts'

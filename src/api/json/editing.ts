@@ -1,9 +1,9 @@
 /** JSON codecs for editing and restoring pins. */
 import { formatTime, timeOf } from '../../encoding/go/json-time.ts'
 import type { Json, JsonObject } from '../../encoding/go/json.ts'
-import { asBoolean, asInteger, asObject, asText } from '../../encoding/go/json.ts'
+import { asBoolean, asInteger, asList, asObject, asText } from '../../encoding/go/json.ts'
 import { InvalidValueError } from '../../errors.ts'
-import type { EditResult, PinEdit, RemovedPin, RestoreResult } from '../../pin/editing.ts'
+import type { EditResult, EraseResult, PinEdit, RemovedPin, RestoreResult } from '../../pin/editing.ts'
 import { pinFromJson, pinToJson } from '../../pin/pin-json.ts'
 import { cidOf, entriesOf } from './ids.ts'
 
@@ -61,6 +61,15 @@ export function restoreResultFromJson (value: Json): RestoreResult {
     outcome: outcome as RestoreResult['outcome'],
     content: content == null ? undefined : asText(content, 'content') as RestoreResult['content'],
     expiryCleared: cleared == null ? undefined : asBoolean(cleared, 'expiry_cleared')
+  }
+}
+
+export function eraseResultFromJson (value: Json): EraseResult {
+  const { outcome, remaining } = asObject(value, 'result')
+  return {
+    ...editResultFromJson(value),
+    outcome: outcome as EraseResult['outcome'],
+    remaining: asList(remaining, 'remaining') as unknown as EraseResult['remaining']
   }
 }
 

@@ -1,5 +1,5 @@
 /** JSON Schemas of the API's response bodies. */
-import { contentStates, editOutcomes, restoreOutcomes } from '../../pin/editing.ts'
+import { contentStates, editOutcomes, eraseOutcomes, remainingReasons, restoreOutcomes } from '../../pin/editing.ts'
 import { pinTypes } from '../../pin/pin.ts'
 import { trackerStatusBits } from '../../pin/status.ts'
 import { fileKinds, fileStates, missingReasons } from '../../replication/inventory/report.ts'
@@ -92,6 +92,20 @@ const pins = {
     expiry_cleared: boolean('the expiry had passed, and was removed'),
     error: text()
   }, ['pin', 'content', 'expiry_cleared', 'error']),
+  EraseResult: object({
+    cid,
+    outcome: choice(eraseOutcomes, '`absent`: no peer had the content. `incomplete`: it may remain on some peers'),
+    remaining: listOf(
+      object({
+        peer: peerId,
+        name: text(),
+        reason: choice(remainingReasons),
+        message: text('the cause and the remedy')
+      })
+    ),
+    error: text()
+  }, ['error']),
+  Orphan: object({ cid }),
   PinInfoShort: object({
     peername: text(),
     ipfs_peer_id: peerId,

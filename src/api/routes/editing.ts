@@ -1,4 +1,4 @@
-/** Routes that edit pins, and that list and restore removed pins. They are not bundled for browser tabs. */
+/** Routes that edit pins, and that list, restore and erase removed pins. They are not bundled for browser tabs. */
 import type { CID } from 'multiformats/cid'
 import { parseDuration } from '../../encoding/go/duration.ts'
 import type { JsonObject } from '../../encoding/go/json.ts'
@@ -7,7 +7,9 @@ import { parseGoTime } from '../../encoding/go/time.ts'
 import type { RemovedSelection } from '../../pin/editing.ts'
 import { ApiError, badRequest, orBadRequest } from '../errors.ts'
 import { bodyText } from '../http/body.ts'
-import { linesOf, listing } from '../http/stream.ts'
+import { withKeepAlive } from '../http/keep-alive.ts'
+import type { ApiResponse } from '../http/response.ts'
+import { linesOf, listing, streamed } from '../http/stream.ts'
 import { editFromJson, rejectUnknown, removedToJson, resultToJson } from '../json/editing.ts'
 import { cidOf } from '../json/ids.ts'
 import { flag, pinSelection } from '../query.ts'
@@ -80,8 +82,41 @@ const restore: Handler = async (context) => {
   return await listing(request, linesOf(results, resultToJson))
 }
 
+/** Streams results that may take longer than a proxy's timeout. The response starts at once. */
+function slowListing<T> (
+  { request, clock }: RouteContext,
+  results: AsyncIterable<T>,
+  toJson: (result: T) => object
+): ApiResponse {
+  async function* lines (): AsyncGenerator<string> {
+    for await (const result of results) yield `${JSON.stringify(toJson(result))}\n`
+  }
+  return streamed(request, withKeepAlive(lines(), clock))
+}
+
+const erase: Handler = async (context) => {
+  const { cluster, request, query } = context
+  if (cluster.pinErase === undefined) throw unsupported()
+  // The neighboring routes have `dry-run` and filters. Ignoring one of them here would delete content.
+  if (query.size > 0) throw badRequest('this route takes no parameters')
+  const body = await bodyOf(context, ['cids'])
+  const cids = fromBody(() => asList(body['cids'], 'cids').map((cid) => cidOf(cid, 'cids')))
+  if (cids.length === 0) throw badRequest('give cids in the body')
+  const results = cluster.pinErase(cids, { signal: request.signal })
+  return slowListing(context, results, (result) => ({ ...result, cid: result.cid.toString() }))
+}
+
+const orphans: Handler = (context) => {
+  const { cluster, request, query } = context
+  if (cluster.orphanedPins === undefined) throw unsupported()
+  const cids = cluster.orphanedPins({ drop: flag(query, 'drop'), signal: request.signal })
+  return slowListing(context, cids, (cid) => ({ cid: cid.toString() }))
+}
+
 export const editingRoutes: readonly RestRoute[] = [
   ['POST', '/pinset/edit', set, 'pinSet'],
   ['GET', '/pinset/removed', removed, 'removedPins'],
-  ['POST', '/pinset/restore', restore, 'pinRestore']
+  ['POST', '/pinset/restore', restore, 'pinRestore'],
+  ['POST', '/pinset/erase', erase, 'pinErase'],
+  ['POST', '/pinset/orphans', orphans, 'orphans']
 ]

@@ -6,6 +6,7 @@ import { errorText } from '../../component.ts'
 import { FollowerModeError } from '../../errors.ts'
 import type { Pin } from '../../pin/pin.ts'
 import type { PinEditorComponents } from '../components.ts'
+import { hasChangesOf } from '../replication/known-changes.ts'
 
 const chunkSize = 500
 /** Chunks overlap, because each one waits for its CRDT batch to be committed. */
@@ -20,6 +21,17 @@ export async function catchUp (
   await requireTrust?.(abort)
   await log.confirm?.(abort)
   await log.settled()
+}
+
+/** Waits briefly for the changes that the online servers have acknowledged. Returns false if some may be missing. */
+export async function hasAllChanges (components: PinEditorComponents, abort: AbortOptions): Promise<boolean> {
+  const { self, consensus: { log, peerset } } = components
+  let hasAll = await log.confirm?.(abort) ?? true
+  await log.settled()
+  await forEachConcurrently(await peerset.peers(), 64, async (peer) => {
+    if (!peer.equals(self) && !await hasChangesOf(components, peer, abort)) hasAll = false
+  })
+  return hasAll
 }
 
 async function* chunksOf<T> (items: Iterable<T> | AsyncIterable<T>, { signal }: AbortOptions): AsyncGenerator<T[]> {

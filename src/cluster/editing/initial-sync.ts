@@ -27,10 +27,10 @@ export class InitialSync {
     this.#components = components
   }
 
-  /** Must be called right after the consensus has started. A peer with an empty pinset begins an initial sync. */
+  /** Must be called right after the consensus has started. A peer without any history begins an initial sync. */
   async load (): Promise<void> {
     const { store, consensus, clock } = this.#components
-    if (consensus.log.pinset.count() === 0) {
+    if (consensus.log.pinset.count() === 0 && (consensus.name === 'raft' || consensus.progress().height === 0)) {
       // Pins store their time in whole seconds.
       this.#startedAt = Math.floor(clock.now() / 1000) * 1000
       await store.batch([{ type: 'put', key, value: encode(uint, this.#startedAt) }])

@@ -84,9 +84,9 @@ export class RemovalLog {
   }
 
   /** Records a removal. The write happens in the background, so that unpinning does not wait for it. */
-  add (pin: Pin): void {
+  add (pin: Pin, removedAt = Math.floor(this.#components.clock.now())): void {
     const { clock } = this.#components
-    this.#pending.push({ pin, removedAt: Math.floor(clock.now()) })
+    this.#pending.push({ pin, removedAt })
     if (this.#delay !== undefined) return
     this.#delay = new AbortController()
     clock.sleep(writeDelay, { signal: this.#delay.signal }).then(async () => await this.flush(), () => {})
@@ -110,6 +110,23 @@ export class RemovalLog {
   /** Deletes the records that have reached the maximum age at the time `now`. */
   async expire (now: number): Promise<void> {
     await this.#mutex.run(async () => await this.#prune(await this.#totals(), now - this.#limits.maxAge))
+  }
+
+  /** Deletes the records of these CIDs. */
+  async forget (cids: readonly CID[]): Promise<void> {
+    await this.flush()
+    await this.#mutex.run(async () => {
+      const keys = [...new Set(cids.map((cid) => cidKey(cid)))]
+      const totals = await this.#totals()
+      const records = await this.#components.store.getMany(keys.map((key) => pinPrefix + key))
+      const operations = keys.flatMap((key, at): StoreOperation[] => {
+        const record = records[at]
+        if (record === undefined) return []
+        count(totals, record, -1)
+        return [{ type: 'del', key: pinPrefix + key }, { type: 'del', key: timeKey(timeOf(record), key) }]
+      })
+      if (operations.length > 0) await this.#commit(operations, totals)
+    })
   }
 
   async get (cid: CID, options?: AbortOptions): Promise<RemovedPin | undefined> {

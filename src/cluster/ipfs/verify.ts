@@ -10,7 +10,7 @@ import { forEachConcurrently } from '../../async/concurrently.ts'
 import { abortWith, within } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText, every } from '../../component.ts'
-import { checkDag, hashingReader, isCorrupt } from '../../ipfs/dag/check-dag.ts'
+import { checkDag, type Damage, hashingReader, isCorrupt } from '../../ipfs/dag/check-dag.ts'
 import { walkDag } from '../../ipfs/dag/dag-walk.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { isAllocatedTo } from '../../pin/pin.ts'
@@ -54,21 +54,13 @@ export interface VerifyProgress {
 
 export type VerifyStep = { readonly pin: PinCheck } | { readonly progress: VerifyProgress }
 
-/** The result of reading the blocks of a pin. */
-interface Damage extends Pick<PinCheck, 'missing' | 'corrupt' | 'error'> {
-  /**
-   * An example of a missing or corrupt block. If there are several, a block that can have links is chosen over a raw
-   * block.
-   */
-  readonly block?: CID | undefined
-}
-
 /** A pin whose repair is in progress. */
 interface Repair {
   readonly pin: Pin
   /** The pin's status if the repair fails. */
   readonly status: TrackerStatus
-  readonly damage?: Damage | undefined
+  /** Undefined if the tracker is already fetching the pin. */
+  readonly counts?: Pick<PinCheck, 'missing' | 'corrupt'> | undefined
   /** The corrupt blocks for which another peer has supplied a copy. */
   readonly replaced: readonly CID[]
 }
@@ -84,6 +76,7 @@ const repairConcurrency = 64
 /** Timeout in ms for fetching a missing block. */
 const blockTimeout = 120_000
 const tick = 1000
+const healthy: ReadonlySet<TrackerStatus> = new Set(['pinned', 'pinning', 'pin_queued'])
 /** Statuses that mean this peer does not need to store the pin's content. */
 const settled: ReadonlySet<TrackerStatus> = new Set([
   'remote',
@@ -204,19 +197,26 @@ class Verification {
     if (isRecovering) await tracker.recover(pin.cid, { signal: this.#signal })
     // Skip reading the blocks if the content is being repinned and the IPFS node checks blocks while it pins. A
     // connector without a `markDamaged` method indicates such a node.
-    const damage: Damage = isRecovering && connector.markDamaged === undefined ? { error: '' } : await this.#read(pin)
-    if (found.status === 'pinned' && damage.block === undefined) return
+    const isRead = !isRecovering || connector.markDamaged !== undefined
+    const damage = isRead ? await this.#read(pin) : undefined
+    if (isRead && damage === undefined) {
+      if (found.status === 'pinned') return
+      // A fetch that has all of its blocks is not damage. It may also have ended while they were read.
+      if (!repair && healthy.has((await tracker.status(pin.cid, { signal: this.#signal })).status)) return
+    }
     this.#damaged++
-    const isFailed = await this.#mark(pin, damage)
+    const isFailed = damage !== undefined && await this.#mark(pin, damage)
     const status = isFailed ? 'pin_error' : found.status
-    const { missing, corrupt } = damage
+    const { missing = 0, error } = damage ?? {}
+    const corrupt = damage?.corrupt === 0 ? undefined : damage?.corrupt
     if (!repair) {
-      await this.#report(pin, { status, missing, corrupt, error: damage.error || found.error })
+      const text = error === undefined || error.name === 'BlockNotFoundError' ? found.error : error.message
+      await this.#report(pin, { status, missing, corrupt, error: text })
     } else if (isRecovering && !isFailed && corrupt === undefined) {
       this.#repairs.push({ pin, status, replaced: [] })
     } else {
       try {
-        this.#repairs.push({ pin, status, damage, replaced: await this.#fetch(pin) })
+        this.#repairs.push({ pin, status, counts: { missing, corrupt }, replaced: await this.#fetch(pin) })
       } catch (error) {
         this.#signal.throwIfAborted()
         await this.#report(pin, { status, missing, corrupt, mended: false, error: errorText(error) })
@@ -228,12 +228,11 @@ class Verification {
   async #mark (pin: Pin, { block, corrupt }: Damage): Promise<boolean> {
     const { connector, consensus: { log: { pinset } } } = this.#components
     const options = { signal: this.#signal }
-    if (block === undefined) return false
     if (await reportDamage(this.#components, pin, block, options)) {
       return connector.markLost !== undefined || connector.markDamaged !== undefined
     }
     // kubo would pin a corrupt block that it already has.
-    if (corrupt !== undefined && await pinset.has(pin.cid, options)) connector.markDamaged?.(pin.cid, block)
+    if (corrupt > 0 && await pinset.has(pin.cid, options)) connector.markDamaged?.(pin.cid, block)
     return false
   }
 
@@ -243,15 +242,14 @@ class Verification {
   }
 
   /** Waits until the tracker has pinned the CID or failed, and reports the result. */
-  async #outcome ({ pin, status: failed, damage, replaced }: Repair): Promise<void> {
+  async #outcome ({ pin, status: failed, counts, replaced }: Repair): Promise<void> {
     const { clock, connector, tracker } = this.#components
-    const counts = { missing: damage?.missing, corrupt: damage?.corrupt }
     const failure = this.#blocks.failure(replaced)
     if (failure !== undefined) {
       await this.#report(pin, { ...counts, status: failed, mended: false, error: failure })
       return
     }
-    if (damage !== undefined) {
+    if (counts !== undefined) {
       connector.markDamaged?.(pin.cid, undefined)
       await tracker.recover(pin.cid, { signal: this.#signal })
     }
@@ -268,15 +266,13 @@ class Verification {
   }
 
   /** Reads every block of the pin. An unreadable block counts as missing. */
-  async #read (pin: Pin): Promise<Damage> {
-    const { missing = 0, corrupt = 0, error, block } = await checkDag(pin, hashingReader(this.#components.connector), {
+  async #read (pin: Pin): Promise<Damage | undefined> {
+    return await checkDag(pin, hashingReader(this.#components.connector), {
       signal: this.#signal,
       concurrency: blockConcurrency,
       onBlock: (_, { length }) => void (this.#bytes += length),
       onDamage: () => true
-    }) ?? {}
-    const text = error === undefined || error.name === 'BlockNotFoundError' ? '' : error.message
-    return { missing, corrupt: corrupt || undefined, error: text, block }
+    })
   }
 
   /**

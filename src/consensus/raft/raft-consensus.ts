@@ -24,7 +24,7 @@ import { raftHandlers } from './handlers.ts'
 import type { RaftOptions } from './options.ts'
 import { connectToVoters, watchPeers } from './peer-watch.ts'
 import { Redirect } from './redirect.ts'
-import { raftLayout } from './state-machine.ts'
+import { type ApplyHooks, raftLayout } from './state-machine.ts'
 import { progressOf, requireMajorityWithout, statusOf } from './status.ts'
 import type { RaftStorage } from './storage.ts'
 import { checkNewcomer } from './survey.ts'
@@ -81,8 +81,23 @@ export class RaftConsensus implements Consensus {
     const { transport, storage, clock } = components
     const log = logger.forComponent('raft')
     const rpc = createRpcClient({ transport, clock, local: {} })
+    // Look up the store on each access, because it is opened at startup and reopened by a join.
+    const pinset: StoredPinset = new StoredPinset({
+      layout: raftLayout,
+      get store () {
+        return voter.machine.store
+      },
+      count: () => voter.isOpen ? voter.machine.count() : 0,
+      onDamage: () => voter.machine.onDamage()
+    })
+    const hooks: ApplyHooks = {
+      pinned: (pin) => components.hooks.pinned(pin),
+      unpinned: (cid, removed) => components.hooks.unpinned(cid, removed),
+      journal: (changes, batch) => pinset.records.journal?.(changes, batch)
+    }
     const shared = {
       ...components,
+      hooks,
       self: transport.peerId.toString(),
       options,
       random,
@@ -108,15 +123,7 @@ export class RaftConsensus implements Consensus {
       settled: async () => await this.#settled(),
       confirm: async (abort) => await this.#confirm(abort),
       writable: async (abort) => await this.#redirect.waitForLeader(abort),
-      // Look up the store on each access, because it is opened at startup and reopened by a join.
-      pinset: new StoredPinset({
-        layout: raftLayout,
-        get store () {
-          return voter.machine.store
-        },
-        count: () => voter.isOpen ? voter.machine.count() : 0,
-        onDamage: () => voter.machine.onDamage()
-      }),
+      pinset,
       reconciliation: {
         elements: async (cid, abort) => {
           const pin = await this.log.pinset.get(CID.parse(cid), abort)

@@ -9,7 +9,7 @@ import { pinView } from '../../pinset/pin-view.ts'
 import { type ItemChange, recordEffects } from '../../records/effects.ts'
 import { recordLayout } from '../../records/layout.ts'
 import { decodeRecord, readRecord } from '../../records/record.ts'
-import type { Records } from '../../records/records.ts'
+import type { Journal, Records } from '../../records/records.ts'
 import { prefixRange, type Store, type StoreOperation } from '../../store/store.ts'
 import type { PinsetHooks } from '../consensus.ts'
 import type { RaftLog } from './core/log.ts'
@@ -44,6 +44,10 @@ interface KeyChange {
   readonly value: Uint8Array | undefined
   /** The decoded value, if known. */
   readonly pin?: Pin
+}
+
+export interface ApplyHooks extends PinsetHooks {
+  readonly journal?: Journal<Pin> | undefined
 }
 
 export interface StateMachineComponents {
@@ -125,7 +129,7 @@ export class StateMachine implements Records {
    * Applies the next batch of log entries, up to `index` at most. If the log no longer has those entries, restores the
    * snapshot instead.
    */
-  async advance (log: RaftLog, index: number, hooks?: PinsetHooks, options: AbortOptions = {}): Promise<void> {
+  async advance (log: RaftLog, index: number, hooks?: ApplyHooks, options: AbortOptions = {}): Promise<void> {
     if (this.applied < log.base.index) return await this.#restore(log.snapshot, hooks, options)
     const entries = log.slice(this.applied + 1, index, batchWeight)
     if (entries.length === 0) throw new RangeError(`the Raft log ends before entry ${index}`)
@@ -160,7 +164,7 @@ export class StateMachine implements Records {
   }
 
   /** Applies the changes in one batch. If a key changes more than once, the last change wins. */
-  async write (all: readonly KeyChange[], applied: number, hooks?: PinsetHooks): Promise<void> {
+  async write (all: readonly KeyChange[], applied: number, hooks?: ApplyHooks): Promise<void> {
     const changes = [...new Map(all.map((change) => [change.key, change])).values()]
     const records = await this.store.getMany(changes.map(({ key }) => raftLayout.record(key)))
     const operations: StoreOperation[] = []
@@ -181,6 +185,7 @@ export class StateMachine implements Records {
     }
     const progress = { view: pinView.version, applied, count }
     operations.push({ type: 'put', key: progressKey, value: encode(progressSchema, progress) })
+    hooks?.journal?.(notifications, operations)
     await this.store.batch(operations)
     this.#progress = progress
     for (const { key, item, removed } of notifications) {
@@ -202,7 +207,7 @@ export class StateMachine implements Records {
    * Restores a snapshot and reports the differences to the hooks. The applied index is written last, so an interrupted
    * restore starts over.
    */
-  async #restore (snapshot: Position, hooks: PinsetHooks | undefined, { signal }: AbortOptions): Promise<void> {
+  async #restore (snapshot: Position, hooks: ApplyHooks | undefined, { signal }: AbortOptions): Promise<void> {
     const wanted = this.count() === 0 ? undefined : new Set<string>()
     await this.#components.snapshots.read(snapshot, async ({ chunks }) => {
       for await (const items of decodeSnapshot(chunks)) {

@@ -77,7 +77,7 @@ export type BlockMerger = Omit<
 >
 
 export class StoredReplica<T extends object> {
-  readonly records: Records
+  readonly records: Records<T>
   observer: MergeObserver | undefined
   readonly #storage: ReplicaStorage<T> & { readonly view: CachingView<T> }
   readonly #store: Store
@@ -459,6 +459,7 @@ export class StoredReplica<T extends object> {
     if (this.#filter !== undefined) {
       for (const operation of operations) if (operation.type === 'put') this.#filter.add(operation.key)
     }
+    if (!this.#rebuilding) this.records.journal?.(changes, operations)
     await this.#batch(operations, isLocal && this.#options.sync)
     this.#state = state
     for (const { id } of blocks) this.#wanted.delete(id)

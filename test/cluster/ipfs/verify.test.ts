@@ -62,6 +62,7 @@ async function open (names: readonly string[], isFetchable: (name: string) => bo
   } as unknown as Parameters<typeof verifyPins>[0]
   return {
     connector,
+    tracker,
     fetched,
     cidOf: (name: string) => trees.get(name)?.[0].cid ?? CID.parse(''),
     blocksOf: (name: string) => trees.get(name) ?? [],
@@ -193,4 +194,14 @@ it('reports each finished repair immediately, even while another pin still waits
     if (reported.length === 2) isReported.resolve()
   }
   expect([reported.length, reported.at(-1)]).toEqual([3, waiting[0]])
+})
+
+it('does not report a pin that is being fetched again and has all of its blocks', async () => {
+  const { connector, tracker, cidOf, verify } = await open(['a'])
+  const fetch = Promise.withResolvers<void>()
+  connector.pin = async () => await fetch.promise
+  tracker.track(pinWith(cidOf('a'), everywhere))
+  const result = await verify({ full: true })
+  fetch.resolve()
+  expect(result).toMatchObject({ found: [], last: { checked: 1, damaged: 0 } })
 })

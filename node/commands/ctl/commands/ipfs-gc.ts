@@ -8,7 +8,7 @@ import { jsonIndent } from '../output.ts'
 export const ipfsGc = command({
   description:
     `Deletes unpinned blocks from the IPFS node of every peer, one peer at a time, and lists them. Large repositories take a
-long time. The exit code is 1 if a peer refuses or fails.
+long time. This also empties the bin of removed pins. The exit code is 1 if a peer refuses or fails.
 
 A peer with kubo first waits up to 60 s for adds in progress. If they do not finish, it refuses and lists them. New adds
 wait for the collection. Kubo's own garbage collection (\`ipfs repo gc\`, --enable-gc) does not wait for adds.`,

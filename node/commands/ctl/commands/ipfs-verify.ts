@@ -1,7 +1,9 @@
 /** `ipfs-cluster-ctl ipfs verify`. */
 import type { JsonObject } from '../../../../src/encoding/go/json.ts'
 import { asBigInt, asBoolean, asInteger, asObject, asText } from '../../../../src/encoding/go/json.ts'
+import type { CtlContext } from '../command.ts'
 import { command, DamageError, toggle } from '../command.ts'
+import { supported } from '../editing.ts'
 import { humanBytes } from '../format/humanize.ts'
 import { isInteractive } from '../progress.ts'
 
@@ -37,6 +39,26 @@ const progressText = (progress: JsonObject): string =>
     count(progress, 'damaged')
   } damaged, ${count(progress, 'mended')} repaired, ${humanBytes(asBigInt(progress['bytes'], 'bytes'))} read`
 
+/** Lists or drops the orphans. In JSON they go into the summary, because scripts take other values for damage. */
+async function orphansOf (
+  { client, out, signal }: Pick<CtlContext, 'client' | 'out' | 'signal'>,
+  drop: boolean
+): Promise<readonly string[]> {
+  const cids: string[] = []
+  const orphans = client.orphanedPins({ drop, signal })
+  try {
+    for await (const orphan of drop ? supported(orphans, 'drop orphans') : orphans) {
+      const cid = asText(orphan['cid'], 'cid')
+      cids.push(cid)
+      if (out.encoding === 'text') await out.text(`${cid} | not in the pinset${drop ? ' | moved to the bin' : ''}\n`)
+    }
+  } catch (error) {
+    // Earlier releases lack the route.
+    if (!(error instanceof Error && 'code' in error && error.code === 404)) throw error
+  }
+  return cids
+}
+
 export const ipfsVerify = command({
   description:
     `Checks that the IPFS node of the contacted peer holds every pin allocated to it, and lists lost and damaged pins. The
@@ -47,14 +69,21 @@ fetches it again, and with kubo it gets the status PIN_ERROR. Nothing else is fe
 
 --repair restores lost pins, fetches missing blocks and replaces corrupt ones with a copy from another peer. It never
 removes a pin. Content that no peer has is listed as NOT REPAIRED. To replace a block, kubo (0.39 or later) scans its
-whole repository and deletes all corrupt blocks in it.`,
+whole repository and deletes all corrupt blocks in it.
+
+Pins of the embedded store that are not in the pinset are listed too, but do not change the exit code. --drop-orphans
+moves them to the bin, and refuses while the pinset is not synchronized. To keep one, use "pin add".`,
   examples: [
     ['ipfs verify', 'list lost pins'],
     ['ipfs verify --repair', 'restore them'],
     ['ipfs verify --full', 'also find missing and corrupt blocks'],
     ['--host /ip4/10.0.0.5/tcp/9094 ipfs verify', 'check another peer']
   ],
-  flags: { full: toggle('read and hash the content of every pin'), repair: toggle('restore lost pins and bad blocks') },
+  flags: {
+    full: toggle('read and hash the content of every pin'),
+    repair: toggle('restore lost pins and bad blocks'),
+    dropOrphans: toggle('unpin the pins of the embedded store that are not in the pinset')
+  },
   run: async ({ client, flags, out, signal, err }) => {
     const isLive = isInteractive()
     let last: JsonObject = {}
@@ -73,7 +102,15 @@ whole repository and deletes all corrupt blocks in it.`,
       }
     }
     if (isLive) err(clearLine)
-    await out.value(last, (progress) => `${progressText(progress)}\n`)
+    const orphans = await orphansOf({ client, out, signal }, flags.dropOrphans)
+    await out.value(orphans.length === 0 ? last : { ...last, orphans }, (progress) => `${progressText(progress)}\n`)
+    if (orphans.length > 0 && !flags.dropOrphans) {
+      err(
+        `This peer stores ${
+          plural(orphans.length, 'pin')
+        } outside the pinset. Keep content with "pin add", or free its space with "ipfs verify --drop-orphans".\n`
+      )
+    }
     const left = count(last, 'damaged') - count(last, 'mended')
     if (left > 0) {
       throw new DamageError(

@@ -1,4 +1,4 @@
-/** OpenAPI operations that edit pins, and that list and restore removed pins. */
+/** OpenAPI operations that edit pins, and that list, restore and erase removed pins. */
 import type { Operation } from '../operation.ts'
 import { inQuery, jsonOf, listing } from '../operation.ts'
 import { goBoolean, selectionParameters } from '../parameters.ts'
@@ -58,5 +58,21 @@ export const editingOperations = {
     body: { description: 'the CIDs, or an empty object', content: jsonOf(object({ cids }, ['cids'])) },
     answers: listing('RestoreResult', 'the result for each pin'),
     failures
+  },
+  pinErase: {
+    summary: 'Delete the content of removed pins on every peer',
+    description: 'A CID that is in the pinset fails. The response starts at once, and has empty lines while it waits.',
+    body: { description: 'the CIDs', content: jsonOf(object({ cids: { ...cids, minItems: 1 } })) },
+    answers: listing('EraseResult', 'the result for each pin'),
+    failures: { 400: 'invalid body, or a query parameter', 404: unsupported }
+  },
+  orphans: {
+    summary: "List or drop the pins of this peer's embedded store that are not in the pinset",
+    description: 'The response starts at once, and has empty lines while it waits.',
+    parameters: [
+      inQuery('drop', '`true`: move them to the bin. Fails while the pinset is not synchronized', goBoolean)
+    ],
+    answers: listing('Orphan', 'the pins'),
+    failures: { 400: 'invalid parameter', 404: unsupported }
   }
 } satisfies Record<string, Operation>

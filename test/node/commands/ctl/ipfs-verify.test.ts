@@ -1,15 +1,19 @@
+import { CID } from 'multiformats/cid'
 import { expect, it } from 'vitest'
 import { runCtl } from '../../../../node/commands/ctl/program.ts'
 import { createApi } from '../../../../src/api/api.ts'
+import { editingRoutes } from '../../../../src/api/routes/editing.ts'
+import type { Cluster } from '../../../../src/cluster/cluster.ts'
 import type { VerifyStep } from '../../../../src/cluster/ipfs/verify.ts'
 import { MemoryCluster } from '../../../api/memory-cluster.ts'
+import { each } from '../../../contract/values.ts'
 import { serveApi } from '../../http/serve-api.ts'
 import { runInProcess } from '../run-in-process.ts'
 
 const cid = 'bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky'
 
-async function ctl (args: readonly string[], change: Partial<MemoryCluster> = {}) {
-  const { host } = await serveApi(createApi(Object.assign(new MemoryCluster(), change)))
+async function ctl (args: readonly string[], change: Partial<Cluster> = {}) {
+  const { host } = await serveApi(createApi(Object.assign(new MemoryCluster(), change), { routes: editingRoutes }))
   return await runInProcess(runCtl, ['--host', host, ...args])
 }
 
@@ -48,4 +52,21 @@ it('exits with 0 if no damage remains, and with 2 if verification fails', async 
     code: 2,
     stdout: expect.stringContaining('connection refused') as string
   })
+})
+
+it('lists orphans without changing the exit code, and fails if they cannot be dropped', async () => {
+  const progress = { pins: 0, checked: 0, damaged: 0, mended: 0, bytes: 0 }
+  const cluster: Partial<Cluster> = {
+    verify: () => each([{ progress }]),
+    async *orphanedPins (options) {
+      if (options?.drop === true) throw new Error('not synchronized')
+      yield CID.parse(cid)
+    }
+  }
+  expect((await ctl(['ipfs', 'verify'], cluster)).stdout).toContain(`${cid} | not in the pinset\n`)
+  const { code, stdout } = await ctl(['--enc', 'json', 'ipfs', 'verify'], cluster)
+  expect([code, JSON.parse(stdout)]).toEqual([0, { ...progress, orphans: [cid] }])
+  const refused = await ctl(['ipfs', 'verify', '--drop-orphans'], cluster)
+  expect([refused.code, refused.stdout + refused.stderr]).toEqual([2, expect.stringContaining('not synchronized')])
+  expect((await ctl(['ipfs', 'verify', '--drop-orphans'])).stderr).toContain('cannot drop orphans')
 })

@@ -37,7 +37,8 @@ async function removeReappeared (context: CtlContext, isConfirmed: boolean): Pro
 export const pinRm = command({
   usage: '<CID|path>…',
   description:
-    `Removes CIDs from the pinset. Every peer unpins them, and its IPFS node frees the space at the next garbage collection.
+    `Removes CIDs from the pinset. Every peer unpins them. The embedded store keeps the content in its bin until the space
+is needed, and kubo until its next garbage collection. See also \`pin restore\` and \`pin erase\`.
 
 --from reads a list as \`pin add\` does, but takes the CIDs of one field only. If the list has other CIDs that are not
 recognized, nothing is unpinned: choose the field with --field.

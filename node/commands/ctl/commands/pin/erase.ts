@@ -1,0 +1,45 @@
+/** `ipfs-cluster-ctl pin erase`. */
+import type { JsonObject } from '../../../../../src/encoding/go/json.ts'
+import { asList, asObject, asText } from '../../../../../src/encoding/go/json.ts'
+import { printable } from '../../../../../src/encoding/printable.ts'
+import { command, UsageError } from '../../command.ts'
+import { printResults, supported } from '../../editing.ts'
+import { parseCid } from '../../ids.ts'
+import { failOn, plural } from '../../lists/lists.ts'
+
+const labels: Readonly<Record<string, string>> = {
+  erased: 'erased',
+  absent: 'not found on any peer',
+  incomplete: 'not erased everywhere'
+}
+
+export const pinErase = command({
+  usage: '<CID>…',
+  description:
+    `Deletes the content of removed pins on every peer now, for example a secret that was added by mistake. This cannot be
+undone. Remove the pins with "pin rm" first. Other removed pins stay restorable.
+
+Each peer on which the content may remain is listed with the remedy, and the exit code is then 1. That applies to
+offline peers, kubo, Go peers, earlier releases and browser tabs, and to blocks that another pin uses.`,
+  examples: [['pin erase QmT78z…', 'erase a removed pin']],
+  flags: {},
+  run: async (context) => {
+    const { client, args, err, signal } = context
+    if (args.length === 0) throw new UsageError('error : give a CID. To see the removed pins, use "pin restore --list"')
+    let incomplete = 0
+    const format = (result: JsonObject): string => {
+      const [cid, outcome] = [asText(result['cid'], 'cid'), asText(result['outcome'], 'outcome')]
+      if (outcome !== 'erased' && outcome !== 'absent') incomplete++
+      for (const copy of asList(result['remaining'], 'remaining')) {
+        const [peer, name, message] = ['peer', 'name', 'message'].map((key) =>
+          asText(asObject(copy, 'remaining')[key], key)
+        )
+        err(`${printable(`${cid} may remain on ${name === '' ? peer : `${name} (${peer})`}: ${message}`)}\n`)
+      }
+      return `${cid} | ${labels[outcome] ?? outcome}`
+    }
+    const results = supported(client.pinErase(args.map((each) => parseCid(each)), { signal }), 'erase pins')
+    const left = await printResults(results, { total: 0, labels, format }, context) + incomplete
+    if (left > 0) failOn([`the content of ${plural(left, 'pin')} may still be stored`], 'was erased')
+  }
+})

@@ -1,0 +1,55 @@
+/**
+ * Finds orphans: pins of the embedded store that are not in the pinset. They are dropped only on request, because all
+ * pins are orphans after the loss of the pinset.
+ */
+import type { CID } from 'multiformats/cid'
+import type { AbortOptions } from '../../component.ts'
+import { PinRefusedError } from '../../errors.ts'
+import type { OrphanOptions } from '../../pin/editing.ts'
+import { pinWith } from '../../pin/pin.ts'
+import { isSynchronized } from '../../records/progress.ts'
+import type { PinEditorComponents } from '../components.ts'
+import { isFormerPin } from '../former-pins.ts'
+import { hasAllChanges, inChunks } from './bulk.ts'
+import { unpinNow } from './local-unpin.ts'
+
+/** Returns the reason why the pinset may be incomplete, if there is one. */
+async function doubtOf (components: PinEditorComponents, abort: AbortOptions): Promise<string | undefined> {
+  const { self, consensus, members } = components
+  const isCurrent = await hasAllChanges(components, abort)
+  const progress = consensus.progress()
+  if (progress.height === 0) return 'it has no history. Connect this peer to its cluster, or run "state import"'
+  if (!isCurrent || !isSynchronized(progress)) return 'changes are missing. Follow the progress with "health sync"'
+  const hasOthers = members?.().some(({ id, kind }) =>
+    kind === 'server' && !id.equals(self) && consensus.trust.isTrusted(id)
+  )
+  return consensus.name === 'crdt' && hasOthers === true && consensus.heardAt() === -Infinity
+    ? 'no other server has announced its state yet. Start one, and try again in a minute'
+    : undefined
+}
+
+export async function* orphanedPins (
+  components: PinEditorComponents,
+  { drop = false, signal }: OrphanOptions = {}
+): AsyncGenerator<CID> {
+  const { connector, consensus: { log: { pinset } }, store, tracker } = components
+  const abort = { signal }
+  if (connector.emptyBin === undefined) {
+    if (!drop) return
+    throw new PinRefusedError('this peer uses kubo, whose other pins may be yours. Remove them with "ipfs pin rm"')
+  }
+  const doubt = drop ? await doubtOf(components, abort) : undefined
+  if (doubt !== undefined) throw new PinRefusedError(`nothing was dropped. The pinset is not synchronized: ${doubt}`)
+  const handle = async ({ cid }: { readonly cid: CID }): Promise<CID | []> => {
+    if (await pinset.has(cid, abort) || await isFormerPin(store, cid, abort)) return []
+    // Skip a removed pin whose unpin is queued, or has ended since the pins were listed.
+    const { status } = await tracker.status(cid, abort)
+    if (status !== 'unpinned' && status !== 'unpin_error') return []
+    const held = await Promise.all(
+      [-1, 0].map(async (maxDepth) => await connector.pinStatus({ ...pinWith(cid), maxDepth }, abort))
+    )
+    if (held.every((each) => each === 'unpinned')) return []
+    return !drop || await unpinNow(components, cid, abort) ? cid : []
+  }
+  yield* inChunks(connector.pins(abort), async (pins) => (await Promise.all(pins.map(handle))).flat(), abort)
+}
