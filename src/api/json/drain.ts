@@ -21,6 +21,7 @@ export function drainFromJson (status: JsonObject): DrainStatus {
     verification: checks && { pins: progress('pins'), checked: progress('checked'), bytes: progress('bytes') },
     statusOnly: status['status_only'] === undefined ? undefined : integer('status_only'),
     hasGap: status['history_gap'] === true || undefined,
+    removed: status['removed'] === true || undefined,
     peer: asText(status['peer'], 'peer'),
     draining: status['draining'] === true,
     complete: status['complete'] === true,

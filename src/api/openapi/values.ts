@@ -185,8 +185,9 @@ const peers = {
       bytes: integer('bytes that the running checks have read')
     }),
     status_only: integer('number of pins that only Go peers or earlier releases confirm, which check no blocks'),
+    removed: boolean('true if the peer was removed'),
     history_gap: boolean('true if changes of the pinset are missing, so that the drain cannot complete')
-  }, ['verification', 'status_only', 'history_gap']),
+  }, ['verification', 'status_only', 'removed', 'history_gap']),
   GivenUp: object({ changes: integer('number of missing changes that were given up') }),
   Member: object({
     id: peerId,
@@ -281,8 +282,10 @@ const peers = {
       unavailable: object(fileTotal),
       at_risk: object(fileTotal),
       fetching: integer('number of files that it is fetching'),
-      failed: integer('number of files that it failed to pin')
-    }))
+      failed: integer('number of files that it failed to pin'),
+      full: integer('number of the failed files that do not fit on it'),
+      held: object(fileTotal)
+    }, ['full', 'held']))
   }),
   InventoryFile: object({
     cid,
