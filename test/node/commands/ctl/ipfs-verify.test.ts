@@ -6,7 +6,7 @@ import { editingRoutes } from '../../../../src/api/routes/editing.ts'
 import type { Cluster } from '../../../../src/cluster/cluster.ts'
 import type { VerifyStep } from '../../../../src/cluster/ipfs/verify.ts'
 import { MemoryCluster } from '../../../api/memory-cluster.ts'
-import { each } from '../../../contract/values.ts'
+import { each } from '../../../contract/ipfs-connector.ts'
 import { serveApi } from '../../http/serve-api.ts'
 import { runInProcess } from '../run-in-process.ts'
 
