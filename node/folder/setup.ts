@@ -7,6 +7,7 @@ import { access } from 'node:fs/promises'
 import type { Config, Environment } from '../../src/config/config.ts'
 import { defaultConfig } from '../../src/config/config.ts'
 import { decodeConfig, readConfig } from '../../src/config/decode.ts'
+import { withSection } from '../../src/config/document.ts'
 import { configText, encodeConfig } from '../../src/config/encode.ts'
 import type { JsonObject } from '../../src/config/json.ts'
 import { withRepair } from '../../src/config/replication.ts'
@@ -99,10 +100,13 @@ async function newDocument (options: SetupOptions): Promise<JsonObject> {
       'is set, but empty: set it to the cluster secret, or unset it to generate a new secret'
     )
   }
-  const plain = encodeConfig(
+  const encodedDefaults = encodeConfig(
     withPorts,
     options.datastore === undefined ? {} : { datastore: { [options.datastore]: {} } }
   )
+  const plain = options.ipfs === 'helia'
+    ? withSection(encodedDefaults, ['ipfs_connector', 'helia'], { gc_interval: '24h0m0s' })
+    : encodedDefaults
   const repairs = options.repair === true && environment['CLUSTER_DISABLEREPINNING'] === undefined
   const { config, document, findings } = readConfig(repairs ? withRepair(plain, 'repair') : plain, environment, {
     peername: defaultPeerName()

@@ -15,15 +15,16 @@ import { Semaphore } from '../../src/async/semaphore.ts'
 import type { Logger } from '../../src/component.ts'
 import { errorText } from '../../src/component.ts'
 import { blockKey, matchesCid } from '../../src/ipfs/block.ts'
-import type { BlockStorage, DamageHandler } from '../../src/ipfs/embedded/block-storage.ts'
+import type { BlockStart, BlockStorage, DamageHandler } from '../../src/ipfs/embedded/block-storage.ts'
 import { StorageFullError } from '../../src/ipfs/errors.ts'
 import type { Block } from '../../src/ipfs/ipfs.ts'
+import { diskRemedy, LimitReachedError } from '../../src/ipfs/space/errors.ts'
 import { StoreError } from '../../src/store/errors.ts'
 import type { Store } from '../../src/store/store.ts'
 import { diskFree } from '../system/disk-free.ts'
 import { codeOf } from '../system/files.ts'
 import { rename } from '../system/rename.ts'
-import { readFile, stat, unlink, writeFile } from './file-io.ts'
+import { readFile, readStart, stat, unlink, writeFile } from './file-io.ts'
 import { FileSync } from './file-sync.ts'
 import { smallBlock, SmallBlocks } from './small-blocks.ts'
 import { UsedSpace } from './used-space.ts'
@@ -64,11 +65,11 @@ async function bytesIn (folder: string, signal: AbortSignal): Promise<number> {
   return bytes
 }
 
-/** The disk is full although usage is below StorageMax. */
+/** The disk is full although usage is below the storage limit. */
 class DiskFullError extends StorageFullError {
   constructor (used: bigint, storageMax: bigint, cause: unknown) {
     super(used, storageMax)
-    this.message = `the disk of the IPFS store is full: ${errorText(cause)}`
+    this.message = `the disk of the IPFS store is full: ${errorText(cause)}. ${diskRemedy}`
     this.cause = cause
   }
 }
@@ -204,6 +205,17 @@ export class FileBlocks implements BlockStorage {
     return !this.#unreadable.has(key) && await stat(this.#path(key).file).then(() => true, () => false)
   }
 
+  async peek (cid: CID): Promise<BlockStart | undefined> {
+    const key = blockKey(cid)
+    const small = await this.#small?.get(key)
+    if (small !== undefined) return { size: small.length, start: small }
+    return await this.#withFile(async () => await readStart(this.#path(key).file)).catch(() => undefined)
+  }
+
+  async purge (): Promise<void> {
+    await this.#small?.purge()
+  }
+
   async put ({ cid, bytes }: Block): Promise<void> {
     const key = blockKey(cid)
     const writing = this.#writing.get(key) ?? this.#store(key, bytes).finally(() => {
@@ -229,7 +241,7 @@ export class FileBlocks implements BlockStorage {
 
   #requireSpace (bytes: number): void {
     const used = this.#used.bytes + this.#used.uncertainty
-    if (bytes > 0 && used + BigInt(bytes) > this.storageMax) throw new StorageFullError(used, this.storageMax)
+    if (bytes > 0 && used + BigInt(bytes) > this.storageMax) throw new LimitReachedError(used, this.storageMax)
   }
 
   /** Converts a disk-full error to a DiskFullError, and returns other errors unchanged. */

@@ -31,6 +31,17 @@ export async function readFile (path: string): Promise<Uint8Array> {
   }
 }
 
+/** Returns the size of a file, and its first bytes. */
+export async function readStart (path: string): Promise<{ readonly size: number, readonly start: Uint8Array }> {
+  const descriptor = await open(path, 'r')
+  try {
+    const { buffer, bytesRead } = await read(descriptor, new Uint8Array(8), 0, 8, 0)
+    return { size: fs.fstatSync(descriptor).size, start: buffer.subarray(0, bytesRead) }
+  } finally {
+    fs.closeSync(descriptor)
+  }
+}
+
 export async function writeFile (path: string, bytes: Uint8Array): Promise<void> {
   const descriptor = await open(path, 'w')
   try {

@@ -8,10 +8,10 @@ import { join } from 'node:path'
 import type { AbortOptions, ComponentLogger } from '../../src/component.ts'
 import type { HeliaConfig } from '../../src/config/sections/helia.ts'
 import type { BlockStorage } from '../../src/ipfs/embedded/block-storage.ts'
-import type { HeliaComponents, HeliaOptions } from '../../src/ipfs/embedded/helia.ts'
+import type { HeliaComponents } from '../../src/ipfs/embedded/helia.ts'
 import type { HeliaConnector } from '../../src/ipfs/embedded/helia.ts'
 import type { ContentNetwork, MemberBlocks } from '../../src/ipfs/embedded/remote-blocks.ts'
-import { BatchingConnector } from '../../src/ipfs/embedded/single-block-pins.ts'
+import { ServerConnector, type ServerStoreOptions } from '../../src/ipfs/space/server-connector.ts'
 import type { Measures } from '../../src/observations/measures.ts'
 import { contentNode } from './content-node.ts'
 import { ipfsIdentity } from './ipfs-identity.ts'
@@ -28,7 +28,7 @@ export interface HeliaNodeComponents {
   readonly onPublicNode?: ((node: PublicNode) => void) | undefined
 }
 
-export interface HeliaNodeOptions extends HeliaOptions {
+export interface HeliaNodeOptions extends ServerStoreOptions {
   /** The folder that remembers the store's ID. @default the store's own folder */
   readonly peerFolder?: string | undefined
   /** Storage limit in bytes. @default 10 GB */
@@ -44,10 +44,10 @@ export interface HeliaNodeOptions extends HeliaOptions {
 }
 
 /** Starts even without its disk, and loads its pins each time that the disk is opened. */
-class DiskConnector extends BatchingConnector {
+class DiskConnector extends ServerConnector {
   readonly #disk: StoreDisk
 
-  constructor (disk: StoreDisk, components: HeliaComponents, options: HeliaOptions) {
+  constructor (disk: StoreDisk, components: HeliaComponents, options: ServerStoreOptions) {
     super(components, options)
     this.#disk = disk
   }

@@ -43,9 +43,9 @@ export async function openConnector (
   ipfs: Config['ipfsConnector']
 ): Promise<OpenedConnector> {
   if (ipfs.kind === 'helia') {
-    const { storageMax, network, pinTimeout, sync } = ipfs.helia
+    const { storageMax, network, pinTimeout, gcInterval, sync } = ipfs.helia
     const publicNetwork = network === 'public' ? ipfs.helia : undefined
-    const options = { storageMax: BigInt(storageMax), publicNetwork, pinTimeout, sync, sources, isPublic }
+    const options = { storageMax: BigInt(storageMax), publicNetwork, pinTimeout, gcInterval, sync, sources, isPublic }
     let limit = { storageMax: options.storageMax }
     const onOpen = (storage: typeof limit): void => void (limit = storage)
     let publicNode: PublicNode | undefined

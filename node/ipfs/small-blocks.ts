@@ -125,6 +125,10 @@ export class SmallBlocks {
     return true
   }
 
+  async purge (): Promise<void> {
+    await this.#store.compact?.(prefix)
+  }
+
   async *keys (): AsyncGenerator<readonly string[]> {
     for await (const keys of this.#store.keys(prefixRange(prefix))) yield keys.map((key) => key.slice(prefix.length))
   }

@@ -63,6 +63,8 @@ export class StoreDisk {
       storageMax: 0n,
       get: async (cid) => await this.#readable.blocks.get(cid),
       has: async (cid) => await this.#readable.blocks.has(cid),
+      peek: async (cid) => await this.#readable.blocks.peek(cid),
+      purge: async () => await this.#writable.blocks.purge(),
       all: () => this.#writable.blocks.all(),
       put: async (block) => await this.#writable.blocks.put(block),
       reuse: async (cid) => await this.#writable.blocks.reuse(cid),
@@ -207,7 +209,7 @@ export class StoreDisk {
     let checking: Promise<void> | undefined
     const check = async (expected: string): Promise<void> => {
       try {
-        await requireId(this.#folders.store, expected)
+        await requireId(this.#folders, expected)
       } catch (error) {
         if (!busyCodes.has(codeOf(error))) throw this.#lose(error)
         checking = undefined

@@ -26,10 +26,10 @@ const maxLength = 100
 
 export class WrongDiskError extends Error {
   override name = 'WrongDiskError'
-  constructor (folder: string, found: string | undefined) {
+  constructor (peer: string, folder: string, found: string | undefined) {
     super(
       `${folder} ${found === undefined ? 'has no store ID' : 'belongs to another store'}. Mount the right disk, or run `
-        + '`ipfs-cluster-service store accept` to use this folder and fetch what is missing'
+        + `\`ipfs-cluster-service -c "${peer}" store accept\` to use this folder and fetch what is missing`
     )
   }
 }
@@ -51,10 +51,10 @@ async function write (folder: string, text: string): Promise<void> {
 const partsOf = (store: string): readonly string[] => [blocksFolder(store), pinsFolder(store)]
 
 /** Throws WrongDiskError unless both the blocks and the pin records have this ID. */
-export async function requireId (store: string, id: string): Promise<void> {
+export async function requireId ({ peer, store }: StoreFolders, id: string): Promise<void> {
   const parts = await Promise.all(partsOf(store).map(async (folder) => ({ folder, found: await read(folder) })))
   const wrong = parts.find(({ found }) => found !== id)
-  if (wrong !== undefined) throw new WrongDiskError(wrong.folder, wrong.found)
+  if (wrong !== undefined) throw new WrongDiskError(peer, wrong.folder, wrong.found)
 }
 
 export interface Identified {
@@ -69,7 +69,7 @@ export async function identify ({ peer, store }: StoreFolders): Promise<Identifi
   const [remembered, mark] = (await read(peer))?.split(' ') ?? []
   const id = remembered ?? await read(pinsFolder(store)) ?? await read(blocksFolder(store))
   if (id === undefined || id === pending) return { state: 'unknown' }
-  await requireId(store, id)
+  await requireId({ peer, store }, id)
   return { id, state: remembered === undefined ? 'unknown' : mark === accepted ? 'accepted' : 'known' }
 }
 

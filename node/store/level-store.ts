@@ -3,7 +3,7 @@ import { ClassicLevel } from 'classic-level'
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import type { AbortOptions } from '../../src/component.ts'
 import type { BatchOptions, Store, StoreOperation, StoreRange } from '../../src/store/store.ts'
-import { rangeAfter } from '../../src/store/store.ts'
+import { prefixRange, rangeAfter } from '../../src/store/store.ts'
 import { chownToFolder, makeFolder } from '../system/chown.ts'
 import { flushDrive } from './disk-flush.ts'
 import { GroupedGets } from './grouped-gets.ts'
@@ -146,6 +146,16 @@ class LevelStore implements Store {
       this.#reopening = undefined
     })
     await this.#reopening
+  }
+
+  async compact (prefix: string): Promise<void> {
+    const { gte, lt } = prefixRange(prefix)
+    await this.#run(async () => {
+      // A new table can go straight to the deepest level, which is rewritten only when a later table overlaps it.
+      await this.#database.compactRange(gte, gte)
+      await this.#database.batch([gte, `${gte}\x7f`].map((key) => ({ type: 'del', key })))
+      await this.#database.compactRange(gte, lt)
+    })
   }
 
   async #reopen (): Promise<void> {

@@ -45,12 +45,12 @@ export class UnreadablePinError extends Error {
   }
 }
 
-/** The embedded store would grow beyond `StorageMax`. */
+/** The embedded store would grow beyond its storage limit. */
 export class StorageFullError extends Error {
   override name = 'StorageFullError'
   /** `used` and `storageMax` are in bytes. */
   constructor (used: bigint, storageMax: bigint) {
-    super(`the IPFS store is full: ${used} of ${storageMax} bytes (StorageMax) used`)
+    super(`the IPFS store is full: ${used} of ${storageMax} bytes used`)
   }
 }
 

@@ -111,6 +111,8 @@ export interface ClusterPins {
   readonly get: (cid: CID, options: AbortOptions) => Promise<Pin | undefined>
   /** Returns true if enough other peers have the content of the pin. */
   readonly isElsewhere: (pin: Pin, options: AbortOptions) => Promise<boolean>
+  /** Yields the pins that this peer should store. */
+  readonly assigned?: ((options: AbortOptions) => AsyncIterable<Pin>) | undefined
 }
 
 export interface IpfsConnector extends Startable {
@@ -175,6 +177,11 @@ export interface IpfsConnector extends Startable {
     | ((options?: AbortOptions) => AsyncIterable<ReadonlyArray<readonly [key: string, status: IpfsPinStatus]>>)
     | undefined
   repoStat: (options?: AbortOptions) => Promise<RepoStat>
+  /**
+   * Adds a listener that is called when the free space has grown, with the failed pins that may now fit. A store with
+   * this method frees space by itself. Without it, the tracker collects garbage after a StorageFullError.
+   */
+  onSpace?: ((listener: (cids: readonly CID[]) => void) => void) | undefined
   repoGc: (options?: GcOptions) => AsyncIterable<RepoGcKey>
   /**
    * Registers a function that lists the root CIDs that are waiting to be pinned. Garbage collection then keeps each of

@@ -50,8 +50,13 @@ export class ProgressWatch {
     return true
   }
 
-  clear (): void {
+  /** Suspends the timeout until the next block. */
+  pause (): void {
     clearTimeout(this.#timer)
+  }
+
+  clear (): void {
+    this.pause()
     this.#detach()
   }
 }

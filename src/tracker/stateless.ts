@@ -3,6 +3,7 @@
  */
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
+import { forEachConcurrently } from '../async/concurrently.ts'
 import type { AbortOptions, Clock, ComponentLogger, Logger } from '../component.ts'
 import { errorText, silentLogger, systemClock } from '../component.ts'
 import type { IncompletePinSource } from '../ipfs/embedded/pin-check.ts'
@@ -48,6 +49,7 @@ export interface StatelessTrackerComponents {
       | 'pins'
       | 'pinnedKeys'
       | 'repoGc'
+      | 'onSpace'
       | 'awaits'
       | 'blockGetLocal'
       | 'blockGet'
@@ -165,7 +167,12 @@ class StatelessTracker implements PinTracker {
     })
     components.connector.awaits?.(() => this.#awaited(), {
       get: async (cid, abort) => await components.pinset.get(cid, abort),
-      isElsewhere: async (pin, abort) => await components.reasonToRetain?.(pin, abort, true) === undefined
+      isElsewhere: async (pin, abort) => await components.reasonToRetain?.(pin, abort, true) === undefined,
+      assigned: (abort) => this.#assigned(abort)
+    })
+    components.connector.onSpace?.((cids) => {
+      // The periodic recovery tries again after a failure.
+      forEachConcurrently(cids, 8, async (cid) => void await this.recover(cid)).catch(() => {})
     })
     this.#retention = new Retention({
       ...components,
@@ -375,6 +382,12 @@ class StatelessTracker implements PinTracker {
   *#awaited (): Generator<CID> {
     yield* this.#operations.awaited()
     yield* this.#keeper.awaited?.() ?? []
+  }
+
+  async *#assigned (options: AbortOptions): AsyncGenerator<Pin> {
+    for await (const pin of this.#components.pinset.pins(options)) {
+      if (pin.type !== 'meta-pin' && this.#workers.keeps(pin)) yield pin
+    }
   }
 
   /**

@@ -26,7 +26,7 @@ export interface WorkersComponents {
   readonly pinset: Pick<PinsetReader, 'get'>
   readonly connector: Pick<
     IpfsConnector,
-    'pin' | 'pinLocal' | 'pinSingleBlocks' | 'unpin' | 'pinStatus' | 'pins' | 'pinnedKeys'
+    'pin' | 'pinLocal' | 'pinSingleBlocks' | 'unpin' | 'pinStatus' | 'pins' | 'pinnedKeys' | 'onSpace'
   >
   readonly keeper: Keeper
   readonly operations: Operations
@@ -206,7 +206,7 @@ export class Workers {
         this.#components.log.error(`${operation.type} of ${operation.key} failed:`, reason)
       }
       this.#components.operations.fail(operation, reason, this.#components.clock.now())
-      if (isStorageFull(error)) this.#handleFull(operation, stopped)
+      if (isStorageFull(error) && this.#components.connector.onSpace === undefined) this.#handleFull(operation, stopped)
     }
   }
 
@@ -280,7 +280,7 @@ export class Workers {
       if (type === 'remote') await retention.check(current, { signal }, isSpare)
       if (operation.cancelled) return undefined
     }
-    await connector.unpin(cid, { signal: stopped })
+    await connector.unpin(cid, { signal: stopped, isRemoved: current === undefined })
     return 'unpinned'
   }
 

@@ -90,7 +90,7 @@ export function blockStorageContract (name: string, create: (storageMax?: bigint
         if (outcome.status === 'rejected') {
           expect(outcome.reason).toMatchObject({
             name: 'StorageFullError',
-            message: expect.stringContaining('of 1000 bytes (StorageMax)') as string
+            message: expect.stringContaining('of 1000 bytes used') as string
           })
         }
       }

@@ -58,6 +58,7 @@ import { decodeText, parseJsonText } from '../../src/input/text.ts'
 import { linksOf } from '../../src/ipfs/block.ts'
 import { unixFsNode } from '../../src/ipfs/dag/unixfs-node.ts'
 import * as kubo from '../../src/ipfs/kubo/responses.ts'
+import { decodeBinKey } from '../../src/ipfs/space/bin.ts'
 import { decodeJoinLink, encodeJoinFragment } from '../../src/join/join-link.ts'
 import { decodeMetric, encodeMetric } from '../../src/monitor/metric-codec.ts'
 import { decodePingValue, encodePingValue } from '../../src/monitor/ping-value.ts'
@@ -614,6 +615,7 @@ const texts: readonly Decoder[] = [
   ofText('peer-id', decodeError, [peer.toString(), peer.toCID().toString(), address], readPeerId, String),
   ofText('pin-list', [], pinLists, readPinList),
   ofText('pin-list-removal', [], pinLists, (text) => readPinList(text, { purpose: 'remove' })),
+  ofText('bin-key', [], ['bin/removed/000000000000042/-1/bafkqaaa'], decodeBinKey),
   ofText('size', [], ['10GB', '1,5 TiB', '75 g'], readSize),
   ofText('duration', invalidValue, ['1h30m', '-1.5s', '3d4µs'], parseDuration),
   ofText(

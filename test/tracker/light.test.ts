@@ -522,7 +522,7 @@ describe('pins allocated to a light peer', () => {
     track(allocated(1))
     await has(1, 'pin_error')
     expect(await tracker.status(testCid(1))).toMatchObject({
-      error: 'the IPFS store is full: 900 of 1000 bytes (StorageMax) used'
+      error: 'the IPFS store is full: 900 of 1000 bytes used'
     })
     await vi.waitFor(() => {
       expect(connector.calls).toContain('repoGc')

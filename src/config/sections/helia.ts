@@ -1,7 +1,7 @@
 /** The `ipfs_connector.helia` section: the embedded IPFS store. The Go implementation has no such section. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
-import { amount, duration, field, flag, minute, text } from '../schema/fields.ts'
+import { amount, duration, field, flag, minute, optionalDuration, text } from '../schema/fields.ts'
 import type { SchemaValues } from '../schema/schema.ts'
 import { schema } from '../schema/schema.ts'
 import { multiaddrList, oneOf, sizeKind, stringsOfMultiaddrs, textList } from '../schema/value-types.ts'
@@ -97,10 +97,15 @@ export const heliaSchema = schema({
    */
   sync: flag(true, { extension }),
   /**
-   * The capacity of the store. The `freespace` metric reports the unused part, or the free disk space if that is
-   * smaller.
+   * The capacity of the store. The `freespace` metric reports the part that is unused or can be reclaimed, or less if
+   * the disk is smaller.
    */
   storageMax: field(sizeKind, 10e9, { extension, zeroIsDefault: true }),
+  /**
+   * How often the store deletes garbage, including what has left [the bin](../storage.md#the-bin). With 0, it does so
+   * only when it needs space. New configurations have `24h`.
+   */
+  gcInterval: optionalDuration(0, { extension, hide: 'when zero' }),
   /** How long a pin may go without receiving a block before it fails. */
   pinTimeout: duration(2 * minute, { extension }),
   /**

@@ -18,6 +18,8 @@ interface Components {
   /** Fetches a block from cluster peers or from the IPFS network. */
   readonly fetch: (cid: CID, options: RemoteFetchOptions) => Promise<Uint8Array>
   readonly put: (block: Block) => Promise<void>
+  /** Like `put`, but never deletes other blocks to free space. */
+  readonly cache: (block: Block) => Promise<void>
 }
 
 export class BlockFetcher {
@@ -42,7 +44,8 @@ export class BlockFetcher {
   async forPin (
     pin: Pick<Pin, 'cid' | 'allocations' | 'origins' | 'external'>,
     cid: CID,
-    wanted: RemoteFetchOptions
+    wanted: RemoteFetchOptions,
+    onFetched?: (bytes: number) => void
   ): Promise<Uint8Array> {
     await this.#components.guard.deleted(blockKey(cid))
     const local = await localBlock(this.#components.storage, cid)
@@ -64,6 +67,7 @@ export class BlockFetcher {
         external,
         root
       })
+      onFetched?.(bytes.length)
       await this.#components.put({ cid, bytes })
       return bytes
     } catch (error) {
@@ -72,7 +76,7 @@ export class BlockFetcher {
       this.#fetching.delete(abort)
       unlink()
     }
-    return await this.forPin(pin, cid, wanted)
+    return await this.forPin(pin, cid, wanted, onFetched)
   }
 
   /**
@@ -93,7 +97,7 @@ export class BlockFetcher {
    */
   async read (timeout: number, cid: CID, options: ResolveOptions): Promise<Uint8Array> {
     const bytes = await this.fetchWithin(timeout, cid, options)
-    await this.#components.put({ cid, bytes }).catch((error: unknown) => {
+    await this.#components.cache({ cid, bytes }).catch((error: unknown) => {
       if (!(error instanceof StorageFullError)) throw error
     })
     return bytes
@@ -103,14 +107,14 @@ export class BlockFetcher {
   async fetchWithin (
     timeout: number,
     cid: CID,
-    { signal: outer, external, root }: ResolveOptions
+    { signal: outer, ...wanted }: RemoteFetchOptions
   ): Promise<Uint8Array> {
     try {
       return await withTimeout(
         this.#components.clock,
         timeout,
         { signal: outer },
-        async (options) => await this.#components.fetch(cid, { ...options, external, root })
+        async (options) => await this.#components.fetch(cid, { ...wanted, ...options })
       )
     } catch (error) {
       if (error instanceof TimeoutError && outer?.aborted !== true) throw new BlockNotFoundError(cid, { cause: error })

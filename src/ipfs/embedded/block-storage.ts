@@ -15,6 +15,12 @@ import type { Block } from '../ipfs.ts'
  */
 export type DamageHandler = (remove: () => Promise<void>) => Promise<void>
 
+export interface BlockStart {
+  readonly size: number
+  /** The first bytes of the block, at least 5 unless it is shorter. They are not verified. */
+  readonly start: Uint8Array
+}
+
 export interface BlockStorage {
   /** Returns the block's bytes, verified against the CID, or undefined if the block is missing or corrupt. */
   get: (cid: CID) => Promise<Uint8Array | undefined>
@@ -42,6 +48,10 @@ export interface BlockStorage {
   readonly reuse?: ((cid: CID) => Promise<void>) | undefined
   /** Rejects if the disk is missing, has been replaced, or cannot be read. This method is optional. */
   readonly check?: (() => Promise<void>) | undefined
+  /** Returns undefined if the block is missing or unreadable. Without this method, whole blocks are read instead. */
+  readonly peek?: ((cid: CID) => Promise<BlockStart | undefined>) | undefined
+  /** Removes the bytes of deleted blocks from the storage's files. It is not needed if `delete` does that. */
+  readonly purge?: (() => Promise<void>) | undefined
   /** Deletes a block. Returns true if it existed. */
   delete: (cid: CID) => Promise<boolean>
   /** Yields every block as a raw CIDv1 of its multihash. */

@@ -13,6 +13,7 @@ export interface Protection {
 
 export interface Sweep {
   readonly keep: (key: string) => void
+  readonly has: (key: string) => boolean
   readonly keepAll: (keys: FingerprintSet) => void
   /**
    * Calls `remove` to delete a block, unless the block must be kept. Returns false if the block was kept or did not
@@ -61,11 +62,14 @@ export class GcGuard {
       keep: (key) => {
         kept.add(key)
       },
+      has: (key) => kept.has(key),
       keepAll: (keys) => {
         kept.addAll(keys)
       },
       remove: async (key, remove) => {
-        if (kept.has(key)) return false
+        while (this.#removing.has(key)) await this.deleted(key)
+        // A sweep that has ended no longer learns of new uses.
+        if (kept.has(key) || !this.#sweeps.has(kept)) return false
         const removing = remove()
         this.#removing.set(key, removing)
         try {

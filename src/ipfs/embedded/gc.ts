@@ -33,7 +33,7 @@ export interface GcComponents {
   readonly markIncomplete: (cid: CID, reason: string) => Promise<unknown>
 }
 
-type Root = Pick<PinRecord, 'cid' | 'maxDepth'>
+export type Root = Pick<PinRecord, 'cid' | 'maxDepth'>
 
 /** The cluster or the application, which have separate pins. */
 interface PinOwner extends Partial<Pick<GcComponents, 'markIncomplete'>> {
@@ -90,7 +90,7 @@ export async function deleteUnpinned (
 }
 
 /** Marks the blocks of all uploads, of the cluster's pins, and of the application's pins and MFS. */
-async function mark (components: GcComponents, sweep: Sweep, options: AbortOptions): Promise<void> {
+export async function mark (components: GcComponents, sweep: Sweep, options: AbortOptions): Promise<void> {
   const { storage, records, app, uploads, awaited, depthOf, markIncomplete } = components
   const markStored = async (cid: CID): Promise<void> =>
     await visitStored(storage, { cid, maxDepth: -1 }, (block) => sweep.keep(blockKey(block)), options)
@@ -113,11 +113,11 @@ async function mark (components: GcComponents, sweep: Sweep, options: AbortOptio
 export async function visitStored (
   storage: BlockStorage,
   { cid: root, maxDepth }: Root,
-  visit: (cid: CID) => void,
+  visit: (cid: CID) => unknown,
   { signal }: AbortOptions
 ): Promise<void> {
   await walkDag(root, async (cid, _, followsLinks) => {
-    visit(cid)
+    await visit(cid)
     return followsLinks && mayHaveLinks(cid) ? await localBlock(storage, cid) : undefined
   }, { maxDepth, signal, concurrency: 8, ignoreBroken: true })
 }

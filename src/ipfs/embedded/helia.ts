@@ -95,24 +95,31 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
   protected readonly pinner: Pinner
   /** @internal */
   protected members: MemberBlocks | undefined
+  /** @internal */
+  protected readonly pinTimeout: number
   readonly #storage: BlockStorage
   readonly #store: Store
   readonly #pins: PinRecords
   readonly #check: PinCheck
-  readonly #fetcher: BlockFetcher
+  /** @internal */
+  protected readonly fetcher: BlockFetcher
   readonly #network: ContentNetwork
   readonly #resolveName: HeliaComponents['resolveName']
   readonly #log: Logger
   readonly #options: HeliaOptions
   readonly #measures: Measures
   readonly #guard = new GcGuard()
-  readonly #uploads: Uploads
-  readonly #pending: PendingUploads
+  /** @internal */
+  protected readonly uploads: Uploads
+  /** @internal */
+  protected readonly pending: PendingUploads
   readonly #app: AppRecords
   readonly #local: LocalBackend
-  readonly #stopped = new AbortController()
+  /** @internal */
+  protected readonly stopped = new AbortController()
   #awaited: () => Iterable<CID> = () => []
-  #clusterPins: ClusterPins | undefined
+  /** @internal */
+  protected clusterPins: ClusterPins | undefined
   #onIncomplete: IncompletePinListener | undefined
   #collecting: Promise<void> | undefined
   #stopping: Promise<void> | undefined
@@ -129,17 +136,19 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     this.members = members
     this.#resolveName = resolveName
     this.#measures = measures
-    this.#uploads = new Uploads(clock, this.#stopped.signal)
-    this.#pending = new PendingUploads(store, clock)
+    this.uploads = new Uploads(clock, this.stopped.signal)
+    this.pending = new PendingUploads(store, clock)
     this.#app = new AppRecords(store, clock)
     this.#log = logger.forComponent('helia')
     this.#options = options
-    this.#fetcher = new BlockFetcher({
+    this.pinTimeout = options.pinTimeout ?? defaultPinTimeout
+    this.fetcher = new BlockFetcher({
       storage,
       guard: this.#guard,
       clock,
       fetch: (cid, wanted) => fetchRemote(this.members, network, cid, wanted),
-      put: (block) => this.#put(block)
+      put: (block) => this.put(block),
+      cache: (block) => this.#write(block)
     })
     this.#check = new PinCheck({
       storage,
@@ -147,33 +156,33 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
       records: this.#pins,
       markIncomplete: (cid, reason) => this.#markIncomplete(cid, reason),
       log: this.#log,
-      signal: this.#stopped.signal
+      signal: this.stopped.signal
     })
     this.pinner = new Pinner({
       storage,
       records: this.#pins,
       guard: this.#guard,
       check: this.#check,
-      fetcher: this.#fetcher,
-      uploads: this.#uploads,
-      onPinned: (cid) => this.#pending.pinned(cid),
+      fetcher: this.fetcher,
+      uploads: this.uploads,
+      onPinned: (cid) => this.pinned(cid),
       measures,
-      put: (block) => this.#put(block),
-      pinTimeout: options.pinTimeout ?? defaultPinTimeout,
+      put: (block) => this.put(block),
+      pinTimeout: this.pinTimeout,
       concurrency: options.concurrency
     })
     storage.onDamage?.((remove) => this.#check.request(remove))
     this.#local = localBackend({
-      ...this.#gcComponents(true),
-      fetcher: this.#fetcher,
+      ...this.gcComponents(true),
+      fetcher: this.fetcher,
       write: async (blocks) => {
         const sync = beginWrites(storage)
         await this.storeBlocks(blocks)
         await sync()
       },
-      freeSpace: () => this.#freeSpace(),
-      stopped: this.#stopped.signal,
-      pinTimeout: options.pinTimeout ?? defaultPinTimeout,
+      freeSpace: () => this.freeSpace(),
+      stopped: this.stopped.signal,
+      pinTimeout: this.pinTimeout,
       requestTimeout: options.requestTimeout ?? defaultRequestTimeout
     })
   }
@@ -193,7 +202,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
 
   async start (options?: AbortOptions): Promise<void> {
     this.#measures.ipfsPins = await this.#pins.load(options)
-    await this.#pending.load()
+    await this.pending.load()
     await this.#check.resume()
   }
 
@@ -203,7 +212,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
   }
 
   async #close (): Promise<void> {
-    this.#stopped.abort(new Error('the IPFS node has stopped'))
+    this.stopped.abort(new Error('the IPFS node has stopped'))
     await this.#local.idle()
     await this.#collecting
     await this.#check.idle()
@@ -230,7 +239,17 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     await this.pinner.pin(pin, options)
   }
 
-  async #put (block: Block): Promise<void> {
+  /** Called when a pin record protects all blocks of a root. @internal */
+  protected pinned (cid: CID): void {
+    this.pending.pinned(cid)
+  }
+
+  /** Stores a block of a pin or an upload. @internal */
+  protected async put (block: Block): Promise<void> {
+    await this.#write(block)
+  }
+
+  async #write (block: Block): Promise<void> {
     if (inlineBlock(block.cid) !== undefined) return
     const key = blockKey(block.cid)
     this.#guard.visited(key)
@@ -241,7 +260,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
 
   async unpin (cid: CID): Promise<void> {
     if (this.#options.unpinDisable === true) throw new UnpinDisabledError()
-    this.#pending.unpinned(cid)
+    this.pending.unpinned(cid)
     if (await this.#pins.delete(cid)) this.#measures.ipfsPins--
   }
 
@@ -287,11 +306,11 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
 
   awaits (roots: () => Iterable<CID>, pins?: ClusterPins): void {
     this.#awaited = roots
-    this.#clusterPins = pins
+    this.clusterPins = pins
   }
 
   expectNoPin (root: CID): void {
-    this.#pending.expectNoPin(root)
+    this.pending.expectNoPin(root)
   }
 
   async isWhole (
@@ -304,21 +323,22 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
 
   /** Removes the blocks that belong to no pin. Keeps the blocks of queued pins, pins in progress and uploads. */
   async *repoGc ({ keepRecent = false, force = false, ...options }: GcOptions = {}): AsyncGenerator<RepoGcKey> {
-    if (!force) await this.#pending.prune(this.#clusterPins, options)
-    yield* collectGarbage(this.#gcComponents(keepRecent, force), options)
+    if (!force) await this.pending.prune(this.clusterPins, options)
+    yield* collectGarbage(this.gcComponents(keepRecent, force), options)
   }
 
-  #gcComponents (keepRecent: boolean, force = false): GcComponents {
-    const timeout = Math.min(this.#options.pinTimeout ?? Infinity, refetchTimeout)
+  /** @internal */
+  protected gcComponents (keepRecent: boolean, force = false): GcComponents {
+    const timeout = Math.min(this.pinTimeout, refetchTimeout)
     return {
       storage: this.#storage,
       records: this.#pins,
       app: this.#app,
       guard: this.#guard,
-      uploads: () => [...this.#uploads.keys(keepRecent), ...force ? [] : this.#pending.content()],
+      uploads: () => [...this.uploads.keys(keepRecent), ...force ? [] : this.pending.content()],
       awaited: () => this.#awaited(),
-      depthOf: async (cid, options) => (await this.#clusterPins?.get(cid, options))?.maxDepth ?? -1,
-      fetch: (cid, { signal }) => this.#fetcher.fetchWithin(timeout, cid, { signal }),
+      depthOf: async (cid, options) => (await this.clusterPins?.get(cid, options))?.maxDepth ?? -1,
+      fetch: (cid, { signal }) => this.fetcher.fetchWithin(timeout, cid, { signal }),
       markIncomplete: (cid, reason) => this.#markIncomplete(cid, reason)
     }
   }
@@ -342,8 +362,9 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
 
   async *blockPutStream (blocks: AsyncIterable<Block>, { signal, caller }: BlockPutOptions = {}): AsyncGenerator<CID> {
     const upload = new Upload(String(caller))
-    const keys = this.#uploads.begin()
+    const keys = this.uploads.begin()
     const sync = beginWrites(this.#storage)
+    let roots: readonly string[] = []
     this.#measures.blockPuts++
     try {
       for await (const batch of batches(this.#written(blocks, upload, keys, signal), ({ size }) => size, syncBatch)) {
@@ -354,21 +375,22 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
           yield cid
         }
       }
-      if (caller !== undefined) await this.#awaitPin(upload, keys)
+      roots = upload.roots()
+      if (caller !== undefined) await this.#awaitPin(roots, keys)
     } catch (error) {
       this.#measures.blockPutErrors++
-      this.#uploads.discard(keys)
-      if (error instanceof StorageFullError) void this.#freeSpace()
+      this.uploads.discard(keys)
+      if (error instanceof StorageFullError) void this.freeSpace()
       throw error
     } finally {
-      this.#uploads.end(keys)
+      this.uploads.end(keys, roots)
     }
   }
 
-  async #awaitPin (upload: Upload, keys: FingerprintSet): Promise<void> {
-    const { signal } = this.#stopped
-    if (this.#pending.isPruneDue) this.#pending.prune(this.#clusterPins, { signal }).catch(() => {})
-    await this.#pending.add(upload.roots(), keys)
+  async #awaitPin (roots: readonly string[], keys: FingerprintSet): Promise<void> {
+    const { signal } = this.stopped
+    if (this.pending.isPruneDue) this.pending.prune(this.clusterPins, { signal }).catch(() => {})
+    await this.pending.add(roots, keys)
   }
 
   /** Writes the blocks of an upload, and yields them before they are synced. */
@@ -383,7 +405,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
       for (const { cid } of batch) keys.add(blockKey(cid))
       upload.add(batch)
       await this.uploadBlocks(batch)
-      for (const block of batch) this.#uploads.stored(block)
+      for (const block of batch) this.uploads.stored(block)
       yield* batch.map(({ cid, bytes }) => ({ cid, size: bytes.length }))
     }
   }
@@ -399,19 +421,19 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
       if (bytes.length > maxBlockSize || !(isVerified || await matchesCid(cid, bytes))) {
         throw new BlockMismatchError(cid)
       }
-      await this.#put({ cid, bytes })
+      await this.put({ cid, bytes })
     }))
-    this.#fetcher.uploaded(blocks)
+    this.fetcher.uploaded(blocks)
   }
 
-  /** Frees space after the store filled up. Never rejects. */
-  async #freeSpace (): Promise<void> {
+  /** Frees space after the store filled up. Never rejects. @internal */
+  protected async freeSpace (): Promise<void> {
     const collect = async (): Promise<void> => {
       try {
-        const removed = await evictUnpinned(this, { signal: this.#stopped.signal })
+        const removed = await evictUnpinned(this, { signal: this.stopped.signal })
         this.#log.info('the store was full: removed %d unpinned blocks', removed)
       } catch (error) {
-        if (!this.#stopped.signal.aborted) this.#log.warn('the store is full, and garbage collection failed: %s', error)
+        if (!this.stopped.signal.aborted) this.#log.warn('the store is full, and garbage collection failed: %s', error)
       }
       this.#collecting = undefined
     }
@@ -436,6 +458,6 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
   async blockGet (cid: CID, options: ResolveOptions = {}): Promise<Uint8Array> {
     options.signal?.throwIfAborted()
     return await this.#read(cid, options.root ?? cid)
-      ?? await this.#fetcher.read(this.#options.requestTimeout ?? defaultRequestTimeout, cid, options)
+      ?? await this.fetcher.read(this.#options.requestTimeout ?? defaultRequestTimeout, cid, options)
   }
 }

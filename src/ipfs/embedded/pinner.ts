@@ -30,6 +30,14 @@ export interface PinnerComponents {
   readonly concurrency: number | undefined
 }
 
+/** The points at which a server checks that a pin fits. */
+export interface FetchHooks {
+  /** Called before the links of the root are followed. `keep` protects a block from garbage collection. */
+  readonly onRoot?: (bytes: Uint8Array, keep: (key: string) => void) => Promise<void>
+  /** Called with the size of each fetched block, before it is stored. */
+  readonly onFetched?: (bytes: number) => void
+}
+
 export class Pinner {
   readonly #components: PinnerComponents
 
@@ -37,7 +45,7 @@ export class Pinner {
     this.#components = components
   }
 
-  async pin (pin: Pin, options: PinProgressOptions): Promise<void> {
+  async pin (pin: Pin, options: PinProgressOptions & FetchHooks): Promise<void> {
     const { storage, records, measures, onPinned } = this.#components
     const { maxDepth: held, fault } = await records.get(pin.cid)
     if (held !== undefined && held < 0 && pin.maxDepth === 0) {
@@ -109,7 +117,7 @@ export class Pinner {
   async #fetchDag (
     pin: Pin,
     protection: Protection,
-    options: PinProgressOptions
+    options: PinProgressOptions & FetchHooks
   ): Promise<UnsupportedCodecError | undefined> {
     const { fetcher, uploads, pinTimeout, concurrency } = this.#components
     const progress = new ProgressWatch(pin.cid, pinTimeout, options.signal)
@@ -131,8 +139,13 @@ export class Pinner {
         count(size)
         return undefined
       }
-      const onUnavailable = cid.equals(pin.cid) ? options.onUnavailable : undefined
-      return await fetcher.forPin(pin, cid, { signal, onBytes, onUnavailable, pace })
+      const { onUnavailable, onRoot } = cid.equals(pin.cid) ? options : {}
+      const block = await fetcher.forPin(pin, cid, { signal, onBytes, onUnavailable, pace }, options.onFetched)
+      if (onRoot !== undefined) {
+        progress.pause()
+        await onRoot(block, protection.visited)
+      }
+      return block
     }
     try {
       await walkDag(pin.cid, (cid, { signal }, followsLinks) => {

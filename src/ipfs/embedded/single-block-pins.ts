@@ -1,6 +1,7 @@
 /**
  * Pins many small files at once. Pinned one by one, each would occupy a worker of the tracker for a network round trip.
  */
+import type { CID } from 'multiformats/cid'
 import { withTimeout } from '../../async/signals.ts'
 import type { AbortOptions, Clock } from '../../component.ts'
 import { systemClock } from '../../component.ts'
@@ -38,9 +39,13 @@ export class BatchingConnector extends HeliaConnector {
     return leaves.map((leaf) => leaf !== undefined)
   }
 
+  protected isBatchable (cid: CID): boolean {
+    return isSupportedCodec(cid)
+  }
+
   /** Returns the root block of a new pin, if it has no links and is available now. */
   async #leafOf ({ cid, allocations: from }: Pin, options: AbortOptions): Promise<Block | undefined> {
-    if (!isSupportedCodec(cid) || await this.pinner.isRecorded(cid)) return undefined
+    if (!this.isBatchable(cid) || await this.pinner.isRecorded(cid)) return undefined
     const local = await this.blockGetLocal(cid)
     const bytes = local ?? await this.members?.fetchNow(cid, { ...options, from })
     if (bytes === undefined) return undefined

@@ -29,6 +29,7 @@ export class Uploads {
   readonly #stopped: AbortSignal
   readonly #running = new Set<FingerprintSet>()
   readonly #recent = new Set<FingerprintSet>()
+  readonly #byRoot = new Map<string, Set<FingerprintSet>>()
   readonly #leaves = new LruMap<string, { readonly size: number, readonly storedAt: number }>(leafLimits.count)
 
   constructor (clock: Clock, stopped: AbortSignal) {
@@ -66,12 +67,22 @@ export class Uploads {
   }
 
   /** Counts an upload as recent for a grace period, in which the caller may still pin its blocks. */
-  end (keys: FingerprintSet): void {
+  end (keys: FingerprintSet, roots: readonly string[]): void {
     if (!this.#running.delete(keys)) return
+    for (const root of roots) this.#byRoot.set(root, (this.#byRoot.get(root) ?? new Set<FingerprintSet>()).add(keys))
     this.#recent.add(keys)
     void this.#clock.sleep(putGrace, { signal: this.#stopped }).catch(() => {}).finally(() => {
       this.#recent.delete(keys)
+      for (const root of roots) {
+        const uploads = this.#byRoot.get(root)
+        if (uploads?.delete(keys) === true && uploads.size === 0) this.#byRoot.delete(root)
+      }
     })
+  }
+
+  /** Ends the grace period of the uploads of a root. */
+  forget (root: CID): void {
+    for (const keys of this.#byRoot.get(root.toString()) ?? []) this.#recent.delete(keys)
   }
 
   /** Returns the block keys of each running upload and, with `withRecent`, of each recent one. */

@@ -163,7 +163,7 @@ it('rejects a pin that would exceed StorageMax, and accepts it after garbage col
   const ipfs = helia({ storage: new MemoryBlockStorage(1000n), members: membersWith([first, second]) })
   await ipfs.pin(pinWith(first.cid))
   await expect(ipfs.pin(pinWith(second.cid))).rejects.toThrow(
-    'the IPFS store is full: 600 of 1000 bytes (StorageMax) used'
+    'the IPFS store is full: 600 of 1000 bytes used'
   )
   expect(await ipfs.blockGet(second.cid)).toEqual(second.bytes)
   await ipfs.unpin(first.cid)
@@ -178,7 +178,7 @@ it('reports a full store if a block fetched from the IPFS network does not fit',
   const network: ContentNetwork = { ...silentNetwork, fetch: async () => block.bytes }
   await expect(
     helia({ storage, network, members: membersWith([]), options: { pinTimeout: 60_000 } }).pin(pinWith(block.cid))
-  ).rejects.toThrow('of 500 bytes (StorageMax)')
+  ).rejects.toThrow('of 500 bytes used')
 })
 
 it('rejects a block that does not match its CID', async () => {

@@ -94,7 +94,7 @@ it('treats a truncated file as a missing block and refetches it', async () => {
 it('rejects blocks beyond StorageMax', async () => {
   const ipfs = await open(await temporaryFolder(), { storageMax: 1000n })
   await expect(putAll(ipfs, [await rawBlock('a'.repeat(600)), await rawBlock('b'.repeat(600))])).rejects.toThrow(
-    'of 1000 bytes (StorageMax)'
+    'of 1000 bytes used'
   )
 })
 

@@ -1,0 +1,171 @@
+/** Measures and deletes what no pin needs: first garbage, then the oldest removals in the bin. */
+import type { CID } from 'multiformats/cid'
+import { forEachConcurrently } from '../../async/concurrently.ts'
+import { FingerprintSet } from '../../collections/fingerprint-set.ts'
+import type { AbortOptions } from '../../component.ts'
+import { blockKey } from '../block.ts'
+import type { Sweep } from '../embedded/gc-guard.ts'
+import { type GcComponents, mark, type Root, visitStored } from '../embedded/gc.ts'
+import type { ErasedContent } from '../ipfs.ts'
+import { type Bin, binLifetime } from './bin.ts'
+import { storedSize } from './block-info.ts'
+
+export interface CollectionComponents extends GcComponents {
+  readonly bin: Bin
+  /** Yields the roots that have no pin record, but whose stored blocks are not garbage. */
+  readonly inUse: (options: AbortOptions) => AsyncIterable<Root>
+}
+
+/** What a collection must free, in bytes. It always deletes all garbage. */
+export interface Goal {
+  readonly bytes: number
+  /** Further removals are deleted while the total stays below this, which saves collections. @default 0 */
+  readonly upTo?: number | undefined
+  /** Removals that are younger than this, in ms, are kept. @default 0 */
+  readonly minAge?: number | undefined
+  /** Keeps the bin if it cannot supply `bytes`. @default false */
+  readonly isAllOrNothing?: boolean | undefined
+}
+
+/** The bytes that remain after a collection, and what it deleted. */
+export interface Outcome {
+  readonly garbage: number
+  readonly bin: number
+  readonly freed: number
+  /** The number of removed pins that lost content. */
+  readonly evicted: number
+}
+
+/** A removal, with the bytes that no pin and no later removal shares. */
+interface Removal {
+  readonly time: number
+  readonly bytes: number
+}
+
+const concurrency = 8
+
+/** Runs `work` once the blocks that are in use have been marked. */
+async function withSweep<T> (
+  components: CollectionComponents,
+  options: AbortOptions,
+  work: (sweep: Sweep, keep: (root: Root) => Promise<void>) => Promise<T>
+): Promise<T> {
+  const { storage, app, guard, inUse } = components
+  const sweep = guard.beginSweep()
+  const keep = async (root: Root): Promise<void> =>
+    await visitStored(storage, root, (cid) => sweep.keep(blockKey(cid)), options)
+  try {
+    for await (const key of app.protectedBlocks(options)) sweep.keep(key)
+    await mark(components, sweep, options)
+    await forEachConcurrently(inUse(options), concurrency, keep)
+    return await work(sweep, keep)
+  } finally {
+    sweep.end()
+  }
+}
+
+/** Without a goal, only measures. Throws UnreadablePinError, before it deletes anything, as `collectGarbage` does. */
+export async function collect (
+  components: CollectionComponents,
+  goal: Goal | undefined,
+  options: AbortOptions
+): Promise<Outcome> {
+  const { storage, bin } = components
+  return await withSweep(components, options, async (sweep, keep) => {
+    /** Returns the bytes of the blocks that are neither kept nor spared. With a goal, deletes them. */
+    const sweepAll = async (spared?: FingerprintSet): Promise<number> => {
+      let total = 0
+      await forEachConcurrently(storage.all(), concurrency, async (cid) => {
+        options.signal?.throwIfAborted()
+        const key = blockKey(cid)
+        if (sweep.has(key) || spared?.has(key) === true) return
+        const size = await storedSize(storage, cid)
+        // A block that cannot be deleted, such as one in the database of a full disk, must not keep the others.
+        if (goal === undefined || await sweep.remove(key, () => storage.delete(cid)).catch(() => false)) total += size
+      })
+      return total
+    }
+    let since = bin.now - binLifetime
+    const { removals, blocks } = await measureBin(components, sweep, since, options)
+    const garbage = await sweepAll(blocks)
+    let freed = goal === undefined ? 0 : garbage
+    const evicted = goal === undefined ? 0 : countEvictions(removals, goal, freed, bin.now)
+    const last = removals[evicted - 1]
+    if (last !== undefined) {
+      since = last.time + 1
+      await forEachConcurrently(bin.entries(since), concurrency, keep)
+      freed += await sweepAll()
+    }
+    // A record that a full disk leaves behind protects nothing.
+    await bin.forget(since).catch(() => {})
+    return { garbage: goal === undefined ? garbage : 0, bin: bytesOf(removals.slice(evicted)), freed, evicted }
+  })
+}
+
+const bytesOf = (removals: readonly Removal[]): number => removals.reduce((sum, { bytes }) => sum + bytes, 0)
+
+/** Returns the removals that have blocks of their own, oldest first, and the keys of those blocks. */
+async function measureBin (
+  { storage, bin }: CollectionComponents,
+  sweep: Sweep,
+  since: number,
+  options: AbortOptions
+): Promise<{ readonly removals: readonly Removal[], readonly blocks: FingerprintSet }> {
+  const removals: Removal[] = []
+  const blocks = new FingerprintSet()
+  for await (const entry of bin.entries(since)) {
+    let bytes = 0
+    await visitStored(storage, entry, async (cid) => {
+      const key = blockKey(cid)
+      if (sweep.has(key) || blocks.has(key)) return
+      blocks.add(key)
+      const size = await storedSize(storage, cid)
+      bytes += size
+    }, options)
+    if (bytes > 0) removals.push({ time: entry.time, bytes })
+  }
+  return { removals: removals.toReversed(), blocks }
+}
+
+/** Returns how many of the oldest removals a goal needs, after garbage has supplied `freed` bytes. */
+function countEvictions (removals: readonly Removal[], goal: Goal, freed: number, now: number): number {
+  const { bytes: needed, upTo = 0, minAge = 0, isAllOrNothing = false } = goal
+  if (freed >= needed || (isAllOrNothing && freed + bytesOf(removals) < needed)) return 0
+  let count = 0
+  for (const { time, bytes } of removals) {
+    if (now - time < minAge || (freed >= needed && freed + bytes > upTo)) break
+    freed += bytes
+    count++
+  }
+  return count
+}
+
+/** Deletes the blocks that only these roots use, and takes the roots out of the bin. */
+export async function erase (
+  components: CollectionComponents,
+  roots: readonly Root[],
+  options: AbortOptions
+): Promise<readonly ErasedContent[]> {
+  const { storage, bin } = components
+  const keys = new Set(roots.map(({ cid }) => blockKey(cid)))
+  const isErased = ({ cid }: Root): boolean => keys.has(blockKey(cid))
+  return await withSweep(components, options, async (sweep, keep) => {
+    for await (const entry of bin.entries()) if (!isErased(entry)) await keep(entry)
+    const results: ErasedContent[] = []
+    for (const root of roots) {
+      const blocks: CID[] = []
+      await visitStored(storage, root, (cid) => blocks.push(cid), options)
+      let [deleted, shared] = [0, 0]
+      // Parents go last, so that another attempt still finds the rest after a crash.
+      for (const cid of blocks.toReversed()) {
+        options.signal?.throwIfAborted()
+        if (await sweep.remove(blockKey(cid), () => storage.delete(cid))) deleted++
+        else if (await storage.has(cid)) shared++
+      }
+      results.push({ deleted, shared, isStored: await storage.has(root.cid) })
+    }
+    await bin.forget(bin.now, isErased)
+    await storage.purge?.()
+    return results
+  })
+}

@@ -1,0 +1,31 @@
+/** The errors of a full store on a server, where a command can raise the limit. */
+import { freeSpaceOf } from '../disk-space.ts'
+import { StorageFullError } from '../errors.ts'
+import type { RepoStat } from '../ipfs.ts'
+
+const limitRemedy = 'Remove pins, or run `pinswarm settings set storage-limit SIZE` on that peer'
+export const diskRemedy = 'Remove pins, or free space on its disk'
+
+export class LimitReachedError extends StorageFullError {
+  constructor (used: bigint, limit: bigint) {
+    super(used, limit)
+    this.message += `. ${limitRemedy}`
+  }
+}
+
+/** A pin was not fetched, because its missing blocks exceed the free space. Sizes are in bytes. */
+export class PinTooLargeError extends StorageFullError {
+  readonly needed: number
+  readonly free: number
+
+  constructor (needed: number, stat: RepoStat, limit: bigint) {
+    super(stat.repoSize, stat.storageMax)
+    this.needed = needed
+    this.free = Number(freeSpaceOf(stat))
+    const cause = needed > this.free
+      ? `this pin needs at least ${needed} bytes, and ${this.free} are free`
+      : 'the disk rejected the last attempts to store this pin'
+    const isLimit = needed > this.free && stat.storageMax === limit
+    this.message = `the IPFS store is full: ${cause}. ${isLimit ? limitRemedy : diskRemedy}`
+  }
+}

@@ -1,0 +1,206 @@
+/** The embedded store of a server, which keeps removed content in a bin and frees space by itself. */
+import type { CID } from 'multiformats/cid'
+import { withTimeout } from '../../async/signals.ts'
+import { FingerprintSet } from '../../collections/fingerprint-set.ts'
+import { type AbortOptions, systemClock } from '../../component.ts'
+import type { Pin } from '../../pin/pin.ts'
+import { blockKey } from '../block.ts'
+import { freeSpaceOf } from '../disk-space.ts'
+import { type Root, visitStored } from '../embedded/gc.ts'
+import type { HeliaComponents, HeliaOptions } from '../embedded/helia.ts'
+import { BatchingConnector } from '../embedded/single-block-pins.ts'
+import type {
+  Block,
+  BlockPutOptions,
+  ErasedContent,
+  GcOptions,
+  PinProgressOptions,
+  RepoGcKey,
+  RepoStat,
+  UnpinOptions
+} from '../ipfs.ts'
+import { Bin, day } from './bin.ts'
+import { linksOnly } from './block-info.ts'
+import { type CollectionComponents, erase } from './collection.ts'
+import { Collector } from './collector.ts'
+import { FitCheck } from './fit-check.ts'
+import { RootValues } from './root-values.ts'
+
+export interface ServerStoreOptions extends HeliaOptions {
+  /** The time in ms between collections of garbage, and of what has left the bin. @default only when space is needed */
+  readonly gcInterval?: number | undefined
+}
+
+/** How long removed content is kept after a restore has found it, in ms. Its pin arrives within that time. */
+export const restoreHold = 120_000
+/** How long a pass waits for other peers to confirm uploads, in ms. */
+const pruneTimeout = 5000
+
+export class ServerConnector extends BatchingConnector {
+  readonly #bin: Bin
+  /** The running time until which each upload without a pin, and each restore, is kept. */
+  readonly #holds: RootValues
+  readonly #collection: CollectionComponents
+  readonly #collector: Collector
+  readonly #fit: FitCheck
+  readonly #spaceListeners: Array<(cids: readonly CID[]) => void> = []
+  #lastFree = Infinity
+
+  constructor (components: HeliaComponents, options: ServerStoreOptions = {}) {
+    super(components, options)
+    const { store, logger, clock = systemClock } = components
+    const storage = linksOnly(components.storage)
+    this.#bin = new Bin(store, clock)
+    this.#holds = new RootValues(store, 'held/')
+    this.#collection = { ...this.gcComponents(true), storage, bin: this.#bin, inUse: (abort) => this.#inUse(abort) }
+    this.#collector = new Collector({
+      ...this.#collection,
+      // An upload that cannot be checked stays protected.
+      prepare: async (abort) =>
+        await withTimeout(clock, pruneTimeout, abort, (limited) => this.pending.prune(this.clusterPins, limited))
+          .catch(() => {}),
+      hasProtections: () => this.#holds.size > 0 || [...this.#collection.uploads()].length > 0,
+      onStat: (stat) => this.#announceSpace(stat),
+      clock,
+      log: logger.forComponent('helia'),
+      stopped: this.stopped.signal
+    }, options.gcInterval ?? 0)
+    this.#fit = new FitCheck({
+      storage,
+      store,
+      collector: this.#collector,
+      isRecorded: async (cid) => await this.pinner.isRecorded(cid),
+      fetch: async ({ cid: root, allocations: from, origins, external }, cid, { signal }) =>
+        await this.fetcher.fetchWithin(this.pinTimeout, cid, { signal, root, from, origins, external }),
+      clock
+    })
+  }
+
+  override async start (options?: AbortOptions): Promise<void> {
+    await Promise.all([this.#bin.load(), this.#holds.load(), this.#fit.load()])
+    await super.start(options)
+    this.#collector.start()
+  }
+
+  override async stop (): Promise<void> {
+    this.stopped.abort(new Error('the IPFS node has stopped'))
+    await this.#collector.idle()
+    await super.stop()
+  }
+
+  override async repoStat (): Promise<RepoStat> {
+    const stat = await this.#collector.stat()
+    this.#lastFree = Math.min(this.#lastFree, Number(freeSpaceOf(stat)))
+    return stat
+  }
+
+  onSpace (listener: (cids: readonly CID[]) => void): void {
+    this.#spaceListeners.push(listener)
+  }
+
+  #announceSpace (stat: RepoStat): void {
+    const free = Number(freeSpaceOf(stat))
+    const cids = this.#fit.takeFitting(free)
+    if (cids.length > 0 || free > 1.1 * this.#lastFree) { for (const listener of this.#spaceListeners) listener(cids) }
+    this.#lastFree = free
+  }
+
+  override async pin (pin: Pin, options: PinProgressOptions = {}): Promise<void> {
+    await this.#fit.run(pin, options, async (hooks) => await this.pinner.pin(pin, { ...options, ...hooks }))
+  }
+
+  protected override pinned (cid: CID): void {
+    super.pinned(cid)
+    this.#fit.forget(cid)
+    this.#holds.delete(cid)
+    this.#collector.reused()
+  }
+
+  protected override isBatchable (cid: CID): boolean {
+    return super.isBatchable(cid) && !this.#fit.isRefused(cid)
+  }
+
+  override async unpin (cid: CID, { isRemoved = false }: UnpinOptions = {}): Promise<void> {
+    const { records, storage } = this.#collection
+    const recorded = records.mayHave(cid) ? (await records.get(cid)).maxDepth : undefined
+    // A pin may be removed before this peer has finished it.
+    const isStored = recorded !== undefined || await storage.has(cid)
+    if (isRemoved && isStored) await this.#bin.add({ cid, maxDepth: recorded ?? -1 })
+    await super.unpin(cid)
+    this.#fit.forget(cid)
+    if (recorded !== undefined) this.uploads.forget(cid)
+    if (isStored) this.#collector.released()
+  }
+
+  override expectNoPin (root: CID): void {
+    this.#hold(root, day)
+    super.expectNoPin(root)
+  }
+
+  /** A check of content that has no pin precedes its restore, so the content is kept for a while. */
+  override async isWhole (...[pin, options]: Parameters<BatchingConnector['isWhole']>): Promise<boolean> {
+    const { storage, guard } = this.#collection
+    if (!await this.pinner.isRecorded(pin.cid) && await storage.has(pin.cid)) {
+      this.#hold(pin.cid, restoreHold)
+      await visitStored(storage, pin, (cid) => guard.visited(blockKey(cid)), options)
+    }
+    return await super.isWhole(pin, options)
+  }
+
+  #hold (cid: CID, duration: number): void {
+    this.#holds.set(cid, Math.max(this.#holds.get(cid) ?? 0, this.#bin.now + duration))
+  }
+
+  /** Yields the held roots, and the pins that this peer has yet to complete, unless they cannot fit. */
+  async *#inUse (options: AbortOptions): AsyncGenerator<Root> {
+    for (const [cid, until] of this.#holds.entries()) {
+      if (until > this.#bin.now) yield { cid, maxDepth: -1 }
+      else if (this.#holds.get(cid) === until) this.#holds.delete(cid)
+    }
+    const recorded = new FingerprintSet()
+    for await (const { cid, maxDepth } of this.#collection.records.all(options)) recorded.add(`${maxDepth}${cid}`)
+    for await (const pin of this.clusterPins?.assigned?.(options) ?? []) {
+      if (!recorded.has(`${pin.maxDepth}${pin.cid}`) && !this.#fit.isRefused(pin.cid)) yield pin
+    }
+  }
+
+  protected override async put (block: Block): Promise<void> {
+    await this.#collector.write(block.bytes.length, async () => await super.put(block))
+  }
+
+  /** The write has already waited for a collection. */
+  protected override async freeSpace (): Promise<void> {}
+
+  override async *blockPutStream (blocks: AsyncIterable<Block>, options?: BlockPutOptions): AsyncGenerator<CID> {
+    try {
+      yield* super.blockPutStream(blocks, options)
+    } catch (error) {
+      this.#collector.released()
+      throw error
+    }
+  }
+
+  override async *repoGc (options?: GcOptions): AsyncGenerator<RepoGcKey> {
+    const startedAt = this.#bin.now
+    try {
+      yield* super.repoGc(options)
+      await this.#bin.forget(startedAt)
+    } finally {
+      this.#collector.released()
+    }
+  }
+
+  async emptyBin (options: AbortOptions = {}): Promise<void> {
+    await this.#collector.emptyBin(options)
+  }
+
+  async erase (roots: readonly Root[], options: AbortOptions = {}): Promise<readonly ErasedContent[]> {
+    for (const { cid } of roots) {
+      this.#holds.delete(cid)
+      this.pending.pinned(cid)
+      this.uploads.forget(cid)
+    }
+    return await this.#collector.exclusive(options, async (abort) => await erase(this.#collection, roots, abort))
+      .finally(() => this.#collector.released())
+  }
+}
