@@ -97,6 +97,16 @@ export class Actions {
     this.#run(member, 'collect garbage everywhere', async ({ peer }) => await peer.repoGc())
   }
 
+  emptyBin (member: Member): void {
+    this.#run(member, 'empty the bin', async ({ ipfs }) => await ipfs.peer.context.connector.emptyBin?.())
+  }
+
+  /** Sets a storage limit that holds only some of the files. */
+  limit ({ name, ipfs: { blocks } }: Member): void {
+    blocks.capacity = this.#cluster.dice.of([500, 1500, 2500, 3500])
+    this.#cluster.note(`the storage limit of ${name} is ${blocks.capacity} bytes`)
+  }
+
   /** Drains another peer, removes it without force, and discards its disk. */
   drain (member: Member): void {
     const { dice, clock } = this.#cluster

@@ -14,21 +14,32 @@ export type LossCause = 'deleted' | 'unsynced' | 'damaged'
 const hashes = ({ cid, bytes }: Block): boolean =>
   createHash('sha256').update(bytes).digest().equals(cid.multihash.digest)
 
+export const largeDisk = 10_000_000
+
 export class BlockDisk {
   /** `full` rejects new blocks. `failed` also reads none, but keeps them. */
   state: 'working' | 'full' | 'failed' = 'working'
   /** True from the time that the disk is emptied until an operator accepts it. */
   isUnknown = false
+  /** The storage limit in bytes. */
+  capacity = largeDisk
+  /** Called when a write is rejected for lack of space. */
+  onFull: () => void = () => {}
   /** The number of blocks that the product has written or deleted. */
   changes = 0
   /** Called after an intact block has gone. */
   onLoss: (key: string, cause: LossCause) => void = () => {}
+  onPowerLoss: () => void = () => {}
   /** Can delay each read. */
   onRead: (() => Promise<void>) | undefined
   readonly #blocks = new Map<string, Block>()
   readonly #unsynced = new Set<string>()
   /** The blocks that were damaged and not written since. The peer cannot know of that without reading them. */
   readonly #damaged = new Set<string>()
+
+  get size (): number {
+    return [...this.#blocks.values()].reduce((sum, { bytes }) => sum + bytes.length, 0)
+  }
 
   /** Returns true if the stored bytes of a block match its hash. */
   isIntact (key: string): boolean {
@@ -67,23 +78,27 @@ export class BlockDisk {
   cutPower (random: () => number): void {
     for (const key of this.#unsynced) if (random() < 0.5) this.#replace(key, undefined, 'unsynced')
     this.#unsynced.clear()
+    this.onPowerLoss()
   }
 
   /** Returns a storage for one process. It treats corrupt and unreadable blocks as the storage of a Node.js peer does. */
   open (life: ProcessState): BlockStorage {
-    const [blocks, storageMax] = [this.#blocks, 10_000_000n]
+    const blocks = this.#blocks
+    const limit = (): bigint => BigInt(this.capacity)
     let onDamage: DamageHandler = async (remove) => await remove()
     const unreadable = new Set<string>()
     /** A sync covers only the blocks that this process has written or reused. */
     const written = new Set<string>()
-    const size = (): bigint => BigInt([...blocks.values()].reduce((sum, { bytes }) => sum + bytes.length, 0))
+    const size = (): bigint => BigInt(this.size)
     const requireWorking = async (): Promise<void> => {
       await life.pass()
       if (this.state === 'failed') throw new Error('EIO: i/o error')
       if (this.isUnknown) throw new Error('the disk was replaced')
     }
     const storage: BlockStorage = {
-      storageMax,
+      get storageMax () {
+        return limit()
+      },
       get: async (cid) => {
         await this.onRead?.()
         await life.pass()
@@ -102,13 +117,20 @@ export class BlockDisk {
         await life.pass()
         return this.state !== 'failed' && !unreadable.has(blockKey(cid)) && blocks.has(blockKey(cid))
       },
+      peek: async (cid) => {
+        const start = await storage.has(cid) ? blocks.get(blockKey(cid))?.bytes : undefined
+        return start && { size: start.length, start }
+      },
       put: async ({ cid, bytes }) => {
         await requireWorking()
         const key = blockKey(cid)
         unreadable.delete(key)
         written.add(key)
         if (this.isIntact(key)) return
-        if (this.state === 'full') throw new StorageFullError(size(), size())
+        if (this.state === 'full' || (!blocks.has(key) && this.size + bytes.length > this.capacity)) {
+          this.onFull()
+          throw new StorageFullError(size(), size())
+        }
         blocks.set(key, { cid, bytes: bytes.slice() })
         this.#unsynced.add(key)
         this.#damaged.delete(key)

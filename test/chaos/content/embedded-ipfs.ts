@@ -7,14 +7,15 @@ import { Scrub } from '../../../src/cluster/tasks/scrub.ts'
 import { type Clock, silentLogger } from '../../../src/component.ts'
 import { ContentExchange } from '../../../src/exchange/content.ts'
 import { ServedBlocks } from '../../../src/exchange/served-blocks.ts'
-import { BatchingConnector } from '../../../src/ipfs/embedded/single-block-pins.ts'
+import { ServerConnector } from '../../../src/ipfs/space/server-connector.ts'
 import { newMeasures } from '../../../src/observations/measures.ts'
 import { shareWithin } from '../../../src/tracker/share/share-keeper.ts'
 import { statelessTracker } from '../../../src/tracker/stateless.ts'
+import { collect } from '../../contract/values.ts'
 import { silentNetwork } from '../../doubles/silent-network.ts'
 import { Disk, FragileStore } from '../simulation/fragile-store.ts'
 import type { SimIpfs, SimProcess } from '../simulation/sim-member.ts'
-import { BlockDisk } from './block-disk.ts'
+import { BlockDisk, largeDisk } from './block-disk.ts'
 
 /** Shorter than the defaults of an hour and a month, so that a seed covers several of each. In ms. */
 export const gracePeriod = 10 * 60_000
@@ -27,7 +28,11 @@ export class EmbeddedIpfs implements SimIpfs {
   /** The settings for the next start. A budget of 0 means none. */
   readonly settings = { repair: true, budget: 0 }
   /** Called when the peer unpins a CID from its store. */
-  onUnpin: (cid: CID) => void = () => {}
+  onUnpin: (cid: CID, isRemoved: boolean) => void = () => {}
+  /** The number of running commands that delete removed content on request. */
+  deletions = 0
+  /** The bytes of content that this peer has fetched from others. */
+  fetchedBytes = 0
   #peer: ClusterPeer | undefined
 
   constructor (clock: Clock, random: () => number) {
@@ -52,19 +57,21 @@ export class EmbeddedIpfs implements SimIpfs {
     const shared = { clock, logger: silentLogger }
     const served = new ServedBlocks()
     const members = new ContentExchange({ ...shared, transport, blocks: served })
-    const connector = new BatchingConnector({
-      ...shared,
-      storage: this.blocks.open(life),
-      store: new FragileStore(this.records, life),
-      network: silentNetwork,
-      members
-    })
+    const connector = new ServerConnector(
+      {
+        ...shared,
+        storage: this.blocks.open(life),
+        store: new FragileStore(this.records, life),
+        network: silentNetwork,
+        members: {
+          fetch: async (...args) => this.#count(await members.fetch(...args)),
+          fetchNow: async (...args) => this.#count(await members.fetchNow(...args))
+        }
+      },
+      { gcInterval: scrubInterval }
+    )
     served.add({ get: async (cid) => await connector.blockGetLocal(cid) })
-    const unpin = connector.unpin.bind(connector)
-    connector.unpin = async (cid) => {
-      await unpin(cid)
-      this.onUnpin(cid)
-    }
+    this.#observe(connector)
     const peer = this.#peer = new ClusterPeer(
       { ...components, connector, store, services: [...components.services ?? [], members], pinEditor: pinEditor() },
       {
@@ -81,7 +88,31 @@ export class EmbeddedIpfs implements SimIpfs {
     return { peer, services: [new Scrub({ ...peer.context, store, measures: newMeasures(), ready }, scrubInterval)] }
   }
 
+  #count<Bytes extends Uint8Array | undefined> (bytes: Bytes): Bytes {
+    this.fetchedBytes += bytes?.length ?? 0
+    return bytes
+  }
+
+  #observe (connector: ServerConnector): void {
+    const [unpin, repoGc] = [connector.unpin.bind(connector), connector.repoGc.bind(connector)]
+    const [erase, emptyBin] = [connector.erase.bind(connector), connector.emptyBin.bind(connector)]
+    const requested = async <T>(work: Promise<T>): Promise<T> => {
+      this.deletions++
+      return await work.finally(() => this.deletions--)
+    }
+    connector.unpin = async (cid, options) => {
+      await unpin(cid, options)
+      this.onUnpin(cid, options?.isRemoved === true)
+    }
+    connector.erase = async (...args) => await requested(erase(...args))
+    connector.emptyBin = async (options) => await requested(emptyBin(options))
+    connector.repoGc = async function* (options) {
+      yield* await requested(collect(repoGc(options)))
+    }
+  }
+
   heal (): void {
+    this.blocks.capacity = largeDisk
     this.blocks.state = 'working'
   }
 }

@@ -7,7 +7,7 @@ import { localAdder } from '../../adder/local-adder.ts'
 import { each } from '../../contract/ipfs-connector.ts'
 import { collect, testPeer } from '../../contract/values.ts'
 
-const chunkSize = 256
+export const chunkSize = 256
 
 export interface SimFile {
   readonly name: string
@@ -17,6 +17,8 @@ export interface SimFile {
   readonly root: CID
   /** The keys of all of its blocks. */
   readonly blocks: readonly string[]
+  /** The bytes of all of its blocks. */
+  readonly size: number
 }
 
 /** Returns the arguments with which a peer adds this file. */
@@ -42,16 +44,28 @@ export function addArguments (
 
 export async function createFile (number: number, kind: SimFile['kind']): Promise<SimFile> {
   const chunks = kind === 'direct' ? [`only ${number}`] : ['first', 'second', `third ${number}`, `fourth ${number}`]
+  return await fileOf(`file ${number}`, kind, chunks)
+}
+
+/** Returns a file of `count` chunks that no other file has. */
+export const uniqueFile = async (name: string, count: number): Promise<SimFile> =>
+  await fileOf(name, 'recursive', Array.from({ length: count }, (_, index) => `${name} ${index}`))
+
+async function fileOf (name: string, kind: SimFile['kind'], chunks: readonly string[]): Promise<SimFile> {
   const file = {
-    name: `file ${number}`,
+    name,
     kind,
     bytes: new TextEncoder().encode(chunks.map((text) => text.padEnd(chunkSize)).join(''))
   }
   const blocks: string[] = []
+  let size = 0
   const adder = localAdder(testPeer(1), async (stream) => {
-    for await (const { cid } of stream) blocks.push(blockKey(cid))
+    for await (const { cid, bytes } of stream) {
+      blocks.push(blockKey(cid))
+      size += bytes.length
+    }
   })
   const root = (await collect(adder.add(...addArguments({ ...file, kind: 'recursive' })))).at(-1)?.cid
   if (root === undefined) throw new Error(`${file.name} has no root`)
-  return { ...file, root, blocks }
+  return { ...file, root, blocks, size }
 }

@@ -4,7 +4,15 @@ import { confirmationLifetime } from '../../../src/replication/timing.ts'
 import type { BlockDisk, LossCause } from './block-disk.ts'
 import type { SimFile } from './files.ts'
 
-export type Rule = 'lost' | 'reported safe' | 'not repaired' | 'no alert' | 'not quiet'
+export type Rule =
+  | 'lost'
+  | 'reported safe'
+  | 'not repaired'
+  | 'no alert'
+  | 'not quiet'
+  | 'add failed'
+  | 'bin'
+  | 'traffic'
 export type Violate = (rule: Rule, text: string) => void
 
 interface Promised {

@@ -8,11 +8,13 @@ import type { Outcome } from '../outcome.ts'
 import { RandomSource } from '../simulation/scenario.ts'
 import { SimCluster } from '../simulation/sim-cluster.ts'
 import { Actions, type Member } from './actions.ts'
+import { watchBin } from './bin-oracle.ts'
 import { EmbeddedIpfs } from './embedded-ipfs.ts'
 import { createFile, type SimFile } from './files.ts'
 import { withSimulatedGlobals } from './globals.ts'
 import { HealthCheck } from './health-check.ts'
 import { Oracle, type Rule, type Violate } from './oracle.ts'
+import { Rotation } from './rotation.ts'
 
 /**
  * The optional parts of a run. A seed uses only a few of them, which reaches rare combinations sooner and keeps the
@@ -39,7 +41,9 @@ export const features = [
   'failed-storage',
   'replaced-disk',
   'corruption',
-  'clock'
+  'clock',
+  'small-store',
+  'rotation'
 ] as const
 export type Feature = typeof features[number]
 
@@ -54,7 +58,8 @@ function stepsOf (cluster: SimCluster<EmbeddedIpfs>, actions: Actions): Partial<
   return {
     set: [(member) => actions.set(member)],
     remove: [(member) => actions.remove(member), (member) => actions.restore(member)],
-    gc: [gc, gc],
+    gc: [gc, gc, (member) => actions.emptyBin(member)],
+    'small-store': [(member) => actions.limit(member), (member) => actions.remove(member)],
     drain: [(member) => actions.drain(member)],
     budget: [(member) => {
       const budget = dice.of([0, 100, 3000])
@@ -104,6 +109,7 @@ export async function simulateContent (seed: number, chosen?: readonly Feature[]
   const disks = new Map(cluster.members.map(({ name, ipfs }) => [name, ipfs.blocks]))
   const oracle = new Oracle(files, disks, clock.now, violate)
   for (const { name, ipfs } of cluster.members) ipfs.onUnpin = (cid) => oracle.unpinned(name, cid)
+  for (const member of cluster.members) watchBin(member, clock, violate)
   const actions = new Actions(cluster, oracle, files)
   const health = new HealthCheck(cluster, oracle, actions, violate)
   const add: Step = (member) => actions.add(member, used.includes('expiry'))
@@ -136,6 +142,7 @@ export async function simulateContent (seed: number, chosen?: readonly Feature[]
       // Whatever is unpinned by mistake is lost at the next collection.
       cluster.note('collect garbage on each peer')
       for (const { peer } of actions.members) await cluster.complete('garbage collection', peer.repoGc({ local: true }))
+      if (used.includes('rotation')) await new Rotation(cluster, actions, violate).run()
     } catch (error) {
       cluster.fail(error instanceof Error ? error.stack ?? error.message : String(error))
     } finally {
