@@ -24,6 +24,7 @@ export interface Transfer {
   readonly pin: PinJson
   readonly peer: string
   readonly replaces: string | undefined
+  readonly weight: number
 }
 
 /** Without a reconciler, no peer is draining and no replica is audited. */
@@ -57,6 +58,8 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
   readonly #assessments = new Map<string, Assessment>()
   /** With rewards, the known peers and holders that are neither admitted nor trusted. They are treated as draining. */
   #strangers: ReadonlySet<string> = new Set()
+  /** The inputs of `summary` that can change between scans, as of the last call of `differsFrom`. */
+  #compared: string | undefined
   #refreshedAt = 0
   /** How long the local peer has been connected to another server, or undefined if it is not. */
   connectedFor: number | undefined
@@ -151,8 +154,13 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
     if (parts === undefined) return [{ assessment: unknownShards, isOwn: true }]
     return parts.flatMap((part) => {
       if (part === undefined) return { assessment: missingShard, isOwn: true }
-      if (part.type === 'clusterdag-pin') return []
       const min = this.minimumOf(root)
+      if (part.type === 'clusterdag-pin') {
+        // Every server holds the list of shards. Unless it lacks copies, that must not make them holders of the file.
+        const assessment = this.assess(part)
+        const isShort = ['unavailable', 'at_risk'].includes(assessment.state) && assessment.copies < min
+        return isShort ? { assessment, isOwn: false } : []
+      }
       const isWeaker = part.replication_factor_min >= 0 && part.replication_factor_min < min
       if (isWeaker) floors.set(part.cid, Math.max(min, floors.get(part.cid) ?? 0))
       const isOwn = isWeaker && this.minimumOf(part) < min
@@ -226,7 +234,11 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
     }
   }
 
-  layout (this: ClusterView<PeerFacts>, transfers: readonly Transfer[]): Layout {
+  layout (
+    this: ClusterView<PeerFacts>,
+    transfers: readonly Transfer[],
+    { extraLoads, arriving }: Record<'extraLoads' | 'arriving', ReadonlyMap<string, number>>
+  ): Layout {
     const incoming = Map.groupBy(transfers, ({ peer }) => peer)
     const outgoing = Map.groupBy(transfers, ({ replaces }) => replaces)
     const peers = Array.from(this.peers, ([id, peer]) => ({
@@ -234,9 +246,10 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
       responsive: this.#isResponsive(id),
       leaving: this.draining.has(id) || (!this.isUp(id) && this.downtime.of(id) >= this.#timing.grace),
       stable: this.downtime.isStable(id),
-      load: this.loads.get(id) ?? 0,
+      load: (this.loads.get(id) ?? 0) + (extraLoads.get(id) ?? 0),
+      arriving: arriving.get(id) ?? 0,
       incoming: incoming.get(id)?.length ?? 0,
-      outgoing: outgoing.get(id)?.length ?? 0
+      outgoing: outgoing.get(id)?.reduce((sum, { weight }) => sum + weight, 0) ?? 0
     }))
     return layoutOf(peers, this.total)
   }
@@ -270,6 +283,17 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
     )
     const problems = troubled.map((peer) => `${peer} ${this.problemOf(peer) ?? ''}`).sort()
     return [this.#minimumOfAll, Math.min(2, sound), ...this.draining, ...problems].join()
+  }
+
+  /** Returns true if the peers have changed since the last call, and no longer match this summary. */
+  differsFrom (summary: string | undefined): boolean {
+    const inputs: unknown[] = [this.peers.size, this.#holdersOfAll.length, this.#host.isStarting?.(), ...this.draining]
+    for (const { id, online, storageFailed, awaited } of this.peers.values()) {
+      if (!online || storageFailed === true) inputs.push(id, online, awaited)
+    }
+    const before = this.#compared
+    this.#compared = [summary, inputs, ...this.statuses.failures].join()
+    return before !== this.#compared && summary !== this.summary()
   }
 
   /** Returns true if most of the other servers that respond refuse this peer's status requests. */

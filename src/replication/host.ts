@@ -5,6 +5,7 @@
 import type { AbortOptions, Clock } from '../component.ts'
 import type { PinJson } from '../pin/pin-json.ts'
 import type { TrackerStatus } from '../pin/status.ts'
+import type { FileSizes } from './inventory/file-sizes.ts'
 
 /** One live version of a pin. */
 export interface PinElement {
@@ -40,7 +41,7 @@ export interface PeerFacts extends PeerPresence {
   readonly domain: string
   /** The hashed ID of its machine, if it announces one. */
   readonly host?: string | undefined
-  /** Used space, in bytes. */
+  /** Used space, in bytes, without the part that the store can reclaim. */
   readonly used: number
   /** Free space, in bytes. */
   readonly free: number
@@ -122,6 +123,8 @@ export interface ReconcilerHost extends ReportHost<PeerFacts>, StatusRequests {
   audit?: ((peer: string, cid: string) => 'failed' | 'unproven' | undefined) | undefined
   /** With rewards, returns true if the peer is admitted or trusted. The replicas of other holders are moved. */
   isAccepted?: ((peer: string) => boolean) | undefined
+  /** Learns the sizes of pins. Without it, only those of shards are known. */
+  readonly sizes?: Pick<FileSizes, 'stored' | 'measure'> | undefined
   /** Returns a number in [0, 1). */
   random: () => number
 }

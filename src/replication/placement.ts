@@ -9,16 +9,18 @@ export interface ObservedPeer extends PeerFacts {
   readonly leaving: boolean
   /** True if it has had no outage or failure for a day. */
   readonly stable: boolean
-  /** The number of pins allocated to it. */
+  /** The weight of the pins allocated to it. A pin of average or unknown size has the weight 1. */
   load: number
   /** The number of unfinished transfers to it. */
   incoming: number
-  /** The number of its replicas that unfinished transfers will replace. */
+  /** The bytes that are on their way to it. */
+  arriving: number
+  /** The weight of its replicas that unfinished transfers will replace. */
   outgoing: number
 }
 
 export interface Site extends ObservedPeer {
-  /** The number of replicas that it would hold in a balanced cluster. */
+  /** The load that it would have in a balanced cluster. */
   readonly share: number
   /** Its weight in the random draw. */
   readonly weight: number
@@ -32,6 +34,8 @@ export interface Layout {
   readonly targets: readonly Site[]
   /** The targets that are below 90% of their share. */
   readonly underused: readonly Site[]
+  /** The IDs of the peers that are above 110% of their share. */
+  readonly overused: ReadonlySet<string>
 }
 
 /** The maximum number of unfinished transfers to one peer. */
@@ -40,6 +44,12 @@ export const maxTransfers = 100
 export const isUnderused = ({ load, share }: Site): boolean => load < 0.9 * share
 
 const spaceOf = ({ used, free }: PeerFacts): number => used + free
+
+/** Returns true if a peer is less than 90% full after it has received `size` more bytes. */
+export const staysBelowLimit = (site: Site, size: number): boolean => site.used + size < 0.9 * spaceOf(site)
+
+export const isOverused = ({ load, outgoing, share }: Site): boolean => share > 0 && load - outgoing > 1.1 * share
+
 const takesPart = (peer: ObservedPeer): boolean =>
   peer.allocatable && !peer.light && !peer.leaving && (peer.trusted || peer.admitted !== false)
 
@@ -61,13 +71,14 @@ export function layoutOf (peers: readonly ObservedPeer[], replicas: number): Lay
   }))
   const eligible = sites.filter((site) => takesPart(site) && site.responsive && site.free > 0)
   const targets = eligible.filter((site) =>
-    site.stable && site.used < 0.9 * spaceOf(site) && (site.trusted || site.admitted === true)
+    site.stable && staysBelowLimit(site, 0) && (site.trusted || site.admitted === true)
   )
   return {
     sites: new Map(sites.map((site) => [site.id, site])),
     eligible,
     targets,
-    underused: targets.filter(isUnderused)
+    underused: targets.filter(isUnderused),
+    overused: new Set(sites.filter(isOverused).map(({ id }) => id))
   }
 }
 
@@ -78,17 +89,22 @@ export function preferring<T> (items: readonly T[], test: (item: T) => boolean):
 }
 
 /**
- * Selects up to `count` of the candidates: unused failure domains first, then unused hosts, then stable peers, then at
- * random by free space. If all peers in unused domains and hosts are at their transfer limit, selects no more, so that
- * the caller waits for them.
+ * Selects up to `count` of the candidates: unused failure domains first, then unused hosts, then peers that can fit
+ * `size` bytes besides those on their way, then stable peers, then at random by free space. If all peers in unused
+ * domains and hosts are busy with transfers, selects no more, so that the caller waits for them.
  */
 export function place (
   candidates: readonly Site[],
   usedDomains: readonly string[],
   count: number,
   random: () => number,
-  usedHosts: readonly string[] = []
+  usedHosts: readonly string[] = [],
+  size?: number
 ): readonly string[] {
+  const fits = ({ free, arriving }: Site): boolean => size === undefined || free - arriving >= size
+  const isReady = (site: Site): boolean => site.incoming < (fits(site) ? maxTransfers : 1)
+  const chanceOf = ({ weight, free, arriving }: Site): number =>
+    Math.min(weight, Math.max(1, free - arriving - (size ?? 0)))
   const domains = new Set(usedDomains)
   const hosts = new Set(usedHosts)
   const chosen: string[] = []
@@ -98,9 +114,9 @@ export function place (
       ({ domain }) => !domains.has(domain)
     )
     const apart = preferring(diverse, ({ id, host = id }) => !hosts.has(host))
-    const best = preferring(apart.filter(({ incoming }) => incoming < maxTransfers), ({ stable }) => stable)
-    let draw = random() * best.reduce((sum, { weight }) => sum + weight, 0)
-    const site = best.find(({ weight }) => (draw -= weight) < 0) ?? best.at(-1)
+    const best = preferring(preferring(apart.filter(isReady), fits), ({ stable }) => stable)
+    let draw = random() * best.reduce((sum, each) => sum + chanceOf(each), 0)
+    const site = best.find((each) => (draw -= chanceOf(each)) < 0) ?? best.at(-1)
     if (site === undefined) break
     chosen.push(site.id)
     domains.add(site.domain)

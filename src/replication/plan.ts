@@ -1,5 +1,6 @@
 /** Decides how the allocations of one pin change. Pure. docs/contributors/replication.md gives the reasons. */
-import { isUnderused, type Layout, place, preferring, type Site } from './placement.ts'
+import type { PinJson } from '../pin/pin-json.ts'
+import { isOverused, isUnderused, type Layout, place, preferring, type Site, staysBelowLimit } from './placement.ts'
 import type { BlockedReason } from './report.ts'
 
 export type ReplicaState = 'healthy' | 'pending' | 'unreachable' | 'failed' | 'unverified'
@@ -19,9 +20,13 @@ export interface Replica {
   readonly abandoned: boolean
 }
 
-export interface Factors {
+export interface Demand {
   readonly min: number
   readonly max: number
+  /** In bytes. @default unknown */
+  readonly size?: number | undefined
+  /** The load that one replica adds to its holder. @default 1 */
+  readonly weight?: number | undefined
 }
 
 export interface Policy {
@@ -44,10 +49,11 @@ export interface Change {
 export type Decision =
   | Change
   | { readonly rule: 'blocked', readonly reason: BlockedReason }
-  /** A change is due, but the peers that should receive it are at their transfer limit. */
+  /** A change is due, but the peers that should receive it are busy with other transfers. */
   | { readonly rule: 'wait' }
 
-interface Situation extends Factors, Policy {
+interface Situation extends Demand, Policy {
+  readonly weight: number
   readonly replicas: readonly Replica[]
   readonly holders: readonly string[]
   /** The holders whose replicas can justify a removal. */
@@ -55,9 +61,14 @@ interface Situation extends Factors, Policy {
   readonly layout: Layout
 }
 
+/** The number of holders that may report a lack of space before a pin is offered only to peers that can fit it. */
+const maxRefusals = 2
+/** Lighter pins are not moved. All of them together make up less than 1% of the bytes. */
+const minWeight = 0.01
+
 /** Applies the first rule that matches. `replicas` has one entry per allocation. Undefined means nothing is due. */
 export function plan (
-  { min, max }: Factors,
+  { min, max, size, weight = 1 }: Demand,
   replicas: readonly Replica[],
   layout: Layout,
   policy: Policy
@@ -66,7 +77,7 @@ export function plan (
   const holders = replicas.map(({ peer }) => peer)
   const safe = replicas.filter(({ confirmed, draining, unproven }) => confirmed && !draining && !unproven)
     .map(({ peer }) => peer)
-  const situation = { min, max, ...policy, replicas, holders, safe, layout }
+  const situation = { min, max, size, weight, ...policy, replicas, holders, safe, layout }
   if (!policy.mayRemove) return repair(situation)
   return remove(situation) ?? trim(situation) ?? repair(situation) ?? balance(situation)
 }
@@ -86,31 +97,38 @@ function placeBeside (
   { layout, random }: Situation,
   holders: readonly string[],
   candidates: readonly Site[],
-  count: number
+  count: number,
+  size?: number
 ): readonly string[] {
   const domains = holders.map((peer) => domainOf(layout, peer))
-  return place(candidates, domains, count, random, holders.map((peer) => hostOf(layout, peer)))
+  return place(candidates, domains, count, random, holders.map((peer) => hostOf(layout, peer)), size)
 }
 
-const excessOf = (site: Site | undefined): number => site === undefined ? 0 : site.load - site.share
+/**
+ * Returns the load of a peer, changed by `change`, relative to its share. Moves and trims compare peers with half of the
+ * pin on each. Every move then lowers the sum of load² / share, so that moves cannot form a cycle.
+ */
+const fullnessOf = (site: Site | undefined, change: number): number =>
+  site === undefined ? 1 : site.share === 0 ? Infinity : (site.load + change) / site.share
 
 /**
  * Returns the holder to trim first: the most overloaded one, preferring those that share a failure domain, and among
  * them those that share a host. `added` is a new holder, whose load does not include this pin yet.
  */
-function mostDispensable (layout: Layout, holders: readonly string[], added?: string): string {
+function mostDispensable ({ layout, weight }: Situation, holders: readonly string[], added?: string): string {
   const shares = (keyOf: typeof domainOf) => (peer: string): boolean =>
     holders.some((other) => other !== peer && keyOf(layout, other) === keyOf(layout, peer))
-  const excess = (peer: string): number => excessOf(layout.sites.get(peer)) + (peer === added ? 1 : 0)
+  const fullness = (peer: string): number => fullnessOf(layout.sites.get(peer), (peer === added ? weight : -weight) / 2)
   return preferring(preferring(holders, shares(domainOf)), shares(hostOf)).reduce((worst, peer) =>
-    excess(peer) > excess(worst) || (excess(peer) === excess(worst) && peer > worst) ? peer : worst
+    fullness(peer) > fullness(worst) || (fullness(peer) === fullness(worst) && peer > worst) ? peer : worst
   )
 }
 
-function trim ({ max, holders, safe, layout }: Situation): Change | undefined {
+function trim (situation: Situation): Change | undefined {
+  const { max, holders, safe } = situation
   if (safe.length <= max) return undefined
   const kept = new Set(safe)
-  while (kept.size > max) kept.delete(mostDispensable(layout, [...kept]))
+  while (kept.size > max) kept.delete(mostDispensable(situation, [...kept]))
   return { rule: 'trim', allocations: holders.filter((peer) => kept.has(peer) || !safe.includes(peer)) }
 }
 
@@ -118,7 +136,7 @@ const newcomers = ({ holders, wasRemoved }: Situation, sites: readonly Site[]): 
   sites.filter(({ id }) => !holders.includes(id) && !wasRemoved(id))
 
 function repair (situation: Situation): Decision | undefined {
-  const { min, max, replicas, holders, layout } = situation
+  const { min, max, size, replicas, holders, layout } = situation
   const counted = replicas.filter(({ state, draining }) => !draining && state !== 'failed' && state !== 'unreachable')
   if (counted.length >= min) return undefined
   const hasSource = situation.hasOtherSource === true || replicas.some(({ confirmed }) => confirmed)
@@ -127,35 +145,88 @@ function repair (situation: Situation): Decision | undefined {
   if (replicas.filter(({ state }) => state === 'failed').length >= max + 2) {
     return { rule: 'blocked', reason: 'too many failed replicas' }
   }
-  const candidates = newcomers(situation, layout.eligible)
+  const eligible = newcomers(situation, layout.eligible)
+  const fitting = eligible.filter(({ free }) => free >= (size ?? 0))
+  // A peer with less space may already store most of the blocks. Only it can tell, and it refuses without fetching.
+  const isOffer = fitting.length === 0 && replicas.filter(({ outOfSpace }) => outOfSpace).length < maxRefusals
+  const candidates = isOffer ? eligible : fitting
   if (candidates.length === 0) return { rule: 'blocked', reason: 'no eligible peer' }
-  const added = placeBeside(situation, counted.map(({ peer }) => peer), candidates, min - counted.length)
+  const added = placeBeside(
+    situation,
+    counted.map(({ peer }) => peer),
+    candidates,
+    min - counted.length,
+    isOffer ? undefined : size
+  )
   return added.length === 0 ? { rule: 'wait' } : { rule: 'repair', allocations: [...holders, ...added] }
 }
 
 /** Returns the holder that a trim would remove after adding `target`, if that move improves the balance. */
-function replacedBy ({ holders, layout }: Situation, target: Site): string | undefined {
-  const site = layout.sites.get(mostDispensable(layout, [...holders, target.id], target.id))
-  if (site === undefined || !isUnderused(target)) return undefined
-  // With a gap of one replica or less, the move would only swap the roles of the two peers.
-  return excessOf(site) - site.outgoing > Math.max(0, excessOf(target) + 1.001) ? site.id : undefined
+function replacedBy (situation: Situation, target: Site): string | undefined {
+  const { holders, layout, size, weight } = situation
+  const site = layout.sites.get(mostDispensable(situation, [...holders, target.id], target.id))
+  if (site === undefined || site.load - site.outgoing <= site.share) return undefined
+  if (!isUnderused(target) && (size === undefined || !isOverused(site))) return undefined
+  // Without the margin, rounding could allow a move that only swaps the roles of the two peers.
+  return fullnessOf(site, -site.outgoing - weight / 2) > fullnessOf(target, weight * 0.501) ? site.id : undefined
+}
+
+/** Returns the peers to which a replica may move. A pin of known size must not take a peer far beyond its share. */
+function moveTargets ({ holders, layout, size, weight }: Situation): readonly Site[] {
+  if (size === undefined) return layout.underused
+  if (weight < minWeight) return []
+  const sites = holders.some((peer) => layout.overused.has(peer)) ? layout.targets : layout.underused
+  return sites.filter((site) => fullnessOf(site, weight / 2) < 1 || fullnessOf(site, weight) < 1.1)
+}
+
+/** Returns false if rebalancing cannot change a pin whose replicas are all in order. It is much cheaper than `plan`. */
+export function isMovable ({ allocations, replication_factor_max: max }: PinJson, layout: Layout): boolean {
+  const holders = allocations ?? []
+  return max >= 2 && layout.targets.length > 0
+    && (holders.length < max || layout.underused.length > 0 || holders.some((peer) => layout.overused.has(peer)))
 }
 
 function balance (situation: Situation): Decision | undefined {
-  const { max, rebalance, replicas, holders, safe, layout } = situation
+  const { max, size, rebalance, replicas, holders, safe, layout } = situation
   if (!rebalance || max < 2) return undefined
   const isMove = holders.length >= max
   // A move ends with a removal, so it also waits until the holders have passed their audits.
   if (isMove ? safe.length < holders.length : replicas.some(({ confirmed, draining }) => !confirmed || draining)) {
     return undefined
   }
-  const candidates = isMove
-    ? newcomers(situation, layout.underused).filter((site) => replacedBy(situation, site) !== undefined)
-    : newcomers(situation, layout.targets)
+  const candidates = newcomers(situation, isMove ? moveTargets(situation) : layout.targets)
+    .filter((site) => size === undefined || staysBelowLimit(site, site.arriving + size))
+    .filter((site) => !isMove || replacedBy(situation, site) !== undefined)
   if (candidates.length === 0) return undefined
   const [added] = placeBeside(situation, holders, candidates, 1)
   const target = candidates.find(({ id }) => id === added)
   if (target === undefined) return { rule: 'wait' }
   const replaces = isMove ? replacedBy(situation, target) : undefined
   return { rule: 'rebalance', allocations: [...holders, target.id], replaces }
+}
+
+export const removedBy = ({ allocations }: Change, before: readonly Replica[]): readonly Replica[] =>
+  before.filter(({ peer }) => !allocations.includes(peer))
+
+export const addedBy = ({ allocations }: Change, before: readonly Replica[]): readonly string[] =>
+  allocations.filter((peer) => !before.some((replica) => replica.peer === peer))
+
+/** Applies a change to the layout before it is written, so that the other decisions of its batch see it. */
+export function reserve (
+  { sites }: Layout,
+  { size = 0, weight = 1 }: Demand,
+  before: readonly Replica[],
+  change: Change
+): void {
+  const count = (peer: string | undefined, field: 'load' | 'arriving' | 'incoming' | 'outgoing', by: number): void => {
+    const site = sites.get(peer ?? '')
+    if (site !== undefined) site[field] += by
+  }
+  for (const { peer } of removedBy(change, before)) count(peer, 'load', -weight)
+  for (const peer of addedBy(change, before)) {
+    count(peer, 'load', weight)
+    count(peer, 'arriving', size)
+    count(peer, 'incoming', 1)
+    count(change.replaces, 'outgoing', weight)
+  }
 }

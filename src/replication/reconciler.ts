@@ -6,8 +6,19 @@ import { ClusterView, type Transfer } from './cluster-view.ts'
 import { conflictOf } from './conflicts.ts'
 import type { Findings } from './health.ts'
 import type { PeerFacts, ReconcilerHost } from './host.ts'
+import { PinSizes } from './pin-sizes.ts'
 import type { Layout } from './placement.ts'
-import { type Change, type Decision, plan, type Replica } from './plan.ts'
+import {
+  addedBy,
+  type Change,
+  type Decision,
+  type Demand,
+  isMovable,
+  plan,
+  removedBy,
+  type Replica,
+  reserve
+} from './plan.ts'
 import { RecentRemovals } from './recent-removals.ts'
 import type { PinReplication, ReplicationState } from './report.ts'
 import { needsReplicas, Scanner } from './scanner.ts'
@@ -42,6 +53,7 @@ export class Reconciler {
   readonly #onWrite: ReconcilerOptions['onWrite']
   readonly #view: ClusterView<PeerFacts>
   readonly #scanner: Scanner
+  readonly #sizes: PinSizes
   readonly #writes: TokenBucket
   readonly #removals: RecentRemovals
   #transfers: Transfer[] = []
@@ -65,6 +77,7 @@ export class Reconciler {
   #pausedAt = -Infinity
   #currentAt: number
   #isRefused = false
+  /** Cached, because every decision reads it, and the host goes through all missing changes to compute it. */
   #hasGap = false
 
   constructor (host: ReconcilerHost, { gracePeriod = 3_600_000, rebalance = false, onWrite }: ReconcilerOptions = {}) {
@@ -74,6 +87,7 @@ export class Reconciler {
     this.#onWrite = onWrite
     this.#view = new ClusterView(host, this.timing)
     this.#scanner = new Scanner(host, this.#view, this.timing)
+    this.#sizes = new PinSizes(host, this.#view)
     this.#removals = new RecentRemovals(host, this.timing)
     this.#writes = new TokenBucket({ perSecond: writesPerSecond, burst: 1 }, () => host.monotonic())
     this.#currentAt = host.monotonic()
@@ -106,8 +120,13 @@ export class Reconciler {
   }
 
   list (state: ReplicationState, options: AbortOptions = {}): AsyncIterable<PinReplication> {
-    const layout = this.#view.layout(this.#transfers)
-    return this.#scanner.list(state, { ...options, decide: (pin, replicas) => this.#decide(pin, replicas, layout) })
+    const layout = this.#layout()
+    const { visit } = this.#sizes.scan(false, () => false, options)
+    return this.#scanner.list(state, {
+      ...options,
+      prepare: visit,
+      decide: (pin, replicas) => this.#decide(pin, replicas, layout)
+    })
   }
 
   /** Makes the next tick scan, or a later one if a scan has just ended. Returns false in the latter case. */
@@ -126,7 +145,7 @@ export class Reconciler {
     this.#refresh()
     const now = this.#host.monotonic()
     this.#removals.expire()
-    if (this.#findings !== undefined && this.#presence !== this.#view.summary()) this.#isScanRequested = true
+    if (this.#findings !== undefined && this.#view.differsFrom(this.#presence)) this.#isScanRequested = true
     if (now - this.#scannedAt >= this.timing.scan || this.#isScanWanted()) await this.#scan(options)
     await this.#pollTransfers(options)
     this.#backlog.unshift(...this.#checking.splice(0, batchSize))
@@ -198,9 +217,10 @@ export class Reconciler {
   async #scanPinset (options: AbortOptions): Promise<void> {
     const view = this.#view
     const at = this.#host.monotonic()
-    const layout = view.layout(this.#transfers)
-    const targets = this.#rebalance ? [layout.targets, layout.underused].map((sites) => sites.map(({ id }) => id)) : []
-    const inputs = [this.#host.pinsetVersion(), this.#mayRemove(), ...view.sound(), ...targets].join(' ')
+    const layout = this.#layout()
+    const { targets, underused, overused } = layout
+    const balance = this.#rebalance ? [targets.map(({ id }) => id), underused.map(({ id }) => id), [...overused]] : []
+    const inputs = [this.#host.pinsetVersion(), this.#mayRemove(), ...view.sound(), ...balance].join(' ')
     const isQuiet = !view.statuses.hasProblems && view.draining.size === 0 && this.#host.audit === undefined
     if (
       isQuiet && this.#findings !== undefined && this.#idle?.inputs === inputs && at - this.#idle.at < this.timing.grace
@@ -208,11 +228,14 @@ export class Reconciler {
       this.#findings = { ...this.#findings, scannedAt: this.#host.clock.now() }
       return
     }
+    const mayRebalance = (pin: PinJson): boolean => this.#rebalance && isMovable(pin, layout)
+    const sizes = this.#sizes.scan(this.#rebalance && this.#idle?.inputs !== inputs, mayRebalance, options)
     const lost: PinJson[] = []
     let lostCount = 0
     const { findings, backlog } = await this.#scanner.scan({
       ...options,
       requests: this.#host,
+      prepare: sizes.visit,
       decide: (pin, replicas) => {
         const decision = this.#decide(pin, replicas, layout)
         if (decision?.rule !== 'blocked' || decision.reason !== 'no source') return decision
@@ -221,11 +244,11 @@ export class Reconciler {
         if (place < batchSize) lost[place] = pin
         return decision
       },
-      mayRebalance: ({ allocations, replication_factor_max: max }) =>
-        this.#rebalance && max >= 2 && ((allocations?.length ?? 0) < max ? layout.targets : layout.underused).length > 0
+      mayRebalance
     })
+    const isSized = sizes.end()
     const isIdle = isQuiet && backlog.length + findings.offline.size + findings.counts.under_replicated === 0
-    this.#idle = isIdle ? { inputs, at } : undefined
+    this.#idle = isIdle && isSized ? { inputs, at } : undefined
     this.#findings = findings
     this.#located = await (lost.length > 0 ? this.#host.locate?.(lost, options) : undefined) ?? new Set()
     this.#backlog = [...this.#located, ...backlog]
@@ -253,8 +276,7 @@ export class Reconciler {
   /** Confirms the replicas of these pins, and writes the changes. */
   async #reconcile (cids: readonly string[], options: AbortOptions): Promise<void> {
     const view = this.#view
-    const pins: PinJson[] = []
-    let layout = view.layout(this.#transfers)
+    const current: PinJson[] = []
     for (const cid of cids) {
       const elements = await this.#host.elements(cid, options)
       const pin = elements[0]?.pin
@@ -263,12 +285,15 @@ export class Reconciler {
       if (conflict?.kind === 'overwritten') {
         await this.#pace(1, options)
         if (this.#mayWrite() && await this.#host.write(conflict.restored, pin, options)) this.#onWrite?.('restore', cid)
-      } else if (needsReplicas(pin, this.#host.clock.now())) {
-        const rule = this.#decide(pin, view.replicasOf(pin), layout)?.rule
-        if (rule === 'wait') this.#waiting.push(cid)
-        else if (rule !== undefined && rule !== 'blocked') pins.push(pin)
-      }
+      } else if (needsReplicas(pin, this.#host.clock.now())) current.push(pin)
     }
+    await this.#sizes.load(current, options)
+    let layout = this.#layout()
+    const pins = current.filter((pin) => {
+      const rule = this.#decide(pin, view.replicasOf(pin), layout)?.rule
+      if (rule === 'wait') this.#waiting.push(pin.cid)
+      return rule !== undefined && rule !== 'blocked' && rule !== 'wait'
+    })
     if (pins.length === 0) return
     const askedAt = this.#host.monotonic()
     const responders = await view.statuses.check(
@@ -279,23 +304,32 @@ export class Reconciler {
     this.#refresh()
     if (this.#host.monotonic() - askedAt > confirmationLifetime) return
     if (!this.#mayWrite()) return void this.#backlog.unshift(...pins.map(({ cid }) => cid))
-    layout = view.layout(this.#transfers)
+    layout = this.#layout()
     // The writes run concurrently, so that the consensus can commit them together.
     const writes = await Promise.allSettled(pins.flatMap((pin) => {
       const replicas = view.replicasOf(pin, responders.get(pin.cid) ?? new Set())
       const decision = this.#decide(pin, replicas, layout)
       if (decision?.rule === 'wait') this.#waiting.push(pin.cid)
       if (decision === undefined || !('allocations' in decision)) return []
-      reserve(layout, replicas, decision)
+      reserve(layout, this.#demandOf(pin), replicas, decision)
       return this.#write(pin, replicas, decision, askedAt, options)
     }))
     await this.#pace(writes.length, options)
     for (const write of writes) if (write.status === 'rejected') throw write.reason
   }
 
-  #decide (pin: PinJson, replicas: readonly Replica[], layout: Layout): Decision | undefined {
+  #layout (): Layout {
+    return this.#view.layout(this.#transfers, this.#sizes)
+  }
+
+  #demandOf (pin: PinJson): Demand {
     const min = pin.replication_factor_min < 0 ? -1 : this.#view.minimumOf(pin)
-    return plan({ min, max: Math.max(min, pin.replication_factor_max) }, replicas, layout, {
+    const max = Math.max(min, pin.replication_factor_max)
+    return { min, max, size: this.#sizes.sizeOf(pin), weight: this.#sizes.weightOf(pin) }
+  }
+
+  #decide (pin: PinJson, replicas: readonly Replica[], layout: Layout): Decision | undefined {
+    return plan(this.#demandOf(pin), replicas, layout, {
       mayRemove: this.#mayRemove(),
       rebalance: this.#rebalance,
       wasRemoved: (peer) => this.#removals.has(pin.cid, peer),
@@ -341,41 +375,22 @@ export class Reconciler {
     }
     const pin = { ...old, allocations }
     if (!await this.#host.write(pin, old, options)) return
-    const { loads, statuses, downtime } = this.#view
+    const { statuses, downtime } = this.#view
+    const weight = this.#sizes.weightOf(old)
     const max = pin.replication_factor_max
     this.#onWrite?.(rule, pin.cid)
-    this.#view.total += Math.min(allocations.length, max) - Math.min(before.length, max)
+    this.#view.total += weight * (Math.min(allocations.length, max) - Math.min(before.length, max))
     for (const { peer, state } of removedBy(change, before)) {
-      loads.set(peer, (loads.get(peer) ?? 0) - 1)
+      this.#sizes.count(old, peer, -1)
       statuses.forget(pin.cid, peer)
       this.#removals.add(pin.cid, peer, state === 'failed')
       // Count the failure against the peer only now that others have the content, which proves that it was available.
       if (state === 'failed') downtime.failed(peer)
     }
     for (const peer of addedBy(change, before)) {
-      loads.set(peer, (loads.get(peer) ?? 0) + 1)
+      this.#sizes.count(old, peer, 1)
       statuses.note(pin.cid, peer, 'fetching')
-      this.#transfers.push({ pin, peer, replaces })
+      this.#transfers.push({ pin, peer, replaces, weight })
     }
-  }
-}
-
-const removedBy = ({ allocations }: Change, before: readonly Replica[]): readonly Replica[] =>
-  before.filter(({ peer }) => !allocations.includes(peer))
-
-const addedBy = ({ allocations }: Change, before: readonly Replica[]): readonly string[] =>
-  allocations.filter((peer) => !before.some((replica) => replica.peer === peer))
-
-/** Applies a change to the layout before it is written, so that the other decisions of its batch see it. */
-function reserve ({ sites }: Layout, before: readonly Replica[], change: Change): void {
-  const count = (peer: string | undefined, field: 'load' | 'incoming' | 'outgoing', by: number): void => {
-    const site = sites.get(peer ?? '')
-    if (site !== undefined) site[field] += by
-  }
-  for (const { peer } of removedBy(change, before)) count(peer, 'load', -1)
-  for (const peer of addedBy(change, before)) {
-    count(peer, 'load', 1)
-    count(peer, 'incoming', 1)
-    count(change.replaces, 'outgoing', 1)
   }
 }

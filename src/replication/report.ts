@@ -87,7 +87,7 @@ export interface PinReplication {
   /** The number of healthy replicas below which the pin is under-replicated. */
   readonly minimum: number
   readonly allocations: readonly string[]
-  /** The holders that are offline or do not respond. */
+  /** The holders that are offline or do not respond, 100 at most. */
   readonly offline: readonly string[]
   /** Set if the pin is blocked. */
   readonly reason?: BlockedReason | undefined

@@ -15,6 +15,8 @@ import type { Timing } from './timing.ts'
 export interface ScanOptions extends AbortOptions {
   /** For checks of single replicas. The caller must have polled the holders' unfinished pins. */
   readonly requests?: StatusRequests | undefined
+  /** Called with each chunk of the pinset, before `decide` receives its pins. */
+  readonly prepare?: (chunk: readonly PinJson[]) => Promise<void>
   /** Applies `plan` to a pin. */
   readonly decide?: (pin: PinJson, replicas: readonly Replica[]) => Decision | undefined
   /** Returns true if rebalancing might change a pin whose replicas are all in order. */
@@ -35,6 +37,8 @@ const maxBacklog = 30_000
 const checkBatch = 5000
 /** The day is divided into this many slots. A pin's CID selects the slot in which its replicas are checked. */
 const slots = 288
+/** A pin with factor -1 can have thousands of offline holders. */
+const maxListedHolders = 100
 const never = formatGoTime(undefined)
 
 function slotOf (cid: string): number {
@@ -78,7 +82,7 @@ export class Scanner {
     this.#timing = timing
   }
 
-  async scan ({ requests, decide, mayRebalance, ...options }: ScanOptions): Promise<ScanResult> {
+  async scan ({ requests, prepare, decide, mayRebalance, ...options }: ScanOptions): Promise<ScanResult> {
     const view = this.#view
     const started = this.#host.monotonic()
     const now = this.#host.clock.now()
@@ -131,6 +135,7 @@ export class Scanner {
     const roots: PinJson[] = []
     this.#lastScan = now
     for await (const chunk of this.#host.pins(options)) {
+      await prepare?.(chunk)
       for (const pin of chunk) {
         if (!needsReplicas(pin, now)) {
           if (isLiveRoot(pin, now)) roots.push(pin)
@@ -178,7 +183,7 @@ export class Scanner {
   /** Lists the pins in a state. The list is computed on demand, because it may be as long as the pinset. */
   async *list (
     state: ReplicationState,
-    { decide, ...options }: Pick<ScanOptions, 'decide' | 'signal'>
+    { prepare, decide, ...options }: Pick<ScanOptions, 'prepare' | 'decide' | 'signal'>
   ): AsyncGenerator<PinReplication> {
     if (state === 'reappeared') {
       for await (const { cid, kind } of conflictedPins(this.#host, options)) {
@@ -190,6 +195,7 @@ export class Scanner {
     const sound = this.#view.sound()
     const now = this.#host.clock.now()
     for await (const chunk of this.#host.pins(options)) {
+      await prepare?.(chunk)
       for (const pin of chunk) {
         const isAssessed = needsReplicas(pin, now) && !this.#isInOrder(pin, sound)
         const assessment = isLiveRoot(pin, now)
@@ -227,7 +233,7 @@ export class Scanner {
       healthy: copies,
       minimum,
       allocations: pin.allocations ?? [],
-      offline: pin.replication_factor_min < 0 ? [] : holders.filter((peer) => !this.#view.isUp(peer)),
+      offline: holders.filter((peer) => !this.#view.isUp(peer)).slice(0, maxListedHolders),
       ...decision?.rule === 'blocked' ? { reason: decision.reason } : {}
     }
   }

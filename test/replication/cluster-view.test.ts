@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import { ClusterView } from '../../src/replication/cluster-view.ts'
 import type { HolderStatus, StatusResponse } from '../../src/replication/host.ts'
+import { Scanner } from '../../src/replication/scanner.ts'
 import { timingFor } from '../../src/replication/timing.ts'
-import { ManualClock } from '../contract/values.ts'
+import { collect, ManualClock } from '../contract/values.ts'
 import { pinJson } from './fixtures.ts'
 
 const hour = 3_600_000
@@ -68,4 +69,29 @@ describe('after three days, a transfer', () => {
 it('a pin that an incomplete listing omits is unknown, not safe', async () => {
   const view = await after(0, () => Object.assign([statusOf(large, 'pinning', 1)], { isPartial: true }))
   expect([view.assess(large).state, view.assess(next).state]).toEqual(['pending', 'unknown'])
+})
+
+it('a list of shards that only an offline server has is unavailable, and so is its file', async () => {
+  const list = { ...pinJson('list', -1, -1, []), type: 'clusterdag-pin' } as const
+  const host = {
+    self: 'b',
+    clock: new ManualClock(),
+    monotonic: () => 0,
+    peers: () => ['a', 'b'].map((id) => ({ id, online: id === 'b', light: false })),
+    pinsetVersion: () => '',
+    pins: async function* () {
+      yield [list]
+    },
+    partsOf: async () => [list, large],
+    elements: async () => [],
+    contested: async function* () {}
+  }
+  const view = new ClusterView(host, timing)
+  const states = async (): Promise<string[]> =>
+    (await view.assessParts(pinJson('root', 1, 1, []), {})).map(({ assessment }) => assessment.state)
+  view.refresh()
+  expect(await states()).toEqual(['safe'])
+  view.statuses.note('list', 'b', 'error')
+  expect(await states()).toEqual(['unavailable', 'safe'])
+  expect(await collect(new Scanner(host, view, timing).list('unavailable', {}))).toMatchObject([{ offline: ['a'] }])
 })

@@ -25,6 +25,7 @@ function layout (settings: Peers) {
     stable: true,
     load: 10,
     incoming: 0,
+    arriving: 0,
     outgoing: 0,
     ...peer
   }))
@@ -40,7 +41,7 @@ const draining = { draining: true }
 
 /** Plans a pin. The peers default to its holders and the spare peer `z`. */
 function decide (
-  [min, max]: readonly [number, number],
+  [min, max, size, weight]: readonly [min: number, max: number, size?: number, weight?: number],
   holders: Record<string, Partial<Replica>>,
   peers: Peers = { z: {} },
   policy: Partial<Policy> = {}
@@ -58,7 +59,7 @@ function decide (
   }))
   const sites = layout({ ...Object.fromEntries(replicas.map(({ peer }) => [peer, {}])), ...peers })
   const defaults = { mayRemove: true, rebalance: false, wasRemoved: () => false, random: () => 0 }
-  const decision = plan({ min, max }, replicas, sites, { ...defaults, ...policy })
+  const decision = plan({ min, max, size, weight }, replicas, sites, { ...defaults, ...policy })
   if (decision === undefined || decision.rule === 'wait') return decision?.rule
   return decision.rule === 'blocked' ? decision.reason : `${decision.rule} ${decision.allocations.join('')}`
 }
@@ -182,6 +183,39 @@ describe('rebalance', () => {
   it('does not move if that only swaps roles, or if unfinished moves already relieve the holders', () => {
     expect(decide([2, 2], { a: ok, b: ok }, { a: { load: 3 }, b: { load: 3 }, z: { load: 2 } }, on)).toBeUndefined()
     expect(decide([2, 2], { a: ok, b: ok }, { a: { outgoing: 4 }, b: { outgoing: 4 }, ...empty }, on)).toBeUndefined()
+  })
+})
+
+describe('a pin of known size', () => {
+  const on = { rebalance: true }
+
+  it('is repaired on a peer that can fit it, even in a used domain', () => {
+    expect(decide([2, 2, 50], { a: ok }, { y: { free: 49, domain: 'other' }, z: {} })).toBe('repair az')
+    expect(decide([1, 1, 50], { a: draining }, { y: { free: 49 }, z: {} })).toBe('repair az')
+  })
+
+  it('avoids a peer whose space is taken by bytes on their way, or waits for it', () => {
+    expect(decide([2, 2, 50], { a: ok }, { y: { arriving: 51 }, z: {} })).toBe('repair az')
+    expect(decide([2, 2, 50], { a: ok }, { y: { arriving: 51, incoming: 1 } })).toBe('wait')
+  })
+
+  it('is offered to smaller peers until two have refused, and then waits for a large one', () => {
+    expect(decide([2, 2, 500], { a: ok, b: full })).toBe('repair abz')
+    expect(decide([2, 2, 500], { a: ok, b: full, c: full })).toBe('no eligible peer')
+    expect(decide([2, 2, 500], { a: ok, b: full, c: full }, { z: { free: 500 } })).toBe('repair abcz')
+  })
+
+  it('does not move if it is negligible, overshoots the share, or fills the target', () => {
+    const move = (size: number, weight: number, arriving = 0) =>
+      decide([2, 2, size, weight], { a: ok, b: ok }, { z: { load: 4, arriving } }, on)
+    expect(move(10, 1)).toBe('rebalance abz')
+    expect([move(1, 0.001), move(10, 9), move(10, 1, 80)]).toEqual([undefined, undefined, undefined])
+  })
+
+  it('leaves a peer that is far above its share, although no peer is far below', () => {
+    const peers = { a: { load: 20 }, b: { load: 100, free: 1000 }, z: { load: 100, free: 1000 } }
+    expect(decide([2, 2, 1, 1], { a: ok, b: ok }, peers, on)).toBe('rebalance abz')
+    expect(decide([2, 2], { a: ok, b: ok }, peers, on)).toBeUndefined()
   })
 })
 

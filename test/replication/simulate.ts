@@ -1,16 +1,20 @@
 /** `npm run replication:simulate`: runs the reconciler under simulated faults, one seed at a time. */
 import { parseArgs } from 'node:util'
 import { errorText } from '../../src/component.ts'
+import { describeArchive, runArchive } from './simulator/archive-scenario.ts'
 import { runSeed } from './simulator/scenario.ts'
 
-const usage = `npm run replication:simulate -- [--seeds N] [--from SEED] [--trace]
+const usage = `npm run replication:simulate -- [--seeds N] [--from SEED] [--trace] [--archive PEERS [--no-rebalance]]
 
 Runs the reconciler in simulated clusters with random faults and user changes, and checks its invariants.
 The same seed gives the same run.
 
   --seeds N    the number of seeds (default 10000)
   --from SEED  the first seed (default 1)
-  --trace      print every fault, write, fetch and unpin`
+  --trace      print every fault, write, fetch and unpin
+
+With --archive, runs one seed of another scenario: an archive on disks of very different sizes, in which a fifth of the
+peers are replaced within a month. --no-rebalance turns rebalancing off.`
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`)
 
@@ -40,11 +44,20 @@ const { values } = parseArgs({
     seeds: { type: 'string', default: '10000' },
     from: { type: 'string', default: '1' },
     trace: { type: 'boolean', default: false },
+    archive: { type: 'string' },
+    'no-rebalance': { type: 'boolean', default: false },
     help: { type: 'boolean', default: false }
   }
 })
 const [from, seeds] = [Number(values.from), Number(values.seeds)]
-if (values.help || ![from, seeds].every((number) => Number.isSafeInteger(number) && number > 0)) {
+if (
+  values.help
+  || ![from, seeds, Number(values.archive ?? 1)].every((number) => Number.isSafeInteger(number) && number > 0)
+) {
   print(usage)
   process.exitCode = values.help ? 0 : 1
+} else if (values.archive !== undefined) {
+  print(
+    describeArchive(await runArchive({ peers: Number(values.archive), seed: from, rebalance: !values['no-rebalance'] }))
+  )
 } else if (!await simulate(from, seeds, values.trace)) process.exitCode = 1

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest'
+import { runArchive } from './simulator/archive-scenario.ts'
 import { runSeed } from './simulator/scenario.ts'
 
 const rules = [
@@ -51,4 +52,13 @@ it('the reconciler keeps its invariants in 300 simulated runs', { timeout: 300_0
 it('the simulation is deterministic for a given seed', async () => {
   expect(await runSeed(7)).toEqual(await runSeed(7))
   expect(await runSeed(7)).not.toEqual(await runSeed(8))
+})
+
+it.for([false, true])('an archive survives the replacement of a fifth of its peers (rebalance: %s)', {
+  timeout: 120_000
+}, async (rebalance) => {
+  const { lost, refusals, rebalanced, fullness } = await runArchive({ peers: 40, seed: 1, rebalance })
+  expect([lost > 0, refusals, rebalanced > 0]).toEqual([true, 0, rebalance])
+  // A few small disks stay fuller, because no other peer is far enough below its share for their one large pin.
+  if (rebalance) expect((fullness.at(-5) ?? 1) - (fullness[0] ?? 0)).toBeLessThan(0.15)
 })

@@ -119,11 +119,12 @@ export function assemblePeer (
   const editor = components.store && components.pinEditor?.({
     ...context,
     store: components.store,
+    members: () => members.all(),
     requireTrust: async (abort) => await acceptance.require(abort),
     place: (pin, current, full) => pipeline.allocation.allocate(pin, { current, full }),
     isEligible: (peer) => pipeline.allocation.isEligible(peer)
   })
-  if (editor !== undefined) Object.assign(handlers, { 'IPFSConnector.HasContent': editor.hasContent })
+  if (editor !== undefined) Object.assign(handlers, { 'IPFSConnector.HasContent': editor.hasContent }, editor.handlers)
   const status = new StatusService(context)
   const peers = new PeersService(context)
   const background = new Background({

@@ -6,6 +6,7 @@ import { within } from '../../async/signals.ts'
 import { LruMap } from '../../collections/bounded-map.ts'
 import { type AbortOptions, errorText, monotonicTime } from '../../component.ts'
 import { peerIdFromText } from '../../encoding/peer-ids.ts'
+import { freeSpaceOf } from '../../ipfs/disk-space.ts'
 import type { Metric } from '../../monitor/metric.ts'
 import { type PinJson, pinToJson } from '../../pin/pin-json.ts'
 import { isSynchronized } from '../../records/progress.ts'
@@ -17,9 +18,12 @@ import type {
   StatusRequests,
   StatusResponse
 } from '../../replication/host.ts'
+import { FileSizes } from '../../replication/inventory/file-sizes.ts'
 import { activeAmong } from '../../replication/reconciler.ts'
 import { responseTimeout } from '../../rpc/rpc.ts'
 import { timedCall } from '../../rpc/timed-call.ts'
+import { MemoryStore } from '../../store/memory.ts'
+import type { Store } from '../../store/store.ts'
 import type { PeerContext } from '../components.ts'
 import type { Holders } from '../holders/holders.ts'
 import { statusRequests } from '../holders/status-requests.ts'
@@ -30,6 +34,7 @@ import { shardsOf } from '../pins/shards.ts'
 import type { Member } from '../types.ts'
 
 export interface HostComponents extends PeerContext {
+  readonly store?: Store | undefined
   readonly holders: Holders
   readonly acceptance: Acceptance
   /** Returns true if changes have been missing for the grace period. @default false */
@@ -59,11 +64,13 @@ function bytesOf (metric: Metric | undefined): number {
 export class PeerHost implements ReconcilerHost {
   readonly #components: HostComponents
   readonly #requests: StatusRequests
-  /** The used plus free space of peers, in bytes. No metric contains both. */
-  readonly #capacities = new Map<string, number>()
+  /** The total and the free space of peers at the last scan, in bytes. No metric contains both. */
+  readonly #spaces = new Map<string, { readonly capacity: number, readonly available: number }>()
   readonly #checks = new Semaphore(concurrentChecks)
   /** The shards of cluster DAGs, which stay known if the storage fails. */
   readonly #lists = new LruMap<string, readonly CID[]>(1000)
+  /** When a request for sizes last timed out, by peer. */
+  readonly #timedOutAt = new LruMap<string, number>(1000)
   #listFailedAt = -Infinity
   readonly self: string
   readonly clock: ReconcilerHost['clock']
@@ -71,6 +78,7 @@ export class PeerHost implements ReconcilerHost {
   readonly random: () => number
   readonly draining: () => ReadonlySet<string>
   readonly statuses: StatusRequests['statuses']
+  readonly sizes: FileSizes
 
   constructor (components: HostComponents) {
     const { self, clock, random, draining = () => new Set<string>() } = components
@@ -82,6 +90,24 @@ export class PeerHost implements ReconcilerHost {
     this.random = random
     this.draining = draining
     this.statuses = this.#requests.statuses
+    this.sizes = new FileSizes({
+      store: components.store ?? new MemoryStore(),
+      localBlock: async (cid, options) => await components.connector.blockGetLocal(cid, options),
+      describe: async (peer, cids, options) => await this.#describe(peer, cids, options)
+    })
+  }
+
+  /** A peer that times out is not asked again for a while, or else it would delay every batch of repairs. */
+  async #describe (peer: string, cids: readonly string[], options: AbortOptions): Promise<readonly string[]> {
+    const id = peerIdFromText(peer)
+    const started = this.monotonic()
+    // Go peers, whose pings have no instance ID, lack the method.
+    if (peer !== this.self && this.#components.monitor.latestPing(id)?.instance === undefined) return []
+    if (started - (this.#timedOutAt.get(peer) ?? -Infinity) < 20 * responseTimeout) return []
+    return await timedCall(this.#components, id, 'Replication.Sizes', cids, options).catch((error: unknown) => {
+      if (error instanceof Error && error.name === 'TimeoutError') this.#timedOutAt.set(peer, started)
+      throw error
+    })
   }
 
   pins = (options: AbortOptions): AsyncIterable<readonly PinJson[]> =>
@@ -189,11 +215,11 @@ export class PeerHost implements ReconcilerHost {
     return members().map((member) => {
       const presence = this.#presenceOf(member)
       const metric = (name: string): Metric | undefined => metrics.get(presence.id)?.find((each) => each.name === name)
-      const capacity = this.#capacities.get(presence.id) ?? 0
+      const { capacity = 0, available = 0 } = this.#spaces.get(presence.id) ?? {}
       const left = metricNames.includes('freespace')
         ? bytesOf(metric('freespace'))
         // A peer whose space is unknown must still be able to receive replicas.
-        : Math.max(1, capacity - bytesOf(metric('reposize')))
+        : Math.max(1, available)
       // A full peer stops publishing its disk metric.
       const free = presence.online && metricNames.includes(disk) && !hasRoom.has(presence.id) ? 0 : left
       const operator = admission?.operatorOf(presence.id)
@@ -251,13 +277,12 @@ export class PeerHost implements ReconcilerHost {
     const { monitor, log } = this.#components
     try {
       const id = peerIdFromText(peer)
-      const { repoSize, storageMax } = await timedCall(this.#components, id, 'IPFSConnector.RepoStat', {}, options)
+      const stat = await timedCall(this.#components, id, 'IPFSConnector.RepoStat', {}, options)
       // A storage budget makes the free space smaller than the repository allows.
       const free = monitor.latestValid('freespace').find((metric) => metric.peer.equals(id))
-      this.#capacities.set(
-        peer,
-        Math.min(Number(storageMax), free === undefined ? Infinity : Number(repoSize) + bytesOf(free))
-      )
+      const available = freeSpaceOf(stat)
+      const budget = free === undefined ? Infinity : Number(stat.storageMax - available) + bytesOf(free)
+      this.#spaces.set(peer, { capacity: Math.min(Number(stat.storageMax), budget), available: Number(available) })
     } catch (error) {
       log.debug('failed to get the repository size of %s: %s', peer, errorText(error))
     }

@@ -1,22 +1,18 @@
 /** Provides the inventory of a server. It is built on request, and dropped when nobody has asked for a while. */
+import { CID } from 'multiformats/cid'
 import { pauseFor, withAnySignal } from '../../async/signals.ts'
 import { errorText } from '../../component.ts'
 import { formatTime } from '../../encoding/go/json-time.ts'
-import { peerIdFromText } from '../../encoding/peer-ids.ts'
 import type { SurveyHost } from '../../replication/inventory/copy-survey.ts'
-import { FileSizes } from '../../replication/inventory/file-sizes.ts'
 import { FileTable } from '../../replication/inventory/file-table.ts'
 import type { Inventory, InventoryFile } from '../../replication/inventory/report.ts'
 import type { ReplicationCaveat } from '../../replication/report.ts'
 import { restAfter, type Timing } from '../../replication/timing.ts'
 import type { RpcHandlers } from '../../rpc/rpc.ts'
-import { timedCall } from '../../rpc/timed-call.ts'
-import type { Store } from '../../store/store.ts'
 import { statusRequests } from '../holders/status-requests.ts'
 import type { HostComponents, PeerHost } from './host.ts'
 
 export interface InventoryComponents extends HostComponents {
-  readonly store?: Store | undefined
   readonly caveats: () => readonly ReplicationCaveat[]
 }
 
@@ -41,37 +37,26 @@ export class InventoryService {
   readonly #host: PeerHost
   readonly #timing: Timing
   readonly #signal: AbortSignal
-  readonly #sizes: FileSizes
   #table: FileTable | undefined
   #last: Scan | undefined
   #scanning: Promise<void> | undefined
   #measuring: Promise<void> | undefined
+  #pruning: Promise<void> = Promise.resolve()
   #requestedAt = -Infinity
+  #prunedAt = -Infinity
 
   /** Scans are shared between callers, so only `signal` aborts them. */
   constructor (components: InventoryComponents, host: PeerHost, timing: Timing, signal: AbortSignal) {
-    const { store, connector, monitor } = components
     this.#components = components
     this.#host = host
     this.#timing = timing
     this.#signal = signal
-    this.#sizes = new FileSizes({
-      self: host.self,
-      store,
-      localBlock: async (cid, options) => await connector.blockGetLocal(cid, options),
-      describe: async (peer, cids, options) => {
-        const id = peerIdFromText(peer)
-        // Go peers, whose pings have no instance ID, lack the method.
-        if (monitor.latestPing(id)?.instance === undefined) return []
-        return await timedCall(components, id, 'Replication.Sizes', cids, options)
-      }
-    })
   }
 
   get handlers (): RpcHandlers {
     const files = (since: number): AsyncIterable<InventoryFile> => this.files(since)
     return {
-      'Replication.Sizes': async (cids, { signal }) => await this.#sizes.describe(cids, { signal }),
+      'Replication.Sizes': async (cids, { signal }) => await this.#host.sizes.describe(cids, { signal }),
       'Replication.Inventory': async () => JSON.stringify(await this.summary()),
       'Replication.Files': async function* (versions) {
         for await (const since of versions) {
@@ -106,20 +91,28 @@ export class InventoryService {
     yield* ((this.#last && this.#table) ?? await this.#current()).changedSince(since)
   }
 
-  /** Drops the table if it is no longer used. Must be called periodically. */
+  /** Drops the table if it is no longer used, and the sizes of removed pins. Must be called periodically. */
   expire (): void {
     const isBusy = this.#scanning !== undefined || this.#measuring !== undefined
     if (!isBusy && this.#host.monotonic() - this.#requestedAt >= idleTime) this.#table = this.#last = undefined
+    // The reconciler stores sizes too. Without a table, nothing else would delete them.
+    const { sizes, monotonic } = this.#host
+    if (this.#table !== undefined || !sizes.hasGrown || monotonic() - this.#prunedAt < this.#timing.day) return
+    const { consensus: { log: { pinset } }, log } = this.#components
+    this.#prunedAt = monotonic()
+    this.#pruning = this.#pruning
+      .then(async () => await sizes.prune(async (cid) => await pinset.has(CID.parse(cid)), { signal: this.#signal }))
+      .catch((error: unknown) => log.debug('failed to delete the sizes of removed pins: %s', errorText(error)))
   }
 
   /** Resolves when no scan or measurement is running. */
   async idle (): Promise<void> {
-    await Promise.allSettled([this.#scanning])
+    await Promise.allSettled([this.#scanning, this.#pruning])
     await this.#measuring
   }
 
   async #current (): Promise<FileTable> {
-    const table = this.#table ??= new FileTable(this.#tableHost(), this.#sizes, this.#timing)
+    const table = this.#table ??= new FileTable(this.#tableHost(), this.#host.sizes, this.#timing)
     const last = this.#last
     const now = this.#host.monotonic()
     // After a pause in the requests, the last scan is too old to stand in for a slow one.

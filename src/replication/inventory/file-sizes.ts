@@ -11,11 +11,9 @@ import type { InventoryFile } from './report.ts'
 export type Measurement = Pick<InventoryFile, 'kind' | 'size'>
 
 export interface SizesHost {
-  readonly self: string
-  /** If omitted, sizes are read again after a restart. */
-  readonly store?: Store | undefined
+  readonly store: Store
   readonly localBlock: (cid: CID, options: AbortOptions) => Promise<Uint8Array | undefined>
-  /** Calls `FileSizes.describe` on another peer. */
+  /** Calls `FileSizes.describe` on a peer, which may be this one. */
   readonly describe: (peer: string, cids: readonly string[], options: AbortOptions) => Promise<readonly string[]>
 }
 
@@ -28,6 +26,7 @@ export interface Unmeasured {
 const prefix = '/size/'
 const batchSize = 100
 const concurrentReads = 4
+const concurrentPeers = 16
 
 /** Returns the stored and transmitted form of a measurement, such as `file 1024`, or `data` without a size. */
 function describeRoot (cid: CID, root: Uint8Array): string {
@@ -50,13 +49,16 @@ export function measurementOf (description: string): Measurement | undefined {
 
 export class FileSizes {
   readonly #host: SizesHost
+  /** True if sizes were stored after the last call of `prune`. */
+  hasGrown = false
 
   constructor (host: SizesHost) {
     this.#host = host
   }
 
   async stored (cids: readonly string[], options: AbortOptions): Promise<ReadonlyArray<Measurement | undefined>> {
-    const values = await this.#host.store?.getMany(cids.map((cid) => prefix + cid), options) ?? []
+    // The store is only a cache, so a read error must not stop a repair.
+    const values = await this.#host.store.getMany(cids.map((cid) => prefix + cid), options).catch(() => [])
     const decoder = new TextDecoder()
     return values.map((value) => value && measurementOf(decoder.decode(value)))
   }
@@ -82,40 +84,50 @@ export class FileSizes {
     const failed = new Set<string>()
     for (let open = pins; open.length > 0;) {
       const left: Unmeasured[] = []
-      for (const [peer, held] of Map.groupBy(open, ({ sources }) => sources[0])) {
-        for (let at = 0; peer !== undefined && at < held.length; at += batchSize) {
-          const batch = held.slice(at, at + batchSize)
-          const descriptions = failed.has(peer) ? [] : await this.#request(peer, batch, options)
-          if (descriptions.length === 0) failed.add(peer)
-          const found = batch.flatMap(({ cid, sources }, index) => {
-            const description = descriptions[index] ?? ''
-            const measurement = measurementOf(description)
-            if (measurement === undefined) left.push({ cid, sources: sources.slice(1) })
-            else onMeasured(cid, measurement)
-            return measurement === undefined ? [] : { key: prefix + cid, value: new TextEncoder().encode(description) }
-          })
-          // The store is only a cache, so a full disk must not stop the measurement.
-          await this.#host.store?.batch(found.map((entry) => ({ type: 'put', ...entry }))).catch(() => {})
+      await forEachConcurrently(
+        Map.groupBy(open, ({ sources }) => sources[0]),
+        concurrentPeers,
+        async ([peer, held]) => {
+          for (let at = 0; peer !== undefined && at < held.length; at += batchSize) {
+            const batch = held.slice(at, at + batchSize)
+            const descriptions = failed.has(peer) ? [] : await this.#request(peer, batch, options)
+            if (descriptions.length === 0) failed.add(peer)
+            const found = batch.flatMap(({ cid, sources }, index) => {
+              const description = descriptions[index] ?? ''
+              const measurement = measurementOf(description)
+              if (measurement === undefined) left.push({ cid, sources: sources.slice(1) })
+              else onMeasured(cid, measurement)
+              return measurement === undefined
+                ? []
+                : { key: prefix + cid, value: new TextEncoder().encode(description) }
+            })
+            if (found.length === 0) continue
+            this.hasGrown = true
+            // The store is only a cache, so a full disk must not stop the measurement.
+            await this.#host.store.batch(found.map((entry) => ({ type: 'put', ...entry }))).catch(() => {})
+          }
         }
-      }
+      )
       open = left
     }
   }
 
   /** Deletes the stored sizes of content that is no longer pinned. */
-  async prune (isPinned: (cid: string) => boolean, options: AbortOptions): Promise<void> {
+  async prune (isPinned: (cid: string) => boolean | Promise<boolean>, options: AbortOptions): Promise<void> {
     const { store } = this.#host
-    for await (const keys of store?.keys(prefixRange(prefix)) ?? []) {
+    this.hasGrown = false
+    for await (const keys of store.keys(prefixRange(prefix))) {
       options.signal?.throwIfAborted()
-      const unused = keys.filter((key) => !isPinned(key.slice(prefix.length)))
-      if (unused.length > 0) await store?.batch(unused.map((key) => ({ type: 'del', key })))
+      const pinned = await Promise.all(keys.map(async (key) => await isPinned(key.slice(prefix.length))))
+      const unused = keys.filter((_, at) => pinned[at] === false)
+      if (unused.length > 0) await store.batch(unused.map((key) => ({ type: 'del', key })))
     }
   }
 
   async #request (peer: string, batch: readonly Unmeasured[], options: AbortOptions): Promise<readonly string[]> {
     const cids = batch.map(({ cid }) => cid)
     try {
-      return await (peer === this.#host.self ? this.describe(cids, options) : this.#host.describe(peer, cids, options))
+      return await this.#host.describe(peer, cids, options)
     } catch {
       options.signal?.throwIfAborted()
       return []

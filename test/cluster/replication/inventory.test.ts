@@ -163,6 +163,8 @@ it('gets sizes from the holders once, and rates a sharded file by its worst shar
     unsized: 0,
     bytes: expect.closeTo(1_001_000, -4) as number
   })
+  expect((await client.inventory()).peers.find(({ id }) => id === String(c.id))?.held)
+    .toEqual({ files: 1, bytes: expect.closeTo(4e5, -4) as number })
 
   await c.peer.stop()
   await a.peer.unpin((await collect(a.peer.pins())).find(({ cid }) => String(cid) === folder)?.cid ?? testCid(0))

@@ -1,6 +1,10 @@
 /** Tests the reconciler on complete in-memory peers. */
+import { CID } from 'multiformats/cid'
+import * as raw from 'multiformats/codecs/raw'
+import { sha256 } from 'multiformats/hashes/sha2'
 import { expect, it, vi } from 'vitest'
 import { StorageFullError } from '../../../src/ipfs/errors.ts'
+import { MemoryStore } from '../../../src/store/memory.ts'
 import { collect, testCid, testPeer } from '../../contract/values.ts'
 import { type Member, type MemberOptions, repinning, runningCluster, TestCluster } from '../test-cluster.ts'
 import { spyOnScans, watched } from './watched.ts'
@@ -128,4 +132,23 @@ it('reads the pinset once per grace period while nothing changes', async () => {
   const scans = spyOnScans(a)
   await cluster.clock.advance(grace)
   expect(scans).toHaveBeenCalledTimes(1)
+})
+
+it('learns the size of a pin from a holder, skips peers that cannot fit it, and deletes unused sizes', async () => {
+  const cluster = new TestCluster()
+  const store = new MemoryStore()
+  // Without the size, repair would prefer the small peer, which is in an unused group.
+  const small = cluster.create({ ...repinning(2), storageMax: 999n, tags: { group: 'other' }, components: { store } })
+  const [holder, lost, large] = [cluster.create(repinning(2)), cluster.create(), cluster.create()]
+  vi.spyOn(holder.peer.consensus.log, 'reconciliation', 'get').mockReturnValue(undefined)
+  await cluster.start()
+  const bytes = new Uint8Array(1000)
+  const root = CID.createV1(raw.code, await sha256.digest(bytes))
+  vi.spyOn(holder.connector, 'blockGetLocal').mockResolvedValue(bytes)
+  await store.batch([{ type: 'put', key: `/size/${cid.toString()}`, value: bytes }])
+  await small.peer.pin(root, { userAllocations: [holder.id, lost.id] })
+  await lost.peer.stop()
+  await cluster.until(async () => expect(await holders(small, root)).toEqual(ids(holder, large)), 5 * minute)
+  expect(await store.getMany([root, cid].map((each) => `/size/${each.toString()}`)))
+    .toEqual([new TextEncoder().encode('file 1000'), undefined])
 })

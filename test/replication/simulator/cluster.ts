@@ -9,6 +9,8 @@ import { type Block, minute, Peer, World } from './world.ts'
 export class Cluster extends World {
   readonly invariants = new Invariants(this)
   rebalance = false
+  /** The declared sizes. They may be wrong, because every pin takes up one unit of a disk. */
+  readonly sizes = new Map<string, number>()
   /** The number of status requests that reconcilers have sent. */
   requests = 0
   /** Replaces parts of the hosts of reconcilers that start later. */
@@ -98,6 +100,10 @@ export class Cluster extends World {
           used: peer.capacity - peer.free,
           free: peer.free
         })),
+      sizes: {
+        stored: async (cids) => cids.map((cid) => ({ kind: 'file', size: this.sizes.get(cid) ?? null })),
+        measure: async () => {}
+      },
       draining: () => self.draining,
       unfinished: async (id) => request(id, ({ operations }) => operations.keys()),
       statuses: async (id, cids) => {

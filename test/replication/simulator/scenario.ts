@@ -204,6 +204,7 @@ class Scenario {
     const cluster = this.#cluster
     const cid = `c${this.#cids.length}`
     this.#cids.push(cid)
+    if (cluster.chance(0.7)) cluster.sizes.set(cid, cluster.pick([0.001, 0.3, 1, 1, 2]) ?? 1)
     if (cluster.chance(0.1)) cluster.count('unobtainable content', cid)
     else cluster.origins.set(cid, cluster.now + this.#duration())
     this.#edit(author, cid)
