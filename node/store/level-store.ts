@@ -74,6 +74,8 @@ class LevelStore implements Store {
   readonly #database: Database
   readonly #gets: GroupedGets<string, Uint8Array | undefined>
   readonly #sync: boolean
+  /** Each promise resolves when its iterator has closed. */
+  readonly #openIterators = new Set<Promise<void>>()
   /** `#written` counts the batches written so far. `#synced` counts how many of them are known to be on disk. */
   #written = 0
   #synced = 0
@@ -151,10 +153,16 @@ class LevelStore implements Store {
   async compact (prefix: string): Promise<void> {
     const { gte, lt } = prefixRange(prefix)
     await this.#run(async () => {
-      // A new table can go straight to the deepest level, which is rewritten only when a later table overlaps it.
-      await this.#database.compactRange(gte, gte)
+      const compactTo = async (end: string): Promise<void> => {
+        // An open iterator keeps deleted values, and the files that a compaction has replaced.
+        await Promise.all(this.#openIterators)
+        await this.#database.compactRange(gte, end)
+      }
+      // The log can become a table of the deepest level, which is rewritten only when a later table overlaps it.
+      await compactTo(gte)
       await this.#database.batch([gte, `${gte}\x7f`].map((key) => ({ type: 'del', key })))
-      await this.#database.compactRange(gte, lt)
+      await compactTo(lt)
+      await compactTo(gte)
     })
   }
 
@@ -208,6 +216,7 @@ class LevelStore implements Store {
     for (let rest = range; left > 0;) {
       const removals = this.#removals
       const iterator = await this.#run(async () => new ShortLived(open(boundsOf(rest))))
+      this.#openIterators.add(iterator.closed)
       try {
         while (removals === this.#removals) {
           range.signal?.throwIfAborted()
@@ -222,6 +231,7 @@ class LevelStore implements Store {
         }
       } finally {
         await iterator.close()
+        this.#openIterators.delete(iterator.closed)
       }
     }
   }

@@ -12,6 +12,7 @@ const maxAge = 100
 export class ShortLived<T> {
   readonly #iterator: Chunked<T>
   readonly #timer: ReturnType<typeof setTimeout>
+  readonly #closed = Promise.withResolvers<void>()
   #isExpired = false
   #isReading = false
   #closing: Promise<void> | undefined
@@ -24,6 +25,10 @@ export class ShortLived<T> {
     }, maxAge)
   }
 
+  get closed (): Promise<void> {
+    return this.#closed.promise
+  }
+
   /** Returns the next items, an empty array at the end, or undefined once the iterator has expired. */
   async next (size: number): Promise<readonly T[] | undefined> {
     if (this.#isExpired) return undefined
@@ -32,6 +37,7 @@ export class ShortLived<T> {
       return await this.#iterator.nextv(size)
     } finally {
       this.#isReading = false
+      if (this.#isExpired) void this.close()
     }
   }
 
@@ -49,5 +55,6 @@ export class ShortLived<T> {
   async #close (): Promise<void> {
     await this.#iterator.nextv(1).catch(() => {})
     await this.#iterator.close().catch(() => {})
+    this.#closed.resolve()
   }
 }

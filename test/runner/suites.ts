@@ -49,7 +49,7 @@ const portable = [
   'api/{embedded-proxy,multipart,openapi,openapi-requests,pinsvc,pinsvc-paging,proxy,query,rest-api,vectors,auth/*}',
   'encoding/{parse-address,msgpack/*}',
   'input/pin-list-{random,shapes}',
-  'ipfs/{dag/*,kubo/http,kubo/responses}',
+  'ipfs/{dag/*,space/*,kubo/http,kubo/responses}',
   'transport/{memory,stream-scheduler,libp2p/stream,libp2p/patches/yamux-window}'
 ]
 
@@ -79,7 +79,7 @@ const withModuleMocks = ['node/commands/ctl/get']
 const slow = [
   'node/project/{bench,container,docs-shell,raft-builds,replication-builds}',
   'node/{raft,rewards/cheats,rewards/rewards}',
-  'e2e/servers/{faults,full-disk,repair,safety,store-disk}',
+  'e2e/servers/{faults,full-disk,repair,safety,space,store-disk}',
   'chaos/processes/*'
 ]
 

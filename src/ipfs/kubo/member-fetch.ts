@@ -205,10 +205,15 @@ class Feeder {
     const key = root.toString()
     if (timeSince(this.#clock, this.#missedAt.get(key) ?? -Infinity) < missInterval) return
     this.#missedAt.set(key, this.#clock.now())
-    // The pin may have completed since the read.
-    const isLost = await this.#connector.pinStatus(pinWith(root), options) === 'recursive'
-      && await this.#read(block, options) === undefined
-    if (isLost) this.#connector.markDamaged?.(root, block)
+    try {
+      // The pin may have completed since the read.
+      const isLost = await this.#connector.pinStatus(pinWith(root), options) === 'recursive'
+        && await this.#read(block, options) === undefined
+      if (isLost) this.#connector.markDamaged?.(root, block)
+    } catch (error) {
+      options.signal?.throwIfAborted()
+      this.#log.debug('failed to check the pin %s after a missing block: %s', root, errorText(error))
+    }
   }
 
   async #fromMembers (cid: CID, options: AbortOptions, searching: AbortSignal): Promise<Uint8Array> {

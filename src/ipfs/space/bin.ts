@@ -56,8 +56,10 @@ export class Bin {
 
   async load (): Promise<void> {
     const saved = new TextDecoder().decode(await this.#store.get(timeKey))
-    const { done, value } = await this.entries().next()
-    this.#lastRemoval = done === true ? 0 : value.time
+    for await (const { time } of this.entries()) {
+      this.#lastRemoval = time
+      break
+    }
     this.#savedAt = Math.max(/^\d{1,14}$/.test(saved) ? Number(saved) : 0, this.#lastRemoval)
     this.#offset = this.#savedAt - monotonicTime(this.#clock)
   }
