@@ -20,6 +20,8 @@ export class DrainEvidence implements Evidence {
   usedAt = -Infinity
   /** The number of pins that only Go peers or earlier releases confirmed in the last survey. */
   statusOnly = 0
+  /** The CIDs that were allocated to the peer during its drain. */
+  readonly allocated = new FingerprintSet()
   readonly #components: SurveyComponents
   readonly #peer: PeerId
   readonly #abort = new AbortController()

@@ -2,6 +2,7 @@
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import { mapInOrder } from '../../async/concurrently.ts'
+import { FingerprintSet } from '../../collections/fingerprint-set.ts'
 import { type AbortOptions, monotonicTime } from '../../component.ts'
 import type { PinJson } from '../../pin/pin-json.ts'
 import { needsReplicas } from '../../replication/scanner.ts'
@@ -42,8 +43,9 @@ const isResponse = (error: unknown): boolean =>
 
 export class DrainSurvey {
   readonly holders: Holders
-  /** The number of pins that `lastReplicas` has found confirmed only by Go peers or earlier releases. */
+  /** The number of pins that this survey has found confirmed only by Go peers or earlier releases. */
   statusOnly = 0
+  readonly #counted = new FingerprintSet()
   readonly #components: SurveyComponents
   readonly #peer: PeerId
   readonly #id: string
@@ -113,11 +115,28 @@ export class DrainSurvey {
     for await (const { cid, reason } of checked) if (reason !== undefined) yield { cid, reason }
   }
 
+  /** Adds those of the `moved` pins to `statusOnly` whose holders all lack the means to check their blocks. */
+  async noteUnchecked (moved: FingerprintSet): Promise<void> {
+    const unable = new Set([...this.#online].flatMap(([id, peer]) => this.holders.verifies(peer) ? [] : id))
+    if (unable.size === 0) return
+    for await (const pins of this.#pins()) {
+      for (const { cid, allocations } of pins) {
+        const holders = allocations ?? []
+        if (holders.length > 0 && holders.every((id) => unable.has(id)) && moved.has(cid)) this.#countStatusOnly(cid)
+      }
+    }
+  }
+
   /** Returns the reason why the reconciler cannot take an allocated pin from the peer, if an audit is that reason. */
   awaitedAudit ({ cid, allocations }: PinJson): string | undefined {
     const admission = this.#components.admission?.()
     const holder = allocations?.find((id) => id !== this.#id && admission?.audit(id, cid) === 'unproven')
     return holder && `waiting for an audit of the holder ${holder}`
+  }
+
+  #countStatusOnly (cid: string): void {
+    if (!this.#counted.has(cid)) this.statusOnly++
+    this.#counted.add(cid)
   }
 
   async *#pins (): AsyncGenerator<readonly PinJson[]> {
@@ -182,7 +201,8 @@ export class DrainSurvey {
     if (await this.#isPinnedBy(cid, current.filter((peer) => isHashed(peer, cid)))) return undefined
     const isUnhashed = await this.#isPinnedBy(cid, current.filter((peer) => !isHashed(peer, cid)))
     if (!isUnhashed && await this.#isPinnedBy(cid, others.filter((peer) => !current.includes(peer)))) {
-      return void this.statusOnly++
+      this.#countStatusOnly(cid)
+      return undefined
     }
     if (!await this.mayHold(copy)) return undefined
     return !isUnhashed || evidence === undefined ? copy.reason : await this.#checkNow(copy, evidence)
@@ -200,7 +220,7 @@ export class DrainSurvey {
       .confirm(CID.parse(cid), others, 1, { ...this.#options, since })
     this.#checkTime += monotonicTime(clock) - started
     if (hashedBy !== undefined) add(hashedBy, cid)
-    else if (isEnough) this.statusOnly++
+    else if (isEnough) this.#countStatusOnly(cid)
     return isEnough ? undefined : isChecking ? notHashed : reason
   }
 

@@ -141,14 +141,15 @@ export class Drains implements Startable {
     const block = (pin: BlockedPin): void => {
       if (blocked++ < maxListed) blockedPins.push(pin)
     }
+    const evidence = draining ? this.#evidenceFor(peer) : this.#evidence.get(peer.toString())
     const hasGap = draining && reconciler.hasGap()
     for await (const pin of survey.allocated()) {
       allocated++
+      evidence?.allocated.add(pin.cid)
       if (await survey.lacksRetention(pin)) unprotected++
       const reason = hasGap ? 'the history of the pinset has a gap' : draining ? survey.awaitedAudit(pin) : undefined
       if (reason !== undefined) block({ cid: pin.cid, reason })
     }
-    const evidence = draining ? this.#evidenceFor(peer) : this.#evidence.get(peer.toString())
     let unhashed = 0
     if (allocated > 0 && blocked === 0) { for await (const pin of this.#blocked(peer, options)) block(pin) }
     if (allocated === 0 && evidence?.progress === undefined) {
@@ -157,6 +158,7 @@ export class Drains implements Startable {
         else block(pin)
       }
       if (unhashed > 0) this.#collect(peer)
+      else if (evidence !== undefined) await survey.noteUnchecked(evidence.allocated)
     } else if (evidence?.progress !== undefined) {
       unhashed = Math.max(1, evidence.progress.pins - evidence.progress.checked)
     }

@@ -92,6 +92,10 @@ export class Background implements Startable {
     metrics.onIpfsBack(() => {
       this.#onIpfsRestored()
     })
+    // A full peer publishes no free space. An add right after a removal must find it.
+    this.#components.context.connector.onSpace?.(() => {
+      if (this.#isReady) this.spawn('metrics', async (abort) => await this.publishInformers(abort))
+    })
     this.spawn('members', async ({ signal }) => {
       await members.run(signal)
     })

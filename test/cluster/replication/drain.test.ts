@@ -86,6 +86,23 @@ describe('a drain', () => {
     expect(seen()).toEqual([false, 2])
   })
 
+  it('counts the pins that it has moved to a peer that cannot check its blocks', async () => {
+    const cluster = await runningCluster(2, repairing)
+    const [a, b] = [cluster.at(0), cluster.at(1)]
+    const { monitor } = (a.peer as ClusterPeer).context
+    const latestPing = monitor.latestPing.bind(monitor)
+    vi.spyOn(monitor, 'latestPing').mockImplementation((peer) => {
+      const ping = latestPing(peer)
+      return ping && { ...ping, verifies: peer.equals(a.id) }
+    })
+    await a.peer.pin(cid, heldBy(a.id))
+    await a.peer.pin(testCid(2), heldBy(b.id))
+    await drainsOf(a).drain(a.id)
+    await cluster.until(async () => expect(await drainsOf(a).status(a.id)).toMatchObject({ complete: true }))
+    await cluster.clock.advance(60_000)
+    expect(await drainsOf(a).status(a.id)).toMatchObject({ statusOnly: 1 })
+  })
+
   it('counts the pins whose holders all lack retention', async () => {
     const { a, b, c } = await three()
     await a.peer.pin(cid, heldBy(c.id))

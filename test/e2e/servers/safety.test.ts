@@ -16,6 +16,7 @@ import {
   createServers,
   eventually,
   factor,
+  problems,
   replicated,
   request,
   type Server,
@@ -25,9 +26,6 @@ import {
 
 const timeout = 300_000
 const quick = { ...fastFailureDetection, CLUSTER_DISK_METRICTTL: '6s', CLUSTER_REPLICATION_GRACEPERIOD: '24s' }
-
-const problems = async (server: Server): Promise<string> =>
-  (await server.ctl('--enc', 'json', 'health', 'problems')).stdout.toString()
 
 it('drains a peer only after the other one has its blocks again', { timeout }, async (test) => {
   const { a, b } = await createServers(test, quick, { a: {}, b: {} })
@@ -150,4 +148,18 @@ it('repairs although the last changes of a dead server are missing', { timeout }
   expect((await a.ctl('health', 'sync', '--give-up')).code).toBe(0)
   await replicated([a, b], [content], 2)
   await eventually(async () => expect(await problems(b)).not.toContain('history_gap'))
+})
+
+it('never places both copies of a pin on the two peers that share a machine', { timeout }, async (test) => {
+  const cellar = { CLUSTER_HOSTID: 'cellar' }
+  const { a, b, c } = await createServers(test, {}, { a: cellar, b: cellar, c: { CLUSTER_HOSTID: 'attic' } })
+  await a.start()
+  await startServers(a, [b, c])
+  // A placeholder ping does not name the machine.
+  await eventually(async () => {
+    const pings = await request<{ value: string }>(a, '/monitor/metrics/ping')
+    expect(pings.filter(({ value }) => value.includes('"host"'))).toHaveLength(3)
+  })
+  const contents = await Promise.all(Array.from({ length: 30 }, async () => await add(a, 20_000, factor(2))))
+  for (const holders of (await replicated([a, b, c], contents, 2)).values()) expect(holders).toContain(c.id)
 })

@@ -6,13 +6,19 @@ import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { temporaryFolder } from '../../node/temporary-folder.ts'
 import { run } from '../../processes.ts'
-import { add, createServers, eventually, factor, replicated, type Server, startServers } from '../support/servers.ts'
+import {
+  add,
+  createServers,
+  eventually,
+  factor,
+  problems,
+  replicated,
+  type Server,
+  startServers
+} from '../support/servers.ts'
 
 const timeout = 300_000
 const frequent = { CLUSTER_MONITORPINGINTERVAL: '3s', CLUSTER_DISK_METRICTTL: '6s' }
-
-const problems = async (server: Server): Promise<string> =>
-  (await server.ctl('--enc', 'json', 'health', 'problems')).stdout.toString()
 
 const blockFiles = async (store: string): Promise<string[]> =>
   (await readdir(join(store, 'blocks'), { recursive: true })).filter((name) => name.includes('/'))

@@ -137,3 +137,7 @@ export async function measured<T> ({ annotate }: TestContext, what: string, step
   await annotate(`${what}: ${((performance.now() - start) / 1000).toFixed(1)} s`)
   return result
 }
+
+/** Returns the active alerts as JSON text. */
+export const problems = async (server: Server): Promise<string> =>
+  (await server.ctl('--enc', 'json', 'health', 'problems')).stdout.toString()

@@ -12,7 +12,10 @@ import { duration } from '../pin-options.ts'
 import { isInteractive, statusLine } from '../progress.ts'
 import { WaitTimeoutError } from '../wait.ts'
 
-/** The pause after a status request is at least this many times its duration, because it scans the pinset. */
+/**
+ * The pause after a status request is at least this many times its duration, because it scans the pinset. The shorter
+ * of the last two durations counts, because the request that starts a long check also waits for it.
+ */
 const restFactor = 4
 
 /** Polls until the drain is complete or cancelled, or `timeout` ms have passed. Returns the last status. */
@@ -23,7 +26,7 @@ async function waitForDrain (
 ): Promise<JsonObject> {
   const line = isInteractive() ? statusLine(err) : undefined
   const deadline = timeout === 0 ? Infinity : performance.now() + timeout
-  let [json, took, shown, listed] = [first, 0, '', '']
+  let [json, took, tookBefore, shown, listed] = [first, 0, 0, '', '']
   try {
     for (let polls = 1;; polls++) {
       const status = drainFromJson(printableJson(json))
@@ -39,10 +42,11 @@ async function waitForDrain (
       line?.update(progress)
       shown = progress
       listed = reasons
-      const pause = Math.max(backoffTime(polls, 250, 2000), restFactor * took)
+      const pause = Math.max(backoffTime(polls, 250, 2000), restFactor * Math.min(took, tookBefore))
       await systemClock.sleep(Math.max(0, Math.min(pause, deadline - performance.now())), { signal })
       const started = performance.now()
       json = await client.peerDrainStatus(status.peer, { signal })
+      tookBefore = took
       took = performance.now() - started
     }
   } finally {

@@ -19,8 +19,8 @@ const remedies: ReadonlyArray<readonly [string, string]> = [
 ]
 
 export const verificationProgress = ({ pins, checked, bytes }: Verification): string =>
-  `other servers are checking their copies: ${formatCount(checked)} of ${pinCount(pins)}${
-    bytes === 0 ? '' : `, ${humanBytes(bytes)} read of the next`
+  `checking the other copies${pins === 0 ? '' : `: ${formatCount(checked)} of ${pinCount(pins)}`}${
+    bytes === 0 ? '' : `, ${humanBytes(bytes)} of the next`
   }`
 
 /** Returns an empty string if the blocks of every pin were checked. */
@@ -31,12 +31,12 @@ export const statusOnlyNote = ({ statusOnly = 0 }: DrainStatus): string =>
 /** Returns one line that says what remains to be done. */
 export function drainProgress (status: DrainStatus): string {
   const { allocated, unconfirmed = 0, blocked, reconciler, verification, hasGap } = status
-  if (verification !== undefined && verification.pins > 0) return verificationProgress(verification)
+  if (verification !== undefined) return verificationProgress(verification)
   if (allocated === 0) {
     return unconfirmed > 0
       ? `${pinCount(unconfirmed)} not yet confirmed by another server`
       : hasGap === true
-      ? 'a change of the pinset is missing. Start the peer that made it, or run "health sync --give-up"'
+      ? 'a pinset change is missing. Start its peer, or run "health sync --give-up"'
       : 'waiting for the pinset to synchronize'
   }
   return [
@@ -66,7 +66,7 @@ export function formatDrain (status: DrainStatus, program: string): string {
     }\n`
   }
   if (!draining) return `${peer} is not draining.\n`
-  if (complete) return `${peer} is drained. Remove it with "${program} peers rm ${peer}".\n`
+  if (complete) return `${peer} is drained. Remove it with:\n  ${program} peers rm ${peer}\n`
   return `${peer} is ${online ? '' : 'offline and '}draining: ${drainProgress(status)}.\n${formatBlocked(status)}`
 }
 

@@ -41,6 +41,8 @@ it('starts, shows and cancels a drain, and exits with 0 after --wait only if it 
     code: 0,
     error: expect.stringContaining('still running') as string
   })
+  expect((await ctl('peers', 'drain', '--status', id)).out)
+    .toBe(`${id} has been removed. It is drained, and leaves the cluster when you stop it.\n`)
   expect(await ctl('peers', 'drain', '--cancel', id)).toEqual({ code: 0, out: '', error: '' })
   expect(JSON.parse((await ctl('--enc', 'json', 'peers', 'drain', '--status', id)).out)).toMatchObject({
     draining: false,
@@ -62,7 +64,8 @@ it('warns about content that only Go peers hold, shows the progress, and fails i
     blocked: 0,
     blockedPins: []
   }
-  const statuses = [first, { ...first, reconciler: peer, allocated: 1 }]
+  const verification = { pins: 1_000_000, checked: 999_999, bytes: 905e6 }
+  const statuses = [first, { ...first, reconciler: peer, allocated: 1 }, { ...first, verification }]
   const routes = drainRoutes({
     drain: async () => {},
     cancel: async () => {},
@@ -74,6 +77,7 @@ it('warns about content that only Go peers hold, shows the progress, and fails i
     expect.stringContaining('warning: only Go or pinswarm 0.2.0 peers hold 2 pins'),
     '2 pins left to move, waiting for an active reconciler',
     '1 pin left to move',
+    'checking the other copies: 999,999 of 1,000,000 pins, 905 MB of the next',
     expect.stringContaining('the drain was cancelled'),
     ''
   ])

@@ -103,7 +103,7 @@ function rankOf ({ info, isTab, isUnreachable }: Row): number {
  * Returns the table rows: one for each queried peer, and one for each allocated server that has stopped sending pings.
  * Browser peers that have left are omitted.
  */
-function rowsOf (pin: Pin, statuses: Statuses, members: Members): readonly Row[] {
+function rowsOf (pin: Pin, statuses: Statuses, members: Members, missing: Copies['missing'] = {}): readonly Row[] {
   const rowOf = (peer: string, info: PinInfoShort | undefined): Row => {
     const member = members.get(peer)
     const isUnreachable = info === undefined || info.status === 'cluster_error'
@@ -118,7 +118,8 @@ function rowsOf (pin: Pin, statuses: Statuses, members: Members): readonly Row[]
       lastSeen: member?.lastSeen
     }
   }
-  const wanted = (id: string): boolean => isEverywhere(pin) || pin.allocations.some((peer) => peer.toString() === id)
+  const wanted = (id: string): boolean =>
+    id in missing || isEverywhere(pin) || pin.allocations.some((peer) => peer.toString() === id)
   const silent = members.all.filter(({ id, state }) => state === 'silent' && !statuses.has(id) && wanted(id))
   return [...[...statuses].map(([peer, info]) => rowOf(peer, info)), ...silent.map(({ id }) => rowOf(id, undefined))]
     .filter(({ isTab, isUnreachable }) => !isTab || !isUnreachable)
@@ -153,7 +154,7 @@ function Summary (counts: Copies): JSX.Element {
       <span role="status">
         <strong>{copies} of {expected}</strong> durable {expected === 1 ? 'copy' : 'copies'}
         {state === 'unknown' && ' confirmed'}
-        {unreachable > 0 && <span>, {unreachable} unreachable</span>}
+        {unreachable > 0 && <span>, {unreachable}&nbsp;unreachable</span>}
         {tabs > 0 && <span class="muted">, plus {plural(tabs, 'browser tab')}</span>}
       </span>
     </p>
@@ -185,7 +186,7 @@ export function PinHolders ({ session, pin, statuses, progress, onRetry }: PinHo
       </Panel>
     )
   }
-  const rows = rowsOf(pin, statuses.value, members)
+  const rows = rowsOf(pin, statuses.value, members, copies?.missing)
   const hasAttempts = rows.some(({ info }) => info !== undefined && info.attemptCount > 0)
   const shown = columns.filter(({ key }) => key !== 'attempts' || hasAttempts)
   const sharing = sharingHosts(statuses.value, members)
