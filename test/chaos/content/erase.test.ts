@@ -1,0 +1,103 @@
+import { expect, it } from 'vitest'
+import { addFormerPins } from '../../../src/cluster/former-pins.ts'
+import { pinWith } from '../../../src/pin/pin.ts'
+import { removedNames } from '../../cluster/editing/editing-cluster.ts'
+import { each } from '../../contract/ipfs-connector.ts'
+import { collect } from '../../contract/values.ts'
+import { FragileStore } from '../simulation/fragile-store.ts'
+import type { Member } from './actions.ts'
+import { createFile, type SimFile } from './files.ts'
+import { factor, hasCopy, minute, type Script, scripted } from './scripted.ts'
+
+/** Returns the outcome, followed by the reason of each peer on which the content may remain. */
+const erase = async (script: Script, { peer }: Member, ...files: readonly SimFile[]): Promise<readonly string[]> =>
+  (await script.run(collect(peer.pinErase?.(files.map(({ root }) => root)) ?? each([]))))
+    .flatMap(({ outcome, remaining }) => [outcome, ...remaining.map(({ reason }) => reason)])
+
+const storedBlocks = ({ cluster }: Script, { blocks }: SimFile): number =>
+  cluster.members.flatMap(({ ipfs }) => blocks.filter((key) => ipfs.blocks.isIntact(key))).length
+
+const orphans = async (script: Script, { peer }: Member, drop = false): Promise<readonly string[]> =>
+  (await script.run(collect(peer.orphanedPins?.({ drop }) ?? each([])))).map(String)
+
+it.each(['recursive', 'direct', 'sharded'] as const)(
+  'erases a %s pin right after its removal, and nothing else',
+  async (kind) => {
+    const [secret, other] = [await createFile(1, kind), await createFile(2, 'direct')]
+    await scripted({}, async (script, a, b, c) => {
+      await script.add(a, other, { name: 'other' })
+      await script.add(a, secret, factor(2, b, c))
+      expect(await erase(script, a, secret)).toEqual(['failed'])
+      await script.run(a.peer.unpin(other.root))
+      c.disk.writeTime = 500
+      await script.run(a.peer.unpin(secret.root))
+      expect(await erase(script, b, secret)).toEqual(['erased'])
+      expect(await erase(script, b, secret)).toEqual(['absent'])
+      await script.wait(minute)
+      expect([storedBlocks(script, secret), script.copies(other)]).toEqual([0, 3])
+      for (const member of [a, b, c]) expect(await script.run(removedNames(member))).toEqual(['other'])
+    })
+  }
+)
+
+it('names an offline peer, and erases its shards when it is back', async () => {
+  const secret = await createFile(1, 'sharded')
+  await scripted({}, async (script, a, _, c) => {
+    await script.add(a, secret)
+    await script.wait(minute)
+    await script.run(c.stop())
+    await script.wait(2 * minute)
+    await script.run(a.peer.unpin(secret.root))
+    expect(await erase(script, a, secret)).toEqual(['incomplete', 'offline'])
+    await script.run(c.start())
+    await script.wait(2 * minute)
+    expect([await erase(script, a, secret), storedBlocks(script, secret)]).toEqual([['erased'], 0])
+  })
+})
+
+it.each(['recursive', 'sharded'] as const)('keeps and reports the blocks that another %s pin uses', async (kind) => {
+  const [secret, other] = [await createFile(1, kind), await createFile(2, kind)]
+  await scripted({ peers: 2 }, async (script, a) => {
+    for (const file of [secret, other]) await script.add(a, file)
+    await script.wait(minute)
+    await script.run(a.peer.unpin(secret.root))
+    expect(await erase(script, a, secret)).toEqual(['incomplete', 'shared', 'shared'])
+    expect([script.copies(secret), script.copies(other)]).toEqual([0, 2])
+    await script.run(a.peer.unpin(other.root))
+    expect([await erase(script, a, other), storedBlocks(script, secret)]).toEqual([['erased'], 0])
+  })
+})
+
+it('lists orphans without former pins, and drops them to the bin only with a synchronized pinset', async () => {
+  const [kept, orphan, former] = [
+    await createFile(1, 'direct'),
+    await createFile(2, 'direct'),
+    await createFile(3, 'direct')
+  ]
+  await scripted({ peers: 2 }, async (script, a, b) => {
+    for (const file of [kept, orphan, former]) await script.add(a, file)
+    for (const { root } of [orphan, former]) {
+      await script.run(a.peer.unpin(root))
+      await script.wait(minute)
+      await script.run(a.ipfs.peer.context.connector.pin(pinWith(root)))
+    }
+    await script.run(addFormerPins(new FragileStore(a.disk, a.life), each([pinWith(former.root)])))
+    const { consensus } = a.peer
+    for (const member of [a, b]) await script.run(member.stop())
+    await script.run(a.start())
+    await script.wait(minute)
+    expect(await orphans(script, a)).toEqual([orphan.root.toString()])
+    await expect(orphans(script, a, true)).rejects.toThrow('no other server')
+
+    await script.run(b.start())
+    await script.wait(2 * minute)
+    expect([await orphans(script, a, true), await orphans(script, a)]).toEqual([[orphan.root.toString()], []])
+    expect(hasCopy(a, orphan)).toBe(true)
+
+    for (const member of [a, b]) await script.run(member.stop())
+    await script.run(consensus.clean())
+    await script.run(a.start())
+    expect(await orphans(script, a)).toEqual([kept.root.toString()])
+    await expect(orphans(script, a, true)).rejects.toThrow('no history')
+  })
+})
