@@ -9,9 +9,12 @@ import type { Config } from '../../src/config/config.ts'
 import type { History } from '../../src/history/history.ts'
 import type { Webhook } from '../../src/history/webhook.ts'
 import { namesIn, settingKeys, settingNames, valuesOf, withSettings } from '../../src/settings/settings.ts'
+import { storageUseOf } from '../../src/settings/storage-use.ts'
 import type { SettingName, Settings } from '../../src/settings/types.ts'
 import type { Folder } from '../folder/folder.ts'
 import { changeTokens, readTokens } from '../folder/tokens.ts'
+import { blocksFolder } from '../ipfs/pins-folder.ts'
+import { diskFree } from '../system/disk-free.ts'
 import type { ConfigFile } from './config-file.ts'
 
 export interface SettingsComponents {
@@ -37,8 +40,13 @@ function whyUnavailable ({ cluster, ipfsConnector }: Config, name: SettingName):
 }
 
 async function diskOf (folder: Folder, { ipfsConnector: ipfs }: Config): Promise<Settings['disk']> {
-  const stats = ipfs.kind === 'helia' ? await statfs(folder.at(ipfs.helia.folder)).catch(() => undefined) : undefined
-  return stats && { size: stats.blocks * stats.bsize, free: stats.bavail * stats.bsize }
+  if (ipfs.kind !== 'helia') return undefined
+  // The block folder may be a mount point or a link to another disk.
+  const blocks = blocksFolder(folder.at(ipfs.helia.folder))
+  const [stats, free] = await Promise.all([statfs(blocks).catch(() => undefined), diskFree(blocks)])
+  return stats === undefined || free === undefined
+    ? undefined
+    : { size: stats.blocks * stats.bsize, free: Number(free) }
 }
 
 export const settingsHost = (
@@ -61,6 +69,7 @@ export const settingsHost = (
       requires_login: config().api.restapi?.basicAuthCredentials !== null,
       store: config().ipfsConnector.kind === 'helia' ? 'helia' : 'kubo',
       storage_used: storage && Number(storage.repoSize),
+      storage: storage && storageUseOf(storage),
       disk,
       webhook: webhook.state()
     }

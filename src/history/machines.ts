@@ -6,3 +6,9 @@ export const machineName = (id: { readonly toString: () => string }, name = ''):
 
 /** Returns true if a typical file no longer fits: at most 100 MB are free, or 5% of a small capacity. */
 export const lacksSpace = (free: number, capacity = Infinity): boolean => free <= Math.min(100e6, capacity / 20)
+
+/** Returns true if it is time to warn: at most 15% of the capacity is free. */
+export const isLowOnSpace = (free: number, capacity: number): boolean => free <= capacity * 0.15
+
+/** Returns true if a warning can end. The margin keeps a store near the threshold from raising it repeatedly. */
+export const hasAmpleSpace = (free: number, capacity: number): boolean => free > capacity * 0.2

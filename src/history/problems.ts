@@ -7,11 +7,14 @@ import { wrongClocks } from '../cluster/members/clock-skew.ts'
 import type { Member } from '../cluster/types.ts'
 import type { AbortOptions } from '../component.ts'
 import { errorText } from '../component.ts'
+import { freeSpaceOf } from '../ipfs/disk-space.ts'
+import type { RepoStat } from '../ipfs/ipfs.ts'
 import type { ReplicationReport } from '../replication/report.ts'
 import { timedCall } from '../rpc/timed-call.ts'
 import type { Problem, Survey } from './alerts.ts'
-import { lacksSpace, machineName } from './machines.ts'
+import { hasAmpleSpace, isLowOnSpace, lacksSpace, machineName } from './machines.ts'
 import { countOfPins } from './recorder.ts'
+import { type AnnouncedSpace, StorageReadings } from './storage-readings.ts'
 import type { AlertName } from './types.ts'
 
 export interface ProblemSources
@@ -31,6 +34,7 @@ const resolutions: Readonly<Record<AlertName, (peer: string) => string>> = {
   offline: (peer) => `${peer} is online again`,
   storage_failed: (peer) => `The storage of ${peer} works again`,
   storage_full: (peer) => `${peer} has free space again`,
+  storage_low: (peer) => `${peer} is no longer running out of space`,
   unavailable: () => 'Every pin has a reachable copy again',
   under_replicated: () => 'Every pin has its minimum number of copies again',
   clock: (peer) => `The clock of ${peer} is correct again`,
@@ -40,15 +44,32 @@ const resolutions: Readonly<Record<AlertName, (peer: string) => string>> = {
   untrusted: (peer) => `The changes of ${peer} are accepted now`
 }
 
+const spaceRemedies = {
+  withBin: 'Raise its limit with "pinswarm settings set storage-limit=SIZE" on it, free disk space or remove pins',
+  // kubo, and the embedded store of older releases.
+  withoutBin: 'Delete unpinned content with "ipfs-cluster-ctl ipfs gc --local" on it, '
+    + 'raise its limit (Datastore.StorageMax in kubo) or free disk space'
+}
+
+interface ServerState {
+  readonly problem?: Problem
+  /** False if the server's free space is unknown. */
+  readonly isChecked: boolean
+  /** True if the server is known to have enough space to end a `storage_low` alert. */
+  readonly isAmple?: boolean
+}
+
 const have = (count: number): string => `${countOfPins(count)} ${count === 1 ? 'has' : 'have'}`
 
 export class ProblemFinder {
   readonly #sources: ProblemSources
+  readonly #readings: StorageReadings
   #peerProblems = ''
   #freshLeft = 0
 
   constructor (sources: ProblemSources) {
     this.#sources = sources
+    this.#readings = new StorageReadings(sources.clock, async (peer, options) => await this.#repoStat(peer, options))
   }
 
   async survey (options: AbortOptions): Promise<Survey> {
@@ -56,17 +77,20 @@ export class ProblemFinder {
     // A follower cannot fix other peers or the pinset, so it watches only itself.
     const servers = members().filter(({ id, kind }) => followerMode ? id.equals(self) : kind === 'server')
     const byId = new Map(servers.map((member) => [member.id.toString(), member]))
-    const unchecked = new Set<string>()
-    const failures = (await Promise.all(servers.map(async (member) => {
-      const { problem, isChecked } = await this.#ofServer(member, options)
-      if (!isChecked) unchecked.add(member.id.toString())
-      return problem ?? []
+    const announced = this.#announcedSpace(byId)
+    await this.#readings.update(announced, options)
+    const states = new Map<string, ServerState>()
+    const ofServers = (await Promise.all(Array.from(byId, async ([peer, member]) => {
+      const state = await this.#ofServer(member, announced.has(peer), options)
+      states.set(peer, state)
+      return state.problem ?? []
     }))).flat()
+    const failures = ofServers.filter(({ name }) => name !== 'storage_low')
     const report = followerMode ? undefined : await raceSignal(this.#report(failures), options.signal)
     const ignored = this.#sources.ignoredChanges?.()
     return {
       problems: [
-        ...failures,
+        ...ofServers,
         ...this.#misconfigured(byId),
         ...ignored === undefined ? [] : [{ name: 'untrusted', peer: self.toString(), text: ignored } as const],
         ...report === undefined ? [] : [...ofPins(report, failures), ...ofRepair(report)]
@@ -79,27 +103,31 @@ export class ProblemFinder {
         }
         const member = byId.get(peer)
         if (member === undefined) return `${machineName(peer)} is no longer in the cluster`
-        const isKnown = name.startsWith('storage_') ? !unchecked.has(peer) : member.state === 'present'
-        return isKnown ? resolutions[name](machineName(member.id, member.name)) : undefined
+        const [shown, state] = [machineName(member.id, member.name), states.get(peer)]
+        if (name === 'storage_low' && state?.isAmple !== true) {
+          return this.#readings.get(peer) === 'refused' ? `${shown} no longer reports its capacity` : undefined
+        }
+        const isKnown = name.startsWith('storage_') ? state?.isChecked === true : member.state === 'present'
+        return isKnown ? resolutions[name](shown) : undefined
       }
     }
   }
 
-  /** `isChecked` is false if the server's free space is unknown. */
-  async #ofServer (member: Member, options: AbortOptions): Promise<{ problem?: Problem, isChecked: boolean }> {
+  async #ofServer (member: Member, announcesSpace: boolean, options: AbortOptions): Promise<ServerState> {
     const [peer, shown] = [member.id.toString(), machineName(member.id, member.name)]
     if (member.state === 'silent') {
       return { problem: { name: 'offline', peer, text: `${shown} is offline` }, isChecked: false }
     }
     if (member.state !== 'present') return { isChecked: false }
     const hasFailed = this.#sources.monitor.latestPing(member.id)?.storageFailed === true
-    if (!hasFailed && this.#announcesSpace(member.id)) return { isChecked: true }
+    if (!hasFailed && announcesSpace) {
+      const stat = this.#readings.get(peer)
+      return typeof stat === 'object' ? this.#ofSpace(member, stat) : { isChecked: true }
+    }
     try {
-      const { repoSize, storageMax } = await timedCall(this.#sources, member.id, 'IPFSConnector.RepoStat', {}, options)
+      const stat = await this.#repoStat(member.id, options)
       if (hasFailed) throw new Error('its log gives the cause')
-      if (!lacksSpace(Number(storageMax - repoSize), Number(storageMax))) return { isChecked: true }
-      const text = `${shown} is full. Raise its storage limit, free disk space or remove pins`
-      return { problem: { name: 'storage_full', peer, text }, isChecked: true }
+      return this.#ofSpace(member, stat)
     } catch (error) {
       options.signal?.throwIfAborted()
       const isUnknown = isAuthorizationError(error) || !this.#hasStoppedAnnouncing(member.id)
@@ -109,10 +137,26 @@ export class ProblemFinder {
     }
   }
 
-  /** Returns true if a peer's valid `freespace` metric shows enough space, which saves a request. */
-  #announcesSpace (peer: PeerId): boolean {
-    const metric = this.#sources.monitor.latestValid('freespace').find((each) => each.peer.equals(peer))
-    return !lacksSpace(Number(metric?.value) || 0)
+  #ofSpace ({ id, name }: Member, stat: RepoStat): ServerState {
+    const [free, capacity] = [Number(freeSpaceOf(stat)), Number(stat.storageMax)]
+    if (!isLowOnSpace(free, capacity)) return { isChecked: true, isAmple: hasAmpleSpace(free, capacity) }
+    const isFull = lacksSpace(free, capacity)
+    const remedy = spaceRemedies[stat.binSize === undefined ? 'withoutBin' : 'withBin']
+    const text = `${machineName(id, name)} is ${isFull ? 'full' : 'running out of space'}. ${remedy}`
+    return { problem: { name: isFull ? 'storage_full' : 'storage_low', peer: id.toString(), text }, isChecked: true }
+  }
+
+  async #repoStat (peer: PeerId, options: AbortOptions): Promise<RepoStat> {
+    return await timedCall(this.#sources, peer, 'IPFSConnector.RepoStat', {}, options)
+  }
+
+  /** Returns the servers whose `freespace` metric shows that they are not full. The others are asked in each survey. */
+  #announcedSpace (servers: ReadonlyMap<string, Member>): ReadonlyMap<string, AnnouncedSpace> {
+    return new Map(
+      this.#sources.monitor.latestValid('freespace')
+        .map(({ peer, value }) => [peer.toString(), { id: peer, free: Number(value) || 0 }] as const)
+        .filter(([peer, { free }]) => servers.get(peer)?.state === 'present' && !lacksSpace(free))
+    )
   }
 
   /** A failed request alone may be a network problem. A peer whose storage has failed also stops its disk metric. */

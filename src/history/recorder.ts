@@ -185,13 +185,13 @@ export class Recorder implements Startable {
 
   async #measure (options: AbortOptions): Promise<void> {
     const { cluster, clock, clusterUsed } = this.#components
-    const { repoSize, storageMax } = await raceSignal(cluster().storage(options), options.signal)
+    const { repoSize, storageMax, reclaimable = 0n } = await raceSignal(cluster().storage(options), options.signal)
     const total = await clusterUsed?.(options)
     const date = new Date(clock.now()).toISOString().slice(0, 10)
     const highest = this.history.days().find((day) => day.date === date)?.cluster_used ?? 0
     this.history.setDay({
       date,
-      used: Number(repoSize),
+      used: Number(repoSize - reclaimable),
       capacity: Number(storageMax),
       pins: cluster().pinCount(),
       cluster_used: total === undefined ? undefined : Math.max(total, highest)

@@ -18,6 +18,7 @@ export type HistoryKind = typeof historyKinds[number]
  * - `offline`: a server does not respond.
  * - `storage_failed`: a server responds, but its disk or its kubo does not.
  * - `storage_full`: a server has reached its storage limit, or its disk is full.
+ * - `storage_low`: a server has used 85% of its capacity.
  * - `unavailable`: pins have no reachable copy.
  * - `under_replicated`: pins have had too few copies for the grace period.
  * - `clock`: a peer's clock is wrong.
@@ -30,6 +31,7 @@ export const alertNames = [
   'offline',
   'storage_failed',
   'storage_full',
+  'storage_low',
   'unavailable',
   'under_replicated',
   'clock',
@@ -61,6 +63,7 @@ export type HistoryEntry = {
 export type StorageDay = {
   /** The date in UTC, such as `2026-12-26`. */
   readonly date: string,
+  /** Without the bin and the garbage of the embedded store. */
   readonly used: number,
   /** The storage limit, or less if the disk is smaller. */
   readonly capacity: number,

@@ -24,6 +24,18 @@ export type WebhookState = {
   readonly error?: string | undefined
 }
 
+/** `used`, `bin` and `free` add up to `capacity`, unless the store exceeds its limit. */
+export type StorageUse = {
+  /** The storage limit, or less if the disk fills up first. */
+  readonly capacity: number,
+  /** The content that the store does not delete by itself. */
+  readonly used: number,
+  /** Removed content, which is deleted when its space is needed. Absent if the store has no bin. */
+  readonly bin?: number | undefined,
+  /** Includes garbage that the store deletes by itself. */
+  readonly free: number
+}
+
 export type Settings = {
   /** The values in effect. */
   readonly values: SettingValues,
@@ -37,9 +49,11 @@ export type Settings = {
   readonly requires_login: boolean,
   /** `helia` is the embedded store. */
   readonly store: 'helia' | 'kubo',
-  /** The bytes that the content store uses. Absent while the store does not respond. */
+  /** The bytes that the content store uses, with its bin and garbage. Absent while the store does not respond. */
   readonly storage_used?: number | undefined,
-  /** The disk of the embedded store. Absent with kubo. */
+  /** Absent while the store does not respond, and up to pinswarm 0.3.0. */
+  readonly storage?: StorageUse | undefined,
+  /** The disk that holds the blocks of the embedded store. Absent with kubo. */
   readonly disk?: { readonly size: number, readonly free: number } | undefined,
   readonly webhook: WebhookState
 }

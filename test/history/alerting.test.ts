@@ -54,7 +54,7 @@ async function watching () {
   await alerting.start()
   onTestFinished(async () => await alerting.stop())
   await cluster.clock.advance(minute)
-  const receives = async (...events: readonly string[]): Promise<void> => {
+  const receives = async (...events: readonly unknown[]): Promise<void> => {
     await cluster.until(() => expect(sent.toSorted()).toEqual(events), 10 * minute)
     sent.length = 0
   }
@@ -77,12 +77,31 @@ it('a dead server and its unreachable pin raise alerts, which end when it return
 it('a full disk and a dead disk raise alerts, and a disk that dies while full does not count as freed', async () => {
   const { b, receives, active } = await watching()
   const repoStat = vi.spyOn(b.connector, 'repoStat').mockResolvedValue({ repoSize: 10n ** 9n, storageMax: 10n ** 9n })
-  await receives('firing: peer-2 is full. Raise its storage limit, free disk space or remove pins')
+  await receives(expect.stringMatching(/^firing: peer-2 is full\. .*ipfs gc --local/))
   repoStat.mockRejectedValue(new Error('EIO'))
   await receives('firing: The storage of peer-2 does not work: EIO')
   expect(active()).toEqual(['storage_failed', 'storage_full'])
   repoStat.mockRestore()
   await receives('resolved: The storage of peer-2 works again', 'resolved: peer-2 has free space again')
+})
+
+it('warns while there is still room, once for a store near the threshold, and not for a full bin', async () => {
+  const { cluster, b, receives, active } = await watching()
+  const repoStat = vi.spyOn(b.connector, 'repoStat')
+  const store = async (percent: bigint, inBin = 0n): Promise<void> => {
+    const [repoSize, binSize] = [percent * 10n ** 9n, inBin * 10n ** 9n]
+    repoStat.mockResolvedValue({ repoSize, storageMax: 10n ** 11n, reclaimable: binSize, binSize })
+    await cluster.clock.advance(3 * minute)
+  }
+  await store(100n, 50n)
+  await store(83n)
+  expect(active()).toEqual([])
+  for (const percent of [87n, 82n, 87n, 82n]) await store(percent)
+  await receives(expect.stringMatching(/^firing: peer-2 is running out of space\. .*pinswarm settings set/))
+  await store(100n)
+  await receives(expect.stringMatching(/^firing: peer-2 is full\. .*pinswarm settings set/))
+  await store(100n, 30n)
+  await receives('resolved: peer-2 has free space again', 'resolved: peer-2 is no longer running out of space')
 })
 
 it('a short outage raises no alert, a flapping peer raises few, and a restart repeats none', async () => {

@@ -56,6 +56,13 @@ it('records new and removed servers and the storage use, and keeps both across a
   expect(reopened.add({ kind: 'settings:changed', text: '' }).id).toBe(3)
 })
 
+it('leaves reclaimable content out of the daily storage use', async () => {
+  const { cluster, peer, recorder } = await recording()
+  vi.spyOn(peer, 'storage').mockResolvedValue({ kind: 'helia', repoSize: 100n, storageMax: 100n, reclaimable: 70n })
+  await cluster.clock.advance(3_600_000)
+  expect(recorder.history.days().at(-1)).toMatchObject({ used: 30, capacity: 100 })
+})
+
 it('bounds each subject separately, skips damaged records, and saves again after a failed write', async () => {
   const [store, clock] = [new MemoryStore(), new ManualClock()]
   await store.batch([{ type: 'put', key: '/history/entry/0', value: new TextEncoder().encode('{"id":') }])

@@ -111,7 +111,8 @@ export async function unpin (session: Session, cids: readonly string[]): Promise
     many
     && !await confirm({
       title: `Unpin ${plural(cids.length, 'pin')}?`,
-      text: 'The peers will stop keeping this content, and garbage collection may delete it.',
+      text:
+        'Removed content stays restorable for 30 days, unless the space is needed. kubo and browser tabs keep it only until their next garbage collection.',
       action: 'Unpin',
       danger: true
     })

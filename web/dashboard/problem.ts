@@ -17,7 +17,8 @@ export const isUnreachable = (error: unknown): boolean =>
 
 const notResponding = 'the peer is not responding. Check that it is running and that this device is online'
 const peers = (count: string): string => plural(Number(count), 'peer')
-const noSpace = 'there is not enough free space. Unpin unneeded content or add storage to the peer'
+const noSpace =
+  'there is not enough free space. Unpin unneeded files, raise the storage limit in the peer’s settings, or add a machine'
 
 /**
  * Error patterns from pinswarm, the Go implementation and kubo, with their user-facing messages. The first match wins.
@@ -34,7 +35,10 @@ const explanations: ReadonlyArray<readonly [RegExp, string | ((...found: readonl
       `the content is pinned, but so far stored on only ${copies} of ${peers(needed)}. The cluster keeps retrying`
   ],
   // Do not match "forbidden: quota exceeded", because that error refers to a user's pin limit rather than to storage.
-  [/(?:store|storage|disk.*) is full|no space left|ENOSPC|(?<!forbidden: )quota.*exceeded/i, noSpace],
+  [
+    /(?:store|storage|disk.*) is full|no space left|not enough (?:free )?space|ENOSPC|(?<!forbidden: )quota.*exceeded/i,
+    noSpace
+  ],
   [/follower mode/, 'this peer is a follower and cannot change the pinset. Use a trusted peer instead'],
   [/pin is not part of the pinset/, 'the CID is no longer pinned'],
   [/unpinning is disallowed/, 'unpinning is disabled on this peer by the unpin_disable setting'],
@@ -61,6 +65,9 @@ export function explainError (text: string): string {
   }
   return text
 }
+
+/** Returns true if content did not fit, so that trying again cannot help until there is more space. */
+export const isOutOfSpace = (error: unknown): boolean => problemText(error) === noSpace
 
 /** Describes an error and its remedy, as a clause meant to follow a colon. */
 export function problemText (error: unknown): string {

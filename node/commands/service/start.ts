@@ -19,6 +19,7 @@ import { UsageError, versionFlag } from '../cli/flags.ts'
 import { summaryOf } from '../cli/help.ts'
 import { runProgram } from '../cli/run.ts'
 import { clientCommands } from '../client.ts'
+import { humanBytes } from '../ctl/format/humanize.ts'
 import { invocation, quoted } from '../invocation.ts'
 import type { ServiceContext } from './context.ts'
 import { command, CommandError, doing, reportError } from './context.ts'
@@ -64,6 +65,9 @@ function readyBlock (peer: NodePeer, folder: string, isDefaultFolder: boolean, t
       'set ipfs_connector.helia.network to "public" to fetch from the public network.'
     ]
     : publicNetworkNotice(ipfs.helia)
+  const limit = ipfs.kind === 'helia'
+    ? [`${humanBytes(ipfs.helia.storageMax)}. To change it: ${pinswarm} settings set storage-limit=500GB`]
+    : []
   const { gateway } = publicListeners(peer.config)
   const gatewayLines = gateway?.listenMultiaddress.map((address) =>
     `${urlOf(address.toString())}, serving ${pinsText[gateway.serve]}`
@@ -80,6 +84,7 @@ function readyBlock (peer: NodePeer, folder: string, isDefaultFolder: boolean, t
     ['Settings', [`${pinswarm} settings link`]],
     ['Gateway', gatewayLines ?? []],
     ['Content', content],
+    ['Storage limit', limit],
     ['Folder', [folder]],
     ['Add a file', peer.config.cluster.followerMode ? [] : [`${pinswarm} add FILE`]],
     ['A second peer', [`${pinswarm} invite`]]

@@ -23,7 +23,7 @@ test('settings ask for the admin token and take effect, and a tab keeps its hist
   await expect(dialog.getByText('This is not an admin token')).toBeVisible()
   await dialog.getByLabel('Admin link or token').fill(`${node.base}/webui/#admin=${(await tokenOf('admin')).trim()}`)
   await dialog.getByRole('button', { name: 'Unlock' }).click()
-  await expect(page.getByText(/of 25(\.0)? MB used/)).toBeVisible()
+  await expect(page.getByText(/^25(\.0)? MB free/)).toBeVisible()
 
   await page.getByRole('button', { name: 'New token' }).click()
   await dialog.getByLabel('Token name').fill('backup')

@@ -61,7 +61,7 @@ it('changes take effect without a restart, and the file keeps its other keys, it
   await rename(folder.at('link'), folder.config)
 
   const output = await pinswarm('settings', 'set', 'name=attic', 'storage-limit=5MB', 'copies=1-2', 'repair=on')
-  expect(output).toMatch(/^0 name +attic\nstorage-limit +5\.0 MB.*\ncopies +1-2\nrepair +on\n/)
+  expect(output).toMatch(/^0 name +attic\nstorage-limit +5\.0 MB.*\n +The disk.*\ncopies +1-2\nrepair +on\n/)
   expect(output).toContain('Restart the peer to apply: cluster.state_sync_interval\n')
   expect((await peer.cluster.id()).peerName).toBe('attic')
   expect((await peer.cluster.storage()).storageMax).toBe(5_000_000n)
@@ -108,7 +108,7 @@ it('an API without authentication needs an admin token, and only an admin sees t
   const { token: reader } = await admin.createToken({ owner: 'app', scopes: ['read', 'pin', 'unpin', 'invite'] })
   for (const token of [undefined, 'guess', reader, await localToken(folder, 'invite')]) {
     const calls = as(token === undefined ? undefined : { token })
-    const attempts = [calls.change({}), calls.testWebhook(), calls.tokens(), calls.revokeToken('0')]
+    const attempts = [calls.change({}), calls.testWebhook(), calls.emptyBin(), calls.tokens(), calls.revokeToken('0')]
     const results = await Promise.allSettled([...attempts, calls.createToken({ owner: 'x', scopes: ['admin'] })])
     expect(results).toMatchObject(results.map(() => ({ reason: { code: 403 } })))
   }

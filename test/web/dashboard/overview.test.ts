@@ -6,7 +6,7 @@ import type { ReplicationReport } from '../../../src/replication/report.ts'
 import type { Member } from '../../../web/dashboard/session/members.ts'
 import { networkOf, place } from '../../../web/dashboard/views/overview/graph-layout.ts'
 import { headlineOf, type Knowledge } from '../../../web/dashboard/views/overview/headline.ts'
-import { isFull, machinesOf, type Space } from '../../../web/dashboard/views/overview/machines.ts'
+import { isFull, machinesOf, type Space, spaceOf } from '../../../web/dashboard/views/overview/machines.ts'
 import { tasksOf } from '../../../web/dashboard/views/overview/tasks.ts'
 import { alpha, beta } from '../../api/memory-cluster.ts'
 
@@ -112,14 +112,35 @@ describe('machines', () => {
 
   it('count as full with little free space, relative to a small limit', () => {
     const spaces = [
-      { free: 0, limit: 0 },
+      spaceOf({ repoSize: 0n, storageMax: 0n }),
       { free: 12e6 },
-      { free: 1e4, limit: 1e6 },
-      { free: 5e5, limit: 1e6 },
-      { free: 2e8, limit: 1e12 }
+      spaceOf({ repoSize: 990_000n, storageMax: 1_000_000n }),
+      spaceOf({ repoSize: 500_000n, storageMax: 1_000_000n }),
+      spaceOf({ repoSize: 10n ** 12n - 200_000_000n, storageMax: 10n ** 12n })
     ]
     expect(spaces.flatMap((space) => machineWith(space).map(isFull))).toEqual([true, true, true, false, false])
     expect(machineWith({ free: 0 }, 'silent').map(isFull)).toEqual([false])
+  })
+
+  const tasksWith = (space: Space, holdings: Partial<InventoryPeer> = {}) => {
+    const machines = machineWith(space).map((machine) => ({ ...machine, holdings: peer('a', holdings) }))
+    return tasksOf({ machines, inventory: undefined, report: undefined, alerts: [] })
+  }
+
+  it('count reclaimable content as space for new files, in parts that add up', () => {
+    const space = spaceOf({ repoSize: 100n, storageMax: 100n, reclaimable: 60n, binSize: 58n })
+    expect([space.use, tasksWith(space)]).toEqual([{ capacity: 100, used: 40, bin: 58, free: 2 }, []])
+  })
+
+  it('get an early warning, which names garbage collection only for a store without a bin', () => {
+    const tasks = [0n, undefined].flatMap((binSize) => tasksWith(spaceOf({ repoSize: 90n, storageMax: 100n, binSize })))
+    expect(tasks.map(({ title, text }) => [title, text.includes('ipfs gc')]))
+      .toEqual([['a is running out of space', false], ['a is running out of space', true]])
+  })
+
+  it('offer no retry for files that do not fit', () => {
+    expect(tasksWith({ free: 1e9 }, { failed: 2, full: 2 }))
+      .toMatchObject([{ title: 'a has no room for 2 files', remedy: { kind: 'show-files' } }])
   })
 
   it('include a removed peer that files depend on, and get one task per problem', () => {

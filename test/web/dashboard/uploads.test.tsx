@@ -137,7 +137,7 @@ it('summarizes the progress and outcome of uploads', () => {
     state: { kind: 'sending' }
   } as const
   const done = { ...upload, state: { kind: 'done', cid: 'x' } } as const
-  const failed = { ...upload, state: { kind: 'failed', error: 'y' } } as const
+  const failed = { ...upload, state: { kind: 'failed', error: 'y', canRetry: true } } as const
   expect([percentOf([]), percentOf([upload]), percentOf([upload, done]), percentOf([done, done])]).toEqual([
     0,
     50,

@@ -19,10 +19,14 @@ export function Progress ({ label, value, text }: ProgressProps): JSX.Element {
   )
 }
 
+interface MeterProps extends ProgressProps {
+  readonly value: number
+  /** A further share that is occupied, but available when needed. */
+  readonly extra?: number | undefined
+}
+
 /** A bar that shows the used share of a capacity. */
-export function Meter (
-  { label, value, text }: { readonly label: string, readonly value: number, readonly text?: string | undefined }
-): JSX.Element {
+export function Meter ({ label, value, extra = 0, text }: MeterProps): JSX.Element {
   const share = Math.min(1, Math.max(0, value))
   return (
     <div class="progress-line">
@@ -35,6 +39,7 @@ export function Meter (
         aria-valuenow={Math.round(share * 100)}
       >
         <span style={{ width: `${share * 100}%` }} />
+        {extra > 0 && <i style={{ width: `${Math.min(extra, 1 - share) * 100}%` }} />}
       </span>
       {text !== undefined && <span class="progress-text num">{text}</span>}
     </div>

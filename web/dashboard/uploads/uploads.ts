@@ -4,7 +4,7 @@ import { pauseFor, withTimeout } from '../../../src/async/signals.ts'
 import { systemClock } from '../../../src/component.ts'
 import { subscribeTo } from '../listeners.ts'
 import { pinListOf } from '../pin-list/pin-list.ts'
-import { isUnreachable, problemText } from '../problem.ts'
+import { isOutOfSpace, isUnreachable, problemText } from '../problem.ts'
 import type { Session } from '../session/session.ts'
 import { confirmUnload } from './before-unload.ts'
 
@@ -14,7 +14,7 @@ import { confirmUnload } from './before-unload.ts'
 export type UploadState =
   | { readonly kind: 'waiting' | 'sending' | 'paused' | 'cancelled' }
   | { readonly kind: 'done', readonly cid: string }
-  | { readonly kind: 'failed', readonly error: string }
+  | { readonly kind: 'failed', readonly error: string, readonly canRetry: boolean }
 
 /** An upload that results in one pin: a file, a folder, or several items combined. */
 export interface Upload {
@@ -172,7 +172,7 @@ export class Uploads {
           return this.#fail(id, `could not read ${unreadable} because it was changed or removed. Select it again`)
         }
         if (!isUnreachable(error) || !isReplayable(item) || tries === maxTries) {
-          return this.#fail(id, problemText(error))
+          return this.#fail(id, problemText(error), !isOutOfSpace(error))
         }
         this.#set(id, { state: { kind: 'paused' } })
         // If the peer was down, reset the attempt count, because the limit applies only to failures while the peer is
@@ -209,9 +209,8 @@ export class Uploads {
     const onUpload = (sentBytes: number): void => {
       this.#set(id, { sentBytes })
     }
-    for await (
-      const added of this.#session.add(item.entries, { ...request, cidVersion: 1, onUpload, signal: abort.signal })
-    ) {
+    const options = { ...request, cidVersion: 1, size: item.bytes, onUpload, signal: abort.signal } as const
+    for await (const added of this.#session.add(item.entries, options)) {
       if (added.cid === undefined) continue
       cid = added.cid.toString()
       size = added.size
@@ -221,8 +220,8 @@ export class Uploads {
     return cid
   }
 
-  #fail (id: number, error: string): void {
-    this.#set(id, { state: { kind: 'failed', error } })
+  #fail (id: number, error: string, canRetry = true): void {
+    this.#set(id, { state: { kind: 'failed', error, canRetry } })
   }
 
   #set (id: number, change: Partial<Upload>): void {

@@ -6,7 +6,7 @@ import type { Pin } from '../../../src/pin/pin.ts'
 import { recover, restoreRequestOf, titleOf, unpin } from '../actions.ts'
 import { hrefOfPath, parsePath } from '../content/location.ts'
 import { pinListOf } from '../pin-list/pin-list.ts'
-import { httpStatus } from '../problem.ts'
+import { httpStatus, isOutOfSpace } from '../problem.ts'
 import { hrefOf, useRoute } from '../route.ts'
 import { mayChange } from '../session/permissions.ts'
 import type { Session } from '../session/session.ts'
@@ -55,8 +55,14 @@ function NotPinned (
   )
 }
 
+/** Returns true if every missing copy lacks space. A peer retries those by itself when it has more. */
+function cannotFit ({ statuses }: PinDetails): boolean {
+  const errors = statuses.kind === 'loaded' ? [...statuses.value.values()].filter(({ error }) => error !== '') : []
+  return errors.length > 0 && errors.every(({ error }) => isOutOfSpace(error))
+}
+
 function Actions (
-  { session, pin, onRecovered }: { readonly session: Session, readonly pin: Pin, readonly onRecovered: () => void }
+  { session, pin, details }: { readonly session: Session, readonly pin: Pin, readonly details: PinDetails }
 ): JSX.Element {
   const [editing, setEditing] = useState(false)
   const [busy, setBusy] = useState(false)
@@ -69,18 +75,14 @@ function Actions (
   }
   return (
     <div class="view-actions pin-actions">
-      <Button
-        icon="recover"
-        busy={busy}
-        onClick={() => {
-          run(recover(session, [cid]).then(onRecovered))
-        }}
-      >
-        Recover
-      </Button>
+      {!cannotFit(details) && (
+        <Button icon="recover" busy={busy} onClick={() => run(recover(session, [cid]).then(details.reload))}>
+          Recover
+        </Button>
+      )}
       {mayChange(session) && (
         <>
-          <ShareButton session={session} pin={pin} onChange={onRecovered} />
+          <ShareButton session={session} pin={pin} onChange={details.reload} />
           <Button
             icon="settings"
             onClick={() => {
@@ -160,7 +162,7 @@ function PinPage ({ session, cid }: { readonly session: Session, readonly cid: s
           </h1>
           <CopyText text={cid} label="Copy the CID" />
         </div>
-        {pin !== undefined && !details.isGone && <Actions session={session} pin={pin} onRecovered={details.reload} />}
+        {pin !== undefined && !details.isGone && <Actions session={session} pin={pin} details={details} />}
       </header>
       <Body session={session} cid={cid} details={details} />
     </div>

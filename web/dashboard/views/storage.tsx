@@ -2,8 +2,9 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { StorageState } from '../../../src/cluster/types.ts'
+import { storageUseOf } from '../../../src/settings/storage-use.ts'
 import type { Session } from '../session/session.ts'
-import { Badge, Button, ErrorState, Facts, formatBytes, Loading, Meter, Panel, toast, useLoaded } from '../ui/index.ts'
+import { Badge, Button, ErrorState, Facts, Loading, Panel, StorageMeter, toast, useLoaded } from '../ui/index.ts'
 
 export const storeLabels: Readonly<Record<StorageState['kind'], string>> = {
   tab: 'this browser',
@@ -31,7 +32,7 @@ export function StoragePanel ({ session }: { readonly session: Session }): JSX.E
       </Panel>
     )
   }
-  const { kind, repoSize, storageMax, persisted } = loaded.value
+  const { kind, persisted } = loaded.value
   const { peer } = session
   const requestPersist = async (): Promise<void> => {
     setRequesting(true)
@@ -51,17 +52,8 @@ export function StoragePanel ({ session }: { readonly session: Session }): JSX.E
         ? undefined
         : <Badge tone={persisted ? 'good' : 'busy'}>{persisted ? 'persistent' : 'may be evicted'}</Badge>}
     >
-      <Meter
-        label="Storage used"
-        value={storageMax === 0n ? 0 : Number(repoSize) / Number(storageMax)}
-        text={`${formatBytes(repoSize)} of ${formatBytes(storageMax)}`}
-      />
-      <Facts
-        items={[
-          ['Location', storeLabels[kind]],
-          ['Free space', formatBytes(storageMax > repoSize ? storageMax - repoSize : 0n)]
-        ]}
-      />
+      <StorageMeter label="Storage used" use={storageUseOf(loaded.value)} />
+      <Facts items={[['Location', storeLabels[kind]]]} />
       {kind === 'tab' && (
         <p class="muted">
           Browsers can delete site data when space runs low, so copies in tabs are listed separately from durable

@@ -18,6 +18,18 @@ function repairOf (text: string): SettingChanges {
   return { repair: text === 'on' }
 }
 
+const indent = ''.padEnd(15)
+
+function formatStorage ({ values: { storage_max: limit }, storage, storage_used: stored, disk }: Settings): string {
+  const { capacity = limit, used = stored, bin, free } = storage ?? {}
+  const parts = ([[used, 'used'], [bin, 'in the bin'], [free, 'free']] as const)
+    .flatMap(([bytes, label]) => bytes === undefined ? [] : `${humanBytes(bytes)} ${label}`)
+  return humanBytes(limit)
+    + (capacity < limit ? `, but the disk allows only ${humanBytes(capacity)}` : '')
+    + (parts.length === 0 ? '' : `, of which ${parts.join(', ')}`)
+    + (disk === undefined ? '' : `\n${indent}The disk has ${humanBytes(disk.free)} free of ${humanBytes(disk.size)}`)
+}
+
 interface Row {
   /** The setting whose reason is shown if this row is read-only. */
   readonly setting: SettingName
@@ -30,10 +42,7 @@ const rows: ReadonlyMap<string, Row> = new Map<string, Row>([
   ['storage-limit', {
     setting: 'storage_max',
     parse: (text) => ({ storage_max: text }),
-    format: ({ values, storage_used: used, disk }) =>
-      humanBytes(values.storage_max)
-      + (used === undefined ? '' : `, of which ${humanBytes(used)} used`)
-      + (disk === undefined ? '' : `. The disk has ${humanBytes(disk.free)} free of ${humanBytes(disk.size)}`)
+    format: formatStorage
   }],
   ['copies', {
     setting: 'replication_factor_min',
@@ -55,7 +64,10 @@ function formatSettings (value: Json): string {
   const settings = value as Settings
   const lines = [...rows].flatMap(([name, { setting, format }]) => {
     const reason = settings.read_only[setting]
-    return [name.padEnd(15) + format(settings), ...reason === undefined ? [] : [`${''.padEnd(15)}Read-only: ${reason}`]]
+    return [
+      name.padEnd(indent.length) + format(settings),
+      ...reason === undefined ? [] : [`${indent}Read-only: ${reason}`]
+    ]
   })
   const { needs_restart: waiting } = settings
   return [...lines, ...waiting.length === 0 ? [] : ['', `Restart the peer to apply: ${waiting.join(', ')}`], '']

@@ -2,7 +2,7 @@
 import { alertNames, historyKinds } from '../../../history/types.ts'
 import type { Operation } from '../operation.ts'
 import { emptyResponse, inQuery, jsonOf, jsonResponse } from '../operation.ts'
-import { boolean, choice, integer, listOf, mapOf, object, text } from '../schema.ts'
+import { boolean, choice, integer, listOf, mapOf, object, orNull, text } from '../schema.ts'
 import { ref } from '../values.ts'
 
 const factor = integer('the default for new pins; -1 = everywhere', { minimum: -1 })
@@ -22,12 +22,18 @@ const settings = object({
   is_admin: boolean('whether the credentials of this request may change settings'),
   requires_login: boolean('whether the REST API requires credentials'),
   store: choice(['helia', 'kubo'], '`helia` is the embedded store'),
-  storage_used: integer('in bytes'),
+  storage_used: integer('in bytes, with the bin and garbage'),
+  storage: object({
+    capacity: integer('the storage limit in bytes, or less if the disk fills up first'),
+    used: integer('the bytes that the store does not delete by itself'),
+    bin: integer('the bytes of removed content, which is deleted when its space is needed'),
+    free: integer('the rest of the capacity')
+  }, ['bin']),
   disk: object({ size: integer('in bytes'), free: integer('in bytes') }),
   webhook: object({ pending: integer('events not delivered yet'), error: text('why the last delivery failed') }, [
     'error'
   ])
-}, ['storage_used', 'disk'])
+}, ['storage_used', 'storage', 'disk'])
 
 const scopeList = listOf(text('read, pin, unpin, share, invite or admin'))
 const token = {
@@ -69,7 +75,7 @@ export const settingsOperations = {
     summary: "Delete the content of all removed pins from this peer's embedded store",
     description: `${description} The response starts at once, and ends when the content is deleted.`,
     answers: {
-      200: jsonResponse('the outcome', object({ error: { anyOf: [text('why it failed'), { type: 'null' }] } }))
+      200: jsonResponse('the outcome', object({ error: orNull(text('why it failed')) }))
     },
     failures: { ...forbidden, 409: 'the peer uses kubo, which has no bin' }
   },
@@ -130,7 +136,7 @@ export const settingsOperations = {
         'the last measurement of each day on which this peer ran',
         listOf(object({
           date: text('in UTC', { format: 'date' }),
-          used: integer('in bytes'),
+          used: integer('in bytes, without the bin and garbage'),
           capacity: integer('in bytes'),
           pins: integer(),
           cluster_used: integer("the day's highest total of all peers that responded, in bytes")

@@ -308,6 +308,8 @@ describe('npm start', () => {
       'ipfs-cluster',
       'private: content is exchanged only between the members',
       ` add FILE`,
+      'Storage limit 10 GB. To change it: ',
+      ' settings set storage-limit=',
       folder
     ]) expect(start.log()).toContain(text)
     expect(start.log()).not.toContain(secret)

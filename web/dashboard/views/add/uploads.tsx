@@ -21,14 +21,7 @@ function Outcome ({ upload, uploads }: { readonly upload: Upload, readonly uploa
       return (
         <p class="upload-error" role="alert">
           <span>{state.error}</span>{' '}
-          <Button
-            icon="recover"
-            onClick={() => {
-              uploads.retry(id)
-            }}
-          >
-            Try again
-          </Button>
+          {state.canRetry && <Button icon="recover" onClick={() => uploads.retry(id)}>Try again</Button>}
         </p>
       )
     case 'done':

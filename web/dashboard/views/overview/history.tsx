@@ -83,7 +83,7 @@ function Chart (
   const byTime = new Map(days.map((day) => [Date.parse(day.date), isCluster ? day.cluster_used : day.used]))
   const end = Date.parse(latest.date)
   // The peer measures only now and then, so the last bar would otherwise contradict the machines' cards.
-  const current = machines.reduce((sum, { space }) => sum + (space?.used ?? 0), 0)
+  const current = machines.reduce((sum, { space }) => sum + (space?.use?.used ?? 0), 0)
   if (isCluster) byTime.set(end, Math.max(current, latest.cluster_used))
   const start = end - (daysShown - 1) * dayLength
   const bars = Array.from({ length: daysShown }, (_, index) => {

@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { hrefWith } from '../../route.ts'
-import { Badge, Button, formatBytes, formatTime, Icon, Meter, plural, Tag } from '../../ui/index.ts'
+import { Badge, Button, formatBytes, formatTime, Icon, plural, StorageMeter, Tag } from '../../ui/index.ts'
 import { isFull, type Machine } from './machines.ts'
 import { filesWithSize, moment } from './phrases.ts'
 
@@ -24,20 +24,14 @@ function State ({ machine, isDraining }: { readonly machine: Machine, readonly i
   return isFull(machine) ? <Badge tone="busy">Full</Badge> : <Badge tone="good">Online</Badge>
 }
 
-/** kubo without `StorageMax` reports a limit of 2^64 - 1 bytes. */
-const noLimit = 2 ** 63
-
 function Storage ({ machine: { name, isTab, state, lastSeen, space } }: { readonly machine: Machine }): JSX.Element {
   if (isTab) return <p class="muted">A browser tab can close at any time, so its copies are extra.</p>
   if (state === 'offline' || state === 'awaited') {
     return <p class="muted">{lastSeen === undefined ? 'Never seen by this peer' : `Last seen ${moment(lastSeen)}`}</p>
   }
   if (space === undefined) return <p class="muted">Storage not reported</p>
-  const { used, limit, free } = space
-  if (used === undefined || limit === undefined) return <p class="muted">{formatBytes(free)} free</p>
-  if (limit >= noLimit) return <p class="muted">{formatBytes(used)} used, no limit</p>
-  const text = `${formatBytes(used)} of ${formatBytes(limit)}`
-  return <Meter label={`Storage used on ${name}`} value={limit === 0 ? 1 : used / limit} text={text} />
+  if (space.use === undefined) return <p class="muted">{formatBytes(space.free)} free</p>
+  return <StorageMeter label={`Storage used on ${name}`} use={space.use} />
 }
 
 function Holdings ({ machine: { id, holdings } }: { readonly machine: Machine }): JSX.Element | null {

@@ -1,14 +1,20 @@
 /** Combines what the member list, the inventory and the storage reports say about each machine. */
-import { lacksSpace, machineName } from '../../../../src/history/machines.ts'
+import { isLowOnSpace, lacksSpace, machineName } from '../../../../src/history/machines.ts'
+import { freeSpaceOf } from '../../../../src/ipfs/disk-space.ts'
+import type { RepoStat } from '../../../../src/ipfs/ipfs.ts'
 import type { Inventory, InventoryPeer } from '../../../../src/replication/inventory/report.ts'
+import { storageUseOf } from '../../../../src/settings/storage-use.ts'
+import type { StorageUse } from '../../../../src/settings/types.ts'
 import type { Member } from '../../session/members.ts'
 
 /** A server's storage in bytes. If the server refuses to report it, only `free` is known, from its metric. */
 export interface Space {
+  /** The space for new files, including the bin. */
   readonly free: number
-  readonly used?: number | undefined
-  readonly limit?: number | undefined
+  readonly use?: StorageUse | undefined
 }
+
+export const spaceOf = (stat: RepoStat): Space => ({ free: Number(freeSpaceOf(stat)), use: storageUseOf(stat) })
 
 export interface Machine {
   readonly id: string
@@ -36,7 +42,10 @@ export interface MachineSources {
 
 /** Returns true if new files will fail on a server. */
 export const isFull = ({ state, space }: Machine): boolean =>
-  state !== 'offline' && space !== undefined && lacksSpace(space.free, space.limit)
+  state !== 'offline' && space !== undefined && lacksSpace(space.free, space.use?.capacity)
+
+export const isLow = ({ space }: Machine): boolean =>
+  space?.use !== undefined && isLowOnSpace(space.free, space.use.capacity)
 
 const needsAttention = (machine: Machine): boolean =>
   machine.state === 'offline' || machine.state === 'unresponsive' || isFull(machine)

@@ -3,7 +3,7 @@ import type { ActiveAlert } from '../../../../src/history/types.ts'
 import type { Inventory } from '../../../../src/replication/inventory/report.ts'
 import type { ReplicationReport } from '../../../../src/replication/report.ts'
 import { formatBytes, plural } from '../../format.ts'
-import { isFull, type Machine } from './machines.ts'
+import { isFull, isLow, type Machine } from './machines.ts'
 import { files, offlineText } from './phrases.ts'
 
 export type Remedy =
@@ -40,13 +40,19 @@ function offlineTask (machine: Machine): Task {
   }
 }
 
-function fullTask (machine: Machine): Task {
-  const { name, isSelf, space: { free = 0 } = {} } = machine
-  const left = free === 0 ? 'It has no free space.' : `It has only ${formatBytes(free)} left.`
+function spaceTask (machine: Machine, problem: string): Task {
+  const { name, isSelf, space } = machine
+  const left = space === undefined
+    ? ''
+    : space.free === 0
+    ? 'It has no free space. '
+    : `It has room for ${formatBytes(space.free)} more. `
+  const advice = `Raise its storage limit${isSelf ? '' : ' in its own dashboard'}, free disk space, or remove files.`
+  const collect = ' Removed files take up space until you run “pinswarm ipfs gc --local” on it.'
   return {
     tone: 'busy',
-    title: `${name} is full`,
-    text: `${left} Raise its storage limit${isSelf ? '' : ' in its own dashboard'}, free disk space, or remove files.`,
+    title: `${name} ${problem}`,
+    text: left + advice + (space?.use !== undefined && space.use.bin === undefined ? collect : ''),
     remedy: isSelf ? { kind: 'raise-limit' } : { kind: 'show-files', machine }
   }
 }
@@ -58,9 +64,12 @@ function machineTask (machine: Machine): Task | undefined {
     const text = 'It is connected, but does not report its copies. Check its disk and its IPFS daemon.'
     return { tone: 'bad', title: `${name} is not responding`, text, remedy: { kind: 'show-files', machine } }
   }
-  if (isFull(machine)) return fullTask(machine)
-  if (holdings === undefined || holdings.failed === 0) return undefined
-  const title = `${name} failed to store ${plural(holdings.failed, 'file')}`
+  if (isFull(machine)) return spaceTask(machine, 'is full')
+  const { failed = 0, full = 0 } = holdings ?? {}
+  // A retry cannot help a file that does not fit. The peer retries by itself when it has more space.
+  if (full > 0) return spaceTask(machine, `has no room for ${plural(full, 'file')}`)
+  if (failed === 0) return isLow(machine) ? spaceTask(machine, 'is running out of space') : undefined
+  const title = `${name} failed to store ${plural(failed, 'file')}`
   return { tone: 'busy', title, text: 'The page of each file shows the error.', remedy: { kind: 'retry' } }
 }
 
@@ -92,7 +101,14 @@ function* clusterTasks ({ machines, inventory, report }: TaskSources): Generator
 }
 
 /** The alerts that other tasks cover. Any other alert is shown, even one from a newer release. */
-const coveredAlerts = new Set(['offline', 'storage_failed', 'storage_full', 'unavailable', 'under_replicated'])
+const coveredAlerts = new Set([
+  'offline',
+  'storage_failed',
+  'storage_full',
+  'storage_low',
+  'unavailable',
+  'under_replicated'
+])
 const alertRemedies: Partial<Record<ActiveAlert['name'], string>> = {
   clock: 'Turn on time synchronization on that machine.',
   identity: 'A copied configuration folder causes this. Join the second machine as a new peer.'

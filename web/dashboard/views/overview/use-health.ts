@@ -6,7 +6,7 @@ import { inventoryOf } from '../../session/inventory.ts'
 import type { Session } from '../../session/session.ts'
 import { useInterval, useLiveState, useLoaded, useMembers, valueOf } from '../../ui/index.ts'
 import { type Headline, headlineOf, type Knowledge } from './headline.ts'
-import { type Machine, machinesOf, type Space } from './machines.ts'
+import { type Machine, machinesOf, type Space, spaceOf } from './machines.ts'
 
 export interface Health {
   readonly headline: Headline
@@ -46,10 +46,7 @@ async function loadSpaces ({ client }: Session, signal: AbortSignal): Promise<Re
   ])
   const spaces = new Map<string, Space>()
   for (const { peer, value } of metrics) if (/^\d+$/.test(value)) spaces.set(peer.toString(), { free: Number(value) })
-  for (const [id, { repoSize, storageMax }] of stats ?? []) {
-    const [used, limit] = [Number(repoSize), Number(storageMax)]
-    spaces.set(id, { used, limit, free: Math.max(0, limit - used) })
-  }
+  for (const [id, stat] of stats ?? []) spaces.set(id, spaceOf(stat))
   return spaces
 }
 

@@ -103,7 +103,7 @@ export function RemovedView ({ session }: { readonly session: Session }): JSX.El
     <div class="view">
       <ViewHead
         title="Recently removed"
-        note="A restored file gets its name and options back. Its content is still there unless garbage collection has deleted it."
+        note="Removed files stay restorable for 30 days, unless the space is needed or the bin is emptied. kubo keeps them until its next garbage collection."
       >
         <LinkButton icon="back" href={pinListOf(session).href}>Files</LinkButton>
       </ViewHead>

@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { lacksUnit, readSize } from '../../../../src/input/size.ts'
-import { Checkbox, Choice, Field, formatBytes, Meter, Notice } from '../../ui/index.ts'
+import { Checkbox, Choice, Field, formatBytes, Notice, StorageMeter } from '../../ui/index.ts'
 import type { SectionProps } from './section.tsx'
 import { SettingForm } from './section.tsx'
 
@@ -27,11 +27,14 @@ function sizeText (bytes: number): string {
 }
 
 export function StorageForm ({ settings, save }: SectionProps): JSX.Element {
-  const { values: { storage_max: limit }, read_only: readOnly, storage_used: used, disk } = settings
+  const { values: { storage_max: limit }, read_only: readOnly, storage_used: stored, disk } = settings
   const [text, setText] = useState(sizeText(limit))
   const isChanged = text !== sizeText(limit)
   const wanted = !isChanged ? limit : lacksUnit(text) ? undefined : readSize(text)
-  const fitting = used === undefined || disk === undefined ? Infinity : used + disk.free
+  const fitting = stored === undefined || disk === undefined ? Infinity : stored + disk.free
+  // Older releases report only the stored bytes.
+  const use = settings.storage
+    ?? (stored === undefined ? undefined : { capacity: limit, used: stored, free: Math.max(0, limit - stored) })
   return (
     <SettingForm
       name="storage limit"
@@ -45,25 +48,17 @@ export function StorageForm ({ settings, save }: SectionProps): JSX.Element {
         onInput={setText}
         hint="The most that this peer may store, such as 500 GB. It is a limit, not the size of the disk."
       />
-      {used === undefined ? <Notice tone="warning">The content store is not responding.</Notice> : (
-        <div class="usage">
-          <span>Limit</span>
-          <Meter label="Share of the limit used" value={limit === 0 ? 0 : used / limit} />
-          <span class="num">{formatBytes(used)} of {formatBytes(limit)} used</span>
-          {disk !== undefined && (
-            <>
-              <span>Disk</span>
-              <Meter label="Share of the disk used" value={1 - disk.free / disk.size} />
-              <span class="num">{formatBytes(disk.free)} free of {formatBytes(disk.size)}</span>
-            </>
-          )}
-        </div>
-      )}
+      {use === undefined
+        ? <Notice tone="warning">The content store is not responding.</Notice>
+        : <StorageMeter label="Storage used" use={use} />}
       {wanted !== undefined && wanted > fitting && (
         <Notice tone="warning">The disk fills up first, when this peer stores about {formatBytes(fitting)}.</Notice>
       )}
-      {wanted !== undefined && used !== undefined && wanted < used && (
-        <Notice tone="warning">This peer already stores more. Nothing is deleted, but it accepts no new files.</Notice>
+      {wanted !== undefined && use !== undefined && wanted < use.used && (
+        <Notice tone="warning">This peer already stores more. It keeps its files, but accepts no new ones.</Notice>
+      )}
+      {wanted !== undefined && wanted < limit && (use?.bin ?? 0) > 0 && (
+        <Notice>Under a lower limit, removed files may be deleted from the bin sooner.</Notice>
       )}
     </SettingForm>
   )

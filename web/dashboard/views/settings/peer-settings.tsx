@@ -6,9 +6,11 @@ import { unlessNotFound } from '../../session/optional-route.ts'
 import type { Session } from '../../session/session.ts'
 import { asAdmin, loadSettings } from '../../ui/admin.tsx'
 import '../../styles/settings.css'
+import { formatBytes } from '../../format.ts'
 import { Button, ErrorState, Facts, Loading, Notice, Panel, Tag, toast, toastError, useLoaded } from '../../ui/index.ts'
 import { refreshSpaces } from '../overview/use-health.ts'
 import { storeLabels } from '../storage.tsx'
+import { Bin } from './bin.tsx'
 import { CopiesForm, NameForm, RepairForm, StorageForm } from './forms.tsx'
 import { Tokens } from './tokens.tsx'
 import { WebhookForm } from './webhook.tsx'
@@ -34,7 +36,7 @@ export function PeerSettings (
     )
   }
   const { settings } = access
-  const { values, needs_restart: waiting } = settings
+  const { values, disk, needs_restart: waiting } = settings
   const save = async (changes: SettingChanges): Promise<boolean> => {
     const saved = await asAdmin(session, async ({ json }) => await settingsCalls(json).change(changes)).finally(reload)
     if (saved !== undefined) toast({ text: 'Saved and in effect' })
@@ -44,6 +46,10 @@ export function PeerSettings (
   }
   const unlock = (): void => {
     asAdmin(session, async () => reload()).catch((error: unknown) => toastError('Could not unlock', error))
+  }
+  const reloadStorage = (): void => {
+    reload()
+    refreshSpaces()
   }
   const props = { settings, save }
   const ownOnly = <Tag>This peer only</Tag>
@@ -68,7 +74,15 @@ export function PeerSettings (
       </Panel>
       <Panel title="Storage" aside={ownOnly}>
         <StorageForm key={values.storage_max} {...props} />
-        <Facts items={[['Location', storeLabels[settings.store]]]} />
+        <Facts
+          items={[
+            ['Location', storeLabels[settings.store]],
+            ...disk === undefined
+              ? []
+              : [['Disk', `${formatBytes(disk.free)} free of ${formatBytes(disk.size)}`] as const]
+          ]}
+        />
+        <Bin session={session} settings={settings} onChanged={reloadStorage} />
       </Panel>
       <Panel title="Copies and repair" aside={<Tag>Set the same on every server</Tag>}>
         <CopiesForm key={`${values.replication_factor_min} ${values.replication_factor_max}`} {...props} />

@@ -1,0 +1,50 @@
+/** The button that empties the bin of the connected server. */
+import type { JSX } from 'preact'
+import { settingsCalls } from '../../../../src/api/client/settings-calls.ts'
+import type { Settings } from '../../../../src/settings/types.ts'
+import { hrefWith } from '../../route.ts'
+import type { Session } from '../../session/session.ts'
+import { asAdmin } from '../../ui/admin.tsx'
+import { Button, confirm, Failure, formatBytes, toast } from '../../ui/index.ts'
+import { useAction } from './section.tsx'
+
+interface BinProps {
+  readonly session: Session
+  readonly settings: Settings
+  readonly onChanged: () => void
+}
+
+export function Bin ({ session, settings: { values, storage }, onChanged }: BinProps): JSX.Element | null {
+  const [isBusy, error, run] = useAction()
+  const bytes = storage?.bin
+  if (bytes === undefined) return null
+  const name = values.peername || 'this peer'
+  const empty = async (): Promise<void> => {
+    const isConfirmed = await confirm({
+      title: `Empty the bin of ${name}?`,
+      text: `This permanently deletes all removed content (about ${formatBytes(bytes)}) from ${name}. `
+        + 'Other machines keep their own bins. A removed file can then be restored only if one of them still has it.',
+      action: 'Empty the bin',
+      danger: true
+    })
+    if (!isConfirmed) return
+    run(async () =>
+      await asAdmin(session, async ({ json }) => {
+        await settingsCalls(json).emptyBin()
+        toast({ text: `Emptied the bin of ${name}` })
+      }).finally(onChanged)
+    )
+  }
+  return (
+    <div class="setting">
+      <div class="setting-current">
+        <p class="field-note">
+          <a href={hrefWith(['pins'], { view: 'removed' })}>Removed files</a>{' '}
+          stay in the bin for 30 days. If new files need the space, the oldest removals are deleted sooner.
+        </p>
+        <Button icon="trash" busy={isBusy} disabled={bytes === 0} onClick={() => void empty()}>Empty the bin…</Button>
+      </div>
+      {error !== undefined && <Failure what="Could not empty the bin" error={error} />}
+    </div>
+  )
+}
