@@ -1,6 +1,7 @@
 /** Tests the settings of a real peer, through its REST API and the `settings` command. */
+import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { chmod, lstat, readFile, rename, stat, symlink, writeFile } from 'node:fs/promises'
+import { chmod, lstat, mkdir, mkdtemp, readFile, rename, rm, stat, statfs, symlink, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
@@ -30,9 +31,13 @@ const local = {
   CLUSTER_MDNSINTERVAL: '0s'
 }
 
-async function started (extra: Environment = {}) {
+async function started (extra: Environment = {}, blocks?: string) {
   const folder = folderAt(await temporaryFolder())
   await setUpFolder(folder, { ipfs: 'helia', environment: local })
+  if (blocks !== undefined) {
+    await mkdir(folder.at('helia'), { recursive: true })
+    await symlink(blocks, folder.at('helia/blocks'))
+  }
   const peer = await createNodePeer({ folder: folder.path, environment: { ...local, ...extra } })
   onTestFinished(async () => await peer.stop())
   await peer.start()
@@ -158,4 +163,28 @@ it('the storage reports an error while its block folder is missing, and the sett
   expect(await admin.get()).not.toHaveProperty('storage_used')
   await rename(folder.at('unmounted'), folder.at('helia/blocks'))
   await expect.poll(async () => await admin.get(), { timeout: 20_000 }).toHaveProperty('storage_used')
+})
+
+it.runIf(process.platform === 'linux')('reports the disk that a linked block folder is on', async () => {
+  const blocks = await mkdtemp('/dev/shm/pinswarm-')
+  onTestFinished(async () => await rm(blocks, { recursive: true }))
+  const { admin, pinswarm } = await started({ CLUSTER_HELIA_STORAGEMAX: '900TB' }, blocks)
+  const stats = await statfs(blocks)
+  expect((await admin.get()).disk?.size).toBe(stats.blocks * stats.bsize)
+  expect(await pinswarm('settings', 'show')).toContain('900 TB, but the disk allows only')
+})
+
+it('shows the bin, empties it, and reports a failure to do so', async () => {
+  const { folder, admin, pinswarm } = await started({ CLUSTER_HELIA_STORAGEMAX: '9MB' })
+  await writeFile(folder.at('file'), randomBytes(2e6))
+  const [, cid = ''] = (await pinswarm('add', '-Q', '--wait', folder.at('file'))).split(/\s/)
+  const shows = async (text: string): Promise<void> =>
+    await vi.waitFor(async () => expect(await pinswarm('settings', 'show')).toContain(text), 30_000)
+  await shows('9.0 MB, of which 2.0 MB used, 0 B in the bin, 7.0 MB free\n')
+  await pinswarm('pin', 'rm', cid)
+  await shows('0 B used, 2.0 MB in the bin, 7.0 MB free')
+  await admin.emptyBin()
+  await shows('0 B used, 0 B in the bin, 9.0 MB free')
+  await rename(folder.at('helia/blocks'), folder.at('unmounted'))
+  await vi.waitFor(async () => await expect(admin.emptyBin()).rejects.toThrow('blocks'), 30_000)
 })
