@@ -68,13 +68,6 @@ export class Members {
   get all (): readonly Member[] {
     return [...this.#byId.values()]
   }
-  /** Number of peers that are not tabs. */
-  get fullCount (): number {
-    return this.all.filter(({ isTab }) => !isTab).length
-  }
-  get silentCount (): number {
-    return this.all.filter(({ state }) => state === 'silent').length
-  }
   get (id: string): Member | undefined {
     return this.#byId.get(id)
   }

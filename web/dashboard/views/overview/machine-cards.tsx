@@ -36,12 +36,15 @@ function Storage ({ machine: { name, isTab, state, lastSeen, space } }: { readon
 
 function Holdings ({ machine: { id, holdings } }: { readonly machine: Machine }): JSX.Element | null {
   if (holdings === undefined) return null
-  const { only_copy: only, unavailable } = holdings
+  const { only_copy: only, unavailable, held = holdings } = holdings
   return (
     <ul>
       <li>
-        <a href={hrefWith(['pins'], { peer: id })}>{filesWithSize(holdings)}</a>
+        <a href={hrefWith(['pins'], { peer: id })}>{filesWithSize(held)}</a>
       </li>
+      {holdings.files > held.files && (
+        <li class="muted">{plural(holdings.files - held.files, 'file')} not stored yet</li>
+      )}
       {unavailable.files > 0 && <li class="lost">{plural(unavailable.files, 'file')} with no other reachable copy</li>}
       {only.files > 0 && <li class="muted">The only reachable copy of {plural(only.files, 'file')}</li>}
     </ul>

@@ -6,8 +6,8 @@ import { unlessNotFound } from '../../session/optional-route.ts'
 import type { Session } from '../../session/session.ts'
 import { asAdmin, loadSettings } from '../../ui/admin.tsx'
 import '../../styles/settings.css'
-import { formatBytes } from '../../format.ts'
-import { Button, ErrorState, Facts, Loading, Notice, Panel, Tag, toast, toastError, useLoaded } from '../../ui/index.ts'
+import { Button, ErrorState, Facts, Loading, Notice, Panel, Tag } from '../../ui/index.ts'
+import { formatBytes, toast, toastError, useInterval, useLoaded } from '../../ui/index.ts'
 import { refreshSpaces } from '../overview/use-health.ts'
 import { storeLabels } from '../storage.tsx'
 import { Bin } from './bin.tsx'
@@ -23,6 +23,8 @@ export function PeerSettings (
     'settings',
     async (signal) => await unlessNotFound(loadSettings(session, { signal }))
   )
+  // The storage figures emit no events.
+  useInterval(reload, 10_000)
   if (loaded.kind === 'loading') return <Loading />
   if (loaded.kind === 'failed') {
     return <ErrorState title="Could not load the settings" error={loaded.error} onRetry={reload} />
