@@ -24,6 +24,7 @@ const noSpace =
  * Error patterns from pinswarm, the Go implementation and kubo, with their user-facing messages. The first match wins.
  */
 const explanations: ReadonlyArray<readonly [RegExp, string | ((...found: readonly string[]) => string)]> = [
+  [/Peers report not enough free space/, noSpace],
   [
     /not enough peers to allocate.*least: (\d+)\..*candidates: (\d+)\./s,
     (_, needed = '', available = '') =>
@@ -36,7 +37,7 @@ const explanations: ReadonlyArray<readonly [RegExp, string | ((...found: readonl
   ],
   // Do not match "forbidden: quota exceeded", because that error refers to a user's pin limit rather than to storage.
   [
-    /(?:store|storage|disk.*) is full|no space left|not enough (?:free )?space|ENOSPC|(?<!forbidden: )quota.*exceeded/i,
+    /(?:store|storage|disk.*) is full|no space left|not enough space|ENOSPC|(?<!forbidden: )quota.*exceeded/i,
     noSpace
   ],
   [/follower mode/, 'this peer is a follower and cannot change the pinset. Use a trusted peer instead'],

@@ -12,7 +12,7 @@ const fileOf = (name: string, bytes: number) => ({
 })
 
 test('a removed file moves to the bin, which an admin can empty', async ({ page, cluster }) => {
-  const node = await cluster.peer('attic', { CLUSTER_HELIA_STORAGEMAX: '10MB' })
+  const node = await cluster.peer('attic', { env: { CLUSTER_HELIA_STORAGEMAX: '10MB' } })
   await page.goto(`${node.base}/webui/`)
   await addFile(page, fileOf('kept.bin', 2e6))
   await addFile(page, fileOf('removed.bin', 3e6))
@@ -37,7 +37,7 @@ test('a removed file moves to the bin, which an admin can empty', async ({ page,
 })
 
 test('a file that does not fit gets advice instead of a retry, and does not count as held', async ({ page, cluster }) => {
-  const node = await cluster.peer('attic', { CLUSTER_HELIA_STORAGEMAX: '5MB' })
+  const node = await cluster.peer('attic', { env: { CLUSTER_HELIA_STORAGEMAX: '5MB' } })
   await page.goto(`${node.base}/webui/`)
   await addFile(page, fileOf('small.bin', 1e5))
   const cid = await addFile(page, fileOf('large.bin', 3e6))
@@ -50,7 +50,7 @@ test('a file that does not fit gets advice instead of a retry, and does not coun
   await expect(page.getByRole('button', { name: 'Try again' })).toBeHidden()
 
   const address = (await idOf(node)).addresses.find((each) => each.includes('/tcp/') && !each.includes('/ws')) ?? ''
-  await cluster.peer('shed', { CLUSTER_HELIA_STORAGEMAX: '1MB' }, ['--bootstrap', address])
+  await cluster.peer('shed', { env: { CLUSTER_HELIA_STORAGEMAX: '1MB' } }, ['--bootstrap', address])
   await goTo(page, 'Overview')
   await expect(taskOf(page, 'shed has no room for 1 file')).toContainText('Raise its storage limit')
   await expect(page.locator('.machine', { hasText: 'shed' }).getByRole('link')).toHaveText(/^1 file.*100 kB/)

@@ -31,6 +31,10 @@ it('translates peer errors into user-facing messages with a remedy', () => {
     [new UnpinDisabledError().message, /^unpinning is disabled on this peer/],
     [lost.error, /^the content is missing from this peer/],
     ['cannot write to the database pins because browser storage is full', /^there is not enough free space/],
+    [
+      'not enough peers to allocate CID. Needed at least: 1. Available candidates: 0. Peers report not enough free space',
+      /^there is not enough free space/
+    ],
     ['QuotaExceededError', /^there is not enough free space/],
     ['forbidden: quota exceeded: ada is limited to 3 pins', /^forbidden: quota exceeded: ada is limited to 3 pins$/]
   ]
