@@ -161,15 +161,17 @@ export class UnpinJournal {
     }
   }
 
-  async #stateOf ({ cid }: Entry, abort: AbortOptions): Promise<State> {
+  async #stateOf ({ cid, removed }: Entry, abort: AbortOptions): Promise<State> {
     const { self, consensus, connector, tracker } = this.#components
-    const pin = await consensus.log.pinset.get(cid, abort)
-    if (pin === undefined) {
+    if (removed !== undefined) {
       const { status, error } = await tracker.status(cid, abort)
-      if (status === 'unpin_error') return error === unpinDisabled ? 'done' : 'failed'
-      return status === 'unpinned' ? 'done' : 'queued'
+      if (status === 'unpinned' || error === unpinDisabled) return 'done'
+      if (status === 'unpin_error') return 'failed'
+      if (status === 'unpin_queued' || status === 'unpinning') return 'queued'
     }
-    if (pin.type === 'meta-pin' || isAllocatedTo(pin, self)) return 'done'
+    // A later removal has its own entry.
+    const pin = await consensus.log.pinset.get(cid, abort)
+    if (pin === undefined || pin.type === 'meta-pin' || isAllocatedTo(pin, self)) return 'done'
     // The tracker retries this unpin until the new holders have the content.
     return await connector.pinStatus(pin, abort).catch(() => undefined) === 'unpinned' ? 'done' : 'moving'
   }

@@ -92,7 +92,9 @@ it('lists orphans without former pins, and drops them to the bin only with a syn
     await script.run(b.start())
     await script.wait(2 * minute)
     expect([await orphans(script, a, true), await orphans(script, a)]).toEqual([[orphan.root.toString()], []])
+    await script.wait(5 * minute)
     expect(hasCopy(a, orphan)).toBe(true)
+    expect((await script.run(a.peer.storage())).binSize).toBeGreaterThan(0n)
 
     for (const member of [a, b]) await script.run(member.stop())
     await script.run(consensus.clean())
