@@ -1,7 +1,7 @@
 /** The REST API of a peer. */
 import type { Cluster } from '../cluster/cluster.ts'
 import type { JsonObject } from '../encoding/go/json.ts'
-import { requiredScopes } from './auth/scopes.ts'
+import { restScopes } from './auth/scopes.ts'
 import { clusterOf } from './auth/token-gate.ts'
 import { failureWith } from './http/response.ts'
 import type { Endpoint } from './openapi/operations.ts'
@@ -67,7 +67,7 @@ export function createApi (cluster: Cluster, { invitation, describe, routes = []
     ...options,
     routes: [...restRoutes, ...routes].map((
       [method, path, handler, operation]
-    ): Route<RouteContext> => [method, path, handler, requiredScopes(operation)]),
+    ): Route<RouteContext> => [method, path, handler, restScopes[operation]]),
     context: (parts) => ({
       ...parts,
       cluster: clusterOf(cluster, options.tokens, parts.grant),

@@ -9,47 +9,17 @@ export const scopes = ['read', 'pin', 'unpin', 'share', 'invite', 'admin'] as co
 export type Scope = typeof scopes[number]
 export const isScope = (text: unknown): text is Scope => scopes.some((scope) => scope === text)
 
-/** The operations that require `admin`. As a type, this list adds nothing to the browser bundle. */
-type AdminOperation =
-  | 'peerAdd'
-  | 'peerRemove'
-  | 'peerDrain'
-  | 'peerDrainCancel'
-  | 'pinErase'
-  | 'orphans'
-  | 'removeReappeared'
-  | 'release'
-  | 'giveUpMissing'
-  | 'rewardsAdmit'
-  | 'rewardsResume'
-  | 'rewardsReject'
-  | 'rewardsRemove'
-  | 'rewardsLeave'
-  | 'rewardsVouch'
-  | 'rewardsAudit'
-  | 'rewardsIssue'
-  | 'rewardsPaid'
-  | 'rewardsWithhold'
-  | 'rewardsRelease'
-  | 'rewardsGrant'
-  | 'repoGc'
-  | 'verify'
-  | 'joinPageEnable'
-  | 'joinPageDisable'
-  | 'settingsChange'
-  | 'binEmpty'
-  | 'webhookTest'
-  | 'tokens'
-  | 'tokenCreate'
-  | 'tokenRevoke'
-  | 'token'
-
-const restScopes: Readonly<Partial<Record<OperationName, readonly Scope[]>>> = {
+/** The scopes required by each REST route. A token must have all of them. */
+export const restScopes = {
   id: ['read'],
   version: ['read'],
   peers: ['read'],
   members: ['read'],
+  peerAdd: ['admin'],
+  peerRemove: ['admin'],
+  peerDrain: ['admin'],
   peerDrainStatus: ['read'],
+  peerDrainCancel: ['admin'],
   pins: ['read'],
   pinGet: ['read'],
   statusAll: ['read'],
@@ -63,6 +33,8 @@ const restScopes: Readonly<Partial<Record<OperationName, readonly Scope[]>>> = {
   pinSet: ['read', 'pin'],
   removedPins: ['read'],
   pinRestore: ['read', 'pin'],
+  pinErase: ['admin'],
+  orphans: ['admin'],
   sharing: ['read'],
   add: ['pin'],
   content: ['read'],
@@ -78,13 +50,23 @@ const restScopes: Readonly<Partial<Record<OperationName, readonly Scope[]>>> = {
   replicationPins: ['read'],
   inventory: ['read'],
   inventoryFiles: ['read'],
+  removeReappeared: ['admin'],
   retained: ['read'],
+  release: ['admin'],
   sync: ['read'],
+  giveUpMissing: ['admin'],
   raft: ['read'],
   raftBarrier: ['read'],
   rewards: ['read'],
   rewardsSummary: ['read'],
   rewardsPeer: ['read'],
+  rewardsAdmit: ['admin'],
+  rewardsResume: ['admin'],
+  rewardsReject: ['admin'],
+  rewardsRemove: ['admin'],
+  rewardsLeave: ['admin'],
+  rewardsVouch: ['admin'],
+  rewardsAudit: ['admin'],
   rewardsEpoch: ['read'],
   rewardsRecords: ['read'],
   rewardsFile: ['read'],
@@ -93,18 +75,31 @@ const restScopes: Readonly<Partial<Record<OperationName, readonly Scope[]>>> = {
   rewardsPreview: ['read'],
   rewardsStatement: ['read'],
   rewardsStatementFile: ['read'],
+  rewardsIssue: ['admin'],
+  rewardsPaid: ['admin'],
+  rewardsWithhold: ['admin'],
+  rewardsRelease: ['admin'],
+  rewardsGrant: ['admin'],
   storage: ['read'],
   metricNames: ['read'],
   metrics: ['read'],
+  repoGc: ['admin'],
+  verify: ['admin'],
   events: ['read'],
   invite: ['invite'],
   joinPage: ['invite'],
+  joinPageEnable: ['admin'],
+  joinPageDisable: ['admin'],
   history: ['read'],
   storageHistory: ['read'],
   activeAlerts: ['read'],
   settings: ['read'],
-  openApi: ['read']
-} satisfies Record<Exclude<OperationName, AdminOperation>, readonly Scope[]>
-
-/** Returns the scopes that a REST route requires. A token must have all of them. */
-export const requiredScopes = (operation: OperationName): readonly Scope[] => restScopes[operation] ?? ['admin']
+  settingsChange: ['admin'],
+  binEmpty: ['admin'],
+  webhookTest: ['admin'],
+  tokens: ['admin'],
+  tokenCreate: ['admin'],
+  tokenRevoke: ['admin'],
+  openApi: ['read'],
+  token: ['admin']
+} as const satisfies Readonly<Record<OperationName, readonly Scope[]>>

@@ -4,7 +4,7 @@ import { CID } from 'multiformats/cid'
 import { expect, test } from 'vitest'
 import { createApi, endpoints } from '../../../src/api/api.ts'
 import { loginWith } from '../../../src/api/auth/auth.ts'
-import { requiredScopes, scopes } from '../../../src/api/auth/scopes.ts'
+import { restScopes, scopes } from '../../../src/api/auth/scopes.ts'
 import { tokenGate } from '../../../src/api/auth/token-gate.ts'
 import type { Grant, TokenRecord } from '../../../src/api/auth/tokens.ts'
 import { checkToken, decodeTokens, encodeTokens, newToken } from '../../../src/api/auth/tokens.ts'
@@ -78,7 +78,7 @@ async function setup (grant: Partial<Grant> = {}, expiresAt?: number) {
 test('responds to a token without scopes with a 403 naming the missing scope, except on health checks', async () => {
   const { rest, cluster, token } = await setup({ scopes: [] })
   for (const [method, pattern, operation] of endpoints) {
-    const needed = requiredScopes(operation)
+    const needed = restScopes[operation]
     const path = pattern.replace(/:namespace\{[^}]*\}/, 'ipfs').replace(/:cid|:path(\{.*\})?/, cids[0]).replace(
       /:\w+/,
       'x'
