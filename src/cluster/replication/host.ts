@@ -1,14 +1,12 @@
 /** Connects the reconciler to the pinset, the monitor and the RPC client of a peer. */
-import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import { Semaphore } from '../../async/semaphore.ts'
-import { within } from '../../async/signals.ts'
 import { LruMap } from '../../collections/bounded-map.ts'
 import { type AbortOptions, errorText, monotonicTime } from '../../component.ts'
 import { peerIdFromText } from '../../encoding/peer-ids.ts'
 import { freeSpaceOf } from '../../ipfs/disk-space.ts'
 import type { Metric } from '../../monitor/metric.ts'
-import { type PinJson, pinToJson } from '../../pin/pin-json.ts'
+import type { PinJson } from '../../pin/pin-json.ts'
 import { isSynchronized } from '../../records/progress.ts'
 import type {
   PeerFacts,
@@ -25,13 +23,14 @@ import { timedCall } from '../../rpc/timed-call.ts'
 import { MemoryStore } from '../../store/memory.ts'
 import type { Store } from '../../store/store.ts'
 import type { PeerContext } from '../components.ts'
+import { HolderQueries, retainedBy } from '../holders/holder-queries.ts'
 import type { Holders } from '../holders/holders.ts'
 import { statusRequests } from '../holders/status-requests.ts'
 import type { Acceptance } from '../members/acceptance.ts'
 import { clockLead } from '../members/clock-skew.ts'
 import { exclusionOf } from '../pins/candidates.ts'
-import { shardsOf } from '../pins/shards.ts'
 import type { Member } from '../types.ts'
+import { ShardLists } from './shard-lists.ts'
 
 export interface HostComponents extends PeerContext {
   readonly store?: Store | undefined
@@ -50,10 +49,6 @@ export interface HostComponents extends PeerContext {
 
 /** The number of pins whose holders are asked for evidence at once. */
 const concurrentChecks = 16
-/** Timeout in ms for fetching a list of shards. After a failure, none is fetched for ten times as long. */
-const listTimeout = 3000
-/** Longer lists are read for each scan, which bounds the memory. */
-const maxCachedShards = 100
 
 function bytesOf (metric: Metric | undefined): number {
   const bytes = Number(metric?.value)
@@ -67,17 +62,15 @@ export class PeerHost implements ReconcilerHost {
   /** The total and the free space of peers at the last scan, in bytes. No metric contains both. */
   readonly #spaces = new Map<string, { readonly capacity: number, readonly available: number }>()
   readonly #checks = new Semaphore(concurrentChecks)
-  /** The shards of cluster DAGs, which stay known if the storage fails. */
-  readonly #lists = new LruMap<string, readonly CID[]>(1000)
   /** When a request for sizes last timed out, by peer. */
   readonly #timedOutAt = new LruMap<string, number>(1000)
-  #listFailedAt = -Infinity
   readonly self: string
   readonly clock: ReconcilerHost['clock']
   readonly monotonic: () => number
   readonly random: () => number
   readonly draining: () => ReadonlySet<string>
   readonly statuses: StatusRequests['statuses']
+  readonly partsOf: ShardLists['partsOf']
   readonly sizes: FileSizes
 
   constructor (components: HostComponents) {
@@ -90,6 +83,7 @@ export class PeerHost implements ReconcilerHost {
     this.random = random
     this.draining = draining
     this.statuses = this.#requests.statuses
+    this.partsOf = new ShardLists(components).partsOf
     this.sizes = new FileSizes({
       store: components.store ?? new MemoryStore(),
       localBlock: async (cid, options) => await components.connector.blockGetLocal(cid, options),
@@ -149,52 +143,20 @@ export class PeerHost implements ReconcilerHost {
 
   isStarting = (): boolean => this.#components.isStarting?.() === true
 
-  partsOf: NonNullable<ReconcilerHost['partsOf']> = async ({ reference }, options) => {
-    const { connector, consensus: { log: { pinset } } } = this.#components
-    const pinOf = async (cid: CID): Promise<PinJson | undefined> => {
-      const pin = await pinset.get(cid, options)
-      return pin && pinToJson(pin)
-    }
-    const list = reference === null ? undefined : await pinOf(CID.parse(reference))
-    if (list === undefined) return [undefined]
-    const blockGet = async (cid: CID): Promise<Uint8Array> =>
-      await connector.blockGetLocal(cid, options) ?? await this.#fetchList(cid, options)
-    const shards = this.#lists.get(list.cid)
-      ?? await shardsOf({ blockGet }, CID.parse(list.cid), options).catch(() => undefined)
-    if (shards !== undefined && shards.length <= maxCachedShards) this.#lists.set(list.cid, shards)
-    return shards && [list, ...await Promise.all(shards.map(pinOf))]
-  }
-
-  async #fetchList (cid: CID, options: AbortOptions): Promise<Uint8Array> {
-    const { connector, clock } = this.#components
-    if (this.monotonic() - this.#listFailedAt < 10 * listTimeout) throw new Error('another list has just failed')
-    return await within(clock, listTimeout, options, async (limited) => await connector.blockGet(cid, limited))
-      .catch((error: unknown) => {
-        this.#listFailedAt = this.monotonic()
-        throw error
-      })
-  }
-
   /** Finds retained copies, which may be too large to check in time, and other content that is not collected yet. */
   locate: NonNullable<ReconcilerHost['locate']> = async (pins, options) => {
-    const { holders, rpc, clock, log } = this.#components
+    const components = this.#components
+    const servers = components.holders.servers((peer) => components.holders.verifies(peer))
     const roots = pins.map(({ cid, max_depth: maxDepth }) => ({ cid: CID.parse(cid), maxDepth }))
-    const found = new Set<string>()
-    const ask = async (peer: PeerId): Promise<void> => {
-      await within(clock, responseTimeout, options, async (limited) => {
-        for await (const cid of rpc.stream(peer, 'PinTracker.Retained', [], limited)) {
-          if (roots.some((root) => root.cid.equals(cid))) found.add(cid.toString())
-        }
-      })
-      const states = await timedCall(this.#components, peer, 'IPFSConnector.HasContent', roots, options)
-      for (const [index, { cid }] of pins.entries()) if (states[index] === 'present') found.add(cid)
-    }
-    await Promise.all(
-      holders.servers((peer) => holders.verifies(peer)).map(async (peer) => {
-        await ask(peer).catch((error: unknown) => log.debug('failed to ask %s for content: %s', peer, errorText(error)))
-      })
+    const [copies, ...lists] = await Promise.all([
+      new HolderQueries(components, 'stored').copies(roots, () => servers, options),
+      ...servers.map(async (peer) => await retainedBy(components, peer, options).catch(() => []))
+    ])
+    const retained = new Set(lists.flat().map(String))
+    const found = [...copies].filter(([{ cid }, each]) =>
+      retained.has(cid.toString()) || each.some(({ state }) => state === 'present')
     )
-    return found
+    return new Set(found.map(([{ cid }]) => cid.toString()))
   }
 
   verify: NonNullable<ReconcilerHost['verify']> = async (cid, holders, options) => {
