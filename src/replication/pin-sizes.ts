@@ -63,7 +63,7 @@ export class PinSizes {
     }
     const stored = await sizes.stored(whole.map(({ cid }) => cid), options)
     for (const [at, pin] of whole.entries()) note(pin, stored[at]?.size)
-    if (!mayAsk) return 0
+    if (!mayAsk || whole.every((_, at) => stored[at] !== undefined)) return 0
     const started = this.#host.monotonic()
     const missing = new Map(whole.filter((_, at) => stored[at] === undefined).map((pin) => [pin.cid, pin]))
     const unmeasured = Array.from(missing, ([cid, pin]) => ({

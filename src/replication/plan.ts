@@ -65,6 +65,8 @@ interface Situation extends Demand, Policy {
 const maxRefusals = 2
 /** Lighter pins are not moved. All of them together make up less than 1% of the bytes. */
 const minWeight = 0.01
+/** A move chooses among this many peers at most, because each scan plans one for every pin. */
+const maxMoveTargets = 4
 
 /** Applies the first rule that matches. `replicas` has one entry per allocation. Undefined means nothing is due. */
 export function plan (
@@ -171,32 +173,50 @@ function replacedBy (situation: Situation, target: Site): string | undefined {
   return fullnessOf(site, -site.outgoing - weight / 2) > fullnessOf(target, weight * 0.501) ? site.id : undefined
 }
 
-/** Returns the peers to which a replica may move. A pin of known size must not take a peer far beyond its share. */
-function moveTargets ({ holders, layout, size, weight }: Situation): readonly Site[] {
-  if (size === undefined) return layout.underused
-  if (weight < minWeight) return []
-  const sites = holders.some((peer) => layout.overused.has(peer)) ? layout.targets : layout.underused
-  return sites.filter((site) => fullnessOf(site, weight / 2) < 1 || fullnessOf(site, weight) < 1.1)
+const hasRoom = ({ size }: Situation, site: Site): boolean =>
+  size === undefined || staysBelowLimit(site, site.arriving + size)
+
+/** Returns some peers to which a replica may move. A pin of known size must not take a peer far beyond its share. */
+function moveTargets (situation: Situation): readonly Site[] {
+  const { holders, layout, size, weight, wasRemoved, random } = situation
+  const sources = holders.flatMap((peer) => layout.sites.get(peer) ?? []).filter((site) =>
+    site.load - site.outgoing > site.share
+  )
+  if (sources.length === 0 || weight < minWeight) return []
+  const fullest = Math.max(...sources.map((site) => fullnessOf(site, -site.outgoing - weight / 2)))
+  const sites = size !== undefined && sources.some(isOverused) ? layout.targets : layout.underused
+  const start = sites.length > maxMoveTargets ? Math.floor(random() * sites.length) : 0
+  const found: Site[] = []
+  for (let at = 0; at < sites.length && found.length < maxMoveTargets; at++) {
+    const site = sites[(start + at) % sites.length]
+    if (site === undefined || fullnessOf(site, weight / 2) >= fullest || !hasRoom(situation, site)) continue
+    if (size !== undefined && fullnessOf(site, weight / 2) >= 1 && fullnessOf(site, weight) >= 1.1) continue
+    if (!holders.includes(site.id) && !wasRemoved(site.id) && replacedBy(situation, site) !== undefined) {
+      found.push(site)
+    }
+  }
+  return found
 }
 
 /** Returns false if rebalancing cannot change a pin whose replicas are all in order. It is much cheaper than `plan`. */
-export function isMovable ({ allocations, replication_factor_max: max }: PinJson, layout: Layout): boolean {
+export function isMovable ({ allocations, replication_factor_max: max }: PinJson, layout: Layout, weight = 1): boolean {
   const holders = allocations ?? []
-  return max >= 2 && layout.targets.length > 0
-    && (holders.length < max || layout.underused.length > 0 || holders.some((peer) => layout.overused.has(peer)))
+  if (max < 2 || layout.targets.length === 0) return false
+  if (holders.length < max) return true
+  return weight >= minWeight && (layout.underused.length > 0 || holders.some((peer) => layout.overused.has(peer)))
 }
 
 function balance (situation: Situation): Decision | undefined {
-  const { max, size, rebalance, replicas, holders, safe, layout } = situation
+  const { max, rebalance, replicas, holders, safe, layout } = situation
   if (!rebalance || max < 2) return undefined
   const isMove = holders.length >= max
   // A move ends with a removal, so it also waits until the holders have passed their audits.
   if (isMove ? safe.length < holders.length : replicas.some(({ confirmed, draining }) => !confirmed || draining)) {
     return undefined
   }
-  const candidates = newcomers(situation, isMove ? moveTargets(situation) : layout.targets)
-    .filter((site) => size === undefined || staysBelowLimit(site, site.arriving + size))
-    .filter((site) => !isMove || replacedBy(situation, site) !== undefined)
+  const candidates = isMove
+    ? moveTargets(situation)
+    : newcomers(situation, layout.targets).filter((site) => hasRoom(situation, site))
   if (candidates.length === 0) return undefined
   const [added] = placeBeside(situation, holders, candidates, 1)
   const target = candidates.find(({ id }) => id === added)

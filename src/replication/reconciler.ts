@@ -228,7 +228,7 @@ export class Reconciler {
       this.#findings = { ...this.#findings, scannedAt: this.#host.clock.now() }
       return
     }
-    const mayRebalance = (pin: PinJson): boolean => this.#rebalance && isMovable(pin, layout)
+    const mayRebalance = (pin: PinJson): boolean => this.#rebalance && isMovable(pin, layout, this.#sizes.weightOf(pin))
     const sizes = this.#sizes.scan(this.#rebalance && this.#idle?.inputs !== inputs, mayRebalance, options)
     const lost: PinJson[] = []
     let lostCount = 0

@@ -169,7 +169,7 @@ export function assemblePeer (
   return {
     context,
     acceptance,
-    adder: components.adder(adderComponents(context, pipeline, logger)),
+    adder: components.adder(adderComponents(context, pipeline, logger, replication?.space)),
     background,
     drains,
     editor,
@@ -267,7 +267,8 @@ function createContext (
 const adderComponents = (
   { self, rpc, connector, monitor, clock, options, consensus: { log } }: PeerContext,
   pipeline: PinPipeline,
-  logger: ComponentLogger
+  logger: ComponentLogger,
+  space: Replication['space'] | undefined
 ): PeerAdderComponents & Pick<AdderComponents, 'reserve'> => ({
   self,
   rpc,
@@ -278,7 +279,7 @@ const adderComponents = (
     return options.replicationFactorMin
   },
   allocate: pipeline.allocateNew.bind(pipeline),
-  reserve: pipeline.reserve.bind(pipeline),
+  reserve: space?.reserve.bind(space),
   pin: async (pin, options) => await pipeline.submit(pin, options),
   isPinned: async (cid, options) => await log.pinset.has(cid, options),
   expectNoPin: async (roots, peers) => {

@@ -4,7 +4,7 @@ import type { AllocationRequest } from '../../allocator/allocator.ts'
 import type { AbortOptions } from '../../component.ts'
 import { InsufficientAllocationsError, PinRefusedError } from '../../errors.ts'
 import type { Pin } from '../../pin/pin.ts'
-import { isAllocatedTo, isEverywhere } from '../../pin/pin.ts'
+import { isEverywhere } from '../../pin/pin.ts'
 import type { PeerContext } from '../components.ts'
 import type { Holders as HolderService } from '../holders/holders.ts'
 import { candidatesFor, exclusionOf, noSpace } from './candidates.ts'
@@ -58,18 +58,6 @@ export class PinAllocation {
     )
     const holds = await Promise.all(unmeasured.map(async (peer) => await replicas.mayHold(peer, cid, abort)))
     return { current: allocations, full: unmeasured.filter((_, index) => holds[index]) }
-  }
-
-  /**
-   * Adds the online holders of `existing` to the allocations of an upload, up to the maximum. The upload may have
-   * skipped them because this very content takes up their space.
-   */
-  withHolders (pin: Pin, existing: Pin | undefined): readonly PeerId[] {
-    const skipped =
-      existing?.allocations.filter((peer) =>
-        !isAllocatedTo(pin, peer) && this.isEligible(peer) && this.#peersWith('ping').has(peer.toString())
-      ) ?? []
-    return [...pin.allocations, ...skipped].slice(0, Math.max(pin.replicationFactorMax, pin.allocations.length))
   }
 
   /** Returns false for a peer that is draining, or that the local settings exclude. */

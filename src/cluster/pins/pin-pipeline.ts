@@ -2,7 +2,6 @@
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import type { AddedPinOptions } from '../../adder/adder.ts'
-import type { ChoosePeers } from '../../adder/components.ts'
 import { fit, type FitOf } from '../../allocator/allocator.ts'
 import type { AbortOptions, Logger } from '../../component.ts'
 import { errorText } from '../../component.ts'
@@ -32,7 +31,7 @@ import type { SpaceLedger } from './space-ledger.ts'
 interface Components
   extends AllocationComponents, Pick<PeerContext, 'self' | 'connector' | 'clock' | 'log' | 'isExternal'>
 {
-  /** Without a ledger, as in a browser tab, the metrics alone decide where an upload fits. */
+  /** Without a ledger, as in a browser tab, allocation ignores sizes. */
   readonly space?: (() => SpaceLedger | undefined) | undefined
 }
 
@@ -97,22 +96,6 @@ export class PinPipeline {
     }
   }
 
-  /** See `AdderComponents.reserve`. */
-  async reserve (
-    options: PinOptions,
-    size: number,
-    choose: ChoosePeers,
-    upload?: AbortSignal
-  ): Promise<readonly PeerId[]> {
-    const { space, monitor } = this.#components
-    const ledger = space?.()
-    if (ledger !== undefined) return await ledger.reserve(options, size, choose, upload)
-    const short = new Set(
-      monitor.latestValid('freespace').filter(({ weight }) => weight < size).map(({ peer }) => peer.toString())
-    )
-    return await choose((peer) => short.has(peer.toString()) ? fit.short : fit.free)
-  }
-
   async unpin (cid: CID, { unlessChanged, ...abort }: ChangeOptions = {}): Promise<Pin> {
     this.#refuseFollower()
     const { log } = this.#components.consensus
@@ -175,7 +158,7 @@ export class PinPipeline {
     const { consensus: { log }, clock } = this.#components
     const preset = prepared.type === 'meta-pin' || prepared.allocations.length > 0
     const allocations = preset
-      ? this.allocation.withHolders(prepared, existing)
+      ? this.#components.space?.()?.withHolders(prepared, existing, this.allocation) ?? prepared.allocations
       : await this.#choose(prepared, existing, abort)
     const pin: Pin = { ...prepared, allocations, timestamp: clock.now() }
     await log.put(pin, abort)
@@ -212,8 +195,10 @@ export class PinPipeline {
   }
 
   async #choose (pin: Pin, existing: Pin | undefined, abort: AbortOptions): Promise<readonly PeerId[]> {
-    const size = existing === undefined ? await this.#components.space?.()?.sizeOf(pin) : undefined
-    if (size !== undefined) return await this.reserve(pin, size, (fitOf) => this.allocateNew(pin, fitOf))
+    const sized = existing === undefined
+      ? await this.#components.space?.()?.reserveForPin(pin, (fitOf) => this.allocateNew(pin, fitOf))
+      : undefined
+    if (sized !== undefined) return sized
     try {
       return await this.allocation.choose(pin, existing, abort)
     } catch (error) {

@@ -11,8 +11,9 @@ import { errorText, monotonicTime } from '../../component.ts'
 import { dagSize } from '../../ipfs/dag/dag-size.ts'
 import { freeSpaceOf } from '../../ipfs/disk-space.ts'
 import type { RepoStat } from '../../ipfs/ipfs.ts'
-import { isEverywhere, type Pin, type PinOptions } from '../../pin/pin.ts'
+import { isAllocatedTo, isEverywhere, type Pin, type PinOptions } from '../../pin/pin.ts'
 import type { PeerContext } from '../components.ts'
+import type { PinAllocation } from './allocation.ts'
 import { exclusionOf } from './candidates.ts'
 
 interface Reservation {
@@ -43,8 +44,20 @@ export class SpaceLedger {
     this.#context = context
   }
 
-  /** Returns the declared size of a pin whose root is in the embedded store. With kubo, each pin would cost a request. */
-  async sizeOf (pin: Pin): Promise<number | undefined> {
+  /**
+   * Adds the online holders of `existing` to the allocations of an upload, up to the maximum. The upload may have
+   * skipped them because this very content takes up their space.
+   */
+  withHolders (pin: Pin, existing: Pin | undefined, allocation: Pick<PinAllocation, 'isEligible'>): readonly PeerId[] {
+    const skipped = existing?.allocations.filter((peer) =>
+      !isAllocatedTo(pin, peer) && allocation.isEligible(peer)
+      && this.#context.monitor.latestValid('ping').some((ping) => ping.peer.equals(peer))
+    ) ?? []
+    return [...pin.allocations, ...skipped].slice(0, Math.max(pin.replicationFactorMax, pin.allocations.length))
+  }
+
+  /** Calls `reserve` if the root block is in the embedded store. With kubo, each pin would cost a request. */
+  async reserveForPin (pin: Pin, choose: ChoosePeers): Promise<readonly PeerId[] | undefined> {
     const { connector, clock } = this.#context
     if (isEverywhere(pin) || pin.maxDepth >= 0 || connector.feed !== undefined) return undefined
     const root = await within(
@@ -54,7 +67,8 @@ export class SpaceLedger {
       async (limited) => await connector.blockGetLocal(pin.cid, limited)
     )
       .catch(() => undefined)
-    return root && dagSize(pin.cid, root)
+    const size = root && dagSize(pin.cid, root)
+    return size === undefined ? undefined : await this.reserve(pin, size, choose)
   }
 
   /** Calls `choose`, and reserves `size` bytes on the peers that it returns. `upload` aborts when the transfer ends. */

@@ -240,8 +240,11 @@ export class PeerHost implements ReconcilerHost {
     try {
       const id = peerIdFromText(peer)
       const stat = await timedCall(this.#components, id, 'IPFSConnector.RepoStat', {}, options)
-      // A storage budget makes the free space smaller than the repository allows.
-      const free = monitor.latestValid('freespace').find((metric) => metric.peer.equals(id))
+      // A storage budget makes the free space smaller than the repository allows. Without a budget, the metric
+      // is ignored, because its age would make the capacity, and so the share, vary with every transfer.
+      const { partial, verifies } = monitor.latestPing(id) ?? {}
+      const mayHaveBudget = partial === true || verifies !== true
+      const free = mayHaveBudget ? monitor.latestValid('freespace').find((metric) => metric.peer.equals(id)) : undefined
       const available = freeSpaceOf(stat)
       const budget = free === undefined ? Infinity : Number(stat.storageMax - available) + bytesOf(free)
       this.#spaces.set(peer, { capacity: Math.min(Number(stat.storageMax), budget), available: Number(available) })

@@ -8,10 +8,10 @@ import { seeded, TestCluster } from '../test-cluster.ts'
 const size = 10_000
 
 /** Starts peers whose stores fit these numbers of files. Each is in its own group, so that space is not weighed. */
-async function started (capacities: readonly number[], replicationRepair = true) {
+async function started (capacities: readonly number[]) {
   const cluster = new TestCluster()
   for (const [index, files] of capacities.entries()) {
-    cluster.create({ replicationRepair, storageMax: BigInt(files * size), tags: { group: String(index) } })
+    cluster.create({ replicationRepair: true, storageMax: BigInt(files * size), tags: { group: String(index) } })
   }
   await cluster.start()
   const { peer } = cluster.at(0)
@@ -33,8 +33,8 @@ async function started (capacities: readonly number[], replicationRepair = true)
   return { cluster, peer, add, indexes }
 }
 
-it.for([true, false])('skips peers that cannot fit an upload, unless it needs them (repair: %s)', async (repair) => {
-  const { add } = await started([9, 0.5, 9], repair)
+it('skips peers that cannot fit an upload, unless it needs them', async () => {
+  const { add } = await started([9, 0.5, 9])
   expect((await add(1, 1, 3)).sentTo).toEqual([0, 2])
   expect((await add(2, -1, -1)).sentTo).toEqual([0, 2])
   expect((await add(3, 3, 3)).sentTo).toEqual([0, 1, 2])

@@ -180,12 +180,14 @@ test.concurrent(
     )
     await replicated([...old, empty], contents, 3)
 
-    // Nothing collects garbage here, so every copy that was ever made is still on its disk.
+    // Former holders may have collected their copies. No other peer may have received one.
     const expectOnlyTheseMoves = async (): Promise<void> => {
       expect(await allocations(a)).toEqual(after)
       for (const content of contents) {
-        const expected = new Set([before, after].flatMap((all) => all.get(content.cid) ?? []))
-        for (const server of [...old, empty]) expect(await stores(server, content)).toBe(expected.has(server.id))
+        for (const server of [...old, empty]) {
+          const [held, holds] = [before, after].map((all) => all.get(content.cid)?.includes(server.id))
+          if (holds === true || held === false) expect(await stores(server, content)).toBe(holds)
+        }
       }
     }
     for (const [cid, holders] of after) {

@@ -3,7 +3,7 @@
  * one after another within a month, and as many join. Both kinds of sizes are uniform on a logarithmic scale.
  */
 import { Archive, type Disk } from './archive.ts'
-import { day, hour, minute } from './world.ts'
+import { day, hour } from './world.ts'
 
 export interface ArchiveOptions {
   readonly peers: number
@@ -29,7 +29,7 @@ export interface ArchiveResult {
 }
 
 const factor = 3
-const step = 30 * minute
+const step = hour
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((total, each) => total + each, 0)
 const between = ({ random }: Archive, least: number, most: number): number =>
@@ -93,7 +93,6 @@ export async function runArchive ({ peers, seed, rebalance }: ArchiveOptions): P
       lost += sum(Array.from(disk.copies, (cid) => archive.sizeOf(cid)))
     }
     join(archive)
-    await archive.step(minute)
     await run(archive, start + death * 30 * day / deaths)
   }
   await settle(archive)
