@@ -6,6 +6,7 @@ import { historyRoutes } from '../src/api/routes/history.ts'
 import { inventoryRoutes } from '../src/api/routes/inventory.ts'
 import { libp2pCrdt } from '../src/cluster/assembly/libp2p-crdt.ts'
 import { StopStack } from '../src/cluster/assembly/stop-stack.ts'
+import { tabUnpins } from '../src/cluster/editing/tab-unpins.ts'
 import { ipfsSources } from '../src/cluster/ipfs/ipfs-sources.ts'
 import { ClusterPeer, type Peer } from '../src/cluster/peer.ts'
 import { type AbortOptions, type ComponentLogger, errorText, systemClock } from '../src/component.ts'
@@ -196,7 +197,7 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
         void announce({ isLeaving: true })
       }
     })
-    for (const part of [peer, recorder, keepAddresses(state, transport, log), life, search]) {
+    for (const part of [peer, tabUnpins(peer.context), recorder, keepAddresses(state, transport, log), life, search]) {
       await stack.start(part, abort)
     }
 

@@ -4,6 +4,7 @@ import { schedulePinCheck } from '../../../src/ipfs/embedded/pin-check.ts'
 import type { Block } from '../../../src/ipfs/ipfs.ts'
 import type { PinEditing } from '../../../src/pin/editing.ts'
 import type { Pin } from '../../../src/pin/pin.ts'
+import { each } from '../../contract/ipfs-connector.ts'
 import { collect } from '../../contract/values.ts'
 import { FragileStore } from '../simulation/fragile-store.ts'
 import { ProcessState } from '../simulation/process-state.ts'
@@ -85,6 +86,22 @@ export class Actions {
       const end = this.#oracle.beginRemoval(file)
       await peer.unpin(file.root).then(async () => await peer.settled()).finally(end)
     })
+  }
+
+  erase (member: Member): void {
+    const file = this.#cluster.dice.of(this.#files)
+    this.#run(member, `remove and erase ${file.name}`, async ({ peer }) => {
+      const end = this.#oracle.beginRemoval(file)
+      await peer.unpin(file.root).then(async () => await collect(peer.pinErase?.([file.root]) ?? each([]))).finally(end)
+    })
+  }
+
+  dropOrphans (member: Member): void {
+    this.#run(
+      member,
+      'drop orphans',
+      async ({ peer }) => await collect(peer.orphanedPins?.({ drop: true }) ?? each([]))
+    )
   }
 
   /** A restored pin promises no content, so the oracle does not count on it. */

@@ -1,6 +1,7 @@
 /** Assembles a simulated peer with the real embedded store, content exchange, replication service and scrub. */
 import type { CID } from 'multiformats/cid'
 import { pinEditor } from '../../../src/cluster/editing/pin-editor.ts'
+import { tabUnpins } from '../../../src/cluster/editing/tab-unpins.ts'
 import { ClusterPeer } from '../../../src/cluster/peer.ts'
 import { Replication } from '../../../src/cluster/replication/replication.ts'
 import { Scrub } from '../../../src/cluster/tasks/scrub.ts'
@@ -27,6 +28,8 @@ export class EmbeddedIpfs implements SimIpfs {
   readonly records: Disk
   /** The settings for the next start. A budget of 0 means none. */
   readonly settings = { repair: true, budget: 0 }
+  /** Whether the next start resumes pending unpins as a tab does, without the pin editor. */
+  unpinsLikeTab = false
   /** Called when the peer unpins a CID from its store. */
   onUnpin: (cid: CID, isRemoved: boolean) => void = () => {}
   /** The number of running commands that delete removed content on request. */
@@ -73,7 +76,13 @@ export class EmbeddedIpfs implements SimIpfs {
     served.add({ get: async (cid) => await connector.blockGetLocal(cid) })
     this.#observe(connector)
     const peer = this.#peer = new ClusterPeer(
-      { ...components, connector, store, services: [...components.services ?? [], members], pinEditor: pinEditor() },
+      {
+        ...components,
+        connector,
+        store,
+        services: [...components.services ?? [], members],
+        pinEditor: this.unpinsLikeTab ? undefined : pinEditor()
+      },
       {
         ...options,
         replicationRepair: repair,
@@ -85,7 +94,8 @@ export class EmbeddedIpfs implements SimIpfs {
       statelessTracker
     )
     const ready = async (): Promise<void> => await peer.ready()
-    return { peer, services: [new Scrub({ ...peer.context, store, measures: newMeasures(), ready }, scrubInterval)] }
+    const scrub = new Scrub({ ...peer.context, store, measures: newMeasures(), ready }, scrubInterval)
+    return { peer, services: [scrub, ...this.unpinsLikeTab ? [tabUnpins(peer.context)] : []] }
   }
 
   #count<Bytes extends Uint8Array | undefined> (bytes: Bytes): Bytes {

@@ -103,3 +103,23 @@ it('lists orphans without former pins, and drops them to the bin only with a syn
     await expect(orphans(script, a, true)).rejects.toThrow('no history')
   })
 })
+
+it('completes the unpins that were pending when a tab closed, unless the pin is back', async () => {
+  const [removed, restored] = [await createFile(1, 'recursive'), await createFile(2, 'recursive')]
+  await scripted({ peers: 2 }, async (script, a, tab) => {
+    const pins = async (): Promise<readonly string[]> =>
+      (await script.run(collect(tab.ipfs.peer.context.connector.pins()))).map(({ cid }) => cid.toString())
+    await script.restart(tab, () => tab.ipfs.unpinsLikeTab = true)
+    for (const file of [removed, restored]) await script.add(a, file)
+    await script.wait(minute)
+    tab.ipfs.peer.context.tracker.untrack = () => {}
+    for (const { root } of [removed, restored]) await script.run(a.peer.unpin(root))
+    await script.wait(minute)
+    await script.add(a, restored)
+    await script.wait(minute)
+    expect(await pins()).toHaveLength(2)
+    await script.restart(tab, () => {})
+    await script.wait(minute)
+    expect(await pins()).toEqual([restored.root.toString()])
+  })
+})

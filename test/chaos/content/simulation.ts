@@ -43,7 +43,8 @@ export const features = [
   'corruption',
   'clock',
   'small-store',
-  'rotation'
+  'rotation',
+  'erase'
 ] as const
 export type Feature = typeof features[number]
 
@@ -58,6 +59,7 @@ function stepsOf (cluster: SimCluster<EmbeddedIpfs>, actions: Actions): Partial<
   return {
     set: [(member) => actions.set(member)],
     remove: [(member) => actions.remove(member), (member) => actions.restore(member)],
+    erase: [(member) => actions.erase(member), (member) => actions.dropOrphans(member)],
     gc: [gc, gc, (member) => actions.emptyBin(member)],
     'small-store': [(member) => actions.limit(member), (member) => actions.remove(member)],
     drain: [(member) => actions.drain(member)],
