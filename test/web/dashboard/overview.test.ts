@@ -140,7 +140,9 @@ describe('machines', () => {
 
   it('offer no retry for files that do not fit', () => {
     expect(tasksWith({ free: 1e9 }, { failed: 2, full: 2 }))
-      .toMatchObject([{ title: 'a has no room for 2 files', remedy: { kind: 'show-files' } }])
+      .toMatchObject([{ title: 'a lacks the space for 2 files', remedy: { kind: 'show-files' } }])
+    expect(tasksWith({ free: 1e9 }, { failed: 3, full: 2 })[1])
+      .toMatchObject({ title: 'a failed to store 1 file', remedy: { kind: 'retry' } })
   })
 
   it('include a removed peer that files depend on, and get one task per problem', () => {

@@ -46,7 +46,7 @@ function spaceTask (machine: Machine, problem: string): Task {
     ? ''
     : space.free === 0
     ? 'It has no free space. '
-    : `It has room for ${formatBytes(space.free)} more. `
+    : `It can store only ${formatBytes(space.free)} more. `
   const advice = `Raise its storage limit${isSelf ? '' : ' in its own dashboard'}, free disk space, or remove files.`
   const collect = ' Removed files take up space until you run “pinswarm ipfs gc --local” on it.'
   return {
@@ -57,20 +57,24 @@ function spaceTask (machine: Machine, problem: string): Task {
   }
 }
 
-function machineTask (machine: Machine): Task | undefined {
+function machineTasks (machine: Machine): readonly Task[] {
   const { name, state, holdings } = machine
-  if (state === 'offline') return offlineTask(machine)
+  if (state === 'offline') return [offlineTask(machine)]
   if (state === 'unresponsive') {
     const text = 'It is connected, but does not report its copies. Check its disk and its IPFS daemon.'
-    return { tone: 'bad', title: `${name} is not responding`, text, remedy: { kind: 'show-files', machine } }
+    return [{ tone: 'bad', title: `${name} is not responding`, text, remedy: { kind: 'show-files', machine } }]
   }
-  if (isFull(machine)) return spaceTask(machine, 'is full')
+  if (isFull(machine)) return [spaceTask(machine, 'is full')]
   const { failed = 0, full = 0 } = holdings ?? {}
   // A retry cannot help a file that does not fit. The peer retries by itself when it has more space.
-  if (full > 0) return spaceTask(machine, `has no room for ${plural(full, 'file')}`)
-  if (failed === 0) return isLow(machine) ? spaceTask(machine, 'is running out of space') : undefined
-  const title = `${name} failed to store ${plural(failed, 'file')}`
-  return { tone: 'busy', title, text: 'The page of each file shows the error.', remedy: { kind: 'retry' } }
+  const tasks = full > 0
+    ? [spaceTask(machine, `lacks the space for ${plural(full, 'file')}`)]
+    : isLow(machine)
+    ? [spaceTask(machine, 'is running out of space')]
+    : []
+  if (failed === full) return tasks
+  const title = `${name} failed to store ${plural(failed - full, 'file')}`
+  return [...tasks, { tone: 'busy', title, text: 'The page of each file shows the error.', remedy: { kind: 'retry' } }]
 }
 
 function* clusterTasks ({ machines, inventory, report }: TaskSources): Generator<Task> {
@@ -117,7 +121,7 @@ const alertRemedies: Partial<Record<ActiveAlert['name'], string>> = {
 /** Returns the tasks, the most urgent first. */
 export const tasksOf = (sources: TaskSources): readonly Task[] =>
   [
-    ...sources.machines.flatMap((machine) => machine.isTab ? [] : machineTask(machine) ?? []),
+    ...sources.machines.flatMap((machine) => machine.isTab ? [] : machineTasks(machine)),
     ...clusterTasks(sources),
     ...sources.alerts.flatMap(({ name, text: title }): readonly Task[] => {
       const text = alertRemedies[name] ?? 'To list all alerts, run “pinswarm health problems”.'
