@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { addFile, expectAccessible, expectInside, goTo, taskOf } from '../support/dashboard.ts'
-import { expect, idOf, test } from '../support/fixtures.ts'
+import { ctl, expect, idOf, test } from '../support/fixtures.ts'
 
 const fileOf = (name: string, bytes: number) => ({
   name,
@@ -18,7 +18,9 @@ test('a removed file moves to the bin, which an admin can empty', async ({ page,
   await addFile(page, fileOf('removed.bin', 3e6))
   await page.getByRole('button', { name: 'Unpin' }).click()
   const withBin = /2(\.0)? MB used 3(\.0)? MB in the bin 5(\.0)? MB free/
+  await expect.poll(async () => await ctl(node, 'settings', 'show')).toContain('3.0 MB in the bin')
   await goTo(page, 'Overview')
+  await page.reload()
   await expect(page.getByRole('list', { name: 'Machines' })).toContainText(withBin)
   await goTo(page, 'Settings')
   await expect(page.getByText(withBin)).toBeVisible()

@@ -95,6 +95,7 @@ it('reports an unreadable file by name and does not retry it', async () => {
   uploads.add(itemOf('gone.txt', gone), {})
   await expect.poll(() => uploads.all[0]?.state).toEqual({
     kind: 'failed',
+    canRetry: true,
     error: 'could not read gone.txt because it was changed or removed. Select it again'
   })
   expect(session.tries).toBe(1)

@@ -19,10 +19,12 @@ export function Bin ({ session, settings: { values, storage }, onChanged }: BinP
   const bytes = storage?.bin
   if (bytes === undefined) return null
   const name = values.peername || 'this peer'
+  // The size is measured in the background, so a bin of 0 bytes may already hold a recent removal.
+  const size = bytes === 0 ? '' : ` (about ${formatBytes(bytes)})`
   const empty = async (): Promise<void> => {
     const isConfirmed = await confirm({
       title: `Empty the bin of ${name}?`,
-      text: `This permanently deletes all removed content (about ${formatBytes(bytes)}) from ${name}. `
+      text: `This permanently deletes all removed content${size} from ${name}. `
         + 'Other machines keep their own bins. A removed file can then be restored only if one of them still has it.',
       action: 'Empty the bin',
       danger: true
@@ -42,7 +44,7 @@ export function Bin ({ session, settings: { values, storage }, onChanged }: BinP
           <a href={hrefWith(['pins'], { view: 'removed' })}>Removed files</a>{' '}
           stay in the bin for 30 days. If new files need the space, the oldest removals are deleted sooner.
         </p>
-        <Button icon="trash" busy={isBusy} disabled={bytes === 0} onClick={() => void empty()}>Empty the bin…</Button>
+        <Button icon="trash" busy={isBusy} onClick={() => void empty()}>Empty the bin…</Button>
       </div>
       {error !== undefined && <Failure what="Could not empty the bin" error={error} />}
     </div>
