@@ -3,7 +3,7 @@ import { freeSpaceOf } from '../disk-space.ts'
 import { StorageFullError } from '../errors.ts'
 import type { RepoStat } from '../ipfs.ts'
 
-const limitRemedy = 'Remove pins, or run `pinswarm settings set storage-limit SIZE` on that peer'
+const limitRemedy = 'Remove pins, or run `pinswarm settings set storage-limit=SIZE` on that peer'
 export const diskRemedy = 'Remove pins, or free space on its disk'
 
 export class LimitReachedError extends StorageFullError {

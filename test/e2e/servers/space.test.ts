@@ -75,7 +75,7 @@ it('does not fetch a pin for every peer that cannot fit, until its limit is rais
   const { a, b } = await createServers(test, { CLUSTER_PINRECOVERINTERVAL: '2s' }, { a: {}, b: {} })
   await a.start()
   await startServers(a, [b])
-  await ctl(b, 'settings', 'set', 'storage-limit', '10MB')
+  await ctl(b, 'settings', 'set', 'storage-limit=10MB')
   const { cid } = await add(a, 30 * MB, '--local')
   const refused = { status: 'pin_error', error: expect.stringContaining('pinswarm settings set') as unknown }
   for (let round = 0; round < 5; round++) {
@@ -83,7 +83,7 @@ it('does not fetch a pin for every peer that cannot fit, until its limit is rais
     expect(await usedOn(b)).toBeLessThan((round + 0.1) * MB)
     await add(a, MB, '--wait')
   }
-  await ctl(b, 'settings', 'set', 'storage-limit', '40MB')
+  await ctl(b, 'settings', 'set', 'storage-limit=40MB')
   await eventually(async () => expect(await statusOn(b, cid)).toMatchObject({ status: 'pinned' }))
 })
 
