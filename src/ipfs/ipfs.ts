@@ -111,8 +111,8 @@ export interface ClusterPins {
   readonly get: (cid: CID, options: AbortOptions) => Promise<Pin | undefined>
   /** Returns true if enough other peers have the content of the pin. */
   readonly isElsewhere: (pin: Pin, options: AbortOptions) => Promise<boolean>
-  /** Yields the pins that this peer should store. */
-  readonly assigned?: ((options: AbortOptions) => AsyncIterable<Pin>) | undefined
+  /** Yields the pins that this peer should store, and those whose holders are all offline. */
+  readonly needed?: ((options: AbortOptions) => AsyncIterable<Pin>) | undefined
 }
 
 export interface IpfsConnector extends Startable {

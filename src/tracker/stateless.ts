@@ -62,6 +62,8 @@ export interface StatelessTrackerComponents {
    * are not detected.
    */
   readonly transport?: Pick<Transport, 'connectedPeers' | 'onConnect'> | undefined
+  /** Returns the peers that are online with working storage. @default none */
+  readonly onlinePeers?: (() => readonly PeerId[]) | undefined
   /** Without this function, no copies are retained. */
   readonly reasonToRetain?: ReasonToRetain | undefined
   /**
@@ -168,7 +170,7 @@ class StatelessTracker implements PinTracker {
     components.connector.awaits?.(() => this.#awaited(), {
       get: async (cid, abort) => await components.pinset.get(cid, abort),
       isElsewhere: async (pin, abort) => await components.reasonToRetain?.(pin, abort, true) === undefined,
-      assigned: (abort) => this.#assigned(abort)
+      needed: (abort) => this.#needed(abort)
     })
     components.connector.onSpace?.((cids) => {
       // The periodic recovery tries again after a failure.
@@ -384,9 +386,11 @@ class StatelessTracker implements PinTracker {
     yield* this.#keeper.awaited?.() ?? []
   }
 
-  async *#assigned (options: AbortOptions): AsyncGenerator<Pin> {
+  async *#needed (options: AbortOptions): AsyncGenerator<Pin> {
+    const online = new Set(this.#components.onlinePeers?.().map(String))
     for await (const pin of this.#components.pinset.pins(options)) {
-      if (pin.type !== 'meta-pin' && this.#workers.keeps(pin)) yield pin
+      const isUnavailable = !isEverywhere(pin) && !pin.allocations.some((peer) => online.has(peer.toString()))
+      if (pin.type !== 'meta-pin' && (isUnavailable || this.#workers.keeps(pin))) yield pin
     }
   }
 

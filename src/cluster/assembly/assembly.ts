@@ -236,6 +236,10 @@ function createContext (
       store,
       clock,
       logger,
+      onlinePeers: () =>
+        monitor.latestValid('ping').map(({ peer }) => peer).filter((peer) =>
+          monitor.latestPing(peer)?.storageFailed !== true
+        ),
       reasonToRetain: async (pin, abort, isSpare) => await holders.reasonToRetain(pin, abort, isSpare)
     },
     { ...options.tracker, light: options.lightPeer }

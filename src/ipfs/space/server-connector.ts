@@ -45,6 +45,8 @@ export class ServerConnector extends BatchingConnector {
   readonly #fit: FitCheck
   readonly #spaceListeners: Array<(cids: readonly CID[]) => void> = []
   #lastFree = Infinity
+  /** True if the last pass kept a pin that has no record. */
+  #hasUnrecorded = false
 
   constructor (components: HeliaComponents, options: ServerStoreOptions = {}) {
     super(components, options)
@@ -59,7 +61,7 @@ export class ServerConnector extends BatchingConnector {
       prepare: async (abort) =>
         await withTimeout(clock, pruneTimeout, abort, (limited) => this.pending.prune(this.clusterPins, limited))
           .catch(() => {}),
-      hasProtections: () => this.#holds.size > 0 || [...this.#collection.uploads()].length > 0,
+      hasProtections: () => this.#hasUnrecorded || this.#holds.size > 0 || [...this.#collection.uploads()].length > 0,
       onStat: (stat) => this.#announceSpace(stat),
       clock,
       log: logger.forComponent('helia'),
@@ -151,7 +153,7 @@ export class ServerConnector extends BatchingConnector {
     this.#holds.set(cid, Math.max(this.#holds.get(cid) ?? 0, this.#bin.now + duration))
   }
 
-  /** Yields the held roots, and the pins that this peer has yet to complete, unless they cannot fit. */
+  /** Yields the held roots, and the needed pins that have no record, unless they cannot fit. */
   async *#inUse (options: AbortOptions): AsyncGenerator<Root> {
     for (const [cid, until] of this.#holds.entries()) {
       if (until > this.#bin.now) yield { cid, maxDepth: -1 }
@@ -159,8 +161,11 @@ export class ServerConnector extends BatchingConnector {
     }
     const recorded = new FingerprintSet()
     for await (const { cid, maxDepth } of this.#collection.records.all(options)) recorded.add(`${maxDepth}${cid}`)
-    for await (const pin of this.clusterPins?.assigned?.(options) ?? []) {
-      if (!recorded.has(`${pin.maxDepth}${pin.cid}`) && !this.#fit.isRefused(pin.cid)) yield pin
+    this.#hasUnrecorded = false
+    for await (const pin of this.clusterPins?.needed?.(options) ?? []) {
+      if (recorded.has(`${pin.maxDepth}${pin.cid}`) || this.#fit.isRefused(pin.cid)) continue
+      this.#hasUnrecorded = true
+      yield pin
     }
   }
 

@@ -30,7 +30,7 @@ export class EmbeddedIpfs implements SimIpfs {
   readonly settings = { repair: true, budget: 0 }
   /** Whether the next start resumes pending unpins as a tab does, without the pin editor. */
   unpinsLikeTab = false
-  /** Called when the peer unpins a CID from its store. */
+  /** Called when the peer unpins a CID from its store, or stops protecting an upload that others hold. */
   onUnpin: (cid: CID, isRemoved: boolean) => void = () => {}
   /** The number of running commands that delete removed content on request. */
   deletions = 0
@@ -114,6 +114,19 @@ export class EmbeddedIpfs implements SimIpfs {
       await unpin(cid, options)
       this.onUnpin(cid, options?.isRemoved === true)
     }
+    const awaits = connector.awaits.bind(connector)
+    connector.awaits = (roots, pins) =>
+      awaits(
+        roots,
+        pins && {
+          ...pins,
+          isElsewhere: async (pin, options) => {
+            const isElsewhere = await pins.isElsewhere(pin, options)
+            if (isElsewhere) this.onUnpin(pin.cid, false)
+            return isElsewhere
+          }
+        }
+      )
     connector.erase = async (...args) => await requested(erase(...args))
     connector.emptyBin = async (options) => await requested(emptyBin(options))
     connector.repoGc = async function* (options) {

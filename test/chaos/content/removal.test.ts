@@ -252,3 +252,17 @@ describe('shards that two uploads share', async () => {
     })
   })
 })
+
+it('does not collect a spare copy by itself while all holders are offline', async () => {
+  const file = await createFile(1, 'recursive')
+  await scripted({ repair: false }, async (script, a, b) => {
+    await script.add(a, file, factor(1, b), true)
+    await script.wait(5 * minute)
+    await script.run(b.stop())
+    await script.wait(30 * minute)
+    expect(hasCopy(a, file)).toBe(true)
+    await script.run(b.start())
+    await script.wait(30 * minute)
+    expect(hasCopy(a, file)).toBe(false)
+  })
+})

@@ -96,7 +96,7 @@ export class TestStore {
     ipfs.awaits(() => [], {
       get: async () => undefined,
       isElsewhere: async () => false,
-      assigned: () => each(this.assigned)
+      needed: () => each(this.assigned)
     })
     ipfs.onSpace((cids) => this.offered.push(...cids.map(String)))
     return ipfs
