@@ -383,7 +383,7 @@ export class Reconciler {
     for (const { peer, state } of removedBy(change, before)) {
       this.#sizes.count(old, peer, -1)
       statuses.forget(pin.cid, peer)
-      this.#removals.add(pin.cid, peer, state === 'failed')
+      this.#removals.add(pin.cid, peer, state === 'failed' && !outOfSpace)
       // Count the failure against the peer only now that others have the content, which proves that it was available.
       if (state === 'failed') downtime.failed(peer)
     }

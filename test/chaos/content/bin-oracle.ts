@@ -20,7 +20,7 @@ export function watchBin (member: Member, clock: Clock, violate: Violate): void 
     return block === undefined ? [] : [blockKey(cid), ...linksOf(cid, block.bytes).flatMap(keysOf)]
   }
   disk.onFull = () => fullAt = clock.now()
-  disk.onPowerLoss = () => removals = []
+  disk.onPowerLoss = ipfs.onDeleted = () => removals = []
   ipfs.onUnpin = (cid, isRemoved) => {
     onUnpin(cid, isRemoved)
     if (isRemoved) removals.push(keysOf(cid))

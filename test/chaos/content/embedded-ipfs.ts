@@ -34,6 +34,8 @@ export class EmbeddedIpfs implements SimIpfs {
   onUnpin: (cid: CID, isRemoved: boolean) => void = () => {}
   /** The number of running commands that delete removed content on request. */
   deletions = 0
+  /** Called when such a command ends. */
+  onDeleted: () => void = () => {}
   /** The bytes of content that this peer has fetched from others. */
   fetchedBytes = 0
   #peer: ClusterPeer | undefined
@@ -108,7 +110,10 @@ export class EmbeddedIpfs implements SimIpfs {
     const [erase, emptyBin] = [connector.erase.bind(connector), connector.emptyBin.bind(connector)]
     const requested = async <T>(work: Promise<T>): Promise<T> => {
       this.deletions++
-      return await work.finally(() => this.deletions--)
+      return await work.finally(() => {
+        this.deletions--
+        this.onDeleted()
+      })
     }
     connector.unpin = async (cid, options) => {
       await unpin(cid, options)

@@ -184,3 +184,17 @@ describe('a peer that its own list of trusted peers omits', () => {
     })
   })
 })
+
+it('repairs a pin on a peer that was too full for it earlier that day', async () => {
+  const file = await createFile(1, 'recursive')
+  await scripted({}, async (script, a, b, c) => {
+    b.ipfs.blocks.capacity = 500
+    await script.add(a, file, factor(2, a, b), true)
+    await script.wait(20 * minute)
+    expect((await a.peer.pinGet(file.root)).allocations.map(String).toSorted()).toEqual([a.id, c.id].map(String))
+    b.ipfs.blocks.capacity = 5000
+    await script.run(c.stop())
+    await script.wait(30 * minute)
+    expect(script.copies(file)).toBe(3)
+  })
+})
