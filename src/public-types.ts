@@ -3,7 +3,9 @@
  * `npm run api` fails if one is missing. Constants are exported only as types, for use with `typeof`.
  */
 export type { AddedPinOptions, AddEntries, Delivery } from './adder/adder.ts'
-export type { AdderComponents } from './adder/components.ts'
+export type { AdderComponents, ChoosePeers } from './adder/components.ts'
+export type { fit, FitOf } from './allocator/allocator.ts'
+export type { eraseOutcomes, remainingReasons } from './pin/editing.ts'
 export type { BalancedOptions } from './allocator/balanced.ts'
 export type { Auth, Caller as ApiCaller, Credentials, Login } from './api/auth/auth.ts'
 export type { Scope, scopes } from './api/auth/scopes.ts'
@@ -83,7 +85,7 @@ export type { PinQueueInformerOptions } from './informer/pin-queue.ts'
 export type { TagsInformerOptions } from './informer/tags.ts'
 export type { FetchOptions } from './ipfs/block-exchange.ts'
 export type { FileMetadata } from './ipfs/dag/unixfs-node.ts'
-export type { BlockStorage, DamageHandler } from './ipfs/embedded/block-storage.ts'
+export type { BlockStart, BlockStorage, DamageHandler } from './ipfs/embedded/block-storage.ts'
 export type { HeliaComponents, HeliaOptions } from './ipfs/embedded/helia.ts'
 export type { IncompletePinListener, IncompletePinSource } from './ipfs/embedded/pin-check.ts'
 export type { ContentNetwork, MemberBlocks, NetworkFetchOptions } from './ipfs/embedded/remote-blocks.ts'
@@ -91,10 +93,12 @@ export type {
   Block,
   BlockPutOptions,
   ClusterPins,
+  ErasedContent,
   GcOptions,
   PinProgressOptions,
   RepoGcKey,
-  ResolveOptions
+  ResolveOptions,
+  UnpinOptions
 } from './ipfs/ipfs.ts'
 export type { FreeAt } from './ipfs/kubo/disk.ts'
 export type { KuboPost, KuboPostAll, KuboReply, KuboRequest, KuboResponse } from './ipfs/kubo/http.ts'

@@ -78,7 +78,7 @@ export interface PinEditor extends PinEditing, Startable {
   unpinned: (pin: Pin) => void
   /** Checks whether the local IPFS node stores each of the DAGs, pinned or not. */
   hasContent: (roots: readonly DagRoot[], options: AbortOptions) => Promise<readonly ContentState[]>
-  /** Further RPC methods that the editor serves. */
+  /** Further RPC methods that the editor serves. @internal */
   readonly handlers?: RpcHandlers | undefined
 }
 export type PinEditorFactory = (components: PinEditorComponents) => PinEditor
