@@ -380,7 +380,7 @@ export class Reconciler {
     const max = pin.replication_factor_max
     this.#onWrite?.(rule, pin.cid)
     this.#view.total += weight * (Math.min(allocations.length, max) - Math.min(before.length, max))
-    for (const { peer, state } of removedBy(change, before)) {
+    for (const { peer, state, outOfSpace } of removedBy(change, before)) {
       this.#sizes.count(old, peer, -1)
       statuses.forget(pin.cid, peer)
       this.#removals.add(pin.cid, peer, state === 'failed' && !outOfSpace)
