@@ -198,3 +198,17 @@ it('repairs a pin on a peer that was too full for it earlier that day', async ()
     expect(script.copies(file)).toBe(3)
   })
 })
+
+it('allocates a pin by the size that its root block in the embedded store declares', async () => {
+  const file = await createFile(1, 'recursive')
+  await scripted({}, async (script, a, b, c) => {
+    b.ipfs.blocks.capacity = 500
+    await script.add(a, file, factor(1, a))
+    await script.run(a.peer.unpin(file.root))
+    await script.wait(minute)
+    const { allocations } = await script.run(
+      a.peer.pin(file.root, { replicationFactorMin: 1, replicationFactorMax: 3 })
+    )
+    expect(allocations.map(String).toSorted()).toEqual([a.id, c.id].map(String))
+  })
+})

@@ -62,15 +62,6 @@ it('allocates each shard by its own size', async () => {
   expect((await add(1, 1, 3, { shard: true, chunker: 'size-1000' })).sentTo).toEqual([1, 2])
 })
 
-it('pins by the size that a local root block declares', async () => {
-  const { peer, add, indexes } = await started([9, 0.5, 9])
-  const { cid } = await add(1, 1, 1, { local: true, noPin: true })
-  expect(indexes((await peer.pin(cid, { replicationFactorMin: 1, replicationFactorMax: 3 })).allocations)).toEqual([
-    0,
-    2
-  ])
-})
-
 it('keeps the copies of content that is added again to peers that it has filled', async () => {
   const { cluster, peer, add, indexes } = await started([1.25, 1.25, 0.875, 0.875, 0.875])
   const { cid } = await add(1, 1, 2)
