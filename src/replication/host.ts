@@ -5,7 +5,7 @@
 import type { AbortOptions, Clock } from '../component.ts'
 import type { PinJson } from '../pin/pin-json.ts'
 import type { TrackerStatus } from '../pin/status.ts'
-import type { FileSizes } from './inventory/file-sizes.ts'
+import type { FileSizes } from './file-sizes.ts'
 
 /** One live version of a pin. */
 export interface PinElement {

@@ -73,7 +73,7 @@ import {
   encodeSyncResponse
 } from '../../src/replica/bulk/frames.ts'
 import { decodeElement, encodeElement } from '../../src/replica/store/elements.ts'
-import { measurementOf } from '../../src/replication/inventory/file-sizes.ts'
+import { measurementOf } from '../../src/replication/file-sizes.ts'
 import { pinReplicationFromJson, replicationFromJson } from '../../src/replication/report-json.ts'
 import { readReport } from '../../src/rpc/gc-report.ts'
 import { methodSchemas } from '../../src/rpc/method-schemas.ts'

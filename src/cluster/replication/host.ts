@@ -8,6 +8,7 @@ import { freeSpaceOf } from '../../ipfs/disk-space.ts'
 import type { Metric } from '../../monitor/metric.ts'
 import type { PinJson } from '../../pin/pin-json.ts'
 import { isSynchronized } from '../../records/progress.ts'
+import { FileSizes } from '../../replication/file-sizes.ts'
 import type {
   PeerFacts,
   PeerPresence,
@@ -16,7 +17,6 @@ import type {
   StatusRequests,
   StatusResponse
 } from '../../replication/host.ts'
-import { FileSizes } from '../../replication/inventory/file-sizes.ts'
 import { activeAmong } from '../../replication/reconciler.ts'
 import { responseTimeout } from '../../rpc/rpc.ts'
 import { timedCall } from '../../rpc/timed-call.ts'

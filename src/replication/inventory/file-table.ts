@@ -2,10 +2,10 @@
 import type { AbortOptions } from '../../component.ts'
 import { type PinJson, timeOfPinJson } from '../../pin/pin-json.ts'
 import { type Assessment, assessShards } from '../assessment.ts'
+import type { FileSizes, Measurement, Unmeasured } from '../file-sizes.ts'
 import { isLiveRoot, needsReplicas, propagationTime } from '../scanner.ts'
 import type { Timing } from '../timing.ts'
 import { CopySurvey, type SurveyHost } from './copy-survey.ts'
-import type { FileSizes, Measurement, Unmeasured } from './file-sizes.ts'
 import type { InventoryFile } from './report.ts'
 import { type AssessedFile, type Totals, totalsOf } from './totals.ts'
 

@@ -1,12 +1,10 @@
 /** The inventory: the size and the reachable copies of every file, with totals. These types are also its JSON form. */
 import type { FileState, MissingReason } from '../assessment.ts'
+import type { FileKind } from '../file-sizes.ts'
 import type { ReplicationCaveat } from '../report.ts'
 
 export { type FileState, fileStates, type MissingReason, missingReasons } from '../assessment.ts'
-
-/** `data` is any DAG that is not UnixFS. A `part` is a shard or a cluster DAG, and is left out of all totals. */
-export const fileKinds = ['file', 'folder', 'data', 'part'] as const
-export type FileKind = typeof fileKinds[number]
+export { type FileKind, fileKinds } from '../file-sizes.ts'
 
 /** A sharded file has the state and the copies of its worst shard. */
 export interface InventoryFile {

@@ -1,6 +1,6 @@
 /** Adds up files for the cluster and for each peer. */
 import type { Assessment } from '../assessment.ts'
-import type { Measurement } from './file-sizes.ts'
+import type { Measurement } from '../file-sizes.ts'
 import { fileStates, type Inventory, type InventoryPeer } from './report.ts'
 
 interface Total {

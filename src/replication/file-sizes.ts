@@ -1,14 +1,17 @@
 /** Learns the kind and size of content from its root block, on a peer that holds it, and stores the result. */
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
-import { forEachConcurrently } from '../../async/concurrently.ts'
-import type { AbortOptions } from '../../component.ts'
-import { dagSize } from '../../ipfs/dag/dag-size.ts'
-import { unixFsNode } from '../../ipfs/dag/unixfs-node.ts'
-import { prefixRange, type Store } from '../../store/store.ts'
-import type { InventoryFile } from './report.ts'
+import { forEachConcurrently } from '../async/concurrently.ts'
+import type { AbortOptions } from '../component.ts'
+import { dagSize } from '../ipfs/dag/dag-size.ts'
+import { unixFsNode } from '../ipfs/dag/unixfs-node.ts'
+import { prefixRange, type Store } from '../store/store.ts'
 
-export type Measurement = Pick<InventoryFile, 'kind' | 'size'>
+/** `data` is any DAG that is not UnixFS. A `part` is a shard or a cluster DAG, and is left out of all totals. */
+export const fileKinds = ['file', 'folder', 'data', 'part'] as const
+export type FileKind = typeof fileKinds[number]
+
+export type Measurement = { readonly kind: FileKind | null, readonly size: number | null }
 
 export interface SizesHost {
   readonly store: Store
