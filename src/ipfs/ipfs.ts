@@ -150,6 +150,8 @@ export interface IpfsConnector extends Startable {
       options?: AbortOptions
     ) => Promise<readonly ErasedContent[]>)
     | undefined
+  /** Keeps removed content out of automatic collections until its pin is back. A store without a bin omits this. */
+  keepForRestore?: ((root: Pick<Pin, 'cid' | 'maxDepth'>, options: AbortOptions) => Promise<void>) | undefined
   /** Deletes garbage and the content of all removed pins. A store without a bin omits this method. */
   emptyBin?: ((options?: AbortOptions) => Promise<void>) | undefined
   /**

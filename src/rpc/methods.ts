@@ -18,7 +18,10 @@ export interface RepoGcRequest {
   readonly force?: boolean | undefined
 }
 /** A DAG, down to `maxDepth` links from its root. -1 means all of it. */
-export type DagRoot = Pick<Pin, 'cid' | 'maxDepth'>
+export type DagRoot = Pick<Pin, 'cid' | 'maxDepth'> & {
+  /** In `HasContent`: the DAG is about to be pinned again, so its holder should keep it. */
+  readonly isRestored?: boolean | undefined
+}
 /** A block to store in IPFS. `cumulativeSize` is the value computed by the adder. */
 export interface NodeWithMeta extends Block {
   readonly cumulativeSize: bigint

@@ -71,7 +71,7 @@ class RestoreRequest {
   constructor (components: Components, options: RestoreOptions) {
     this.#components = components
     this.#options = options
-    this.#queries = new HolderQueries(components, 'stored')
+    this.#queries = new HolderQueries(components, options.dryRun === true ? 'stored' : 'restorable')
   }
 
   async run (targets: ReadonlyArray<CID | RemovedPin>): Promise<readonly RestoreResult[]> {

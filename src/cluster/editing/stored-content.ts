@@ -14,6 +14,7 @@ import type { PeerContext } from '../components.ts'
 const concurrency = 8
 
 async function isStored (connector: IpfsConnector, root: DagRoot, abort: AbortOptions): Promise<boolean> {
+  if (root.isRestored === true) await connector.keepForRestore?.(root, abort)
   return await connector.isWhole?.({ ...pinWith(root.cid), ...root }, { ...abort, onBytes: () => {} })
     ?? await checkDag(root, hashingReader(connector), abort) === undefined
 }

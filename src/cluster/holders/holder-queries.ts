@@ -14,8 +14,11 @@ import { requestStatuses } from './status-requests.ts'
 
 type Components = Pick<PeerContext, 'monitor' | 'rpc' | 'clock' | 'log'>
 
-/** `pinned` asks for the status of a pin. `stored` asks whether all blocks exist, pinned or not. */
-type Question = 'pinned' | 'stored'
+/**
+ * `pinned` asks for the status of a pin. `stored` asks whether all blocks exist, pinned or not. `restorable` also asks
+ * the peer to keep them until the pin is back.
+ */
+type Question = 'pinned' | 'stored' | 'restorable'
 
 export interface Copy {
   readonly peer: PeerId
@@ -91,8 +94,10 @@ export class HolderQueries {
 
   async #states (peer: PeerId, roots: readonly DagRoot[], options: AbortOptions): Promise<readonly string[]> {
     const components = this.#components
-    if (this.#question === 'stored') {
-      return await timedCall(components, peer, 'IPFSConnector.HasContent', roots, options)
+    if (this.#question !== 'pinned') {
+      const isRestored = this.#question === 'restorable' || undefined
+      const asked = roots.map((root) => ({ ...root, isRestored }))
+      return await timedCall(components, peer, 'IPFSConnector.HasContent', asked, options)
     }
     const states: ContentState[] = []
     await within(components.clock, responseTimeout, options, async (limited) => {

@@ -9,6 +9,7 @@ import { freeSpaceOf } from '../disk-space.ts'
 import { type Root, visitStored } from '../embedded/gc.ts'
 import type { HeliaComponents, HeliaOptions } from '../embedded/helia.ts'
 import { BatchingConnector } from '../embedded/single-block-pins.ts'
+import { StorageFullError } from '../errors.ts'
 import type {
   Block,
   BlockPutOptions,
@@ -32,9 +33,10 @@ export interface ServerStoreOptions extends HeliaOptions {
 }
 
 /** How long removed content is kept after a restore has found it, in ms. Its pin arrives within that time. */
-export const restoreHold = 120_000
+const restoreHold = 120_000
 /** How long a pass waits for other peers to confirm uploads, in ms. */
 const pruneTimeout = 5000
+const holdRemedy = '. Uploads without a pin also take up space for a day, or until `pinswarm ipfs gc`'
 
 export class ServerConnector extends BatchingConnector {
   readonly #bin: Bin
@@ -139,14 +141,12 @@ export class ServerConnector extends BatchingConnector {
     super.expectNoPin(root)
   }
 
-  /** A check of content that has no pin precedes its restore, so the content is kept for a while. */
-  override async isWhole (...[pin, options]: Parameters<BatchingConnector['isWhole']>): Promise<boolean> {
+  async keepForRestore (root: Root, options: AbortOptions): Promise<void> {
     const { storage, guard } = this.#collection
-    if (!await this.pinner.isRecorded(pin.cid) && await storage.has(pin.cid)) {
-      this.#hold(pin.cid, restoreHold)
-      await visitStored(storage, pin, (cid) => guard.visited(blockKey(cid)), options)
-    }
-    return await super.isWhole(pin, options)
+    if (!await storage.has(root.cid)) return
+    this.#hold(root.cid, restoreHold)
+    // A running collection has already read the holds.
+    await visitStored(storage, root, (cid) => guard.visited(blockKey(cid)), options)
   }
 
   #hold (cid: CID, duration: number): void {
@@ -170,7 +170,12 @@ export class ServerConnector extends BatchingConnector {
   }
 
   protected override async put (block: Block): Promise<void> {
-    await this.#collector.write(block.bytes.length, async () => await super.put(block))
+    await this.#collector.write(block.bytes.length, async () => await super.put(block)).catch((error: unknown) => {
+      if (error instanceof StorageFullError && this.#holds.size > 0 && !error.message.endsWith(holdRemedy)) {
+        error.message += holdRemedy
+      }
+      throw error
+    })
   }
 
   /** The write has already waited for a collection. */

@@ -10,21 +10,19 @@ const collectionTime = 60_000
 
 /** No run lasts a day, so the high-water mark alone never justifies a deletion. */
 export function watchBin (member: Member, clock: Clock, violate: Violate): void {
-  const { name, ipfs, ipfs: { onUnpin, blocks: disk, blocks: { onLoss } } } = member
+  const { name, ipfs, ipfs: { blocks: disk, blocks: { onLoss } } } = member
   /** The keys of the stored blocks of each removed pin. */
   let removals: Array<readonly string[]> = []
   let fullAt = -Infinity
 
-  const keysOf = (cid: CID): readonly string[] => {
+  const keysOf = (cid: CID, depth: number): readonly string[] => {
     const block = disk.isIntact(blockKey(cid)) ? disk.snapshot().get(blockKey(cid)) : undefined
-    return block === undefined ? [] : [blockKey(cid), ...linksOf(cid, block.bytes).flatMap(keysOf)]
+    if (block === undefined) return []
+    return [blockKey(cid), ...depth === 0 ? [] : linksOf(cid, block.bytes).flatMap((link) => keysOf(link, depth - 1))]
   }
   disk.onFull = () => fullAt = clock.now()
   disk.onPowerLoss = ipfs.onDeleted = () => removals = []
-  ipfs.onUnpin = (cid, isRemoved) => {
-    onUnpin(cid, isRemoved)
-    if (isRemoved) removals.push(keysOf(cid))
-  }
+  ipfs.onRemoved = (cid, maxDepth) => removals.push(keysOf(cid, maxDepth))
   disk.onLoss = (key, cause) => {
     onLoss(key, cause)
     const intact = removals.filter((keys) => !keys.includes(key))

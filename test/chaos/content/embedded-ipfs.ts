@@ -8,6 +8,7 @@ import { Scrub } from '../../../src/cluster/tasks/scrub.ts'
 import { type Clock, silentLogger } from '../../../src/component.ts'
 import { ContentExchange } from '../../../src/exchange/content.ts'
 import { ServedBlocks } from '../../../src/exchange/served-blocks.ts'
+import { PinRecords } from '../../../src/ipfs/embedded/pin-records.ts'
 import { ServerConnector } from '../../../src/ipfs/space/server-connector.ts'
 import { newMeasures } from '../../../src/observations/measures.ts'
 import { shareWithin } from '../../../src/tracker/share/share-keeper.ts'
@@ -31,7 +32,9 @@ export class EmbeddedIpfs implements SimIpfs {
   /** Whether the next start resumes pending unpins as a tab does, without the pin editor. */
   unpinsLikeTab = false
   /** Called when the peer unpins a CID from its store, or stops protecting an upload that others hold. */
-  onUnpin: (cid: CID, isRemoved: boolean) => void = () => {}
+  onUnpin: (cid: CID) => void = () => {}
+  /** Called when the store unpins a complete pin that has left the pinset. */
+  onRemoved: (cid: CID, maxDepth: number) => void = () => {}
   /** The number of running commands that delete removed content on request. */
   deletions = 0
   /** Called when such a command ends. */
@@ -62,11 +65,12 @@ export class EmbeddedIpfs implements SimIpfs {
     const shared = { clock, logger: silentLogger }
     const served = new ServedBlocks()
     const members = new ContentExchange({ ...shared, transport, blocks: served })
+    const records = new FragileStore(this.records, life)
     const connector = new ServerConnector(
       {
         ...shared,
         storage: this.blocks.open(life),
-        store: new FragileStore(this.records, life),
+        store: records,
         network: silentNetwork,
         members: {
           fetch: async (...args) => this.#count(await members.fetch(...args)),
@@ -76,7 +80,7 @@ export class EmbeddedIpfs implements SimIpfs {
       { gcInterval: scrubInterval }
     )
     served.add({ get: async (cid) => await connector.blockGetLocal(cid) })
-    this.#observe(connector)
+    this.#observe(connector, new PinRecords(records))
     const peer = this.#peer = new ClusterPeer(
       {
         ...components,
@@ -105,7 +109,7 @@ export class EmbeddedIpfs implements SimIpfs {
     return bytes
   }
 
-  #observe (connector: ServerConnector): void {
+  #observe (connector: ServerConnector, records: PinRecords): void {
     const [unpin, repoGc] = [connector.unpin.bind(connector), connector.repoGc.bind(connector)]
     const [erase, emptyBin] = [connector.erase.bind(connector), connector.emptyBin.bind(connector)]
     const requested = async <T>(work: Promise<T>): Promise<T> => {
@@ -116,8 +120,10 @@ export class EmbeddedIpfs implements SimIpfs {
       })
     }
     connector.unpin = async (cid, options) => {
+      const { maxDepth } = await records.get(cid)
       await unpin(cid, options)
-      this.onUnpin(cid, options?.isRemoved === true)
+      this.onUnpin(cid)
+      if (options?.isRemoved === true && maxDepth !== undefined) this.onRemoved(cid, maxDepth)
     }
     const awaits = connector.awaits.bind(connector)
     connector.awaits = (roots, pins) =>
@@ -127,7 +133,7 @@ export class EmbeddedIpfs implements SimIpfs {
           ...pins,
           isElsewhere: async (pin, options) => {
             const isElsewhere = await pins.isElsewhere(pin, options)
-            if (isElsewhere) this.onUnpin(pin.cid, false)
+            if (isElsewhere) this.onUnpin(pin.cid)
             return isElsewhere
           }
         }

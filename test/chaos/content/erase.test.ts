@@ -1,11 +1,11 @@
-import { expect, it } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import { addFormerPins } from '../../../src/cluster/former-pins.ts'
 import { pinWith } from '../../../src/pin/pin.ts'
 import { removedNames } from '../../cluster/editing/editing-cluster.ts'
 import { each } from '../../contract/ipfs-connector.ts'
 import { collect } from '../../contract/values.ts'
 import { FragileStore } from '../simulation/fragile-store.ts'
-import type { Member } from './actions.ts'
+import { editorOf, type Member } from './actions.ts'
 import { createFile, type SimFile } from './files.ts'
 import { factor, hasCopy, minute, type Script, scripted } from './scripted.ts'
 
@@ -121,5 +121,17 @@ it('completes the unpins that were pending when a tab closed, unless the pin is 
     await script.restart(tab, () => {})
     await script.wait(minute)
     expect(await pins()).toEqual([restored.root.toString()])
+  })
+})
+
+it.each([true, false])('holds removed content for a restore, but not for a dry run (%s)', async (dryRun) => {
+  const file = await createFile(1, 'recursive')
+  await scripted({ peers: 2 }, async (script, a, b) => {
+    await script.add(a, file)
+    await script.run(a.peer.unpin(file.root))
+    await script.wait(minute)
+    const keep = b.ipfs.peer.context.connector.keepForRestore = vi.fn<() => Promise<void>>()
+    await script.run(collect(editorOf(a.peer).pinRestore([file.root], { dryRun })))
+    expect(keep.mock.calls.length > 0).toBe(!dryRun)
   })
 })

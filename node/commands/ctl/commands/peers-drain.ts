@@ -62,7 +62,7 @@ function explainMissingRoute (error: unknown): never {
 export const peersDrain = command({
   usage: '<peer ID>',
   description:
-    `Moves all pins of a peer to other peers, and allocates no new pins to it. A pin leaves the peer only after enough other holders have checked that they have all of its blocks, and one of them has hashed them. Draining requires repair: see "ipfs-cluster-service replication enable". The drain continues without this command, and lasts until it is cancelled or the peer is removed.
+    `Moves all pins of a peer to other peers, and allocates no new pins to it. A pin leaves the peer only after enough other holders have checked that they have all of its blocks, and one of them has hashed them. Draining requires repair: see "ipfs-cluster-service replication enable". The drain continues without this command, and lasts until it is cancelled or the peer is removed. By default, no pin leaves the peer in the first 15 minutes after the reconciler has started.
 
 A drain is complete when no pin is allocated to the peer, and another server has hashed each of its pins with factor -1 and each of its retained copies. With --wait, the exit code is 0 only if the drain is complete.`,
   examples: [
