@@ -2,7 +2,7 @@
 import type { CID } from 'multiformats/cid'
 import { forEachConcurrently } from '../../async/concurrently.ts'
 import { FingerprintSet } from '../../collections/fingerprint-set.ts'
-import type { AbortOptions } from '../../component.ts'
+import { type AbortOptions, errorText } from '../../component.ts'
 import { blockKey } from '../block.ts'
 import type { Sweep } from '../embedded/gc-guard.ts'
 import { type GcComponents, mark, type Root, visitStored } from '../embedded/gc.ts'
@@ -34,6 +34,8 @@ export interface Outcome {
   readonly freed: number
   /** The number of removed pins that lost content. */
   readonly evicted: number
+  /** Set if a block could not be deleted. */
+  readonly failure: Error | undefined
 }
 
 /** A removal, with the bytes that no pin and no later removal shares. */
@@ -72,6 +74,12 @@ export async function collect (
 ): Promise<Outcome> {
   const { storage, bin } = components
   return await withSweep(components, options, async (sweep, keep) => {
+    let failure: Error | undefined
+    /** A block that cannot be deleted, such as one in the database of a full disk, must not keep the others. */
+    const skip = (cause: unknown): false => {
+      failure ??= new Error(`failed to delete a block: ${errorText(cause)}`, { cause })
+      return false
+    }
     /** Returns the bytes of the blocks that are neither kept nor spared. With a goal, deletes them. */
     const sweepAll = async (spared?: FingerprintSet): Promise<number> => {
       let total = 0
@@ -80,8 +88,7 @@ export async function collect (
         const key = blockKey(cid)
         if (sweep.has(key) || spared?.has(key) === true) return
         const size = await storedSize(storage, cid)
-        // A block that cannot be deleted, such as one in the database of a full disk, must not keep the others.
-        if (goal === undefined || await sweep.remove(key, () => storage.delete(cid)).catch(() => false)) total += size
+        if (goal === undefined || await sweep.remove(key, () => storage.delete(cid)).catch(skip)) total += size
       })
       return total
     }
@@ -98,7 +105,7 @@ export async function collect (
     }
     // A record that a full disk leaves behind protects nothing.
     await bin.forget(since).catch(() => {})
-    return { garbage: goal === undefined ? garbage : 0, bin: bytesOf(removals.slice(evicted)), freed, evicted }
+    return { garbage: goal === undefined ? garbage : 0, bin: bytesOf(removals.slice(evicted)), freed, evicted, failure }
   })
 }
 

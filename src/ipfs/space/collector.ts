@@ -23,7 +23,7 @@ export interface CollectorComponents extends CollectionComponents {
 }
 
 /** The fraction of the capacity above which the store collects in the background. */
-export const highWaterMark = 0.9
+const highWaterMark = 0.9
 /** The fraction of the capacity that a waiting write may free, so that a long upload causes few collections. */
 export const writeSlack = 0.05
 /** The most disk space that is kept free of reclaimable blocks, because the databases cannot wait for a collection. */
@@ -57,7 +57,7 @@ export class Collector {
   #isExhausted = false
   /** Counts the passes that freed space. */
   #successes = 0
-  #reclaiming: Promise<void> | undefined
+  #reclaiming: Promise<boolean> | undefined
   #reserving: Promise<void> | undefined
   /** The bytes that may be written before the free disk space is checked again. */
   #unchecked = 0
@@ -153,16 +153,16 @@ export class Collector {
         return await write()
       } catch (error) {
         if (!isStorageFull(error)) throw error
-        await (this.#reclaiming ??= this.#reclaim(bytes, successes).finally(() => this.#reclaiming = undefined))
       }
+      this.#reclaiming ??= this.#reclaim(bytes, successes).finally(() => this.#reclaiming = undefined)
       // The limit may have been raised meanwhile.
-      if (successes === this.#successes) return await write()
+      if (!await this.#reclaiming) return await write()
     }
   }
 
-  /** Frees space for a failed write, unless a pass has done so since that write began. */
-  async #reclaim (bytes: number, successes: number): Promise<void> {
-    const attempt = async (): Promise<boolean> =>
+  /** Frees space for a failed write, unless a pass has done so since it began. Returns false if none could. */
+  async #reclaim (bytes: number, successes: number): Promise<boolean> {
+    const failsToFree = async (): Promise<boolean> =>
       await this.#mutex.run(async () => {
         const { endedAt, duration } = this.#last
         const isPointless = this.#isExhausted && !this.#isStale && this.#now - endedAt < removalWait + 10 * duration
@@ -174,9 +174,11 @@ export class Collector {
         await this.#pass(goal).catch(() => {})
         return this.#isExhausted = successes === this.#successes
       })
-    if (!await attempt()) return
-    if (!this.#isStale) await this.#removal.sleep(removalWait, this.#components.stopped)
-    await attempt()
+    if (await failsToFree()) {
+      if (!this.#isStale) await this.#removal.sleep(removalWait, this.#components.stopped)
+      await failsToFree()
+    }
+    return successes !== this.#successes
   }
 
   async #keepDiskReserve (): Promise<void> {
@@ -238,11 +240,12 @@ export class Collector {
     this.#isStale = this.#isExhausted = false
     this.#delay = delays.idle
     try {
-      const { garbage, bin, freed, evicted } = await collect(this.#components, goal, options)
+      const { garbage, bin, freed, evicted, failure } = await collect(this.#components, goal, options)
       if (freed > 0) {
         this.#successes++
         log.info('freed %d bytes of unpinned content. Removed pins that left the bin early: %d', freed, evicted)
       }
+      if (failure !== undefined) throw failure
       this.#last = { ...this.#last, garbage, bin, size: await storage.size(), error: '' }
     } catch (cause) {
       const error = errorText(cause)

@@ -1,6 +1,6 @@
 import * as dagPb from '@ipld/dag-pb'
 import fc from 'fast-check'
-import { expect, it } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import { day } from '../../../src/ipfs/space/bin.ts'
 import { isPbLeaf } from '../../../src/ipfs/space/block-info.ts'
 import { collect } from '../../contract/values.ts'
@@ -141,6 +141,15 @@ it('empties the bin on request, while ipfs gc also deletes uploads without a pin
   await store.remove(b)
   await collect(store.ipfs.repoGc())
   expect(await store.storage.size()).toBe(0n)
+})
+
+it('reports a block that it cannot delete from the bin, and deletes the others', async () => {
+  const store = await TestStore.open(10 * size)
+  await store.add(a)
+  await store.remove(a)
+  vi.spyOn(store.storage, 'delete').mockRejectedValueOnce(new Error('EPERM'))
+  await expect(store.ipfs.emptyBin()).rejects.toThrow('failed to delete a block: EPERM')
+  expect(await collect(store.storage.all())).toHaveLength(1)
 })
 
 it('erases only the chosen removals, and reports the blocks that other content uses', async () => {
