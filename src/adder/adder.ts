@@ -61,8 +61,8 @@ export interface AddOptions extends AbortOptions {
    */
   readonly beforePins?: ((cids: readonly CID[]) => void) | undefined
   /**
-   * The expected size of the content in bytes. Peers with that much free space are preferred. It is not stored in the
-   * pin, and a wrong value does not fail the add operation.
+   * The expected size of the content in bytes. Peers with that much free space are preferred. A store whose capacity
+   * is smaller frees no space for the upload. The size is not stored in the pin.
    * @default unknown
    */
   readonly size?: number | undefined

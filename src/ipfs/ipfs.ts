@@ -54,6 +54,8 @@ export interface Block {
   readonly bytes: Uint8Array
   /** True if this process computed the CID from the bytes. This flag is never sent to other peers. @internal */
   readonly isVerified?: boolean | undefined
+  /** On the first block of an upload, the size in bytes that its sender expects. @internal */
+  readonly uploadSize?: number | undefined
 }
 
 export interface PinProgressOptions extends AbortOptions {

@@ -127,7 +127,8 @@ export const nodeWithMeta: Schema<Omit<NodeWithMeta, 'isVerified'>> = struct<Omi
   {
     bytes: ['d', bytes],
     cid: ['c', cid],
-    cumulativeSize: ['s', uint64]
+    cumulativeSize: ['s', uint64],
+    uploadSize: ['pu', optional(int)]
   }
 )
 

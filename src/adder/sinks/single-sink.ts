@@ -44,7 +44,7 @@ export class SingleSink implements BlockSink {
     const { streamer, allocations } = await this.#opening
     this.#allocations = allocations
     this.#streamer = streamer
-    await streamer.put(block, size)
+    await streamer.put({ ...block, uploadSize: Math.ceil(this.#options.size ?? 0) || undefined }, size)
   }
 
   async finish (roots: readonly CID[]): Promise<void> {

@@ -46,6 +46,8 @@ export class ServerConnector extends BatchingConnector {
   readonly #collector: Collector
   readonly #fit: FitCheck
   readonly #spaceListeners: Array<(cids: readonly CID[]) => void> = []
+  /** The bytes of the blocks of uploads that are larger than the whole store. */
+  readonly #oversized = new WeakSet<Uint8Array>()
   #lastFree = Infinity
   /** True if the last pass kept a pin that has no record. */
   #hasUnrecorded = false
@@ -170,6 +172,7 @@ export class ServerConnector extends BatchingConnector {
   }
 
   protected override async put (block: Block): Promise<void> {
+    if (this.#oversized.has(block.bytes)) return await super.put(block)
     await this.#collector.write(block.bytes.length, async () => await super.put(block)).catch((error: unknown) => {
       if (error instanceof StorageFullError && this.#holds.size > 0 && !error.message.endsWith(holdRemedy)) {
         error.message += holdRemedy
@@ -183,10 +186,21 @@ export class ServerConnector extends BatchingConnector {
 
   override async *blockPutStream (blocks: AsyncIterable<Block>, options?: BlockPutOptions): AsyncGenerator<CID> {
     try {
-      yield* super.blockPutStream(blocks, options)
+      yield* super.blockPutStream(this.#markOversized(blocks), options)
     } catch (error) {
       this.#collector.released()
       throw error
+    }
+  }
+
+  /** Such an upload fits only if its blocks repeat. It may use the unused space, but must not empty the bin. */
+  async *#markOversized (blocks: AsyncIterable<Block>): AsyncGenerator<Block> {
+    let isOversized = false
+    for await (const block of blocks) {
+      const { uploadSize = 0, bytes } = block
+      if (uploadSize > bytes.length) isOversized = uploadSize > (await this.#collector.stat()).storageMax
+      if (isOversized) this.#oversized.add(bytes)
+      yield block
     }
   }
 

@@ -6,7 +6,7 @@ import { each } from '../../contract/ipfs-connector.ts'
 import { collect } from '../../contract/values.ts'
 import { FragileStore } from '../simulation/fragile-store.ts'
 import { editorOf, type Member } from './actions.ts'
-import { createFile, type SimFile } from './files.ts'
+import { addArguments, createFile, type SimFile, uniqueFile } from './files.ts'
 import { factor, hasCopy, minute, type Script, scripted } from './scripted.ts'
 
 /** Returns the outcome, followed by the reason of each peer on which the content may remain. */
@@ -133,5 +133,22 @@ it.each([true, false])('holds removed content for a restore, but not for a dry r
     const keep = b.ipfs.peer.context.connector.keepForRestore = vi.fn<() => Promise<void>>()
     await script.run(collect(editorOf(a.peer).pinRestore([file.root], { dryRun })))
     expect(keep.mock.calls.length > 0).toBe(!dryRun)
+  })
+})
+
+it('keeps the bins when an upload is larger than every store', async () => {
+  const [file, large] = [await createFile(1, 'recursive'), await uniqueFile('large', 20)]
+  await scripted({ peers: 2 }, async (script, a, b) => {
+    for (const { ipfs } of [a, b]) ipfs.blocks.capacity = 3000
+    await script.add(a, file)
+    await script.wait(minute)
+    await script.run(a.peer.unpin(file.root))
+    await script.wait(minute)
+    const [entries, options] = addArguments(large)
+    await expect(script.run(collect(a.peer.add(entries, { ...options, size: large.bytes.length })))).rejects.toThrow(
+      'store is full'
+    )
+    await script.wait(minute)
+    expect(script.copies(file)).toBe(2)
   })
 })

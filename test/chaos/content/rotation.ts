@@ -44,7 +44,7 @@ export class Rotation {
   async #rotate (round: number): Promise<void> {
     const { dice, clock } = this.#cluster
     const [member, file] = [dice.of(this.#holders), await uniqueFile(`backup ${round}`, dice.between(2, 14))]
-    while (sizeOf([...this.#pinned, file]) > room) {
+    while (sizeOf([...this.#pinned, file]) > room || dice.chance(0.4)) {
       await clock.advance(1000)
       for (const old of this.#pinned.splice(dice.below(this.#pinned.length), 1)) {
         this.#cluster.note(`${member.name}: remove ${old.name}`)
