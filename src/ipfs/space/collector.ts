@@ -79,6 +79,11 @@ export class Collector {
     return this.#last.endedAt + Math.min(this.#delay * this.#last.duration, 7 * day)
   }
 
+  /** The reason why the last collection failed, or an empty string. */
+  get failure (): string {
+    return this.#last.error
+  }
+
   /** May be called again after the store was reopened. */
   start (): void {
     this.#last.endedAt = this.#now

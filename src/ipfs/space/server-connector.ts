@@ -36,7 +36,7 @@ export interface ServerStoreOptions extends HeliaOptions {
 const restoreHold = 120_000
 /** How long a pass waits for other peers to confirm uploads, in ms. */
 const pruneTimeout = 5000
-const holdRemedy = '. Uploads without a pin also take up space for a day, or until `pinswarm ipfs gc`'
+const holdRemedy = 'uploads without a pin take up space for a day, or until `pinswarm ipfs gc`'
 
 export class ServerConnector extends BatchingConnector {
   readonly #bin: Bin
@@ -174,9 +174,9 @@ export class ServerConnector extends BatchingConnector {
   protected override async put (block: Block): Promise<void> {
     if (this.#oversized.has(block.bytes)) return await super.put(block)
     await this.#collector.write(block.bytes.length, async () => await super.put(block)).catch((error: unknown) => {
-      if (error instanceof StorageFullError && this.#holds.size > 0 && !error.message.endsWith(holdRemedy)) {
-        error.message += holdRemedy
-      }
+      const cause = this.#collector.failure || (this.#holds.size > 0 ? holdRemedy : '')
+      // The writes of one batch share their error.
+      if (error instanceof StorageFullError && !error.message.endsWith(cause)) error.message += `. Note: ${cause}`
       throw error
     })
   }

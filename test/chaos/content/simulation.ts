@@ -143,8 +143,15 @@ export async function simulateContent (seed: number, chosen?: readonly Feature[]
       await health.expectQuiet()
       // Whatever is unpinned by mistake is lost at the next collection.
       cluster.note('collect garbage on each peer')
-      for (const { peer } of actions.members) await cluster.complete('garbage collection', peer.repoGc({ local: true }))
-      if (used.includes('rotation')) await new Rotation(cluster, actions, violate).run()
+      const errors: string[] = []
+      for (const { peer } of actions.members) {
+        const reports = peer.repoGc({ local: true })
+        await cluster.complete('garbage collection', reports)
+        errors.push(...[...(await reports).values()].map(({ error }) => error))
+      }
+      // A store deletes nothing while the faults have destroyed every copy of a pinned block with links.
+      const isBlocked = errors.some((error) => error.includes('is unreadable'))
+      if (used.includes('rotation') && !isBlocked) await new Rotation(cluster, actions, violate).run()
     } catch (error) {
       cluster.fail(error instanceof Error ? error.stack ?? error.message : String(error))
     } finally {
