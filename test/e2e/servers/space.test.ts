@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, it, type TestContext } from 'vitest'
+import { run } from '../../processes.ts'
 import { mountSmall } from '../../small-file-system.ts'
 import { createServers, eventually, peersWith, request, type Server, startServers } from '../support/servers.ts'
 
@@ -75,7 +76,11 @@ it('does not fetch a pin for every peer that cannot fit, until its limit is rais
   const { a, b } = await createServers(test, { CLUSTER_PINRECOVERINTERVAL: '2s' }, { a: {}, b: {} })
   await a.start()
   await startServers(a, [b])
-  await ctl(b, 'settings', 'set', 'storage-limit=10MB')
+  const setLimit = async (size: string): Promise<void> =>
+    expect(await run('pinswarm', ['settings', 'set', `storage-limit=${size}`], { env: b.env })).toMatchObject({
+      code: 0
+    })
+  await setLimit('10MB')
   const { cid } = await add(a, 30 * MB, '--local')
   const refused = { status: 'pin_error', error: expect.stringContaining('pinswarm settings set') as unknown }
   for (let round = 0; round < 5; round++) {
@@ -83,7 +88,7 @@ it('does not fetch a pin for every peer that cannot fit, until its limit is rais
     expect(await usedOn(b)).toBeLessThan((round + 0.1) * MB)
     await add(a, MB, '--wait')
   }
-  await ctl(b, 'settings', 'set', 'storage-limit=40MB')
+  await setLimit('40MB')
   await eventually(async () => expect(await statusOn(b, cid)).toMatchObject({ status: 'pinned' }))
 })
 
