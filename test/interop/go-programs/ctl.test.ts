@@ -167,8 +167,8 @@ describe.skipIf(!present)(
           const args = ['--host', servers[server], ...encoding, ...line.split(' ')]
           // Sort the output of `peers ls`, because peers are listed in the order in which they respond.
           const both = async (): Promise<readonly string[]> =>
-            [await goRun(args), await pinswarmRun(args)].map((each) =>
-              line === 'peers ls' ? JSON.stringify(each).split('\\n').toSorted().join('\\n') : JSON.stringify(each)
+            [await goRun(args), await pinswarmRun(args)].map(([code, stdout, stderr]) =>
+              JSON.stringify([code, line === 'peers ls' ? stdout.split('\n').toSorted() : stdout, stderr])
             )
           let [goOutput, pinswarmOutput] = await both()
           // Retries once, because the peer's state may have changed between the two runs.
