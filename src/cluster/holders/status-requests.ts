@@ -83,7 +83,19 @@ export function statusRequests ({ rpc, monitor, consensus, clock, log }: Compone
           await rpc.call(peer, 'IPFSConnector.RepoStat', {}, limited)
         }
         const infos = rpc.stream(peer, 'PinTracker.StatusAll', [filter | (withSkipped ? bits.remote : 0)], limited)
-        for await (const info of infos) if (matchesFilter(info.status, filter) || isSkipped(info)) yield info
+        // Go lists direct pins, such as a list of shards, as lost. Its status of a single CID is correct.
+        const isGo = monitor.latestPing(peer)?.instance === undefined
+        const doubtful: CID[] = []
+        for await (const info of infos) {
+          const isDoubtful = isGo && info.status === 'unexpectedly_unpinned'
+            && (await consensus.log.pinset.get(info.cid, limited))?.maxDepth === 0
+          if (isDoubtful) doubtful.push(info.cid)
+          else if (matchesFilter(info.status, filter) || isSkipped(info)) yield info
+        }
+        if (doubtful.length === 0) return
+        for await (const info of requestStatuses({ rpc, monitor }, peer, doubtful, limited)) {
+          if (matchesFilter(info.status, filter)) yield info
+        }
       }),
     statuses: async (id, texts, options) =>
       await collect(
