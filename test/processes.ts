@@ -41,7 +41,7 @@ export interface Output {
 
 /** Runs one of the project's programs to completion. */
 export async function run (
-  name: 'ipfs-cluster-service' | 'ipfs-cluster-ctl' | 'ipfs-cluster-follow',
+  name: 'ipfs-cluster-service' | 'ipfs-cluster-ctl' | 'ipfs-cluster-follow' | 'pinswarm',
   args: readonly string[],
   options: { readonly env?: NodeJS.ProcessEnv, readonly stdin?: Buffer, readonly cwd?: string } = {}
 ): Promise<Output> {
