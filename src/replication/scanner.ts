@@ -75,6 +75,8 @@ export class Scanner {
   #lastSlot: number | undefined
   /** The Unix time in ms at which the last scan began. */
   #lastScan: number | undefined
+  /** The latest timestamp among the pins that were checked because they may have arrived late. */
+  #newest = ''
 
   constructor (host: ScanHost, view: ClusterView, timing: Timing) {
     this.#host = host
@@ -130,8 +132,17 @@ export class Scanner {
     let total = 0
     // A holder that has not received a pin does not list it as missing, so new pins are checked individually.
     const recent = formatGoTime((this.#lastScan ?? now - this.#timing.scan) - propagationTime)
-    let recentLeft = checkBatch
-    const isRecent = ({ timestamp }: PinJson): boolean => timestamp >= recent && recentLeft-- > 0
+    // So are pins of the last day that reach this peer late, for example after a restart.
+    const lastDay = formatGoTime(now - this.#timing.day)
+    let newest = this.#newest > lastDay ? this.#newest : lastDay
+    const scanned = newest
+    let [recentLeft, lateLeft] = [checkBatch, checkBatch]
+    const isRecent = ({ timestamp }: PinJson): boolean => {
+      if (timestamp >= recent) return recentLeft-- > 0
+      if (timestamp <= scanned) return false
+      if (timestamp > newest) newest = timestamp
+      return lateLeft-- > 0
+    }
     const roots: PinJson[] = []
     this.#lastScan = now
     for await (const chunk of this.#host.pins(options)) {
@@ -153,6 +164,8 @@ export class Scanner {
       await this.#check(requests, unchecked, assess, options)
       unchecked = []
     }
+    // A peer that has just started does not know all holders yet, and must ask again.
+    if ((view.connectedFor ?? 0) >= this.#timing.scan) this.#newest = newest
     if (requests !== undefined) await this.#check(requests, unchecked, assess, options)
     const floors = new Map<string, number>()
     for (const root of roots) {

@@ -212,3 +212,16 @@ it('allocates a pin by the size that its root block in the embedded store declar
     expect(allocations.map(String).toSorted()).toEqual([a.id, c.id].map(String))
   })
 })
+
+it('replaces a holder that never received a pin, after the reporting server restarts', async () => {
+  const file = await createFile(1, 'recursive')
+  await scripted({}, async (script, a, b, c) => {
+    await script.run(a.stop())
+    c.disk.full = true
+    await script.add(b, file, factor(2, b, c), true)
+    await script.wait(5 * minute)
+    await script.run(a.start())
+    await script.wait(5 * minute)
+    expect(script.copies(file)).toBe(2)
+  })
+})
