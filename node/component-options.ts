@@ -5,7 +5,7 @@ import type { Config } from '../src/config/config.ts'
 import { isSynced } from '../src/config/sections/datastore.ts'
 import type { CrdtConsensusOptions } from '../src/consensus/crdt/crdt-consensus.ts'
 import { type InformerFactory, informers } from '../src/informer/index.ts'
-import { shareWithin } from '../src/tracker/share/share-keeper.ts'
+import { keepWithin } from '../src/tracker/budget/budget-keeper.ts'
 import type { BootstrapOptions } from '../src/transport/dial/bootstrap.ts'
 import type { Libp2pTransportOptions } from '../src/transport/libp2p/libp2p.ts'
 import { version } from '../src/version.ts'
@@ -84,5 +84,5 @@ export const peerOptions = (
   informerTriggerInterval: ipfs.kind === 'ipfshttp'
     ? ipfs.ipfshttp.informerTriggerInterval
     : ipfs.helia.informerTriggerInterval,
-  tracker: { ...stateless, share: maxStorage === 0 ? undefined : shareWithin(maxStorage) }
+  tracker: { ...stateless, share: maxStorage === 0 ? undefined : keepWithin(maxStorage) }
 })

@@ -1,5 +1,5 @@
 /**
- * The `pinswarm/node` entry point: a ready-made full peer, and the building blocks for custom ones.
+ * The `pinswarm/node` entry point: a ready-made server, and the building blocks for custom ones.
  *
  * @module pinswarm/node
  */

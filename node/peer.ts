@@ -1,4 +1,4 @@
-/** The ready-made full peer, which runs a cluster peer from a configuration folder. */
+/** The ready-made server, which runs a cluster peer from a configuration folder. */
 import type { Helia } from '@helia/interface'
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
@@ -77,7 +77,7 @@ export interface NodePeerOptions {
 /** Options for `add`. Omitted options use the cluster's defaults. */
 export type NodeAddOptions = Omit<AddOptions, 'pin'> & { readonly pin?: Partial<PinOptions> | undefined }
 
-/** A full peer running in Node.js. */
+/** A server running in Node.js. */
 export interface NodePeer extends Startable {
   readonly peerId: PeerId
   readonly name: string
@@ -191,7 +191,7 @@ async function loadPeer (options: NodePeerOptions): Promise<NodePeer> {
     ? { config: options.config, identity: options.identity }
     : await loadFolder(folder, environment, log)
   const config = options.config ?? loaded.config
-  return new FullPeer({
+  return new ServerPeer({
     options,
     folder,
     logger,
@@ -212,7 +212,7 @@ async function* iterate<T> (items: Iterable<T> | AsyncIterable<T>): AsyncGenerat
   yield* items
 }
 
-class FullPeer implements NodePeer {
+class ServerPeer implements NodePeer {
   readonly #components: Omit<Components, 'config'>
   readonly #log: Logger
   #config: Config

@@ -5,8 +5,8 @@
  */
 import type { Added } from '../adder/adder.ts'
 import type { RemoveOptions } from '../cluster/cluster.ts'
+import type { DrainStatus } from '../cluster/durability/drain-status.ts'
 import type { VerifyOptions, VerifyStep } from '../cluster/ipfs/verify.ts'
-import type { DrainStatus } from '../cluster/replication/drain-status.ts'
 import type {
   ConnectGraph,
   Lacking,
@@ -67,7 +67,7 @@ export type { AddCallOptions, ClientOptions, ScopeOptions } from './client/json-
 export type { ContentOptions, DirectoryEntry, RemoteNode } from './client/content.ts'
 export type { AddRequest, EventsRequest, InviteRequest, SelectionRequest } from './client/query.ts'
 export type { Identifier, PinRequest } from '../pin/pin.ts'
-export type { BlockedPin, DrainStatus, Verification } from '../cluster/replication/drain-status.ts'
+export type { BlockedPin, DrainStatus, Verification } from '../cluster/durability/drain-status.ts'
 export type {
   FileKind,
   FileState,

@@ -179,7 +179,7 @@ export interface PeerOptions {
   readonly disableRepinning?: boolean | undefined
   /** Replaces lost replicas on other peers. @default the opposite of `disableRepinning` */
   readonly replicationRepair?: boolean | undefined
-  /** Moves replicas to peers that hold less than their share. Requires `replicationRepair`. @default false */
+  /** Moves replicas to peers that hold less than their quota. Requires `replicationRepair`. @default false */
   readonly replicationRebalance?: boolean | undefined
   /** How long a pin may stay under-replicated before a Node.js peer raises an alert. @default 3_600_000 */
   readonly replicationGracePeriod?: number | undefined
@@ -206,7 +206,7 @@ export interface PeerOptions {
   /**
    * If set, this peer is a light peer, which runs in a browser tab and which other peers do not rely on. If
    * `keepEverywhere` is true, the tab also stores content that is pinned everywhere, as long as it has space. If
-   * omitted, this peer is a full peer.
+   * omitted, this peer is a server.
    */
   readonly lightPeer?: Pick<LightOptions, 'keepEverywhere' | 'pace' | 'room'> | undefined
   readonly tracker?: Omit<StatelessTrackerOptions, 'light'> | undefined

@@ -1,7 +1,7 @@
 import { statelessTracker } from '../tracker/stateless.ts'
 import type { PeerComponents, PeerOptions } from './components.ts'
+import { Replication } from './durability/replication.ts'
 import { ClusterPeer, type Peer } from './peer.ts'
-import { Replication } from './replication/replication.ts'
 
 /** Creates a peer without starting it. The peer starts and stops the given components. */
 export const createPeer = (components: PeerComponents, options: PeerOptions): Peer =>

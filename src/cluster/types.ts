@@ -10,8 +10,8 @@ export interface Member {
   /** The peer name, or an empty string if it is unknown. */
   readonly name: string
   /**
-   * `server` is a full peer, and `tab` is a browser tab. A tab can close at any moment, so its copies are not durable.
-   * Only pinswarm peers report themselves as tabs.
+   * `server` is a peer with durable storage, and `tab` is a browser tab. A tab can close at any moment, so its copies
+   * are not durable. Only pinswarm peers report themselves as tabs.
    */
   readonly kind: 'server' | 'tab'
   /** The hashed ID of the peer's machine, if the peer announces one. */

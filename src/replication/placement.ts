@@ -1,4 +1,4 @@
-/** Computes each peer's share of the replicas, and selects peers for new replicas. Pure. */
+/** Computes each peer's quota of the replicas, and selects peers for new replicas. Pure. */
 import type { PeerFacts } from './host.ts'
 
 /** A peer with what the reconciler has observed about it. */
@@ -21,7 +21,7 @@ export interface ObservedPeer extends PeerFacts {
 
 export interface Site extends ObservedPeer {
   /** The load that it would have in a balanced cluster. */
-  readonly share: number
+  readonly quota: number
   /** Its weight in the random draw. */
   readonly weight: number
 }
@@ -32,33 +32,33 @@ export interface Layout {
   readonly eligible: readonly Site[]
   /** The eligible peers that may also receive a replica for rebalancing. */
   readonly targets: readonly Site[]
-  /** The targets that are below 90% of their share. */
+  /** The targets that are below 90% of their quota. */
   readonly underused: readonly Site[]
-  /** The IDs of the peers that are above 110% of their share. */
+  /** The IDs of the peers that are above 110% of their quota. */
   readonly overused: ReadonlySet<string>
 }
 
 /** The maximum number of unfinished transfers to one peer. */
 export const maxTransfers = 100
 
-export const isUnderused = ({ load, share }: Site): boolean => load < 0.9 * share
+export const isUnderused = ({ load, quota }: Site): boolean => load < 0.9 * quota
 
 const spaceOf = ({ used, free }: PeerFacts): number => used + free
 
 /** Returns true if a peer is less than 90% full after it has received `size` more bytes. */
 export const staysBelowLimit = (site: Site, size: number): boolean => site.used + size < 0.9 * spaceOf(site)
 
-export const isOverused = ({ load, outgoing, share }: Site): boolean => share > 0 && load - outgoing > 1.1 * share
+export const isOverused = ({ load, outgoing, quota }: Site): boolean => quota > 0 && load - outgoing > 1.1 * quota
 
 const takesPart = (peer: ObservedPeer): boolean =>
   peer.allocatable && !peer.light && !peer.leaving && (peer.trusted || peer.admitted !== false)
 
 /**
  * Divides `replicas` among the peers. That number must exclude replicas beyond a pin's maximum. Otherwise each move
- * would shift the shares, and the trim that follows it could remove the replica that was just added.
+ * would shift the quotas, and the trim that follows it could remove the replica that was just added.
  */
 export function layoutOf (peers: readonly ObservedPeer[], replicas: number): Layout {
-  // A peer that is briefly offline keeps its share, so that a reboot moves nothing.
+  // A peer that is briefly offline keeps its quota, so that a reboot moves nothing.
   const sharing = peers.filter(takesPart)
   const median = sharing.map(spaceOf).sort((a, b) => a - b)[(sharing.length - 1) >> 1] ?? 0
   // An untrusted peer could attract every replica by overstating its space.
@@ -66,7 +66,7 @@ export function layoutOf (peers: readonly ObservedPeer[], replicas: number): Lay
   const space = sharing.reduce((sum, peer) => sum + capped(peer, spaceOf(peer)), 0)
   const sites = peers.map((peer): Site => ({
     ...peer,
-    share: takesPart(peer) && space > 0 ? replicas * capped(peer, spaceOf(peer)) / space : 0,
+    quota: takesPart(peer) && space > 0 ? replicas * capped(peer, spaceOf(peer)) / space : 0,
     weight: capped(peer, peer.free)
   }))
   const eligible = sites.filter((site) => takesPart(site) && site.responsive && site.free > 0)

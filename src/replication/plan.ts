@@ -107,11 +107,11 @@ function placeBeside (
 }
 
 /**
- * Returns the load of a peer, changed by `change`, relative to its share. Moves and trims compare peers with half of the
- * pin on each. Every move then lowers the sum of load² / share, so that moves cannot form a cycle.
+ * Returns the load of a peer, changed by `change`, relative to its quota. Moves and trims compare peers with half of
+ * the pin on each. Every move then lowers the sum of load² / quota, so that moves cannot form a cycle.
  */
 const fullnessOf = (site: Site | undefined, change: number): number =>
-  site === undefined ? 1 : site.share === 0 ? Infinity : (site.load + change) / site.share
+  site === undefined ? 1 : site.quota === 0 ? Infinity : (site.load + change) / site.quota
 
 /**
  * Returns the holder to trim first: the most overloaded one, preferring those that share a failure domain, and among
@@ -167,7 +167,7 @@ function repair (situation: Situation): Decision | undefined {
 function replacedBy (situation: Situation, target: Site): string | undefined {
   const { holders, layout, size, weight } = situation
   const site = layout.sites.get(mostDispensable(situation, [...holders, target.id], target.id))
-  if (site === undefined || site.load - site.outgoing <= site.share) return undefined
+  if (site === undefined || site.load - site.outgoing <= site.quota) return undefined
   if (!isUnderused(target) && (size === undefined || !isOverused(site))) return undefined
   // Without the margin, rounding could allow a move that only swaps the roles of the two peers.
   return fullnessOf(site, -site.outgoing - weight / 2) > fullnessOf(target, weight * 0.501) ? site.id : undefined
@@ -176,11 +176,11 @@ function replacedBy (situation: Situation, target: Site): string | undefined {
 const hasRoom = ({ size }: Situation, site: Site): boolean =>
   size === undefined || staysBelowLimit(site, site.arriving + size)
 
-/** Returns some peers to which a replica may move. A pin of known size must not take a peer far beyond its share. */
+/** Returns some peers to which a replica may move. A pin of known size must not take a peer far beyond its quota. */
 function moveTargets (situation: Situation): readonly Site[] {
   const { holders, layout, size, weight, wasRemoved, random } = situation
   const sources = holders.flatMap((peer) => layout.sites.get(peer) ?? []).filter((site) =>
-    site.load - site.outgoing > site.share
+    site.load - site.outgoing > site.quota
   )
   if (sources.length === 0 || weight < minWeight) return []
   const fullest = Math.max(...sources.map((site) => fullnessOf(site, -site.outgoing - weight / 2)))

@@ -1,5 +1,5 @@
 /**
- * The rewards ledger: a second CRDT replica alongside the pinset, written by the payer and the auditors. Go peers never
+ * The rewards ledger: a second CRDT map alongside the pinset, written by the payer and the auditors. Go peers never
  * see it.
  */
 import type { PeerId, PrivateKey } from '@libp2p/interface'
@@ -7,13 +7,13 @@ import type { CID } from 'multiformats/cid'
 import { LruMap } from '../collections/bounded-map.ts'
 import type { Startable } from '../component.ts'
 import { errorText } from '../component.ts'
+import { CrdtMap, type CrdtMapComponents } from '../crdt-map/crdt-map.ts'
+import { HeadRelay, headsProtocol, type HeadsResponse, type RelayStreams } from '../crdt-map/relay/head-relay.ts'
 import { topicOf } from '../crdt/topic.ts'
 import type { LocalBlocks } from '../ipfs/block-exchange.ts'
 import { limitedLog } from '../observations/rate-limited-log.ts'
 import { readRecord as readStored } from '../records/record.ts'
 import type { View } from '../records/view.ts'
-import { HeadRelay, headsProtocol, type HeadsResponse, type RelayStreams } from '../replica/relay/head-relay.ts'
-import { Replica, type ReplicaComponents } from '../replica/replica.ts'
 import { prefixRange } from '../store/store.ts'
 import type { Body, Community, LedgerRecord, RecordType } from './ledger/records.ts'
 import { keyOf, readRecord, signRecord, verifyRecord } from './ledger/records.ts'
@@ -44,8 +44,8 @@ export async function refusalOf (community: Community, key: string, value?: Uint
   }
 }
 
-export interface LedgerComponents extends Omit<ReplicaComponents, 'isTrusted' | 'relay'> {
-  readonly streams: ReplicaComponents['streams'] & RelayStreams
+export interface LedgerComponents extends Omit<CrdtMapComponents, 'isTrusted' | 'relay'> {
+  readonly streams: CrdtMapComponents['streams'] & RelayStreams
   /** Throws if this peer must not sign anything now. */
   readonly checkSigning: () => void
   readonly community: Community
@@ -55,7 +55,7 @@ export interface LedgerComponents extends Omit<ReplicaComponents, 'isTrusted' | 
 export class Ledger implements Startable {
   readonly blocks: LocalBlocks
   readonly #components: LedgerComponents
-  readonly #replica: Replica<object>
+  readonly #map: CrdtMap<object>
   #relay!: HeadRelay
   readonly #outcomes = new LruMap<string, Promise<Outcome | undefined>>(40)
   #roster = new Roster([], [])
@@ -65,7 +65,7 @@ export class Ledger implements Startable {
     const { community } = components
     const rateLimited = limitedLog(components.logger, components.clock.now)
     this.#components = components
-    this.#replica = new Replica(
+    this.#map = new CrdtMap(
       {
         ...components,
         isTrusted: (peer) => this.writers.includes(peer.toString()),
@@ -98,7 +98,7 @@ export class Ledger implements Startable {
         }
       }
     )
-    this.blocks = this.#replica.blocks
+    this.blocks = this.#map.blocks
   }
 
   /**
@@ -121,7 +121,7 @@ export class Ledger implements Startable {
 
   /** True if blocks of the ledger are known to be missing. */
   get isIncomplete (): boolean {
-    return this.#replica.stats().missing > 0
+    return this.#map.stats().missing > 0
   }
 
   /** Returns true if all of these blocks are merged. */
@@ -136,12 +136,12 @@ export class Ledger implements Startable {
   }
 
   async start (): Promise<void> {
-    await this.#replica.start()
+    await this.#map.start()
     await this.roster()
   }
 
   async stop (): Promise<void> {
-    await this.#replica.stop()
+    await this.#map.stop()
   }
 
   /** Signs a record. Throws RewardsError if it needs a rules version that the payer has not opted in to. */
@@ -155,12 +155,12 @@ export class Ledger implements Startable {
   }
 
   async put (record: LedgerRecord): Promise<void> {
-    await this.#replica.write({ key: keyOf(record), value: record.bytes })
+    await this.#map.write({ key: keyOf(record), value: record.bytes })
   }
 
   /** Returns the records of this type in key order. Conflicting records from one signer are therefore sorted by CID. */
   async list<T extends RecordType> (type: T, subject?: string | number): Promise<ReadonlyArray<LedgerRecord<T>>> {
-    const { store, layout, onDamage } = this.#replica.records
+    const { store, layout, onDamage } = this.#map.records
     const records: LedgerRecord[] = []
     let [group, versions] = ['', 0]
     for await (
@@ -180,7 +180,7 @@ export class Ledger implements Startable {
 
   /** Returns the subjects for which there is a record of this type, without reading the records. */
   async subjects (type: 'day' | 'close' | 'grant'): Promise<ReadonlySet<string>> {
-    const { store, layout } = this.#replica.records
+    const { store, layout } = this.#map.records
     const subjects = new Set<string>()
     for await (const names of store.keys(prefixRange(layout.record(`/${type}/`)))) {
       for (const name of names) subjects.add(layout.keyOf(name).split('/')[2] ?? '')
@@ -195,7 +195,7 @@ export class Ledger implements Startable {
       const roster = await reading
       if (roster !== this.#roster) {
         this.#roster = roster
-        this.#replica.fetchIgnored()
+        this.#map.fetchIgnored()
       }
       return roster
     } catch (error) {

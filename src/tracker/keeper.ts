@@ -1,6 +1,6 @@
 /**
  * A keeper decides which pins a peer stores. The default keeper stores all pins allocated to the peer. `light/` has the
- * keeper for light peers, and `share/` the one for peers with a storage budget.
+ * keeper for light peers, and `budget/` the one for peers with a storage budget.
  */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'

@@ -20,10 +20,10 @@ export interface LeftoversComponents {
 /** Minimum queue length at which it is cheaper to list all IPFS pins once than to send one request per operation. */
 const minQueued = 1000
 /**
- * `maxListingShare` is the maximum fraction of time spent listing IPFS pins. `failureDelay` is the delay in ms after a
- * failed listing.
+ * `maxListingFraction` is the maximum fraction of time spent listing IPFS pins. `failureDelay` is the delay in ms after
+ * a failed listing.
  */
-const maxListingShare = 0.1
+const maxListingFraction = 0.1
 const failureDelay = 60_000
 
 export class Leftovers {
@@ -77,7 +77,7 @@ export class Leftovers {
     this.#added = 0
     try {
       await listIpfs(connector, options, held)
-      this.#delay = timeSince(clock, startedAt) / maxListingShare
+      this.#delay = timeSince(clock, startedAt) / maxListingFraction
     } catch (error) {
       options.signal?.throwIfAborted()
       this.#held = undefined

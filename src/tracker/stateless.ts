@@ -86,7 +86,7 @@ export interface StatelessTrackerOptions {
   /** Number of attempts after which a pin loses its priority. @default 5 */
   readonly priorityPinMaxRetries?: number | undefined
   /**
-   * Creates the `Keeper`, which limits the stored pins to a storage budget. Pass the result of `shareWithin`. A pin
+   * Creates the `Keeper`, which limits the stored pins to a storage budget. Pass the result of `keepWithin`. A pin
    * that does not fit has the status `pin_error` if it is allocated to this peer, and `remote` if its replication
    * factor is -1. The caller supplies this function so that the budget code stays out of the browser bundle. A light
    * peer ignores this option. If it is omitted, there is no limit.
@@ -94,7 +94,7 @@ export interface StatelessTrackerOptions {
   readonly share?: ((components: KeeperComponents) => Keeper) | undefined
   /**
    * Makes this a light peer. A light peer stores as much as it can of the content that is pinned everywhere, and
-   * reports `remote` for such content that it does not store. If omitted, this is a full peer.
+   * reports `remote` for such content that it does not store. If omitted, this is a server.
    */
   readonly light?: LightOptions | undefined
 }

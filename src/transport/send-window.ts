@@ -16,7 +16,7 @@ const minSize = 16_384
  * Number of bytes added to the window in each adjustment, so that connections on the same link converge to equal
  * shares.
  */
-const fairShare = 2048
+const additiveIncrease = 2048
 const pingsPerWindow = 8
 /** Maximum number of outstanding pings. Go's yamux drops responses if more than 32 pings are outstanding. */
 const maxPings = 24
@@ -79,7 +79,7 @@ export class SendWindow {
     // Allow more queueing delay on connections with a long round-trip time, because their round-trip time also varies
     // more.
     const allowed = this.#minRtt + Math.max(targetDelay, this.#minRtt / 2)
-    const ideal = ping.inFlight * Math.min(2, allowed / rtt) + fairShare
+    const ideal = ping.inFlight * Math.min(2, allowed / rtt) + additiveIncrease
     // If the round-trip time is within the allowed delay, never shrink the window. `ideal` may be small only because
     // few bytes were in flight.
     this.#size = Math.max(minSize, rtt > allowed ? ideal : Math.max(this.#size, ideal))

@@ -10,7 +10,7 @@ import { decodeBroadcast } from '../../src/crdt/broadcast.ts'
 import { concat } from '../../src/encoding/bytes.ts'
 import { MemoryStore } from '../../src/store/memory.ts'
 import { collect, testCid } from '../contract/values.ts'
-import { PinReplica } from '../replica/pin-replica.ts'
+import { PinMap } from '../crdt-map/pin-map.ts'
 import { keyOf, valueOf } from './random-dag.ts'
 
 /** Encodes a protobuf field with a short string. */
@@ -34,7 +34,7 @@ it('a delta with a DAG name keeps its CID, merges normally and is served unchang
     Links: [{ Hash: first.cid, Name: '', Tsize: 0 }]
   })
   const { cid } = readBlock(bytes)
-  const replica = new PinReplica({ store: new MemoryStore(), logger: silentLogger.forComponent('crdt') })
+  const replica = new PinMap({ store: new MemoryStore(), logger: silentLogger.forComponent('crdt') })
   await replica.open()
   await replica.merge([first, decodeBlock(cid, bytes)])
   expect((await collect(replica.pinset.pins())).map(({ name }) => name)).toEqual(['new'])

@@ -4,7 +4,7 @@ import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { onAbort } from '../../src/async/signals.ts'
 import { LruMap } from '../../src/collections/bounded-map.ts'
 import { type AbortOptions, type Clock, type ComponentLogger, errorText, type Logger } from '../../src/component.ts'
-import { signedBytes } from '../../src/replica/relay/announcement.ts'
+import { signedBytes } from '../../src/crdt-map/relay/announcement.ts'
 import { BandwidthCounter } from '../../src/transport/bandwidth.ts'
 import {
   DialError,

@@ -36,6 +36,13 @@ import { defaultConfig } from '../../src/config/config.ts'
 import { decodeConfig } from '../../src/config/decode.ts'
 import { encodeConfig } from '../../src/config/encode.ts'
 import { parseDocument } from '../../src/config/source.ts'
+import {
+  decodeSyncRequest,
+  decodeSyncResponse,
+  encodeSyncRequest,
+  encodeSyncResponse
+} from '../../src/crdt-map/bulk/frames.ts'
+import { decodeElement, encodeElement } from '../../src/crdt-map/store/elements.ts'
 import { decodeDelta, encodeBlock, encodeDelta, readBlock } from '../../src/crdt/block.ts'
 import { decodeBroadcast, encodeBroadcast } from '../../src/crdt/broadcast.ts'
 import { concat } from '../../src/encoding/bytes.ts'
@@ -66,13 +73,6 @@ import { encodePinLine, parseLines, pinFromJson, summaryOfPinJson } from '../../
 import { decodePin, encodePin } from '../../src/pin/pin-proto.ts'
 import { hasSameOptions, isMarked, withMark } from '../../src/pin/reconciled.ts'
 import { decodeRecord, encodeRecord } from '../../src/records/record.ts'
-import {
-  decodeSyncRequest,
-  decodeSyncResponse,
-  encodeSyncRequest,
-  encodeSyncResponse
-} from '../../src/replica/bulk/frames.ts'
-import { decodeElement, encodeElement } from '../../src/replica/store/elements.ts'
 import { measurementOf } from '../../src/replication/file-sizes.ts'
 import { pinReplicationFromJson, replicationFromJson } from '../../src/replication/report-json.ts'
 import { readReport } from '../../src/rpc/gc-report.ts'

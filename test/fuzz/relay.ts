@@ -1,6 +1,6 @@
 /** Fuzz target for the signed head announcements that peers pass on. */
-import { decodeAnnouncement } from '../../src/replica/relay/announcement.ts'
-import { signedAnnouncement } from '../replica/relay/announcements.ts'
+import { decodeAnnouncement } from '../../src/crdt-map/relay/announcement.ts'
+import { signedAnnouncement } from '../crdt-map/relay/announcements.ts'
 import { keyNamed } from '../rewards/values.ts'
 import type { Decoder } from './decoder.ts'
 

@@ -8,7 +8,7 @@ import { Alerts } from '../../src/history/alerts.ts'
 import { History } from '../../src/history/history.ts'
 import { Webhook, type WebhookComponents } from '../../src/history/webhook.ts'
 import { MemoryStore } from '../../src/store/memory.ts'
-import { watched } from '../cluster/replication/watched.ts'
+import { watched } from '../cluster/durability/watched.ts'
 import { TestCluster } from '../cluster/test-cluster.ts'
 import { ManualClock, testCid } from '../contract/values.ts'
 

@@ -11,10 +11,10 @@ import type { PinsFilter } from '../../src/pinset/pinset.ts'
 import { MemoryStore } from '../../src/store/memory.ts'
 import { testPin } from '../contract/consensus.ts'
 import { collect, testCid } from '../contract/values.ts'
-import { type PinOperation, PinReplica } from '../replica/pin-replica.ts'
+import { PinMap, type PinOperation } from '../crdt-map/pin-map.ts'
 
-async function pinsetOf (pins: readonly Pin[]): Promise<PinReplica['pinset']> {
-  const replica = new PinReplica({ store: new MemoryStore(), logger: silentLogger.forComponent('crdt') })
+async function pinsetOf (pins: readonly Pin[]): Promise<PinMap['pinset']> {
+  const replica = new PinMap({ store: new MemoryStore(), logger: silentLogger.forComponent('crdt') })
   await replica.open()
   for (let at = 0; at < pins.length; at += 1000) {
     await replica.commit(() =>
@@ -45,12 +45,12 @@ function selected (
   ).map(keyOf)
 }
 
-const lineKeys = async (pinset: PinReplica['pinset'], filter: PinsFilter): Promise<readonly string[]> =>
+const lineKeys = async (pinset: PinMap['pinset'], filter: PinsFilter): Promise<readonly string[]> =>
   (await collect(pinset.listed(filter))).flat().map(({ cid }) => `/${cid.slice(1).toUpperCase()}`)
 
 /** Reads all pages in order, and returns the keys of each. */
 async function pages (
-  pinset: PinReplica['pinset'],
+  pinset: PinMap['pinset'],
   filter: PinsFilter,
   limit: number
 ): Promise<readonly (readonly string[])[]> {
@@ -123,7 +123,7 @@ describe('filtered pinset listings', () => {
   })
 
   it('continue from a cursor whose pin has been removed, without missing any remaining pin', async () => {
-    const replica = new PinReplica({ store: new MemoryStore(), logger: silentLogger.forComponent('crdt') })
+    const replica = new PinMap({ store: new MemoryStore(), logger: silentLogger.forComponent('crdt') })
     await replica.open()
     const put = (number: number): PinOperation => ({
       key: cidKey(testCid(number)),

@@ -8,7 +8,7 @@ import { encodePin } from '../../src/pin/pin-proto.ts'
 import { pinView } from '../../src/pinset/pin-view.ts'
 import { MemoryStore } from '../../src/store/memory.ts'
 import { collect } from '../contract/values.ts'
-import { PinReplica } from '../replica/pin-replica.ts'
+import { PinMap } from '../crdt-map/pin-map.ts'
 
 /**
  * Version 0.2.0 accepted some malformed CIDs and peer IDs. `typed` is such a malformed input, which 0.2.0 saved
@@ -26,7 +26,7 @@ const peer = {
 test('a pin saved by 0.2.0 with a malformed CID or origin is listed with valid values and can be removed', async () => {
   const store = new MemoryStore()
   const logger = silentLogger.forComponent('crdt')
-  const old = new PinReplica(
+  const old = new PinMap(
     { store, logger },
     {
       view: {
@@ -49,7 +49,7 @@ test('a pin saved by 0.2.0 with a malformed CID or origin is listed with valid v
   const listed = (await collect(pinset.listed())).flat()
   expect(listed).toMatchObject([{ cid: cid.stored, origins: [`/p2p/${peer.stored}`] }])
 
-  const upgraded = new PinReplica({ store, logger })
+  const upgraded = new PinMap({ store, logger })
   await upgraded.open()
   await upgraded.commit(() => listed.map((line) => ({ type: 'delete', key: cidKey(plainCid(line.cid)) })))
   expect(await collect(upgraded.pinset.listed())).toEqual([])

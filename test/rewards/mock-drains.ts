@@ -1,5 +1,5 @@
 import type { PeerId } from '@libp2p/interface'
-import type { DrainStatus } from '../../src/cluster/replication/drain-status.ts'
+import type { DrainStatus } from '../../src/cluster/durability/drain-status.ts'
 
 /** Records drains without moving any pin. A test completes them by setting `allocated` to 0. */
 export class MockDrains {

@@ -35,16 +35,16 @@ export type Suite = TestSuite | Check
 /** The tests of `src`, which run in Node.js and in browsers. */
 const core = [
   'component',
-  '{adder,allocator,api,async,cluster,collections,config,consensus,crdt,encoding,exchange,history}/**/*',
-  '{informer,input,ipfs,join,monitor,observations,pin,pinset,public-api,raft,replica,replication}/**/*',
+  '{adder,allocator,api,async,cluster,collections,config,consensus,crdt,crdt-map,encoding,exchange,history}/**/*',
+  '{informer,input,ipfs,join,monitor,observations,pin,pinset,public-api,raft,replication}/**/*',
   '{rewards,rpc,sharing,store,tracker,transport}/**/*',
   'chaos/*'
 ]
 
 /** Platform-independent tests of `src`. They are slow, so Chromium runs them only with ALL_IN_CHROMIUM=1. */
 const portable = [
-  '{allocator,chaos,cluster,config,consensus,crdt,exchange,history,monitor,observations,pin,pinset}/**/*',
-  '{public-api,raft,replica,replication,rpc,sharing,tracker}/**/*',
+  '{allocator,chaos,cluster,config,consensus,crdt,crdt-map,exchange,history,monitor,observations,pin,pinset}/**/*',
+  '{public-api,raft,replication,rpc,sharing,tracker}/**/*',
   'adder/shards',
   'api/{embedded-proxy,multipart,openapi,openapi-requests,pinsvc,pinsvc-paging,proxy,query,rest-api,vectors,auth/*}',
   'encoding/{parse-address,msgpack/*}',

@@ -9,7 +9,7 @@ import { PinTimeoutError } from '../../src/ipfs/errors.ts'
 import type { IpfsConnector, PinProgressOptions } from '../../src/ipfs/ipfs.ts'
 import { pinWith } from '../../src/pin/pin.ts'
 import { MemoryStore } from '../../src/store/memory.ts'
-import { shareWithin } from '../../src/tracker/share/share-keeper.ts'
+import { keepWithin } from '../../src/tracker/budget/budget-keeper.ts'
 import type { StatelessTrackerOptions } from '../../src/tracker/stateless.ts'
 import { each, rawBlock } from '../contract/ipfs-connector.ts'
 import { TestPinset } from '../contract/tracker.ts'
@@ -157,7 +157,7 @@ describe('behind unobtainable pins', () => {
     const block = await rawBlock('obtainable')
     const connector = new MemoryConnector({ fetch: async (_cid, options) => await untilAborted(options) })
     connector.addBlock(block)
-    const { clock, track, flood, status } = await open(connector, undefined, { share: shareWithin(1000) })
+    const { clock, track, flood, status } = await open(connector, undefined, { share: keepWithin(1000) })
     await clock.advance(2000)
     flood(300)
     await clock.advance(2000)

@@ -1,5 +1,5 @@
 /** JSON codec for the status of a drain. */
-import type { DrainStatus } from '../../cluster/replication/drain-status.ts'
+import type { DrainStatus } from '../../cluster/durability/drain-status.ts'
 import type { JsonObject } from '../../encoding/go/json.ts'
 import { asInteger, asList, asObject, asText } from '../../encoding/go/json.ts'
 

@@ -1,5 +1,5 @@
 /** Routes that drain a peer. They are not bundled for browser tabs. */
-import type { Drains } from '../../cluster/replication/drains.ts'
+import type { Drains } from '../../cluster/durability/drains.ts'
 import { json, noContent } from '../http/response.ts'
 import { drainToJson } from '../json/drain.ts'
 import { peerParameter } from '../query.ts'

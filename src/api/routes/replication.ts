@@ -1,5 +1,5 @@
 /** Routes for the replication report. They are not bundled for browser tabs. */
-import type { Replication } from '../../cluster/replication/replication.ts'
+import type { Replication } from '../../cluster/durability/replication.ts'
 import { pinToJson } from '../../pin/pin-json.ts'
 import { pinReplicationToJson, replicationToJson } from '../../replication/report-json.ts'
 import { replicationStates } from '../../replication/report.ts'

@@ -6,7 +6,7 @@ import { errorText } from '../../component.ts'
 import { FollowerModeError } from '../../errors.ts'
 import type { Pin } from '../../pin/pin.ts'
 import type { PinEditorComponents } from '../components.ts'
-import { hasChangesOf } from '../replication/known-changes.ts'
+import { hasChangesOf } from '../durability/known-changes.ts'
 
 const chunkSize = 500
 /** Chunks overlap, because each one waits for its CRDT batch to be committed. */

@@ -27,7 +27,10 @@ export async function repoStat (components: Components, { signal }: AbortOptions
   )
 }
 
-/** Asks each server for its storage. The `freespace` metric cannot replace this, because a full peer publishes none. */
+/**
+ * Asks each server for its storage. The `freespace` metric cannot replace this, because a peer without free space
+ * publishes none.
+ */
 export async function peerStorage (
   components: Components,
   { signal }: AbortOptions = {}

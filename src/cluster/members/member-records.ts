@@ -1,4 +1,4 @@
-/** Encodes the record that is stored for each known full peer, so that the list of members survives a restart. */
+/** Encodes the record that is stored for each known server, so that the list of members survives a restart. */
 import { maxTime } from '../../encoding/go/time.ts'
 
 export interface MemberRecord {

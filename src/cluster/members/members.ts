@@ -1,6 +1,6 @@
 /**
  * Tracks current and recent peers for the API, its events and the dashboard. The Go implementation lists only peers
- * with a valid ping. Here, an unresponsive full peer stays listed for a week, or longer while pins are allocated to it.
+ * with a valid ping. Here, an unresponsive server stays listed for a week, or longer while pins are allocated to it.
  * An unresponsive browser tab is removed immediately.
  */
 import type { PeerId } from '@libp2p/interface'
@@ -44,7 +44,7 @@ const pollsPerLoad = 60
 const awaitedPings = 3
 /** Time in ms to wait for a disconnected peer to reconnect before checking whether it is still alive. */
 const reconnectGrace = 2_000
-/** Time in ms after which an unresponsive full peer is forgotten, unless pins are allocated to it. */
+/** Time in ms after which an unresponsive server is forgotten, unless pins are allocated to it. */
 const retention = 7 * 24 * 3_600_000
 /** Interval in ms at which a live peer's `lastSeen` is written to the store. */
 const saveInterval = 3_600_000

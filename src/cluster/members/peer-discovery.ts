@@ -1,5 +1,5 @@
 /**
- * Lets a light peer (a browser tab) find the full peers that its join link does not list. Full peers cannot dial a tab,
+ * Lets a light peer (a browser tab) find the servers that its join link does not list. Servers cannot dial a tab,
  * and a tab has no DHT in which to look them up. So when a tab receives a ping from a peer that it is not connected to,
  * it asks its connected peers for that peer's addresses and dials them. Tabs find other tabs through the transport
  * instead.
@@ -61,7 +61,7 @@ export class PeerDiscovery {
   }
 
   /**
-   * Returns the live full peers that this peer is not connected to. Also resets the dial backoff of every peer that is
+   * Returns the live servers that this peer is not connected to. Also resets the dial backoff of every peer that is
    * not in the result.
    */
   #unconnected (connected: readonly PeerId[]): readonly PeerId[] {
@@ -93,7 +93,7 @@ export class PeerDiscovery {
     return this.#components.monitor.latestPing(peer)?.light === true
   }
 
-  /** Queries a few connected peers for the addresses of `wanted`. Prefers full peers over light ones. */
+  /** Queries a few connected peers for the addresses of `wanted`. Prefers servers over tabs. */
   async #lookUp (
     connected: readonly PeerId[],
     wanted: ReadonlySet<string>,

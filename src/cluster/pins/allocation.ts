@@ -45,8 +45,8 @@ export class PinAllocation {
   }
 
   /**
-   * Returns the holders of a pin. A full peer publishes no disk metric, but neither does a peer whose IPFS is down, and
-   * a full peer may never have stored the content. Such holders are therefore queried.
+   * Returns the holders of a pin. A peer without free space publishes no disk metric, but neither does a peer whose
+   * IPFS is down, and a peer without free space may never have stored the content. Such holders are therefore queried.
    */
   async holders ({ cid, allocations }: Pin, abort: AbortOptions): Promise<Holders> {
     const { allocator, replicas } = this.#components

@@ -13,7 +13,7 @@ interface Components {
 /** Maximum number of peers listed by name for each reason. Further peers appear only in `count`. */
 const maxNamed = 20
 
-/** A full peer publishes no `freespace` metric. Neither does a Go peer whose IPFS node is down. */
+/** A peer without free space publishes no `freespace` metric. Neither does a Go peer whose IPFS node is down. */
 export const noSpace = 'no free space, or IPFS is not responding'
 
 /** Returns the reason why the local settings or the rewards ledger exclude a peer from allocations, if any. */

@@ -1,6 +1,6 @@
 /**
  * Leaves unresponsive browser tabs out of a pin's status, because clients that wait for a pin would treat them as
- * failures. Tabs close without notice, and the cluster does not rely on them. They are left out only if a full peer
+ * failures. Tabs close without notice, and the cluster does not rely on them. They are left out only if a server
  * reports a status for the pin.
  */
 import type { PeerId } from '@libp2p/interface'
@@ -12,7 +12,7 @@ type Monitor = Pick<PeerContext['monitor'], 'latestPing'>
 const elsewhere: ReadonlySet<string | undefined> = new Set([undefined, 'remote', 'unpinned', 'cluster_error'])
 
 /**
- * Returns the failures to include in a pin's status. Failures of browser tabs are left out if a full peer has reported
+ * Returns the failures to include in a pin's status. Failures of browser tabs are left out if a server has reported
  * the status of its own copy. `responses` returns the status from each peer that responded.
  */
 export function reportedFailures<T> (

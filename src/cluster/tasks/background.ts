@@ -92,7 +92,7 @@ export class Background implements Startable {
     metrics.onIpfsBack(() => {
       this.#onIpfsRestored()
     })
-    // A full peer publishes no free space. An add right after a removal must find it.
+    // A peer without free space publishes no free space. An add right after a removal must find it.
     this.#components.context.connector.onSpace?.(() => {
       if (this.#isReady) this.spawn('metrics', async (abort) => await this.publishInformers(abort))
     })

@@ -27,7 +27,7 @@ export interface ScrubComponents
 
 const progressKey = '/scrub'
 /** The part of the interval over which a pass is spread. The rest is a margin for delays. */
-const pacedShare = 0.9
+const pacedFraction = 0.9
 /** Number of times that a request must fail, while IPFS responds to other requests, before the failure counts. */
 const maxAttempts = 3
 /** Maximum delay between these attempts, in ms. */
@@ -212,7 +212,7 @@ export class Scrub implements Startable {
     const finished = stack.length > 0 || this.#step !== undefined ? visited - 1 : visited
     const ofPins = Math.min(1, finished / Math.max(1, this.#components.consensus.log.pinset.count()))
     const ofBytes = Math.min(1, bytes / this.#expectedBytes)
-    await this.#waitUntil(this.#interval * pacedShare * (ofPins + ofBytes) / 2)
+    await this.#waitUntil(this.#interval * pacedFraction * (ofPins + ofBytes) / 2)
   }
 
   /** Waits until the pass is `elapsed` ms old. */

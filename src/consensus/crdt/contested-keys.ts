@@ -4,10 +4,10 @@
  */
 import { Mutex } from '../../async/mutex.ts'
 import type { AbortOptions } from '../../component.ts'
+import type { CrdtMap } from '../../crdt-map/crdt-map.ts'
 import { hasSameOptions, isMarked } from '../../pin/reconciled.ts'
-import type { Replica } from '../../replica/replica.ts'
 
-type Values = Pick<Replica<object>, 'liveValues' | 'scanLiveValues'>
+type Values = Pick<CrdtMap<object>, 'liveValues' | 'scanLiveValues'>
 
 function isContested ([winner, ...others]: readonly Uint8Array[]): boolean {
   if (winner === undefined || !isMarked(winner)) return false
@@ -16,7 +16,7 @@ function isContested ([winner, ...others]: readonly Uint8Array[]): boolean {
 }
 
 export class ContestedKeys {
-  readonly #replica: Values
+  readonly #map: Values
   readonly #maxCandidates: number
   readonly #mutex = new Mutex()
   /** The keys that were contested at the last listing or have changed since. Undefined if a scan is needed. */
@@ -24,8 +24,8 @@ export class ContestedKeys {
   #changes = 0
 
   /** @param maxCandidates the number of changes between two listings beyond which a scan is used instead */
-  constructor (replica: Values, maxCandidates = 100_000) {
-    this.#replica = replica
+  constructor (map: Values, maxCandidates = 100_000) {
+    this.#map = map
     this.#maxCandidates = maxCandidates
   }
 
@@ -59,7 +59,7 @@ export class ContestedKeys {
 
   async #scan (options: AbortOptions): Promise<readonly string[]> {
     const keys: string[] = []
-    for await (const chunk of this.#replica.scanLiveValues({ ...options, isWanted: isMarked })) {
+    for await (const chunk of this.#map.scanLiveValues({ ...options, isWanted: isMarked })) {
       for (const [key, values] of chunk) if (isContested(values)) keys.push(key)
     }
     return keys
@@ -69,7 +69,7 @@ export class ContestedKeys {
     const keys: string[] = []
     for (const key of candidates) {
       signal?.throwIfAborted()
-      if (isContested(await this.#replica.liveValues(key))) keys.push(key)
+      if (isContested(await this.#map.liveValues(key))) keys.push(key)
     }
     return keys
   }

@@ -1,8 +1,13 @@
-/** CRDT consensus: the pinset is stored in a replica that every trusted peer may change at any time. */
+/** CRDT consensus: the pinset is stored in a CRDT map that every trusted peer may change at any time. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { raceSignal } from '../../async/signals.ts'
 import type { AbortOptions, Clock, ComponentLogger } from '../../component.ts'
+import type { BulkSyncOptions, SyncStreams } from '../../crdt-map/bulk/bulk-sync.ts'
+import { CrdtMap, maxValueBytes, type ReplicaStats } from '../../crdt-map/crdt-map.ts'
+import type { AnnouncementRelay, RelayHost } from '../../crdt-map/relay/relay.ts'
+import type { DagSyncOptions } from '../../crdt-map/sync/dag-sync.ts'
+import type { BatchingOptions } from '../../crdt-map/writer.ts'
 import { topicOf } from '../../crdt/topic.ts'
 import { PinRefusedError } from '../../errors.ts'
 import type { BlockExchange, LocalBlocks } from '../../ipfs/block-exchange.ts'
@@ -17,11 +22,6 @@ import type { Pin } from '../../pin/pin.ts'
 import { pinView } from '../../pinset/pin-view.ts'
 import { StoredPinset } from '../../pinset/stored-pinset.ts'
 import type { LogProgress } from '../../records/progress.ts'
-import type { BulkSyncOptions, SyncStreams } from '../../replica/bulk/bulk-sync.ts'
-import type { AnnouncementRelay, RelayHost } from '../../replica/relay/relay.ts'
-import { maxValueBytes, Replica, type ReplicaStats } from '../../replica/replica.ts'
-import type { DagSyncOptions } from '../../replica/sync/dag-sync.ts'
-import type { BatchingOptions } from '../../replica/writer.ts'
 import type { Store } from '../../store/store.ts'
 import type { PubSub } from '../../transport/transport.ts'
 import type {
@@ -134,7 +134,7 @@ class MerkleCrdtConsensus implements CrdtConsensus {
   readonly trust: Trust
   readonly topic: string
   readonly gaps: Consensus['gaps']
-  readonly #replica: Replica<Pin>
+  readonly #map: CrdtMap<Pin>
   readonly #tracer: Tracer | undefined
   readonly #ready = Promise.withResolvers<void>()
   #headsRequester: HeadsRequester | undefined
@@ -148,12 +148,12 @@ class MerkleCrdtConsensus implements CrdtConsensus {
     const trust = createTrust(peerId, options.trustedPeers ?? '*', {
       onTrusted,
       onMore: () => {
-        this.#replica.fetchIgnored()
+        this.#map.fetchIgnored()
       }
     })
     this.trust = trust
     this.#tracer = tracer
-    this.#replica = new Replica(
+    this.#map = new CrdtMap(
       { ...components, isTrusted: trust.isTrusted, logger: logger.forComponent('crdt') },
       {
         ...options,
@@ -168,11 +168,11 @@ class MerkleCrdtConsensus implements CrdtConsensus {
         }
       }
     )
-    this.topic = this.#replica.topic
-    this.gaps = this.#replica
-    this.blocks = this.#replica.blocks
+    this.topic = this.#map.topic
+    this.gaps = this.#map
+    this.blocks = this.#map.blocks
     this.peerset = createMetricPeerset({ self: peerId, monitor }, options.peersetMetric ?? 'ping')
-    const pinset = new StoredPinset(this.#replica.records)
+    const pinset = new StoredPinset(this.#map.records)
     this.log = {
       put: async (pin, change) => {
         await this.#traced('consensus/LogPin', pin.cid, async () => {
@@ -185,27 +185,27 @@ class MerkleCrdtConsensus implements CrdtConsensus {
         })
       },
       settled: async () => {
-        await this.#replica.settled()
+        await this.#map.settled()
       },
       pinset,
-      reconciliation: reconcile(this.#replica, pinset)
+      reconciliation: reconcile(this.#map, pinset)
     }
   }
 
   attach (peer: ConsensusPeer): void {
     const { isTrusted } = this.trust
-    this.#headsRequester = new HeadsRequester({ ...peer, isTrusted, heardAt: () => this.#replica.heardAt() })
+    this.#headsRequester = new HeadsRequester({ ...peer, isTrusted, heardAt: () => this.#map.heardAt() })
   }
 
   async start (): Promise<void> {
-    await this.#replica.start()
+    await this.#map.start()
     this.#ready.resolve()
     await this.#headsRequester?.start()
   }
 
   async stop (): Promise<void> {
     await this.#headsRequester?.stop()
-    await this.#replica.stop()
+    await this.#map.stop()
   }
 
   async ready ({ signal }: AbortOptions = {}): Promise<void> {
@@ -214,31 +214,31 @@ class MerkleCrdtConsensus implements CrdtConsensus {
   }
 
   async clean (): Promise<void> {
-    await this.#replica.clear()
+    await this.#map.clear()
   }
 
   stats (): ReplicaStats {
-    return this.#replica.stats()
+    return this.#map.stats()
   }
 
   progress (): LogProgress {
-    return this.#replica.progress()
+    return this.#map.progress()
   }
 
   heardAt (): number {
-    return this.#replica.heardAt()
+    return this.#map.heardAt()
   }
 
   onProgress (listener: () => void): () => void {
-    return this.#replica.onProgress(listener)
+    return this.#map.onProgress(listener)
   }
 
   async repair (): Promise<void> {
-    await this.#replica.repair()
+    await this.#map.repair()
   }
 
   async setDirty (dirty: boolean): Promise<void> {
-    await this.#replica.setDirty(dirty)
+    await this.#map.setDirty(dirty)
   }
 
   async #traced (name: string, cid: CID, write: () => Promise<void>): Promise<void> {
@@ -254,7 +254,7 @@ class MerkleCrdtConsensus implements CrdtConsensus {
         `the pin is too large: its options take ${value.length} bytes, and the limit is ${maxValueBytes} bytes`
       )
     }
-    await this.#replica.write({
+    await this.#map.write({
       key: cidKey(pin.cid),
       value,
       item: asStored(pin),
@@ -264,6 +264,6 @@ class MerkleCrdtConsensus implements CrdtConsensus {
 
   async #delete (cid: CID, { signal, unlessChanged }: ChangeOptions = {}): Promise<void> {
     signal?.throwIfAborted()
-    await this.#replica.write({ key: cidKey(cid), when: unlessChanged && ifUnchanged(unlessChanged) })
+    await this.#map.write({ key: cidKey(cid), when: unlessChanged && ifUnchanged(unlessChanged) })
   }
 }

@@ -1,6 +1,9 @@
 /** Access to the CRDT state of a stopped peer: export, import, cleanup, repair and DAG inspection. */
 import type { AbortOptions, ComponentLogger } from '../../component.ts'
 import { silentLogger } from '../../component.ts'
+import { maxValueBytes } from '../../crdt-map/crdt-map.ts'
+import type { Operation } from '../../crdt-map/store/operations.ts'
+import { StoredMap } from '../../crdt-map/store/stored-map.ts'
 import type { DeltaBlock } from '../../crdt/block.ts'
 import { readBlock } from '../../crdt/block.ts'
 import { type Head, sortedHeads } from '../../crdt/heads.ts'
@@ -13,9 +16,6 @@ import type { Pin } from '../../pin/pin.ts'
 import { pinView } from '../../pinset/pin-view.ts'
 import type { PinsetReader } from '../../pinset/pinset.ts'
 import { StoredPinset } from '../../pinset/stored-pinset.ts'
-import { maxValueBytes } from '../../replica/replica.ts'
-import type { Operation } from '../../replica/store/operations.ts'
-import { StoredReplica } from '../../replica/store/stored-replica.ts'
 import type { Store } from '../../store/store.ts'
 import { pinRules } from './pin-rules.ts'
 
@@ -61,36 +61,36 @@ export async function openOfflineCrdtState (
   components: { readonly store: Store, readonly logger?: ComponentLogger | undefined },
   { namespace = '/c', rebuild = false }: OfflineCrdtOptions = {}
 ): Promise<OfflineCrdtState> {
-  const replica = new StoredReplica<Pin>(
+  const map = new StoredMap<Pin>(
     { store: components.store, logger: (components.logger ?? silentLogger).forComponent('crdt') },
     { namespace, view: pinView, rules: pinRules, sync: true }
   )
-  if (rebuild) await replica.rebuild()
-  else await replica.open()
+  if (rebuild) await map.rebuild()
+  else await map.open()
   return {
-    pinset: new StoredPinset(replica.records),
+    pinset: new StoredPinset(map.records),
     info: () => ({
-      heads: sortedHeads(replica.heads),
-      pins: replica.records.count(),
-      blocks: replica.blocks,
-      missing: replica.wanted.size,
-      dirty: replica.dirty
+      heads: sortedHeads(map.heads),
+      pins: map.records.count(),
+      blocks: map.blocks,
+      missing: map.wanted.size,
+      dirty: map.dirty
     }),
-    blocks: (abort) => storedBlocks(replica, abort),
+    blocks: (abort) => storedBlocks(map, abort),
     setDirty: async (dirty) => {
-      await replica.setDirty(dirty)
+      await map.setDirty(dirty)
     },
-    importPins: async (pins, abort) => await importPins(replica, pins, abort),
+    importPins: async (pins, abort) => await importPins(map, pins, abort),
     clear: async () => {
-      await replica.clear()
+      await map.clear()
     }
   }
 }
 
-async function* storedBlocks (replica: StoredReplica<Pin>, options: AbortOptions = {}): AsyncGenerator<DeltaBlock> {
-  for await (const positions of replica.order(options)) {
+async function* storedBlocks (map: StoredMap<Pin>, options: AbortOptions = {}): AsyncGenerator<DeltaBlock> {
+  for await (const positions of map.order(options)) {
     for (let from = 0; from < positions.length; from += blocksAtOnce) {
-      for (const bytes of await replica.blocksAt(positions.slice(from, from + blocksAtOnce))) {
+      for (const bytes of await map.blocksAt(positions.slice(from, from + blocksAtOnce))) {
         if (bytes === undefined) continue
         try {
           yield readBlock(bytes)
@@ -104,7 +104,7 @@ async function* storedBlocks (replica: StoredReplica<Pin>, options: AbortOptions
 
 /** Commits the pins in deltas of about 1 MiB, and returns their count. */
 async function importPins (
-  replica: StoredReplica<Pin>,
+  map: StoredMap<Pin>,
   pins: AsyncIterable<Pin>,
   { signal }: AbortOptions = {}
 ): Promise<number> {
@@ -113,7 +113,7 @@ async function importPins (
   let bytes = 0
   let count = 0
   const commit = async (): Promise<void> => {
-    const { done } = await replica.commit(() => queue)
+    const { done } = await map.commit(() => queue)
     // Remove only the committed operations from the queue. Any that did not fit into this delta stay queued for the
     // next one.
     for (const operation of queue.splice(0, done)) bytes -= sizeOf(operation)

@@ -1,4 +1,4 @@
-import type { Rules } from '../../replica/rules.ts'
+import type { Rules } from '../../crdt-map/rules.ts'
 
 /**
  * Accepts only keys that have the form of a pin key: a slash followed by upper-case base32. Changes to other keys are

@@ -2,6 +2,7 @@
 import { equals } from 'multiformats/bytes'
 import { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../component.ts'
+import { type CrdtMap, maxValueBytes } from '../../crdt-map/crdt-map.ts'
 import { cidKey, keyToCid } from '../../pin/keys.ts'
 import { asStored, type PinJson, pinToJson } from '../../pin/pin-json.ts'
 import { encodePin } from '../../pin/pin-proto.ts'
@@ -9,7 +10,6 @@ import type { Pin } from '../../pin/pin.ts'
 import { isMarked, withMark } from '../../pin/reconciled.ts'
 import { pinOf } from '../../pinset/pin-view.ts'
 import type { PinsetReader } from '../../pinset/pinset.ts'
-import { maxValueBytes, type Replica } from '../../replica/replica.ts'
 import type { PinElement } from '../../replication/host.ts'
 import type { Reconciliation } from '../consensus.ts'
 import { replacementOf } from '../replacement.ts'
@@ -20,11 +20,11 @@ export const ifUnchanged = (pin: Pin) => (now: Pin | undefined): boolean =>
   now !== undefined && equals(encodePin(now), encodePin(pin))
 
 /** The access of a peer that runs no reconciler: it only reads the versions of a pin. */
-export const passiveReconciliation = (replica: Replica<Pin>): Reconciliation => ({
+export const passiveReconciliation = (map: CrdtMap<Pin>): Reconciliation => ({
   async elements (cid: string, { signal }: AbortOptions = {}): Promise<readonly PinElement[]> {
     signal?.throwIfAborted()
     const key = cidKey(CID.parse(cid))
-    const elements = (await replica.liveValues(key)).map((value) => {
+    const elements = (await map.liveValues(key)).map((value) => {
       const pin = pinOf(key, value)
       return pin && { pin: pinToJson(asStored(pin)), marked: isMarked(value) }
     })
@@ -36,10 +36,10 @@ export const passiveReconciliation = (replica: Replica<Pin>): Reconciliation => 
   onForeignWrite: () => () => {}
 })
 
-export function crdtReconciliation (replica: Replica<Pin>, pinset: PinsetReader): Reconciliation {
-  const contested = new ContestedKeys(replica)
+export function crdtReconciliation (map: CrdtMap<Pin>, pinset: PinsetReader): Reconciliation {
+  const contested = new ContestedKeys(map)
   const listeners = new Set<() => void>()
-  replica.observe({
+  map.observe({
     merged: (blocks, keys, isLocal) => {
       for (const [key, { after: { winner } }] of keys) if (winner !== undefined) contested.changed(key, winner.value)
       if (isLocal || listeners.size === 0) return
@@ -49,11 +49,11 @@ export function crdtReconciliation (replica: Replica<Pin>, pinset: PinsetReader)
     reloaded: () => contested.reset()
   })
   return {
-    ...passiveReconciliation(replica),
+    ...passiveReconciliation(map),
     async *contested (options: AbortOptions = {}): AsyncGenerator<string> {
       for (const key of await contested.list(options)) {
         // The key of an undecodable pin need not be a CID.
-        const [winner] = await replica.liveValues(key)
+        const [winner] = await map.liveValues(key)
         if (winner !== undefined && pinOf(key, winner) !== undefined) yield keyToCid(key).toString()
       }
     },
@@ -62,7 +62,7 @@ export function crdtReconciliation (replica: Replica<Pin>, pinset: PinsetReader)
       if (change === undefined) return false
       const value = withMark(encodePin(change.after))
       if (value.length > maxValueBytes) return false
-      return await replica.writeNow({ key: cidKey(change.after.cid), value, when: ifUnchanged(change.before) }, options)
+      return await map.writeNow({ key: cidKey(change.after.cid), value, when: ifUnchanged(change.before) }, options)
     },
     onForeignWrite (listener) {
       listeners.add(listener)

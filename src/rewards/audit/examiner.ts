@@ -20,8 +20,8 @@ import {
   duplicateBytesOf,
   heldBy,
   type Holder,
-  type Share,
-  sharesOf,
+  type Portion,
+  portionsOf,
   totalOf,
   unpaidPartOf
 } from './paid-bytes.ts'
@@ -75,15 +75,19 @@ export class Examiner {
     const blank = { auditor: self, at: Math.floor(clock.now()), bytes: 0, question: '', reason: '' }
     const { allocated, unpaid } = round.holdings
     const provable = new Set([...unpaid?.get(peer) ?? [], ...allocated.get(peer)?.map(({ cid }) => cid) ?? []])
-    let [prover, shares, duplicateBytes] = await this.#contact(peer, round, (cid) => provable.delete(cid), options)
+    let [prover, portions, duplicateBytes] = await this.#contact(peer, round, (cid) => provable.delete(cid), options)
     if (typeof prover === 'string') return { audit: { ...blank, verdict: 'absent', reason: prover } }
     for (let draws = 0; draws < maxDraws; draws++) {
-      const pin = drawPin(shares, random())
+      const pin = drawPin(portions, random())
       if (pin === undefined) break
       const subject = { peer, prover, pin, policy }
       if (await this.#isStillPaid(subject)) {
         const question = await this.#challenges.draw(subject, options)
-        const details = { ...blank, bytes: Math.min(totalOf(shares), Number.MAX_SAFE_INTEGER), question: question.text }
+        const details = {
+          ...blank,
+          bytes: Math.min(totalOf(portions), Number.MAX_SAFE_INTEGER),
+          question: question.text
+        }
         const reason = await this.#failureOf(question, pin, round, options)
         if (reason !== undefined) {
           const audit = { ...details, reason, verdict: 'open' } as const
@@ -92,9 +96,9 @@ export class Examiner {
             retry: async (later) => ({ ...audit, verdict: await this.#retry(question, subject, round, later) })
           }
         }
-        if (pin.size !== 0) return { audit: { ...details, ...unpaidPartOf(shares, duplicateBytes), verdict: 'pass' } }
+        if (pin.size !== 0) return { audit: { ...details, ...unpaidPartOf(portions, duplicateBytes), verdict: 'pass' } }
       }
-      shares = shares.filter((share) => share.pin !== pin)
+      portions = portions.filter((portion) => portion.pin !== pin)
     }
     const reason = `the peer holds no paid pin; a new pin counts after ${Math.ceil(policy.minAgeSeconds / 60)} min`
     const proof = await this.#proveUnpaid(peer, prover, [...provable], policy, options)
@@ -136,7 +140,7 @@ export class Examiner {
     { policy, holdings, siblings }: Round,
     onNotHeld: (cid: string) => void,
     options: AbortOptions
-  ): Promise<[Prover | string, readonly Share[], number]> {
+  ): Promise<[Prover | string, readonly Portion[], number]> {
     const notHeld = new Set<PaidPin>()
     const note = (cid: string): void => {
       onNotHeld(cid)
@@ -168,7 +172,7 @@ export class Examiner {
     })
     return [
       prover,
-      sharesOf(holdings, [peer, notHeld], earlier, { copies: policy.copies, admitted: siblings.size }),
+      portionsOf(holdings, [peer, notHeld], earlier, { copies: policy.copies, admitted: siblings.size }),
       duplicateBytesOf(holdings, [peer, notHeld], earlier)
     ]
   }

@@ -1,6 +1,6 @@
 /** Admits, rejects and removes owners, and lets them leave. All but `leave` are operations of the payer. */
 import { Mutex } from '../../async/mutex.ts'
-import type { Drains } from '../../cluster/replication/drains.ts'
+import type { Drains } from '../../cluster/durability/drains.ts'
 import { type AbortOptions, errorText, timeSince } from '../../component.ts'
 import { peerIdOfText } from '../../encoding/parse-address.ts'
 import { listText } from '../../format-list.ts'

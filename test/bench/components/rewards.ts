@@ -11,7 +11,7 @@ import { openLevelStore } from '../../../node/store/level-store.ts'
 import { systemClock } from '../../../src/component.ts'
 import { pinWith } from '../../../src/pin/pin.ts'
 import { Catalog } from '../../../src/rewards/audit/catalog.ts'
-import { drawPin, sharesOf } from '../../../src/rewards/audit/paid-bytes.ts'
+import { drawPin, portionsOf } from '../../../src/rewards/audit/paid-bytes.ts'
 import { bundleOf, judgeEpoch, verifyBundle } from '../../../src/rewards/settle/outcome.ts'
 import { TreeStore } from '../../../src/rewards/slices/tree-store.ts'
 import { isInTree } from '../../../src/rewards/slices/tree.ts'
@@ -72,7 +72,7 @@ async function* drawing (store: Store): AsyncGenerator<string> {
   const ms = await msOf(async () => {
     const holdings = await catalog.scan(policy.body, {})
     for (const peer of peers) {
-      const shares = sharesOf(holdings, [peer, new Set()], [], { copies: 3, admitted: peerCount })
+      const shares = portionsOf(holdings, [peer, new Set()], [], { copies: 3, admitted: peerCount })
       if (drawPin(shares, Math.random()) === undefined) throw new Error(`${peer} holds no pins`)
     }
   })

@@ -22,7 +22,7 @@ import { type Pin, pinWith } from '../../../src/pin/pin.ts'
 import type { Store } from '../../../src/store/store.ts'
 import type { Libp2pTransport } from '../../../src/transport/libp2p/libp2p.ts'
 import { createLibp2pTransport } from '../../../src/transport/libp2p/libp2p.ts'
-import { PinReplica } from '../../replica/pin-replica.ts'
+import { PinMap } from '../../crdt-map/pin-map.ts'
 import { freshCid, median } from '../load/load.ts'
 
 interface Member {
@@ -86,7 +86,7 @@ export async function fillStoreWith (
   create: (index: number) => Pin
 ): Promise<void> {
   const store = await openLevelStore(folder)
-  const replica = new PinReplica({ store, logger: silentLogger.forComponent('bench') })
+  const replica = new PinMap({ store, logger: silentLogger.forComponent('bench') })
   await replica.open()
   for (let done = 0; done < pins; done += batch) {
     const operations = Array.from({ length: Math.min(batch, pins - done) }, (_, index) => {

@@ -73,14 +73,14 @@ function areaOf ({ functionName, url }: Frame, above: string | undefined): strin
   return byFile.find(([pattern]) => pattern.test(url))?.[1] ?? 'other'
 }
 
-export interface Share {
+export interface Portion {
   readonly area: string
   readonly milliseconds: number
   readonly part: number
 }
 
 /** Returns the self time of each code area, largest first, and its fraction of the total non-idle time. */
-export function sharesOf ({ nodes, samples, timeDeltas }: Profile): readonly Share[] {
+export function portionsOf ({ nodes, samples, timeDeltas }: Profile): readonly Portion[] {
   const byId = new Map(nodes.map((node) => [node.id, node]))
   const areas = new Map<number, string>()
   const [root] = nodes
@@ -111,7 +111,7 @@ export function sharesOf ({ nodes, samples, timeDeltas }: Profile): readonly Sha
 export async function profileLines (folder: string): Promise<readonly string[]> {
   const lines: string[] = []
   for (const file of (await readdir(folder)).filter((name) => name.endsWith('.cpuprofile')).toSorted()) {
-    const shares = sharesOf(JSON.parse(await readFile(join(folder, file), 'utf8')) as Profile)
+    const shares = portionsOf(JSON.parse(await readFile(join(folder, file), 'utf8')) as Profile)
     const busy = shares.reduce((sum, { milliseconds }) => sum + milliseconds, 0)
     lines.push(
       `${file}: busy ${Math.round(busy)} ms`,

@@ -1,9 +1,9 @@
 /** Assembles a simulated peer with the real embedded store, content exchange, replication service and scrub. */
 import type { CID } from 'multiformats/cid'
+import { Replication } from '../../../src/cluster/durability/replication.ts'
 import { pinEditor } from '../../../src/cluster/editing/pin-editor.ts'
 import { tabUnpins } from '../../../src/cluster/editing/tab-unpins.ts'
 import { ClusterPeer } from '../../../src/cluster/peer.ts'
-import { Replication } from '../../../src/cluster/replication/replication.ts'
 import { Scrub } from '../../../src/cluster/tasks/scrub.ts'
 import { type Clock, silentLogger } from '../../../src/component.ts'
 import { ContentExchange } from '../../../src/exchange/content.ts'
@@ -11,7 +11,7 @@ import { ServedBlocks } from '../../../src/exchange/served-blocks.ts'
 import { PinRecords } from '../../../src/ipfs/embedded/pin-records.ts'
 import { ServerConnector } from '../../../src/ipfs/space/server-connector.ts'
 import { newMeasures } from '../../../src/observations/measures.ts'
-import { shareWithin } from '../../../src/tracker/share/share-keeper.ts'
+import { keepWithin } from '../../../src/tracker/budget/budget-keeper.ts'
 import { statelessTracker } from '../../../src/tracker/stateless.ts'
 import { collect } from '../../contract/values.ts'
 import { silentNetwork } from '../../doubles/silent-network.ts'
@@ -94,7 +94,7 @@ export class EmbeddedIpfs implements SimIpfs {
         replicationRepair: repair,
         replicationGracePeriod: gracePeriod,
         scrubInterval,
-        tracker: { share: budget === 0 ? undefined : shareWithin(budget) }
+        tracker: { share: budget === 0 ? undefined : keepWithin(budget) }
       },
       (parts) => new Replication(parts),
       statelessTracker

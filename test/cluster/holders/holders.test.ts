@@ -5,7 +5,7 @@ import type { ClusterPeer } from '../../../src/cluster/peer.ts'
 import { silentLogger } from '../../../src/component.ts'
 import { pinWith } from '../../../src/pin/pin.ts'
 import { ManualClock, testCid, testPeer } from '../../contract/values.ts'
-import { repairing } from '../replication/drain-helpers.ts'
+import { repairing } from '../durability/drain-helpers.ts'
 import { runningCluster, seeded } from '../test-cluster.ts'
 
 const cid = testCid(1)

@@ -1,5 +1,5 @@
 /**
- * Tests light peers (browser tabs) in a cluster of full peers. Light peers are regular members, but their copies do not
+ * Tests light peers (browser tabs) in a cluster of servers. Light peers are regular members, but their copies do not
  * count as replicas.
  */
 import { describe, expect, it } from 'vitest'
@@ -57,7 +57,7 @@ describe('a light peer', () => {
     expect(allocations.map(String)).toContain(cluster.at(2).id.toString())
   })
 
-  it("disappears from a pin's status after closing unexpectedly, provided that a full peer holds the pin", async () => {
+  it("disappears from a pin's status after closing unexpectedly, provided that a server holds the pin", async () => {
     const cluster = await clusterWithTab({ monitorPingInterval: 600_000, allowLightPeers: true })
     const [{ peer }, tab] = [cluster.at(0), cluster.at(2)]
     await peer.pin(testCid(1))

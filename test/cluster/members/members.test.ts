@@ -30,7 +30,7 @@ function changesAt ({ peer }: Running): string[] {
   return changes
 }
 
-it('marks a disconnected full peer as "silent" with its last-seen time, and as "present" when it returns', async () => {
+it('marks a disconnected server as "silent" with its last-seen time, and as "present" when it returns', async () => {
   const cluster = await runningCluster(3)
   const one = cluster.at(0)
   const lost = cluster.at(2)
@@ -108,7 +108,7 @@ it('a peer without other members scans the pinset on its first start, but not af
   expect(await reads()).toBe(0)
 })
 
-it('forgets an unresponsive full peer after a week unless pins are allocated to it', async () => {
+it('forgets an unresponsive server after a week unless pins are allocated to it', async () => {
   const cluster = new TestCluster()
   const store = new MemoryStore()
   const [idle, holder] = [testPeer(71), testPeer(72)]

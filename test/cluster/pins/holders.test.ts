@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { StorageFullError } from '../../../src/ipfs/errors.ts'
 import { pinWith } from '../../../src/pin/pin.ts'
 import { MemoryStore } from '../../../src/store/memory.ts'
-import { shareWithin } from '../../../src/tracker/share/share-keeper.ts'
+import { keepWithin } from '../../../src/tracker/budget/budget-keeper.ts'
 import type { StatelessTrackerOptions } from '../../../src/tracker/stateless.ts'
 import { rawBlock } from '../../contract/ipfs-connector.ts'
 import { TestPinset } from '../../contract/tracker.ts'
@@ -80,7 +80,7 @@ describe('a pin that is converted to replication factor -1', () => {
     const [first, second] = [await rawBlock('1'.repeat(60)), await rawBlock('2'.repeat(60))]
     const cluster = new TestCluster()
     const server = cluster.create()
-    const holder = cluster.create({ tracker: { share: shareWithin(100) } })
+    const holder = cluster.create({ tracker: { share: keepWithin(100) } })
     await cluster.start()
     for (const block of [first, second]) holder.connector.addBlock(block)
     server.connector.fail('pin', new Error('not fetched yet'))
@@ -126,7 +126,7 @@ describe('a pin that is converted to replication factor -1', () => {
 
   it.each(
     [
-      ['a lower storage budget', { share: shareWithin(100) }, { share: shareWithin(10) }],
+      ['a lower storage budget', { share: keepWithin(100) }, { share: keepWithin(10) }],
       ['a tab that keeps no such pins', { light: { keepEverywhere: false } }, { light: { keepEverywhere: false } }]
     ] as const
   )('survives a restart with %s, until it is confirmed', async (_, before, after) => {
@@ -137,7 +137,7 @@ describe('a pin that is converted to replication factor -1', () => {
 
   it('keeps a copy beyond a lowered storage budget until another server confirms one', async () => {
     const { run } = await restartable()
-    const [large, small] = [{ share: shareWithin(100) }, { share: shareWithin(10) }]
+    const [large, small] = [{ share: keepWithin(100) }, { share: keepWithin(10) }]
     expect([await run(large, [-1], 'no'), await run(small, [], 'no'), await run(small, [])]).toEqual([1, 1, 0])
   })
 })

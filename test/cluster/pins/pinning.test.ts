@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { GlobalPinInfo } from '../../../src/pin/pin-info.ts'
-import { shareWithin } from '../../../src/tracker/share/share-keeper.ts'
+import { keepWithin } from '../../../src/tracker/budget/budget-keeper.ts'
 import { collect, testCid } from '../../contract/values.ts'
 import type { Member } from '../test-cluster.ts'
 import { runningCluster, TestCluster } from '../test-cluster.ts'
@@ -77,7 +77,7 @@ describe('pinning in a cluster', () => {
 
   it('allocates nothing to a peer whose storage budget is used up, even if its IPFS has free space', async () => {
     const cluster = new TestCluster()
-    const small = cluster.create({ tracker: { share: shareWithin(100) } })
+    const small = cluster.create({ tracker: { share: keepWithin(100) } })
     const large = cluster.create()
     small.connector.addBlock({ cid: testCid(1), bytes: new Uint8Array(100) })
     await cluster.start()

@@ -56,21 +56,25 @@ it.for(['limit', 'disk'])('rotates a backup through ten times a small %s', { tim
   for (const { cid, bytes } of kept) expect((await ctl(c, 'cat', cid)).equals(bytes)).toBe(true)
 })
 
-it('takes an add again after full peers lose their pins, and keeps the last removal', { timeout }, async (test) => {
-  const { a, b, c } = await createServers(test, { CLUSTER_HELIA_STORAGEMAX: '400kB' }, { a: {}, b: {}, c: {} })
-  await a.start()
-  await startServers(a, [b, c])
-  const flags = ['--wait', '--raw-leaves', '--rmin', '3', '--rmax', '3']
-  const [first, second] = [await add(a, 200_000, ...flags), await add(a, 200_000, ...flags)]
-  await eventually(async () => expect(await peersWith(a, 'freespace')).toEqual([]))
-  await expect(add(a, 3, ...flags)).rejects.toThrow('pinswarm settings set')
+it(
+  'takes an add again after peers without free space lose their pins, and keeps the last removal',
+  { timeout },
+  async (test) => {
+    const { a, b, c } = await createServers(test, { CLUSTER_HELIA_STORAGEMAX: '400kB' }, { a: {}, b: {}, c: {} })
+    await a.start()
+    await startServers(a, [b, c])
+    const flags = ['--wait', '--raw-leaves', '--rmin', '3', '--rmax', '3']
+    const [first, second] = [await add(a, 200_000, ...flags), await add(a, 200_000, ...flags)]
+    await eventually(async () => expect(await peersWith(a, 'freespace')).toEqual([]))
+    await expect(add(a, 3, ...flags)).rejects.toThrow('pinswarm settings set')
 
-  for (const { cid } of [first, second]) await ctl(a, 'pin', 'rm', cid)
-  await eventually(async () => expect(await peersWith(a, 'freespace')).toHaveLength(3))
-  await add(a, 3, ...flags)
-  await ctl(a, 'pin', 'restore', second.cid)
-  expect((await ctl(b, 'cat', second.cid)).equals(second.bytes)).toBe(true)
-})
+    for (const { cid } of [first, second]) await ctl(a, 'pin', 'rm', cid)
+    await eventually(async () => expect(await peersWith(a, 'freespace')).toHaveLength(3))
+    await add(a, 3, ...flags)
+    await ctl(a, 'pin', 'restore', second.cid)
+    expect((await ctl(b, 'cat', second.cid)).equals(second.bytes)).toBe(true)
+  }
+)
 
 it('does not fetch a pin for every peer that cannot fit, until its limit is raised', { timeout }, async (test) => {
   const { a, b } = await createServers(test, { CLUSTER_PINRECOVERINTERVAL: '2s' }, { a: {}, b: {} })

@@ -2,7 +2,7 @@
  * Tests the benchmark tool: its results table, its report, and a small end-to-end run.
  */
 import { describe, expect, test, vi } from 'vitest'
-import { sharesOf } from '../../bench/process/profile.ts'
+import { portionsOf } from '../../bench/process/profile.ts'
 import { type FigureName, figures } from '../../bench/report/figures.ts'
 import { reportHtml } from '../../bench/report/report.ts'
 import type { Results, TableRow } from '../../bench/report/table.ts'
@@ -121,7 +121,7 @@ test('sums a CPU profile by area of the code, and counts time in built-in functi
     functionName,
     url
   })
-  const shares = sharesOf({
+  const shares = portionsOf({
     nodes: [
       { id: 1, callFrame: frame('(root)'), children: [2, 4, 5] },
       { id: 2, callFrame: frame('put', 'file:///x/node/store/level-store.ts'), children: [3] },

@@ -1,23 +1,23 @@
-/** Tests how a replica recovers a LevelDB folder after a power loss, a disk failure or a torn write. */
+/** Tests how a map recovers a LevelDB folder after a power loss, a disk failure or a torn write. */
 import { cp, readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { repairState } from '../../../node/folder/repair-state.ts'
 import { openLevelStore } from '../../../node/store/level-store.ts'
 import { silentLogger } from '../../../src/component.ts'
+import { layoutOf } from '../../../src/crdt-map/store/layout.ts'
+import { damagedKeys } from '../../../src/crdt-map/store/repair.ts'
 import type { DeltaBlock } from '../../../src/crdt/block.ts'
 import { cidKey } from '../../../src/pin/keys.ts'
 import { asStored } from '../../../src/pin/pin-json.ts'
 import { encodePin } from '../../../src/pin/pin-proto.ts'
 import { pinView } from '../../../src/pinset/pin-view.ts'
-import { layoutOf } from '../../../src/replica/store/layout.ts'
-import { damagedKeys } from '../../../src/replica/store/repair.ts'
 import type { Store } from '../../../src/store/store.ts'
 import { testPin } from '../../contract/consensus.ts'
 import { collect, testCid } from '../../contract/values.ts'
+import { PinMap, type PinOperation } from '../../crdt-map/pin-map.ts'
 import { below, pick } from '../../crdt/random-dag.ts'
 import { seededRandom } from '../../doubles/random.ts'
-import { type PinOperation, PinReplica } from '../../replica/pin-replica.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
 
 const logger = silentLogger.forComponent('crdt')
@@ -41,12 +41,12 @@ async function written (
 ): Promise<{ readonly folder: string, readonly acks: readonly Ack[], readonly blocks: readonly DeltaBlock[] }> {
   const [live, folder] = [await temporaryFolder(), await temporaryFolder()]
   const store = await openLevelStore(live, { writeBufferSize })
-  const replica = new PinReplica({ store, logger }, { sync: true })
-  await replica.open()
+  const map = new PinMap({ store, logger }, { sync: true })
+  await map.open()
   const acks: Ack[] = []
   const blocks: DeltaBlock[] = []
   for (let number = 0; number < count; number++) {
-    const { block } = await replica.commit(
+    const { block } = await map.commit(
       () => [putOf(number), ...number % 5 === 4 ? [{ key: cidKey(testCid(number - 2)) } as const] : []]
     )
     if (block !== undefined) blocks.push(block)
@@ -74,27 +74,27 @@ async function copyOf (folder: string): Promise<string> {
   return copy
 }
 
-async function withReplica<T> (folder: string, use: (replica: PinReplica, store: Store) => Promise<T>): Promise<T> {
+async function withMap<T> (folder: string, use: (map: PinMap, store: Store) => Promise<T>): Promise<T> {
   const store = await openLevelStore(folder)
   try {
-    const replica = new PinReplica({ store, logger })
-    await replica.open()
-    return await use(replica, store)
+    const map = new PinMap({ store, logger })
+    await map.open()
+    return await use(map, store)
   } finally {
     await store.close()
   }
 }
 
-const namesOf = async (replica: PinReplica): Promise<readonly string[]> =>
-  (await collect(replica.pinset.pins())).map(({ name }) => name).toSorted()
+const namesOf = async (map: PinMap): Promise<readonly string[]> =>
+  (await collect(map.pinset.pins())).map(({ name }) => name).toSorted()
 
 /**
  * Asserts that the store contains no partial write: its counters, pin listing, heads and sorted index of blocks must
  * all agree.
  */
-async function expectIntact (replica: PinReplica, store: Store, hint: string): Promise<void> {
-  expect((await collect(replica.pinset.lines())).flat().length, hint).toBe(replica.pinset.count())
-  expect((await collect(replica.order())).flat().length, hint).toBe(replica.blocks)
+async function expectIntact (map: PinMap, store: Store, hint: string): Promise<void> {
+  expect((await collect(map.pinset.lines())).flat().length, hint).toBe(map.pinset.count())
+  expect((await collect(map.order())).flat().length, hint).toBe(map.blocks)
   expect([...await damagedKeys({ store, layout: layoutOf('/c'), view: pinView })], hint).toEqual([])
 }
 
@@ -130,15 +130,15 @@ describe('after a power loss', () => {
           ])
         )
       }
-      await withReplica(copy, async (replica, store) => {
+      await withMap(copy, async (map, store) => {
         const hint = `seed ${seed}, pin ${acknowledged}`
-        await expectIntact(replica, store, hint)
-        expect(replica.blocks, hint).toBeGreaterThan(acknowledged)
-        expect(await namesOf(replica), hint).toEqual(namesAfter(replica.blocks))
-        expect([replica.heads.size, replica.wanted.size, [...replica.heads.values()][0]?.height], hint).toEqual([
+        await expectIntact(map, store, hint)
+        expect(map.blocks, hint).toBeGreaterThan(acknowledged)
+        expect(await namesOf(map), hint).toEqual(namesAfter(map.blocks))
+        expect([map.heads.size, map.wanted.size, [...map.heads.values()][0]?.height], hint).toEqual([
           1,
           0,
-          replica.blocks
+          map.blocks
         ])
       })
     }
@@ -146,7 +146,7 @@ describe('after a power loss', () => {
 
   it('detects writes that are missing from the middle of the LevelDB log, and marks their blocks as missing', async () => {
     const { folder, blocks } = await written(80)
-    const whole = await withReplica(await copyOf(folder), namesOf)
+    const whole = await withMap(await copyOf(folder), namesOf)
     let missed = 0
     for (let seed = 1; seed <= 15; seed++) {
       const random = seededRandom(seed)
@@ -156,13 +156,13 @@ describe('after a power loss', () => {
       const at = below(random, bytes.length)
       bytes[at] = (bytes[at] ?? 0) ^ 0xff
       await writeFile(log, bytes)
-      await withReplica(copy, async (replica, store) => {
-        await expectIntact(replica, store, `seed ${seed}`)
-        expect(replica.blocks, `seed ${seed}`).toBeLessThan(blocks.length)
-        if (replica.wanted.size > 0) missed++
-        await replica.merge(blocks)
-        await expectIntact(replica, store, `seed ${seed}`)
-        expect([await namesOf(replica), replica.blocks, replica.wanted.size], `seed ${seed}`).toEqual([
+      await withMap(copy, async (map, store) => {
+        await expectIntact(map, store, `seed ${seed}`)
+        expect(map.blocks, `seed ${seed}`).toBeLessThan(blocks.length)
+        if (map.wanted.size > 0) missed++
+        await map.merge(blocks)
+        await expectIntact(map, store, `seed ${seed}`)
+        expect([await namesOf(map), map.blocks, map.wanted.size], `seed ${seed}`).toEqual([
           whole,
           blocks.length,
           0
@@ -190,7 +190,7 @@ describe('a damaged folder', () => {
   it('reports the damage and how to repair it, and the repair keeps all readable data', async () => {
     const { folder, blocks } = await written(120, 1 << 16)
     expect((await namesIn(folder, /\.ldb$/)).length).toBeGreaterThan(0)
-    const whole = await withReplica(await copyOf(folder), namesOf)
+    const whole = await withMap(await copyOf(folder), namesOf)
     for (let seed = 1; seed <= 14; seed++) {
       const random = seededRandom(seed)
       const copy = await copyOf(folder)
@@ -199,8 +199,8 @@ describe('a damaged folder', () => {
       if (random() < 0.2) await rm(join(copy, name))
       else if ((await stat(join(copy, name))).size > 0) await change(join(copy, name), random)
       // Do not open a store with a damaged table (.ldb) before repairing it, because LevelDB could crash the process.
-      const refused = name.endsWith('.ldb') ? undefined : await withReplica(copy, async (replica) => {
-        await namesOf(replica)
+      const refused = name.endsWith('.ldb') ? undefined : await withMap(copy, async (map) => {
+        await namesOf(map)
       }).then(() => undefined, (error: unknown) => error)
       if (refused !== undefined) {
         expect(refused, hint).toMatchObject({
@@ -218,12 +218,12 @@ describe('a damaged folder', () => {
         }
       })
       if (refused !== undefined) expect(reported.length, hint).toBe(1)
-      await withReplica(copy, async (replica, store) => {
-        await expectIntact(replica, store, hint)
-        expect([replica.blocks, replica.wanted.size], hint).toEqual([info.blocks, info.missing])
-        if (!/ldb|log/.test(name)) expect(await namesOf(replica), hint).toEqual(whole)
-        await replica.merge(blocks)
-        expect([await namesOf(replica), replica.blocks, replica.wanted.size], hint).toEqual([whole, blocks.length, 0])
+      await withMap(copy, async (map, store) => {
+        await expectIntact(map, store, hint)
+        expect([map.blocks, map.wanted.size], hint).toEqual([info.blocks, info.missing])
+        if (!/ldb|log/.test(name)) expect(await namesOf(map), hint).toEqual(whole)
+        await map.merge(blocks)
+        expect([await namesOf(map), map.blocks, map.wanted.size], hint).toEqual([whole, blocks.length, 0])
       })
     }
   })

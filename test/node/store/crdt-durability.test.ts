@@ -5,7 +5,7 @@ import { expect, it } from 'vitest'
 import { openLevelStore } from '../../../node/store/level-store.ts'
 import { silentLogger } from '../../../src/component.ts'
 import { collect, testCid } from '../../contract/values.ts'
-import { PinReplica } from '../../replica/pin-replica.ts'
+import { PinMap } from '../../crdt-map/pin-map.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
 
 it('keeps every acknowledged pin, with no partial writes, when the process is killed', async () => {
@@ -23,17 +23,17 @@ it('keeps every acknowledged pin, with no partial writes, when the process is ki
     expect(acknowledged.size).toBeGreaterThanOrEqual(300)
     const store = await openLevelStore(folder)
     try {
-      const replica = new PinReplica({ store, logger: silentLogger.forComponent('crdt') })
-      await replica.open()
+      const map = new PinMap({ store, logger: silentLogger.forComponent('crdt') })
+      await map.open()
       for (const number of acknowledged) {
-        expect(await replica.pinset.has(testCid(number)), `round ${round}, pin ${number}`).toBe(true)
+        expect(await map.pinset.has(testCid(number)), `round ${round}, pin ${number}`).toBe(true)
       }
-      expect((await collect(replica.pinset.lines())).flat().length).toBe(replica.pinset.count())
-      expect((await collect(store.keys({ gte: '/c/b/', lt: '/c/b0' }))).flat().length).toBe(replica.blocks)
-      expect([replica.dirty, replica.heads.size, [...replica.heads.values()][0]?.height]).toEqual([
+      expect((await collect(map.pinset.lines())).flat().length).toBe(map.pinset.count())
+      expect((await collect(store.keys({ gte: '/c/b/', lt: '/c/b0' }))).flat().length).toBe(map.blocks)
+      expect([map.dirty, map.heads.size, [...map.heads.values()][0]?.height]).toEqual([
         false,
         1,
-        replica.blocks
+        map.blocks
       ])
     } finally {
       await store.close()

@@ -1,7 +1,7 @@
 /** `ipfs-cluster-ctl peers rm`. */
 import { drainFromJson } from '../../../../src/api/json/drain.ts'
 import { memberFromJson } from '../../../../src/api/json/member.ts'
-import type { DrainStatus } from '../../../../src/cluster/replication/drain-status.ts'
+import type { DrainStatus } from '../../../../src/cluster/durability/drain-status.ts'
 import { every, systemClock } from '../../../../src/component.ts'
 import { asObject, asText } from '../../../../src/encoding/go/json.ts'
 import { decodePingValue } from '../../../../src/monitor/ping-value.ts'

@@ -1,5 +1,5 @@
 /** Formats the status of a drain as text. */
-import type { DrainStatus, Verification } from '../../../../src/cluster/replication/drain-status.ts'
+import type { DrainStatus, Verification } from '../../../../src/cluster/durability/drain-status.ts'
 import { formatCount, humanBytes } from './humanize.ts'
 import { pinCount } from './replication.ts'
 

@@ -1,4 +1,5 @@
 /** Encodes pins and unpins as log entries, and the pinset as a snapshot, in the Go implementation's formats. */
+import { maxValueBytes } from '../../../crdt-map/crdt-map.ts'
 import { decoding } from '../../../encoding/decoding.ts'
 import type { Field, Schema } from '../../../encoding/msgpack/msgpack.ts'
 import { bytes, decode, encode, int, mapped, str, struct } from '../../../encoding/msgpack/msgpack.ts'
@@ -8,7 +9,6 @@ import { withExternalEntry } from '../../../pin/external.ts'
 import { cidKey } from '../../../pin/keys.ts'
 import { encodePin } from '../../../pin/pin-proto.ts'
 import type { Pin } from '../../../pin/pin.ts'
-import { maxValueBytes } from '../../../replica/replica.ts'
 import { pin as pinSchema, pinFields } from '../../../rpc/types.ts'
 
 export interface Command {

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest'
 import { replicationRoutes } from '../../../../src/api/routes/replication.ts'
-import { watched } from '../../../cluster/replication/watched.ts'
+import { watched } from '../../../cluster/durability/watched.ts'
 import { repinning, runningCluster, TestCluster } from '../../../cluster/test-cluster.ts'
 import { testCid } from '../../../contract/values.ts'
 import { freePort } from '../../../ports.ts'

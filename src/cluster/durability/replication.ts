@@ -1,0 +1,363 @@
+/**
+ * The replication service of a server: runs the reconciler, provides the report and its gauge, and raises the alert.
+ */
+import type { CID } from 'multiformats/cid'
+import type { AbortOptions, Startable } from '../../component.ts'
+import { errorText, every } from '../../component.ts'
+import { asObject, parseJson } from '../../encoding/go/json.ts'
+import { peerIdFromText } from '../../encoding/peer-ids.ts'
+import { FollowerModeError, InvalidValueError } from '../../errors.ts'
+import type { Pin } from '../../pin/pin.ts'
+import { conflictOf } from '../../replication/conflicts.ts'
+import type { Reconciler } from '../../replication/reconciler.ts'
+import { pinReplicationFromJson, replicationFromJson, replicationToJson } from '../../replication/report-json.ts'
+import type {
+  NamedPeer,
+  PeerPins,
+  PinReplication,
+  ReplicationCaveat,
+  ReplicationReport,
+  ReplicationState
+} from '../../replication/report.ts'
+import { replicationCaveats, replicationStates } from '../../replication/report.ts'
+import { Reporter, type ReporterFindings } from '../../replication/reporter.ts'
+import { type Timing, timingFor } from '../../replication/timing.ts'
+import type { RpcHandlers } from '../../rpc/rpc.ts'
+import { timedCall } from '../../rpc/timed-call.ts'
+import { CopyChecker } from '../holders/copy-checker.ts'
+import { statusRequests } from '../holders/status-requests.ts'
+import { SpaceLedger } from '../pins/space-ledger.ts'
+import type { BlockedPin } from './drain-status.ts'
+import { Drains, type DrainsComponents } from './drains.ts'
+import { HistoryGaps } from './history-gaps.ts'
+import { PeerHost } from './host.ts'
+import { InventoryService } from './inventory.ts'
+import { currentHeads } from './known-changes.ts'
+import { Repair, type RepairComponents } from './repair.ts'
+
+export type ReplicationComponents = RepairComponents & Omit<DrainsComponents, 'reconciler'>
+
+/** The number of ping intervals after the start in which a holder that appears offline may just not have pinged yet. */
+const startupPings = 3
+
+export class Replication implements Startable {
+  /** The peer starts it earlier than this service, and stops it later. */
+  readonly drains: Drains
+  /** The peer starts it before it serves requests. */
+  readonly copies: CopyChecker
+  readonly gaps: HistoryGaps
+  readonly inventory: InventoryService
+  readonly space: SpaceLedger
+  readonly #components: ReplicationComponents
+  readonly #timing: Timing
+  readonly #abort = new AbortController()
+  readonly #host: PeerHost
+  readonly #reporter: Reporter
+  readonly #repair: Repair | undefined
+  #running: Promise<unknown> = Promise.resolve()
+  #startedAt = Infinity
+  #hasWarned = false
+  #counts: ReplicationReport['counts'] | undefined
+  /** The result of the last request for the report of another peer. */
+  #fetched: { readonly from: string, readonly at: number, readonly report: ReplicationReport | undefined } | undefined
+  /** The last alert, while pins are overdue or reappeared. */
+  #alerted: { readonly at: number, readonly pins: number } | undefined
+
+  constructor (components: ReplicationComponents) {
+    const { replicationGracePeriod, followerMode } = components.options
+    this.#components = components
+    this.#timing = timingFor(replicationGracePeriod)
+    this.drains = new Drains({
+      ...components,
+      reconciler: {
+        active: () => this.active,
+        blocked: (options) => this.#blocked(options),
+        hasGap: () => this.gaps.overdue > 0,
+        requestScan: () => this.requestScan()
+      }
+    })
+    this.copies = new CopyChecker(components)
+    this.space = new SpaceLedger(components)
+    this.gaps = new HistoryGaps(components, this.#timing)
+    const host = this.#host = new PeerHost({
+      ...components,
+      draining: () => this.drains.draining(),
+      isGapOverdue: () => this.gaps.overdue > 0,
+      isStarting: () => this.#isStarting()
+    })
+    const { self, clock, monotonic, pins, pinsetVersion, elements, contested, draining, isStarting, partsOf } = host
+    this.#reporter = new Reporter(
+      {
+        self,
+        clock,
+        monotonic,
+        pins,
+        pinsetVersion,
+        elements,
+        contested,
+        draining,
+        isStarting,
+        partsOf,
+        peers: host.presence
+      },
+      this.#timing,
+      this.#abort.signal,
+      followerMode ? undefined : statusRequests(components)
+    )
+    const caveats = (): readonly ReplicationCaveat[] => this.#caveats()
+    this.inventory = new InventoryService({ ...components, caveats }, host, this.#timing, this.#abort.signal)
+    this.#repair = followerMode ? undefined : new Repair(components, host)
+  }
+
+  /** The counts of the last periodic check. Undefined until the pings of other peers have had time to arrive. */
+  get counts (): ReplicationReport['counts'] | undefined {
+    return this.#counts
+  }
+
+  /** The peer ID of the active reconciler, if there is one. */
+  get active (): string | undefined {
+    return this.#host.active()
+  }
+
+  /** Serves the requests that other peers forward. They are never forwarded again. */
+  get handlers (): RpcHandlers {
+    const list = (state: ReplicationState, options: AbortOptions): AsyncIterable<PinReplication> =>
+      this.#ownList(state, options)
+    return {
+      ...this.inventory.handlers,
+      'Replication.Drains': async (records) => await this.drains.exchange(records),
+      'IPFSConnector.ExpectNoPin': async (roots) => {
+        for (const root of roots) this.#components.connector.expectNoPin?.(root)
+        return {}
+      },
+      'Replication.Heads': async () => await currentHeads(this.#components),
+      'Replication.Gaps': async () => this.gaps.givenUp,
+      'PinTracker.Check': async (request, call) => await this.copies.check(request, call),
+      'Replication.Report': async (isFresh) => JSON.stringify(replicationToJson(await this.#ownReport(isFresh))),
+      'Replication.Pins': async function* (states, { signal }) {
+        for await (const wanted of states) {
+          const state = replicationStates.find((each) => each === wanted)
+          if (state === undefined) throw new InvalidValueError('state', 'unknown replication state')
+          for await (const pin of list(state, { signal })) yield JSON.stringify(pin)
+          return
+        }
+      }
+    }
+  }
+
+  async start (): Promise<void> {
+    const { clock, log, options } = this.#components
+    const { signal } = this.#abort
+    const interval = Math.max(this.#timing.tick, Math.min(options.monitorPingInterval, this.#timing.scan))
+    await this.gaps.load()
+    this.#startedAt = this.#host.monotonic()
+    this.#running = Promise.all([
+      this.#repair?.run(signal),
+      every(clock, interval, async () => await this.#check(), {
+        signal,
+        onError: (error) => log.error('failed to check the replication of pins:', errorText(error))
+      })
+    ])
+  }
+
+  async stop (): Promise<void> {
+    this.#abort.abort(new Error('the peer is stopping'))
+    await Promise.all([this.#running, this.#reporter.idle(), this.inventory.idle()])
+  }
+
+  /**
+   * Returns the report of the active reconciler or, without one, of the server that asks the holders for all. If its
+   * scan takes long, the report is that of the previous one. Without `isFresh`, the last periodic scan is used.
+   */
+  async report (isFresh = true): Promise<ReplicationReport> {
+    return await this.#report(isFresh)
+  }
+
+  /** Lists the pins that `report` counts in a state. */
+  async *list (state: ReplicationState, { signal }: AbortOptions = {}): AsyncGenerator<PinReplication> {
+    const from = this.#host.reporter()
+    await this.report()
+    if (from === undefined || this.#fetched?.from !== from || this.#fetched.report === undefined) {
+      return yield* this.#ownList(state, { signal })
+    }
+    const lines = this.#components.rpc.stream(peerIdFromText(from), 'Replication.Pins', [state], { signal })
+    for await (const line of lines) yield pinReplicationFromJson(parseJson(line))
+  }
+
+  /** Makes this peer scan soon, if it is the active reconciler. */
+  requestScan (): void {
+    this.#repair?.reconciler.requestScan()
+  }
+
+  /** Removes a reappeared pin, which may be a shard. Returns undefined, and removes nothing, for any other CID. */
+  async removeReappeared (cid: CID, { signal }: AbortOptions = {}): Promise<Pin | undefined> {
+    const { consensus: { log }, options, acceptance } = this.#components
+    if (options.followerMode) throw new FollowerModeError()
+    await acceptance.require({ signal })
+    const pin = await log.pinset.get(cid, { signal })
+    if (conflictOf(await this.#host.elements(cid.toString(), { signal }))?.kind !== 'reappeared') return undefined
+    await log.delete(cid, { signal, unlessChanged: pin })
+    return pin
+  }
+
+  /**
+   * Lists the blocked pins, unless the last scan found none. Polling a drain thus causes no scans while it runs well.
+   */
+  async *#blocked (options: AbortOptions): AsyncGenerator<BlockedPin> {
+    if (this.active === undefined) return
+    const { counts } = await this.#report(false)
+    for (const state of (['blocked', 'unverified'] as const).filter((each) => counts[each] > 0)) {
+      for await (const { cid, reason } of this.list(state, options)) {
+        if (state === 'blocked') yield { cid, reason: reason ?? 'unknown' }
+        else if (reason === undefined) yield { cid, reason: 'a holder refuses status requests' }
+      }
+    }
+  }
+
+  async #report (isFresh: boolean): Promise<ReplicationReport> {
+    const from = this.#host.reporter()
+    const fetched = from === this.#host.self ? undefined : await this.#fetch(from, isFresh)
+    return fetched === undefined ? await this.#ownReport(isFresh) : this.#adopt(fetched)
+  }
+
+  /** Without a reconciler, the advice on repair and the caveats must be those of this peer. */
+  #adopt (report: ReplicationReport): ReplicationReport {
+    if (report.reconciler !== undefined) return report
+    const own = this.#caveats()
+    const caveats = replicationCaveats.filter((caveat) => own.includes(caveat) || report.caveats.includes(caveat))
+    return { ...report, caveats, repair: this.#repairMode(), missingChanges: this.gaps.overdue }
+  }
+
+  async #ownReport (isFresh: boolean): Promise<ReplicationReport> {
+    const { active } = this
+    if (isFresh && active === this.#host.self) await this.#repair?.scan()
+    const reconciler = this.#repair?.reconciler
+    return reconciler?.findings === undefined
+      ? this.#present(await this.#reporter.findings(isFresh ? 0 : this.#timing.scan), active)
+      : this.#present({ ...reconciler.findings, basis: 'statuses' }, this.#host.self, reconciler)
+  }
+
+  #ownList (state: ReplicationState, options: AbortOptions): AsyncIterable<PinReplication> {
+    const reconciler = this.#repair?.reconciler
+    return (reconciler?.findings === undefined ? this.#reporter : reconciler).list(state, options)
+  }
+
+  #repairMode (): ReplicationReport['repair'] {
+    const { followerMode, replicationRepair } = this.#components.options
+    return followerMode ? 'follower' : replicationRepair ? 'on' : 'off'
+  }
+
+  /** Requests another peer's report. Periodic checks do so every minute, or every 5 minutes while it fails. */
+  async #fetch (from: string | undefined, isFresh: boolean): Promise<ReplicationReport | undefined> {
+    if (from === undefined) return undefined
+    const [last, at, { signal }] = [this.#fetched, this.#host.monotonic(), this.#abort]
+    const maxAge = last?.report === undefined ? this.#timing.scan : this.#timing.scan / 5
+    if (!isFresh && last?.from === from && at - last.at < maxAge) return last.report
+    let report: ReplicationReport | undefined
+    try {
+      const text = await timedCall(this.#components, peerIdFromText(from), 'Replication.Report', isFresh, { signal })
+      report = replicationFromJson(asObject(parseJson(text), 'report'))
+      // A server that the holders refuse may know less than this peer can find out.
+      if (report.basis === 'pings') report = undefined
+    } catch (error) {
+      signal.throwIfAborted()
+      this.#components.log.debug('failed to get the replication report of %s: %s', from, errorText(error))
+    }
+    this.#fetched = { from, at, report }
+    return report
+  }
+
+  #present (
+    { offline, draining, ...findings }: ReporterFindings,
+    active: string | undefined,
+    source?: Reconciler
+  ): ReplicationReport {
+    const { members } = this.#components
+    const failed = new Set(this.#host.presence().flatMap(({ id, storageFailed }) => storageFailed === true ? id : []))
+    const known = new Map(members().map((member) => [member.id.toString(), member]))
+    const named = (id: string): NamedPeer => ({ id, name: known.get(id)?.name ?? '' })
+    const ranked = (counts: Iterable<readonly [string, number]>): PeerPins[] =>
+      Array.from(counts, ([id, pins]) => ({ ...named(id), pins })).sort((one, other) => other.pins - one.pins)
+    const transfers = Map.groupBy(source?.transfers ?? [], ({ peer }) => peer)
+    return {
+      ...findings,
+      reconciler: active === undefined ? undefined : named(active),
+      missingChanges: this.gaps.overdue,
+      gracePeriod: this.#timing.grace,
+      repair: this.#repairMode(),
+      caveats: this.#caveats(),
+      offline: ranked(offline).map((peer) => ({
+        ...peer,
+        lastSeen: known.get(peer.id)?.lastSeen,
+        storageFailed: failed.has(peer.id) || undefined
+      })),
+      transfers: ranked(Array.from(transfers, ([id, { length }]) => [id, length])),
+      queued: source?.queued ?? 0,
+      draining: ranked(draining)
+    }
+  }
+
+  #isStarting (): boolean {
+    return this.#host.monotonic() - this.#startedAt < startupPings * this.#components.options.monitorPingInterval
+  }
+
+  #caveats (): readonly ReplicationCaveat[] {
+    const others = this.#host.presence().filter(({ id, light }) => !light && id !== this.#host.self)
+    const starting = this.#isStarting()
+    const applies = {
+      starting,
+      isolated: !starting && others.length > 0 && others.every(({ online }) => !online),
+      syncing: !this.#host.isSynchronized()
+    }
+    return replicationCaveats.filter((caveat) => applies[caveat])
+  }
+
+  async #check (): Promise<void> {
+    this.inventory.expire()
+    await this.gaps.update({ signal: this.#abort.signal })
+    if (this.#isStarting()) return
+    const report = await this.#report(false)
+    this.#counts = report.counts
+    if (this.#components.options.followerMode) return
+    this.#alert(report)
+    this.#warnWithoutRepair(report)
+  }
+
+  /** Warns once per run that pins depend on single peers, and that no peer would replace them. */
+  #warnWithoutRepair ({ repair, reconciler }: ReplicationReport): void {
+    if (this.#hasWarned || repair !== 'off' || reconciler !== undefined || !this.#reporter.hasAllocations) return
+    this.#hasWarned = true
+    this.#components.log.warn(
+      'repair is off: if a peer fails, the pins that are allocated to it keep one replica fewer. To replace lost replicas, run "ipfs-cluster-service replication enable" on the trusted servers'
+    )
+  }
+
+  /**
+   * Raises the alert when pins become overdue or reappear. Repeats it daily, or after a grace period if there are more
+   * such pins.
+   */
+  #alert ({ overdue, counts, caveats, reconciler }: ReplicationReport): void {
+    const { self, monitor, log } = this.#components
+    const [last, now, pins] = [this.#alerted, this.#host.monotonic(), overdue + counts.reappeared]
+    if (pins === 0) {
+      if (last === undefined || counts.under_replicated > 0) return
+      log.info('all pins have their minimum number of replicas again')
+      this.#alerted = undefined
+      return
+    }
+    if (last !== undefined && now - last.at < this.#timing[pins > last.pins ? 'grace' : 'day']) return
+    this.#alerted = { at: now, pins }
+    const have = (count: number): string => count === 1 ? '1 pin has' : `${count} pins have`
+    const value = [
+      ...overdue > 0 ? [`${have(overdue)} been under-replicated for the grace period`] : [],
+      ...counts.reappeared > 0 ? [`${have(counts.reappeared)} reappeared after a removal`] : [],
+      ...(['unavailable', 'blocked', 'unverified'] as const).filter((state) => counts[state] > 0)
+        .map((state) => `Pins that are ${state}: ${counts[state]}`),
+      ...reconciler === undefined && overdue > 0 ? ['No peer is repairing pins'] : [],
+      ...caveats.includes('isolated') ? ['No other server is online, so this peer may be cut off'] : [],
+      'Run "ipfs-cluster-ctl health replication" on this peer'
+    ].join('. ')
+    log.warn(value)
+    monitor.raise({ peer: self, name: 'replication', value })
+  }
+}

@@ -1,0 +1,58 @@
+/**
+ * The store keys of a map. Only blocks, keys and IDs go over the wire, so this layout is specific to pinswarm.
+ *
+ * <ns>/format              versions of the store, the view and the rules, JSON
+ * <ns>/state               heads and counters, JSON
+ * <ns>/announcements       signed announcements of trusted peers (../relay/kept-announcements.ts)
+ * <ns>/b<block id>         block bytes; present once the block is merged
+ * <ns>/v<key>, <ns>/x/…    record of a key, and its index entries (records/layout.ts)
+ * <ns>/e<key><block id>    live element of a key that did not win: priority, value
+ * <ns>/t<key><block id>    tombstone that came before its block
+ * <ns>/w<block id>         CID of a missing block that a merged one links to
+ * <ns>/d                   dirty flag, set manually or after an incomplete repair of records
+ * <ns>/o/<first place>     run of merged blocks by priority (block-order.ts)
+ * <ns>/r/<place>           block that waits to be merged again (rebuild.ts)
+ *
+ * Keys and block ids begin with a slash and have no other one: further slashes of a key are escaped.
+ */
+import { type RecordLayout, recordLayout, storedKey } from '../../records/layout.ts'
+
+export interface Layout extends RecordLayout {
+  readonly format: string
+  readonly state: string
+  readonly announcements: string
+  readonly dirty: string
+  /** The common prefix of all keys of the map. */
+  readonly all: string
+  readonly blocks: string
+  readonly wanted: string
+  readonly order: string
+  readonly aside: string
+  readonly block: (id: string) => string
+  readonly element: (key: string, id: string) => string
+  readonly elements: (key: string) => string
+  readonly tombstone: (key: string, id: string) => string
+  readonly want: (id: string) => string
+  /** A key that exists only if a Go peer wrote this namespace. */
+  readonly foreign: string
+}
+
+/** @param namespace `crdt.datastore_namespace`, begins with a slash */
+export const layoutOf = (namespace: string): Layout => ({
+  ...recordLayout(namespace),
+  format: `${namespace}/format`,
+  state: `${namespace}/state`,
+  announcements: `${namespace}/announcements`,
+  dirty: `${namespace}/d`,
+  all: `${namespace}/`,
+  blocks: `${namespace}/b/`,
+  wanted: `${namespace}/w/`,
+  order: `${namespace}/o/`,
+  aside: `${namespace}/r/`,
+  block: (id) => `${namespace}/b${id}`,
+  element: (key, id) => `${namespace}/e${storedKey(key)}${id}`,
+  elements: (key) => `${namespace}/e${storedKey(key)}/`,
+  tombstone: (key, id) => `${namespace}/t${storedKey(key)}${id}`,
+  want: (id) => `${namespace}/w${id}`,
+  foreign: `${namespace}/crdt_version`
+})
