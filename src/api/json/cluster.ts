@@ -1,9 +1,7 @@
 /** JSON codecs for ConnectGraph, Bandwidth, GlobalRepoGC and AddedOutput. */
 import type { PeerId } from '@libp2p/interface'
-import type { CID } from 'multiformats/cid'
 import type { Added } from '../../adder/adder.ts'
 import type { ConnectGraph, Lacking } from '../../cluster/types.ts'
-import { base58 } from '../../encoding/base58.ts'
 import type { Json, JsonObject } from '../../encoding/go/json.ts'
 import {
   asBigInt,
@@ -91,12 +89,10 @@ export const readinessFromJson = (value: Json): readonly Lacking[] =>
     readinessConditions.filter((known) => known === word)
   )
 
-const cidText = (cid: CID): string => cid.version === 0 ? base58(cid.bytes) : cid.toString()
-
 /** Encodes an added entry, omitting zero sizes and empty allocations. */
 export const addedToJson = (added: Added): JsonObject => ({
   name: added.name,
-  cid: added.cid === undefined ? null : cidText(added.cid),
+  cid: added.cid === undefined ? null : added.cid.toString(),
   bytes: added.bytes === 0 ? undefined : added.bytes,
   size: added.size === 0 ? undefined : added.size,
   allocations: added.allocations.length === 0 ? undefined : idsToJson(added.allocations)
@@ -115,7 +111,7 @@ export function addedTexts (): (added: Added) => string {
         allocations.length === 0 ? '' : `,"allocations":${encodeJson(idsToJson(allocations))}`
       ]
     }
-    return `{"name":${encodeJson(name)},"cid":${cid === undefined ? 'null' : `"${cidText(cid)}"`}${
+    return `{"name":${encodeJson(name)},"cid":${cid === undefined ? 'null' : `"${cid.toString()}"`}${
       bytes === 0 ? '' : `,"bytes":${bytes}`
     }${size === 0 ? '' : `,"size":${size}`}${text}}`
   }
