@@ -57,24 +57,10 @@ export function raftToJson (status: RaftStatus, names: ReadonlyMap<string, strin
  * Returns the voter with the newest log among those that responded. As in Raft, logs are compared by the term of their
  * last entry, and then by its index. Returns undefined if a voter has log entries but does not report that term.
  */
-function newestLog<T extends Omit<RaftVoterJson, 'lag'>> (voters: readonly T[]): T | undefined {
+export function newestLog<T extends Omit<RaftVoterJson, 'lag'>> (voters: readonly T[]): T | undefined {
   const logs = voters.filter(({ last_index: last }) => (last ?? 0) > 0)
   if (logs.some(({ last_term: term }) => typeof term !== 'number')) return undefined
   return logs.toSorted((one, other) =>
     Number(other.last_term) - Number(one.last_term) || Number(other.last_index) - Number(one.last_index)
   )[0]
-}
-
-/** Summarizes the Raft state for users. */
-export function raftSummary ({ role, leader, voters }: RaftJson): string {
-  if (role === 'joining') return 'This peer has not joined a cluster yet.'
-  const reachable = voters.filter(({ term }) => term !== null).length
-  const needed = Math.floor(voters.length / 2) + 1
-  const count = `${reachable} of ${voters.length} voters are reachable, and a majority is ${needed}.`
-  if (leader === '') {
-    const newest = newestLog(voters)
-    const hint = newest === undefined ? '' : ` Of the reachable voters, ${newest.id} has the most recent log.`
-    return `There is no leader, so nothing can be pinned or unpinned. ${count}${hint} If the other voters are lost permanently, see "Recover from a lost majority" in docs/raft.md.`
-  }
-  return reachable > needed || voters.length === 1 ? count : `${count} If one more voter fails, pinning stops.`
 }

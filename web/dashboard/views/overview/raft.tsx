@@ -1,6 +1,7 @@
 /** Shows the Raft leader, the term and each voter's log position. Not shown if the cluster does not use Raft. */
 import type { JSX } from 'preact'
-import { type RaftJson, raftSummary, type RaftVoterJson } from '../../../../src/api/json/raft.ts'
+import { raftSummary } from '../../../../src/api/client/raft-summary.ts'
+import type { RaftJson, RaftVoterJson } from '../../../../src/api/json/raft.ts'
 import { optionalFeature } from '../../session/optional-route.ts'
 import type { Session } from '../../session/session.ts'
 import type { Column } from '../../ui/index.ts'

@@ -1,5 +1,6 @@
 /** `ipfs-cluster-ctl health raft`. */
-import { type RaftJson, raftSummary } from '../../../../../src/api/json/raft.ts'
+import { raftSummary } from '../../../../../src/api/client/raft-summary.ts'
+import type { RaftJson } from '../../../../../src/api/json/raft.ts'
 import { command } from '../../command.ts'
 
 function formatRaft (raft: RaftJson): string {
