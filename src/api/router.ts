@@ -3,6 +3,7 @@ import { PatternRouter } from 'hono/router/pattern-router'
 import type { Clock } from '../component.ts'
 import { errorText, systemClock } from '../component.ts'
 import { percentDecode } from '../encoding/file-names.ts'
+import { escapeHtml } from '../encoding/html.ts'
 import { candidatesIn } from '../errors.ts'
 import { badRequest, statusOf } from './errors.ts'
 import type { Problem } from './http/problem.ts'
@@ -72,7 +73,7 @@ export function createRouter<C> (
       const { path, search } = splitUrl(request.url)
       if (path.length > 1 && path.endsWith('/')) {
         const location = path.replaceAll(/\/{2,}/g, '/').replace(/\/$/, '') + search
-        const href = location.replaceAll('&', '&amp;').replaceAll('"', '&#34;').replaceAll('<', '&lt;')
+        const href = escapeHtml(location)
         return new ApiResponse({
           status: 307,
           headers: [['Content-Type', 'text/html; charset=utf-8'], ['Location', location === '' ? '/' : location]],

@@ -7,13 +7,13 @@ import { wrongClocks } from '../cluster/members/clock-skew.ts'
 import type { Member } from '../cluster/types.ts'
 import type { AbortOptions } from '../component.ts'
 import { errorText } from '../component.ts'
+import { plural } from '../encoding/counts.ts'
 import { freeSpaceOf } from '../ipfs/disk-space.ts'
 import type { RepoStat } from '../ipfs/ipfs.ts'
 import type { ReplicationReport } from '../replication/report.ts'
 import { timedCall } from '../rpc/timed-call.ts'
 import type { Problem, Survey } from './alerts.ts'
 import { hasAmpleSpace, isLowOnSpace, lacksSpace, machineName } from './machines.ts'
-import { countOfPins } from './recorder.ts'
 import { type AnnouncedSpace, StorageReadings } from './storage-readings.ts'
 import type { AlertName } from './types.ts'
 
@@ -59,7 +59,7 @@ interface ServerState {
   readonly isAmple?: boolean
 }
 
-const have = (count: number): string => `${countOfPins(count)} ${count === 1 ? 'has' : 'have'}`
+const have = (count: number): string => plural(count, 'pin has', 'pins have')
 
 export class ProblemFinder {
   readonly #sources: ProblemSources

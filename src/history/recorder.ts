@@ -7,6 +7,7 @@ import type { Member } from '../cluster/types.ts'
 import type { AbortOptions, Clock, Logger, Startable } from '../component.ts'
 import { errorText, every, timeSince } from '../component.ts'
 import type { PinsetHooks } from '../consensus/consensus.ts'
+import { plural } from '../encoding/counts.ts'
 import { listText } from '../format-list.ts'
 import type { Pin } from '../pin/pin.ts'
 import type { Store } from '../store/store.ts'
@@ -41,7 +42,6 @@ const mergeGap = 30_000
 const maxMergeTime = 3_600_000
 const maxNames = 3
 
-export const countOfPins = (count: number): string => count === 1 ? '1 pin' : `${count} pins`
 const noPins = (): Pins => ({ count: 0, names: [] })
 /** Matches the parts of sharded content, and the self-referencing pin that makes Go peers announce their heads. */
 const isInternal = (pin: Pin | undefined): boolean =>
@@ -154,7 +154,7 @@ export class Recorder implements Startable {
       names: [...new Set([...last.pins.names, ...more.names])].slice(0, maxNames)
     }
     const { count, names, cid } = pins
-    const text = `${verbs[change]} ${names.length === 0 ? countOfPins(count) : listText(names, count)}`
+    const text = `${verbs[change]} ${names.length === 0 ? plural(count, 'pin') : listText(names, count)}`
     const entry = this.history.add(
       { kind: `pins:${change}`, text, count, cid: count === 1 ? cid : undefined },
       last?.entry

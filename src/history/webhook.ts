@@ -6,6 +6,7 @@ import { backoffTime } from '../async/backoff.ts'
 import { withTimeout } from '../async/signals.ts'
 import type { AbortOptions, Clock, Logger } from '../component.ts'
 import { errorText, every, timeSince } from '../component.ts'
+import { escapeMarkup } from '../encoding/html.ts'
 import { printable } from '../encoding/printable.ts'
 import type { WebhookState } from '../settings/types.ts'
 import type { History } from './history.ts'
@@ -43,8 +44,7 @@ const maxLines = 10
 
 /** Escapes Slack's markup and broadcast mentions, because other members choose the names in the text. */
 const forChat = (text: string): string =>
-  printable(text).replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;')
-    .replaceAll(/@(?=(?:channel|here|all|everyone)\b)/gi, '@\u200b')
+  escapeMarkup(printable(text)).replaceAll(/@(?=(?:channel|here|all|everyone)\b)/gi, '@\u200b')
 
 export class Webhook {
   readonly #components: WebhookComponents

@@ -250,7 +250,7 @@ describe('placement', () => {
 
   it('divides shares by total space, which is capped for untrusted peers', () => {
     const { sites } = layout({ a: { used: 60, free: 40 }, b: {}, c: { trusted: false, free: 1e9 } })
-    expect([...sites.values()].map(({ share }) => share)).toEqual([5, 5, 20])
+    expect([...sites.values()].map(({ quota }) => quota)).toEqual([5, 5, 20])
   })
 })
 

@@ -1,4 +1,5 @@
 /** Formats numbers, sizes and times for display, in the browser's locale. */
+import { pluralWith } from '../../src/encoding/counts.ts'
 import type { PinProgress } from '../../src/tracker/tracker.ts'
 
 const units = ['B', 'kB', 'MB', 'GB', 'TB', 'PB', 'EB'] as const
@@ -62,5 +63,4 @@ export const shorten = (text: string, head = 8, tail = 6): string =>
   text.length <= head + tail + 1 ? text : `${text.slice(0, head)}…${text.slice(-tail)}`
 
 /** Formats a count with its noun, such as `1 pin` or `2 pins`. */
-export const plural = (value: number, one: string, many = `${one}s`): string =>
-  `${formatCount(value)} ${value === 1 ? one : many}`
+export const plural = pluralWith(formatCount)

@@ -1,10 +1,10 @@
 /** Progress, results and errors of `pin set`, `pin restore` and `pin erase`. */
+import { formatCount } from '../../../src/encoding/counts.ts'
 import type { JsonObject } from '../../../src/encoding/go/json.ts'
 import { asText } from '../../../src/encoding/go/json.ts'
 import { printable } from '../../../src/encoding/printable.ts'
 import type { CtlContext } from './command.ts'
 import { UsageError } from './command.ts'
-import { formatCount } from './format/humanize.ts'
 import { countBar, isInteractive, statusLine } from './progress.ts'
 
 /** Explains the 404 response of a peer that lacks the routes. */

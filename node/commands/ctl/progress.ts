@@ -1,7 +1,8 @@
 /** Progress bars on a terminal's stderr. */
+import { formatCount } from '../../../src/encoding/counts.ts'
 import type { JsonObject } from '../../../src/encoding/go/json.ts'
 import { asObject, asText } from '../../../src/encoding/go/json.ts'
-import { formatCount, humanBytes } from './format/humanize.ts'
+import { humanBytes } from './format/humanize.ts'
 
 const interval = 100
 const width = 24

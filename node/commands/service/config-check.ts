@@ -3,6 +3,7 @@ import type { Finding } from '../../../src/config/schema/diagnostics.ts'
 import { Findings } from '../../../src/config/schema/diagnostics.ts'
 import { sourceOf } from '../../../src/config/source.ts'
 import { splitCredentials } from '../../../src/encoding/basic-auth.ts'
+import { plural } from '../../../src/encoding/counts.ts'
 import { printable } from '../../../src/encoding/printable.ts'
 import { inspectFolder } from '../../folder/folder.ts'
 import { inspectStart } from '../../preflight.ts'
@@ -24,8 +25,6 @@ export function findingLine ({ level, key, text, value, variable }: Finding, fil
   ]
   return printable(`${level}: ${key}${text}${details.length === 0 ? '' : ` [${details.join(', ')}]`}`) + '\n'
 }
-
-const counted = (count: number, word: string): string => `${count} ${word}${count === 1 ? '' : 's'}`
 
 export async function configCheck (
   { folder, environment, out, err }: ServiceContext,
@@ -55,8 +54,8 @@ export async function configCheck (
   if (length > 0) {
     throw new CommandError(
       'checking the configuration',
-      `${counted(length, 'error')}, ${counted(warnings.length, 'warning')}. \`daemon\` would not start`
+      `${plural(length, 'error')}, ${plural(warnings.length, 'warning')}. \`daemon\` would not start`
     )
   }
-  err(`No errors in ${folder.path}, ${counted(warnings.length, 'warning')}.\n`)
+  err(`No errors in ${folder.path}, ${plural(warnings.length, 'warning')}.\n`)
 }

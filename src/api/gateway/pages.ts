@@ -1,15 +1,15 @@
 /** The HTML pages that the gateway generates: directory listings, and previews of dag-cbor and dag-json blocks. */
 import * as dagJson from '@ipld/dag-json'
+import { escapeHtml } from '../../encoding/html.ts'
 import type { ContentNode } from '../../ipfs/dag/content-reader.ts'
 import type { Block } from '../../ipfs/ipfs.ts'
 import { decodeIpld, urlPath } from './target.ts'
 
 /** Part of the ETag of generated pages. Raise it when their HTML changes. */
-export const pagesVersion = 1
+export const pagesVersion = 2
 
 const encoder = new TextEncoder()
-const escaped = (text: string): string => text.replaceAll(/[&<>"']/g, (mark) => `&#${mark.charCodeAt(0)};`)
-const link = (href: string, text: string): string => `<a href="${escaped(href)}">${escaped(text)}</a>`
+const link = (href: string, text: string): string => `<a href="${escapeHtml(href)}">${escapeHtml(text)}</a>`
 
 const style = `:root{color-scheme:light dark}
 body{font:16px/1.5 system-ui,sans-serif;max-width:56rem;margin:2rem auto;padding:0 1rem;overflow-wrap:anywhere}
@@ -20,7 +20,7 @@ td+td{padding-left:1rem;text-align:right;white-space:nowrap}`
 const opening = (
   title: string
 ): string => `<!doctype html>\n<html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width">
-<title>${escaped(title)}</title><style>${style}</style>\n`
+<title>${escapeHtml(title)}</title><style>${style}</style>\n`
 
 function sizeText (size: bigint): string {
   const units = ['B', 'kB', 'MB', 'GB', 'TB']
@@ -58,4 +58,4 @@ export const blockPage = (
 ): string => `${opening(block.cid.toString())}<h1>${block.cid.toString()}</h1><p>${
   link('?format=raw', 'Download the block')
 }</p>
-<pre>${escaped(dagJson.stringify(decodeIpld(block)))}</pre></html>\n`
+<pre>${escapeHtml(dagJson.stringify(decodeIpld(block)))}</pre></html>\n`

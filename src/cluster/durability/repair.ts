@@ -2,6 +2,7 @@
 import { pauseFor } from '../../async/signals.ts'
 import { Wakeable } from '../../async/wakeable-sleep.ts'
 import { type AbortOptions, errorText } from '../../component.ts'
+import { plural } from '../../encoding/counts.ts'
 import { limitedLog } from '../../observations/rate-limited-log.ts'
 import { Reconciler, type WriteRule } from '../../replication/reconciler.ts'
 import type { HostComponents, PeerHost } from './host.ts'
@@ -109,7 +110,7 @@ export class Repair {
     if (this.#writes.size === 0 || this.#host.monotonic() - this.#loggedAt < timing.scan / 5) return
     const done = Array.from(
       this.#writes,
-      ([rule, pins]) => `${writeTexts[rule]} ${pins} ${pins === 1 ? 'pin' : 'pins'}`
+      ([rule, pins]) => `${writeTexts[rule]} ${plural(pins, 'pin')}`
     )
     this.#components.log.info(`reconciler: ${done.join('; ')} (transfers: ${transfers.length}, queued: ${queued})`)
     this.#writes.clear()

@@ -4,6 +4,7 @@
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions, Startable } from '../../component.ts'
 import { errorText, every } from '../../component.ts'
+import { plural } from '../../encoding/counts.ts'
 import { asObject, parseJson } from '../../encoding/go/json.ts'
 import { peerIdFromText } from '../../encoding/peer-ids.ts'
 import { FollowerModeError, InvalidValueError } from '../../errors.ts'
@@ -347,7 +348,7 @@ export class Replication implements Startable {
     }
     if (last !== undefined && now - last.at < this.#timing[pins > last.pins ? 'grace' : 'day']) return
     this.#alerted = { at: now, pins }
-    const have = (count: number): string => count === 1 ? '1 pin has' : `${count} pins have`
+    const have = (count: number): string => plural(count, 'pin has', 'pins have')
     const value = [
       ...overdue > 0 ? [`${have(overdue)} been under-replicated for the grace period`] : [],
       ...counts.reappeared > 0 ? [`${have(counts.reappeared)} reappeared after a removal`] : [],

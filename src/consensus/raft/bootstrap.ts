@@ -6,10 +6,11 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import { within } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText, timeSince } from '../../component.ts'
+import { plural } from '../../encoding/counts.ts'
 import type { AddressBook } from '../../transport/transport.ts'
 import { RaftLog } from './core/log.ts'
 import { foundingState, joiningState, majorityOf, sameVoters } from './core/messages.ts'
-import { FoundersMissingError, MembershipError, moveAdvice, pinsText, rejoinAdvice } from './errors.ts'
+import { FoundersMissingError, MembershipError, moveAdvice, rejoinAdvice } from './errors.ts'
 import type { LoadedLog } from './log-store.ts'
 import { type PeerReport, pollVoters, queryPeer, survey, type SurveyComponents } from './survey.ts'
 import type { Voter, VoterComponents } from './voter.ts'
@@ -199,7 +200,7 @@ export class RaftBootstrap {
     await call('Consensus.RmPeer')
     this.#isProtected = false
     if (this.#hasData) {
-      log.warn(`moving the previous Raft log (${pinsText(voter.machine.count())}) to a backup`)
+      log.warn(`moving the previous Raft log (${plural(voter.machine.count(), 'pin')}) to a backup`)
       await voter.close()
       await storage.backUp()
       await voter.open()

@@ -1,4 +1,5 @@
 /** Raft errors. If the Go implementation has an equivalent error, the message starts with the same text. */
+import { plural } from '../../encoding/counts.ts'
 
 export class NoLeaderError extends Error {
   override name = 'NoLeaderError'
@@ -66,14 +67,12 @@ export class LostLogError extends MembershipError {
 
 export const rejoinAdvice = 'start it with `daemon --bootstrap <address of a member>`'
 
-export const pinsText = (count: number): string => `${count} ${count === 1 ? 'pin' : 'pins'}`
-
 /**
  * Returns a message that tells the user to export the pins. Errors include it before they advise discarding the Raft
  * log.
  */
 export const exportFirst = (pinCount: number): string =>
-  `This peer has ${pinsText(pinCount)}: stop it and run \`state export -f pins.json\` first`
+  `This peer has ${plural(pinCount, 'pin')}: stop it and run \`state export -f pins.json\` first`
 
 /** Returns instructions for moving a peer that already has a Raft log to another cluster. */
 export const moveAdvice = (pinCount: number): string =>

@@ -1,4 +1,5 @@
 /** A human-readable report with one line per peer, showing what it earned and why. */
+import { plural } from '../../encoding/counts.ts'
 import { listText } from '../../format-list.ts'
 import { amountText, apportion, sum } from '../amounts.ts'
 import { hasLatestRules } from '../rules.ts'
@@ -46,8 +47,8 @@ function linesOfOperator (
       absent > 0 && `${absent} absent and unpaid`,
       idle > 0 && `no paid pins in ${idle} of ${day?.slots} slots`,
       held?.isShared === true
-      && `the ${report.claims.length} peers share the pay for ${policy.copies} ${
-        policy.copies === 1 ? 'copy' : 'copies'
+      && `the ${report.claims.length} peers share the pay for ${
+        plural(policy.copies, 'copy', 'copies')
       } of each pin that is replicated everywhere`,
       held?.isDuplicate === true && 'content that another peer of its operator also holds is paid once',
       isCapped && 'its operator is above the limit',

@@ -1,4 +1,5 @@
 /** `ipfs-cluster-ctl ipfs verify`. */
+import { plural } from '../../../../src/encoding/counts.ts'
 import type { JsonObject } from '../../../../src/encoding/go/json.ts'
 import { asBigInt, asBoolean, asInteger, asObject, asText } from '../../../../src/encoding/go/json.ts'
 import type { CtlContext } from '../command.ts'
@@ -11,7 +12,6 @@ import { isInteractive } from '../progress.ts'
 const interval = 60_000
 const clearLine = '\r\u001b[K'
 const count = (step: JsonObject, name: string): number => asInteger(step[name], name)
-const plural = (number: number, word: string): string => `${number} ${word}${number === 1 ? '' : 's'}`
 
 export function formatCheck (pin: JsonObject): string {
   const [name, error] = [asText(pin['name'], 'name'), asText(pin['error'], 'error')]

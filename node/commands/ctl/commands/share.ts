@@ -8,6 +8,7 @@ import {
   sharingInfo
 } from '../../../../src/api/client/share-links.ts'
 import type { SharingInfo } from '../../../../src/api/routes/sharing.ts'
+import { plural } from '../../../../src/encoding/counts.ts'
 import type { JsonObject } from '../../../../src/encoding/go/json.ts'
 import { asObject, asText } from '../../../../src/encoding/go/json.ts'
 import { printable } from '../../../../src/encoding/printable.ts'
@@ -15,7 +16,7 @@ import { shareKey } from '../../../../src/pin/sharing.ts'
 import type { CtlContext } from '../command.ts'
 import { command, toggle, UsageError } from '../command.ts'
 import { parseCid } from '../ids.ts'
-import { failOn, plural } from '../lists/lists.ts'
+import { failOn } from '../lists/lists.ts'
 
 async function infoOf ({ client, signal }: CtlContext): Promise<SharingInfo> {
   try {

@@ -1,7 +1,7 @@
 /** Formats the status of a drain as text. */
 import type { DrainStatus, Verification } from '../../../../src/cluster/durability/drain-status.ts'
-import { formatCount, humanBytes } from './humanize.ts'
-import { pinCount } from './replication.ts'
+import { formatCount, plural } from '../../../../src/encoding/counts.ts'
+import { humanBytes } from './humanize.ts'
 
 /** Remedies for the reasons why a pin is blocked, by the start of the reason. */
 const remedies: ReadonlyArray<readonly [string, string]> = [
@@ -19,13 +19,13 @@ const remedies: ReadonlyArray<readonly [string, string]> = [
 ]
 
 export const verificationProgress = ({ pins, checked, bytes }: Verification): string =>
-  `checking the other copies${pins === 0 ? '' : `: ${formatCount(checked)} of ${pinCount(pins)}`}${
+  `checking the other copies${pins === 0 ? '' : `: ${formatCount(checked)} of ${plural(pins, 'pin')}`}${
     bytes === 0 ? '' : `, ${humanBytes(bytes)} of the next`
   }`
 
 /** Returns an empty string if the blocks of every pin were checked. */
 export const statusOnlyNote = ({ statusOnly = 0 }: DrainStatus): string =>
-  statusOnly === 0 ? '' : `note: the blocks of ${pinCount(statusOnly)} were not checked, because only Go peers or `
+  statusOnly === 0 ? '' : `note: the blocks of ${plural(statusOnly, 'pin')} were not checked, because only Go peers or `
     + 'earlier releases hold the other copies. They report a status, but cannot prove it.\n'
 
 /** Returns one line that says what remains to be done. */
@@ -34,13 +34,13 @@ export function drainProgress (status: DrainStatus): string {
   if (verification !== undefined) return verificationProgress(verification)
   if (allocated === 0) {
     return unconfirmed > 0
-      ? `${pinCount(unconfirmed)} not yet confirmed by another server`
+      ? `${plural(unconfirmed, 'pin')} not yet confirmed by another server`
       : hasGap === true
       ? 'a pinset change is missing. Start its peer, or run "health sync --give-up"'
       : 'waiting for the pinset to synchronize'
   }
   return [
-    `${pinCount(allocated)} left to move`,
+    `${plural(allocated, 'pin')} left to move`,
     ...blocked > 0 ? [`${formatCount(blocked)} blocked`] : [],
     ...reconciler === undefined ? ['waiting for an active reconciler'] : []
   ].join(', ')
@@ -71,6 +71,8 @@ export function formatDrain (status: DrainStatus, program: string): string {
 }
 
 export const unprotectedWarning = ({ unprotected }: DrainStatus): string =>
-  `warning: only Go or pinswarm 0.2.0 peers hold ${pinCount(unprotected)} of this peer. Such peers unpin a moved pin `
+  `warning: only Go or pinswarm 0.2.0 peers hold ${
+    plural(unprotected, 'pin')
+  } of this peer. Such peers unpin a moved pin `
   + 'without checking its new holders, so content can be lost if a pin is added again, or the network splits, while it '
   + 'moves. Do not change these pins, and do not collect garbage on this peer, until the drain is complete.\n'

@@ -1,6 +1,7 @@
 /** Formats the connectivity graph in Graphviz's DOT language. */
 import type { JsonObject } from '../../../../src/encoding/go/json.ts'
 import { asList, asObject, asText } from '../../../../src/encoding/go/json.ts'
+import { escapeMarkup } from '../../../../src/encoding/html.ts'
 
 /** Abbreviates a peer ID, for example to `12*kQrX4H`. */
 const shortId = (id: string): string => id.length < 6 ? id : `${id.slice(0, 2)}*${id.slice(-6)}`
@@ -10,8 +11,6 @@ const linksOf = (graph: JsonObject, name: string): ReadonlyMap<string, readonly 
       [id, links]
     ) => [id, asList(links, name).map((each) => asText(each, name))])
   )
-/** Escapes text for a Graphviz HTML-like label. */
-const escaped = (text: string): string => text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;')
 
 interface NodeStyle {
   readonly id: string
@@ -21,7 +20,7 @@ interface NodeStyle {
   readonly peripheries?: boolean
 }
 const node = (name: string, { id, title, color, shape, peripheries = false }: NodeStyle): string =>
-  `${name} [label=< <B> ${escaped(title)} </B> <BR/> <B> ${
+  `${name} [label=< <B> ${escapeMarkup(title)} </B> <BR/> <B> ${
     shortId(id)
   } </B> > group="${id}" color="${color}" style="filled" colorscheme="x11" fontcolor="black" fontname="Arial" shape="${shape}" ${
     peripheries ? 'peripheries="2" ' : ''

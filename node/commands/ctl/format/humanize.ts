@@ -11,9 +11,6 @@ export function humanBytes (bytes: bigint | number): string {
   return `${scaled < 10 ? scaled.toFixed(1) : scaled.toFixed(0)} ${units[power]}`
 }
 
-/** Formats a number with English separators (`12,345`), regardless of the locale. */
-export const formatCount = (count: number): string => count.toLocaleString('en')
-
 const second = 1000
 const minute = 60 * second
 const hour = 60 * minute

@@ -1,4 +1,5 @@
 /** Formats the replication report as text, with the steps that restore missing replicas. */
+import { formatCount, plural } from '../../../../src/encoding/counts.ts'
 import { formatDuration } from '../../../../src/encoding/go/duration.ts'
 import type { JsonObject } from '../../../../src/encoding/go/json.ts'
 import { pinReplicationFromJson } from '../../../../src/replication/report-json.ts'
@@ -11,7 +12,7 @@ import type {
   ReplicationReport
 } from '../../../../src/replication/report.ts'
 import { blockedReasons, replicationStates } from '../../../../src/replication/report.ts'
-import { formatCount, humanTime } from './humanize.ts'
+import { humanTime } from './humanize.ts'
 
 /** The number of peers in each list of the text. The JSON lists all of them. */
 const maxListed = 20
@@ -31,8 +32,6 @@ const blockedRemedies: Readonly<Record<BlockedReason, string>> = {
 }
 const enable = 'run "ipfs-cluster-service replication enable" on the trusted servers'
 
-export const pinCount = (count: number): string => `${formatCount(count)} ${count === 1 ? 'pin' : 'pins'}`
-
 const peerLine = ({ id, name }: NamedPeer, ...details: readonly string[]): string =>
   [id, ...name === '' ? [] : [name], ...details].join(' | ')
 
@@ -44,7 +43,7 @@ const holderLine = (holder: OfflineHolder, now: number): string =>
       : holder.lastSeen === undefined
       ? 'no ping recorded'
       : `last seen ${humanTime(holder.lastSeen, now)}`,
-    ...holder.pins === 0 ? [] : [`${pinCount(holder.pins)} allocated`]
+    ...holder.pins === 0 ? [] : [`${plural(holder.pins, 'pin')} allocated`]
   )
 
 const section = <Peer extends PeerPins>(
@@ -158,8 +157,8 @@ export function formatReplication (report: ReplicationReport, program: string, n
   const paragraphs = [
     countLines(report),
     section('Offline peers:', offline, (holder) => holderLine(holder, now)),
-    section('Fetching new replicas:', transfers, (peer) => peerLine(peer, pinCount(peer.pins))),
-    section('Draining peers:', draining, (peer) => peerLine(peer, `${pinCount(peer.pins)} allocated`)),
+    section('Fetching new replicas:', transfers, (peer) => peerLine(peer, plural(peer.pins, 'pin'))),
+    section('Draining peers:', draining, (peer) => peerLine(peer, `${plural(peer.pins, 'pin')} allocated`)),
     [...sourceLines(report), ...caveats.map((caveat) => caveatTexts[caveat])],
     steps.length === 0 ? [] : ['What to do:', ...steps.map((step) => `  - ${step}`)]
   ]

@@ -7,6 +7,7 @@ import { addAbortSignal } from 'node:stream'
 import { absent, outcomes } from '../../../../src/api/client/many.ts'
 import { raceSignal } from '../../../../src/async/signals.ts'
 import { errorText } from '../../../../src/component.ts'
+import { formatCount, plural } from '../../../../src/encoding/counts.ts'
 import type { Json } from '../../../../src/encoding/go/json.ts'
 import { printable } from '../../../../src/encoding/printable.ts'
 import type { PinList } from '../../../../src/input/pin-list.ts'
@@ -14,7 +15,6 @@ import type { PinRequest } from '../../../../src/pin/pin.ts'
 import { isYes, nextLine } from '../../prompt.ts'
 import type { CommandContext, Flags } from '../command.ts'
 import { dashed, repeated, text, toggle, UsageError } from '../command.ts'
-import { formatCount } from '../format/humanize.ts'
 import { PartlyFailedError } from '../many.ts'
 import { countBar, isInteractive } from '../progress.ts'
 
@@ -49,8 +49,6 @@ async function readBytes (file: string, name: string, signal: AbortSignal): Prom
   }
   return Buffer.concat(chunks)
 }
-
-export const plural = (count: number, what: string): string => `${formatCount(count)} ${what}${count === 1 ? '' : 's'}`
 
 /** Takes pairs of a count and a phrase, and returns the phrases whose count is not zero. */
 const counted = (...parts: ReadonlyArray<readonly [count: number, phrase: string]>): string[] =>

@@ -2,6 +2,7 @@
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Cluster } from '../../../../src/cluster/cluster.ts'
 import type { AbortOptions, Clock } from '../../../../src/component.ts'
+import { plural } from '../../../../src/encoding/counts.ts'
 import { isLocal, withoutPeer } from '../../../../src/transport/addresses.ts'
 
 /** Time in ms to wait for a connection before reporting that no peer was reached. */
@@ -64,7 +65,7 @@ export async function reportJoin (options: JoinReportOptions, abort: AbortOption
   for (let previous = 0;;) {
     await clock.sleep(interval, abort)
     const { count, errors } = await responses(cluster(), abort)
-    if (count > 0 && count <= previous) return err(`Connected to ${count} ${count === 1 ? 'peer' : 'peers'}.\n`)
+    if (count > 0 && count <= previous) return err(`Connected to ${plural(count, 'peer')}.\n`)
     previous = count
     if (count === 0 && clock.now() >= warnAt) {
       warnAt = Infinity

@@ -1,5 +1,5 @@
 /** `ipfs-cluster-service state cleanup`: removes the peer's pinset. */
-import { pinsText } from '../../../../src/consensus/raft/errors.ts'
+import { plural } from '../../../../src/encoding/counts.ts'
 import { confirm } from '../../prompt.ts'
 import type { ServiceContext } from '../context.ts'
 import { CommandError, doing } from '../context.ts'
@@ -10,7 +10,7 @@ async function recommendExport (context: ServiceContext): Promise<void> {
   await withState(context, async (state) => {
     const count = await state.count?.() ?? 0
     if (count === 0) return
-    context.err(`This peer has ${pinsText(count)}. To keep a copy, run \`state export -f pins.json\` first.\n`)
+    context.err(`This peer has ${plural(count, 'pin')}. To keep a copy, run \`state export -f pins.json\` first.\n`)
   }).catch((error: unknown) => context.logger.forComponent('service').debug('failed to count the pins:', error))
 }
 

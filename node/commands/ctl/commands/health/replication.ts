@@ -1,8 +1,9 @@
 /** `ipfs-cluster-ctl health replication`. */
+import { plural } from '../../../../../src/encoding/counts.ts'
 import { replicationFromJson } from '../../../../../src/replication/report-json.ts'
 import { replicationStates } from '../../../../../src/replication/report.ts'
 import { command, DamageError, optional, UsageError } from '../../command.ts'
-import { formatPinReplication, formatReplication, pinCount } from '../../format/replication.ts'
+import { formatPinReplication, formatReplication } from '../../format/replication.ts'
 
 const states = replicationStates.join(', ')
 
@@ -31,6 +32,6 @@ The exit code is 4 if any pin is under-replicated, or 1 if the peer has just sta
     const { counts: { under_replicated: short }, caveats } = replicationFromJson(json)
     if (short === 0) return
     if (caveats.includes('starting')) throw new Error('the peer has just started. Run the command again in a minute')
-    throw new DamageError(`${pinCount(short)} under-replicated`)
+    throw new DamageError(`${plural(short, 'pin')} under-replicated`)
   }
 })

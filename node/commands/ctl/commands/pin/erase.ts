@@ -1,11 +1,12 @@
 /** `ipfs-cluster-ctl pin erase`. */
+import { plural } from '../../../../../src/encoding/counts.ts'
 import type { JsonObject } from '../../../../../src/encoding/go/json.ts'
 import { asList, asObject, asText } from '../../../../../src/encoding/go/json.ts'
 import { printable } from '../../../../../src/encoding/printable.ts'
 import { command, UsageError } from '../../command.ts'
 import { printResults, supported } from '../../editing.ts'
 import { parseCid } from '../../ids.ts'
-import { failOn, plural } from '../../lists/lists.ts'
+import { failOn } from '../../lists/lists.ts'
 
 const labels: Readonly<Record<string, string>> = {
   erased: 'erased',

@@ -1,10 +1,11 @@
 /** `ipfs-cluster-ctl pin restore`. */
+import { plural } from '../../../../../src/encoding/counts.ts'
 import type { JsonObject } from '../../../../../src/encoding/go/json.ts'
 import { asObject, asText } from '../../../../../src/encoding/go/json.ts'
 import { command, text, toggle, UsageError } from '../../command.ts'
 import { printResults, supported } from '../../editing.ts'
 import { parseCid } from '../../ids.ts'
-import { failOn, plural } from '../../lists/lists.ts'
+import { failOn } from '../../lists/lists.ts'
 import { duration } from '../../pin-options.ts'
 import { filterFlags, filterOf } from '../../selection.ts'
 

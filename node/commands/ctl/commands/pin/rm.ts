@@ -1,5 +1,6 @@
 /** `ipfs-cluster-ctl pin rm`. */
 import { absent } from '../../../../../src/api/client/many.ts'
+import { plural } from '../../../../../src/encoding/counts.ts'
 import { pinReplicationFromJson } from '../../../../../src/replication/report-json.ts'
 import type { PinReplication } from '../../../../../src/replication/report.ts'
 import { command, type CtlContext, toggle, UsageError } from '../../command.ts'
@@ -9,7 +10,6 @@ import {
   checkListFlags,
   failOn,
   listFlags,
-  plural,
   problemsOf,
   processItems,
   readList

@@ -1,5 +1,6 @@
 /** `ipfs-cluster-ctl pin set`. */
 import type { SelectionRequest } from '../../../../../src/api/client/query.ts'
+import { plural } from '../../../../../src/encoding/counts.ts'
 import type { JsonObject } from '../../../../../src/encoding/go/json.ts'
 import { asObject, asText } from '../../../../../src/encoding/go/json.ts'
 import type { PinEdit } from '../../../../../src/pin/editing.ts'
@@ -8,7 +9,7 @@ import { command, integer, optional, repeated, toggle, UsageError } from '../../
 import { printResults, withProgress } from '../../editing.ts'
 import { formatPin } from '../../format/pin.ts'
 import { parseCid } from '../../ids.ts'
-import { askToConfirm, failOn, plural, requireTerminal } from '../../lists/lists.ts'
+import { askToConfirm, failOn, requireTerminal } from '../../lists/lists.ts'
 import { duration, metadataOf } from '../../pin-options.ts'
 import { filterFlags, filterOf } from '../../selection.ts'
 

@@ -1,4 +1,5 @@
 /** A template tag for HTML that escapes every interpolated string. */
+import { escapeHtml } from '../../../../../src/encoding/html.ts'
 
 export class Html {
   readonly text: string
@@ -12,7 +13,7 @@ type Part = string | false | Html | readonly Html[]
 
 function textOf (part: Part): string {
   if (part === false) return ''
-  if (typeof part === 'string') return part.replaceAll(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`)
+  if (typeof part === 'string') return escapeHtml(part)
   return part instanceof Html ? part.text : part.map(textOf).join('\n')
 }
 

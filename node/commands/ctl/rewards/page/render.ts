@@ -1,7 +1,8 @@
 /** Renders the public page of a community. It has no script and loads nothing. */
+import { plural } from '../../../../../src/encoding/counts.ts'
 import { money, type SummaryJson, termsText, whatAnAuditShows } from '../../../../../src/rewards/views.ts'
 import { quoted } from '../../../invocation.ts'
-import { formatCount, humanBytes } from '../../format/humanize.ts'
+import { humanBytes } from '../../format/humanize.ts'
 import { Html, html } from './html.ts'
 
 /** Each option is an empty string if it was not given. */
@@ -38,7 +39,6 @@ footer { margin-top: 2rem; }
 
 const dateText = (time: number): string =>
   new Date(time).toLocaleDateString('en-GB', { day: 'numeric', month: 'long', year: 'numeric', timeZone: 'UTC' })
-const counted = (count: number, word: string): string => `${formatCount(count)} ${word}${count === 1 ? '' : 's'}`
 
 const figure = (name: string, value: string, note: string): Html =>
   html`<div><dt>${name}</dt><dd>${value}</dd><dd>${note}</dd></div>`
@@ -53,7 +53,7 @@ function earnedFigure ({ at, earned, terms: { unit, slots, slotSeconds } }: Summ
   return figure(
     `One TB earned ${isThisMonth ? 'this month' : 'last month'}`,
     money(amount, unit),
-    `In ${counted(epochs, slots * slotSeconds === 86_400 ? 'day' : 'epoch')}, ${span}, after all deductions.`
+    `In ${plural(epochs, slots * slotSeconds === 86_400 ? 'day' : 'epoch')}, ${span}, after all deductions.`
   )
 }
 
@@ -109,7 +109,7 @@ that you offer.</p>
 <dl>
 ${earnedFigure(summary)}
 ${figure('Stored', humanBytes(storedBytes), 'All copies, in the last audited epoch.')}
-${figure('Offered', humanBytes(offeredBytes), `Stored and free space of ${counted(peers, 'admitted peer')}.`)}
+${figure('Offered', humanBytes(offeredBytes), `Stored and free space of ${plural(peers, 'admitted peer')}.`)}
 </dl>
 <h2>Terms</h2>
 <ul>
