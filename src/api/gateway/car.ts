@@ -1,12 +1,14 @@
 /** Builds the CAR files of the trustless gateway specification. */
 import type { CID } from 'multiformats/cid'
-import { inlineBlock, repeatedLinksOf } from '../../ipfs/block.ts'
+import { repeatedLinksOf } from '../../ipfs/block.ts'
+import { carStream } from '../../ipfs/dag/car-writer.ts'
 import { depthFirst } from '../../ipfs/dag/depth-first.ts'
 import type { ByteSpan } from '../../ipfs/dag/file-content.ts'
 import type { UnixFsNode } from '../../ipfs/dag/unixfs-node.ts'
 import { unixFsNode } from '../../ipfs/dag/unixfs-node.ts'
+import type { Block } from '../../ipfs/ipfs.ts'
 import { badRequest } from '../errors.ts'
-import { carBlock, carHeader, choice } from '../routes/content-formats.ts'
+import { choice } from '../routes/content-formats.ts'
 import type { Read, Target } from './target.ts'
 
 export interface CarRequest {
@@ -62,6 +64,15 @@ function spanOf ({ cid, bytes }: Target, { scope, range }: CarRequest): ByteSpan
   return { start: offset(range[0]), end: offset(range[1]) + 1n }
 }
 
+async function* distinct (blocks: AsyncIterable<Block>): AsyncGenerator<Block> {
+  const seen = new Set<string>()
+  for await (const block of blocks) {
+    const key = block.cid.toString()
+    if (!seen.has(key)) yield block
+    seen.add(key)
+  }
+}
+
 /** Yields a CAR file (version 1) with the blocks on the path, followed by the requested blocks in depth-first order. */
 export async function* carFile (target: Target, request: CarRequest, read: Read): AsyncGenerator<Uint8Array> {
   const { scope, hasDuplicates } = request
@@ -80,13 +91,5 @@ export async function* carFile (target: Target, request: CarRequest, read: Read)
     {}
   )
   // With a range, the traversal can visit a block twice, for different bytes.
-  const sent = root.span === undefined || hasDuplicates ? undefined : new Set<string>()
-  yield carHeader(target.cid)
-  for (const blocks of [target.onPath, below]) {
-    for await (const block of blocks) {
-      if (inlineBlock(block.cid) !== undefined || sent?.has(block.cid.toString()) === true) continue
-      sent?.add(block.cid.toString())
-      yield carBlock(block)
-    }
-  }
+  yield* carStream([target.cid], target.onPath, root.span === undefined || hasDuplicates ? below : distinct(below))
 }

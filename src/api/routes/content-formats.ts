@@ -1,10 +1,8 @@
 /** Serves `GET /ipfs/…` as a raw block or a CAR file, following the trustless gateway specification. */
-import * as dagCbor from '@ipld/dag-cbor'
-import { varint } from 'multiformats'
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../component.ts'
-import { concat } from '../../encoding/bytes.ts'
-import { inlineBlock, linksOf } from '../../ipfs/block.ts'
+import { linksOf } from '../../ipfs/block.ts'
+import { carStream } from '../../ipfs/dag/car-writer.ts'
 import { depthFirst, type Traversal } from '../../ipfs/dag/depth-first.ts'
 import type { BlockGet } from '../../ipfs/dag/resolve.ts'
 import { resolvePath } from '../../ipfs/dag/resolve.ts'
@@ -87,15 +85,6 @@ export function formatOf (query: URLSearchParams, accept: string | null): Format
   )
 }
 
-/** Builds a CAR section: the total length of the parts as a varint, followed by the parts. */
-function section (...parts: readonly Uint8Array[]): Uint8Array {
-  const length = parts.reduce((sum, part) => sum + part.length, 0)
-  return concat([varint.encodeTo(length, new Uint8Array(varint.encodingLength(length))), ...parts])
-}
-
-export const carHeader = (root: CID): Uint8Array => section(dagCbor.encode({ version: 1, roots: [root] }))
-export const carBlock = ({ cid, bytes }: Block): Uint8Array => section(cid.bytes, bytes)
-
 const wholeDag: Traversal<{ readonly cid: CID }> = {
   children: ({ cid }, bytes) => linksOf(cid, bytes).map((link) => ({ cid: link })),
   key: ({ cid }) => cid.toString()
@@ -117,17 +106,7 @@ export async function carOf (
     onPath.push({ cid: each, bytes })
     return bytes
   }, options)
-  const root = { cid, bytes: await blockGet(cid, options) }
-  const body = async function* (): AsyncGenerator<Uint8Array> {
-    yield carHeader(cid)
-    for (
-      const blocks of [onPath, scope === 'all' ? depthFirst({ cid }, root.bytes, wholeDag, blockGet, options) : [root]]
-    ) {
-      // Skip identity CIDs. They contain their block inline, and the specification excludes them from CAR files.
-      for await (const block of blocks) {
-        if (inlineBlock(block.cid) === undefined) yield carBlock(block)
-      }
-    }
-  }
-  return { cid, body: body() }
+  const bytes = await blockGet(cid, options)
+  const below = scope === 'all' ? depthFirst({ cid }, bytes, wholeDag, blockGet, options) : [{ cid, bytes }]
+  return { cid, body: carStream([cid], onPath, below) }
 }

@@ -4,9 +4,10 @@ import type { CID } from 'multiformats/cid'
 import type { AbortOptions, Logger } from '../../component.ts'
 import type { Measures } from '../../observations/measures.ts'
 import { inlineBlock } from '../block.ts'
+import { carBytes } from '../dag/car-writer.ts'
 import { BlockMismatchError } from '../errors.ts'
 import type { Block } from '../ipfs.ts'
-import { blockPutPath, carOf, importPath, isSmallLeaf, multipartOf } from './blocks.ts'
+import { blockPutPath, importPath, isSmallLeaf, multipartOf } from './blocks.ts'
 import type { KuboCall, KuboHttp } from './http.ts'
 import { IpfsError, IpfsUnreachableError } from './http.ts'
 import { decodeBlockPut } from './responses.ts'
@@ -55,7 +56,7 @@ export class KuboBlockWriter {
     try {
       await http.all(
         importPath,
-        { ...call(options), ...multipartOf([{ bytes: carOf(blocks) }]) },
+        { ...call(options), ...multipartOf([{ bytes: carBytes([], blocks) }]) },
         maxImportResponse
       )
     } catch (error) {

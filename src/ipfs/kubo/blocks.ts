@@ -67,25 +67,3 @@ const smallBlock = 16_384
 export const isSmallLeaf = ({ cid, bytes }: Block): boolean =>
   bytes.length <= smallBlock && (cid.code === raw.code || cid.code === dagPb.code && !hasPbLinks({ cid, bytes }))
   && cid.multihash.code !== 0
-
-/** The length-prefixed CAR header `{"roots":[],"version":1}`. */
-const carHeader = Uint8Array.of(17, 0xa2, 0x65, ...utf8.encode('roots'), 0x80, 0x67, ...utf8.encode('version'), 1)
-
-/** Encodes small blocks as a CAR without roots. */
-export function carOf (blocks: readonly Block[]): Uint8Array {
-  // Each block has a length prefix of at most three bytes.
-  const car = new Uint8Array(
-    blocks.reduce((sum, { cid, bytes }) => sum + 3 + cid.bytes.length + bytes.length, carHeader.length)
-  )
-  car.set(carHeader)
-  let at = carHeader.length
-  for (const { cid, bytes } of blocks) {
-    let length = cid.bytes.length + bytes.length
-    for (; length > 127; length >>= 7) car[at++] = length & 127 | 128
-    car[at++] = length
-    car.set(cid.bytes, at)
-    car.set(bytes, at += cid.bytes.length)
-    at += bytes.length
-  }
-  return car.subarray(0, at)
-}

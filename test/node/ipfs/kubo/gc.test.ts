@@ -1,5 +1,4 @@
 /** Tests garbage collection that runs concurrently with adds on a real kubo. */
-import * as dagCbor from '@ipld/dag-cbor'
 import type { CID } from 'multiformats/cid'
 import { randomBytes } from 'node:crypto'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
@@ -7,7 +6,7 @@ import type { AddOptions } from '../../../../src/adder/adder.ts'
 import { ApiResponse } from '../../../../src/api/http/response.ts'
 import { createProxy } from '../../../../src/api/proxy/proxy.ts'
 import type { Peer } from '../../../../src/cluster/peer.ts'
-import { carOf } from '../../../../src/ipfs/kubo/blocks.ts'
+import { carBytes } from '../../../../src/ipfs/dag/car-writer.ts'
 import { defaultPinOptions } from '../../../../src/pin/pin.ts'
 import { nodeBlock, putAll, rawBlock, sampleDag } from '../../../contract/ipfs-connector.ts'
 import { collect } from '../../../contract/values.ts'
@@ -121,7 +120,7 @@ describe.runIf(has('kubo'))(`garbage collection with kubo${needs('kubo')}`, () =
     'a CAR': async ({ other }) => {
       const leaf = await rawBlock('leaf of a CAR')
       const root = await nodeBlock([leaf])
-      return await addFile(other, carWithRoot(root.cid, carOf([root, leaf])), { format: 'car' })
+      return await addFile(other, carBytes([root.cid], [root, leaf]), { format: 'car' })
     },
     'content that was stored before a restart': async ({ connector, other }) => {
       const { root, blocks } = await sampleDag('restart')
@@ -231,10 +230,4 @@ async function proxyGc (peer: Peer, query: string): Promise<string> {
   })
   const result = await proxy.fetch(new Request(`http://localhost/api/v0/repo/gc${query}`, { method: 'POST' }))
   return await result.response.text() + String(await result.trailers)
-}
-
-/** Returns a copy of a rootless CAR file with `root` set as its root. */
-function carWithRoot (root: CID, car: Uint8Array): Uint8Array {
-  const header = dagCbor.encode({ roots: [root], version: 1 })
-  return Uint8Array.of(header.length, ...header, ...car.subarray(carOf([]).length))
 }
