@@ -8,6 +8,7 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Pages } from '../../src/api/api.ts'
 import { contentTypeOf } from '../../src/api/http/media-types.ts'
+import { respondWith } from '../../src/api/http/representation.ts'
 import type { HeaderList } from '../../src/api/http/response.ts'
 import { ApiResponse } from '../../src/api/http/response.ts'
 import { packageFolder } from '../package-folder.ts'
@@ -72,17 +73,11 @@ export const webUi = (folder: string): Pages => async ({ method, headers }, path
   if (file === undefined || content === undefined) {
     return plain(404, existsSync(join(folder, 'index.html')) ? 'dashboard file not found\n' : notBuilt)
   }
-  const etag = `"${createHash('sha256').update(content).digest('base64url').slice(0, 22)}"`
-  const caching: HeaderList = [
-    ['ETag', etag],
-    ['Cache-Control', isHashed(file) ? 'public, max-age=31536000, immutable' : 'no-cache']
-  ]
-  if (headers.get('if-none-match')?.split(',').some((known) => known.trim().replace(/^W\//, '') === etag) === true) {
-    return new ApiResponse({ status: 304, headers: [...common, ...caching] })
-  }
-  return new ApiResponse({
-    status: 200,
-    headers: [['Content-Type', contentTypeOf(file)], ...common, ...caching],
-    body: content
-  })
+  return respondWith({
+    type: contentTypeOf(file),
+    etag: `"${createHash('sha256').update(content).digest('base64url').slice(0, 22)}"`,
+    cacheControl: isHashed(file) ? 'public, max-age=31536000, immutable' : 'no-cache',
+    // A seekable body would not be compressed.
+    body: () => ({ body: content })
+  }, headers).with(common)
 }

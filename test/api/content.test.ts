@@ -141,6 +141,52 @@ test('HEAD has the status and headers of GET, and no body', async () => {
   expect((await send('/nope', { method: 'HEAD' })).status).toBe(404)
 })
 
+describe('conditional requests', () => {
+  test.each(['/big', '/big?format=raw'])('%s honors Range only if If-Range is its strong Etag', async (path) => {
+    const { send } = await setup()
+    const whole = await send(path)
+    const [etag, bytes] = [whole.headers.get('etag') ?? '', await bytesOf(whole)]
+    const resume = async (validator: string): Promise<unknown> => {
+      const response = await send(path, { headers: { 'Range': 'bytes=5-', 'If-Range': validator } })
+      return [response.status, await bytesOf(response)]
+    }
+    expect(await resume(etag)).toEqual([206, bytes.slice(5)])
+    for (const other of ['"other"', `W/${etag}`, 'Wed, 21 Oct 2015 07:28:00 GMT']) {
+      expect(await resume(other), other).toEqual([200, bytes])
+    }
+  })
+
+  test.each(['/big', '/sub', '/big?format=raw'])('%s compares each tag in If-None-Match weakly', async (path) => {
+    const { send } = await setup()
+    const etag = (await send(path, { method: 'HEAD' })).headers.get('etag') ?? ''
+    const statusWith = async (tags: string): Promise<number> =>
+      (await send(path, { headers: { 'If-None-Match': tags } })).status
+    for (const tags of [etag, `"a", ${etag}`, `W/${etag},"b"`, '*']) expect(await statusWith(tags), tags).toBe(304)
+    for (const tags of ['', '"a", "b"', etag.slice(1, -1)]) expect(await statusWith(tags), tags).toBe(200)
+  })
+})
+
+test.for(
+  [
+    [200, {}],
+    [206, { Range: 'bytes=0-0' }],
+    [304, { 'If-None-Match': '*' }],
+    [416, { Range: 'bytes=999-' }]
+  ] as const
+)('a %d response is sandboxed unless it is a PDF, and is never sniffed', async ([status, headers]) => {
+  const { send } = await setup()
+  const protectionOf = async (path: string): Promise<unknown> => {
+    const response = await send(path, { headers })
+    const policy = response.headers.get('content-security-policy')?.split('; ').slice(0, 2)
+    return [response.status, response.headers.get('x-content-type-options'), policy]
+  }
+  const streams = 'Range' in headers ? [] : ['/sub', '?format=car']
+  for (const path of ['/big?filename=a.html', '/big?format=raw&filename=a.pdf', ...streams]) {
+    expect(await protectionOf(path), path).toEqual([status, 'nosniff', ['sandbox', "default-src 'none'"]])
+  }
+  expect(await protectionOf('/big?filename=a.pdf')).toEqual([status, 'nosniff', undefined])
+})
+
 describe('missing content', () => {
   test.each([
     ['GET', '/big', 20_000],

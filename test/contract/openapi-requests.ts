@@ -32,6 +32,7 @@ const forms: Readonly<Record<string, Arbitrary<string>>> = {
   hash: fc.constantFrom('', 'sha2-256'),
   name: fc.oneof(fc.constantFrom('ping', 'freespace'), fc.string({ minLength: 1, unit: 'grapheme' })),
   Range: fc.constantFrom('bytes=0-', 'bytes=2-3', 'bytes=-1', 'bytes=99-'),
+  'If-Range': cids.map((each) => `"${each}"`),
   'If-None-Match': cids.map((each) => `"${each}"`)
 }
 

@@ -8,7 +8,6 @@ import { abortWith, TimeoutError, withTimeout } from '../../async/signals.ts'
 import type { AbortOptions, Clock, Logger } from '../../component.ts'
 import { errorText, timeSince } from '../../component.ts'
 import type { GatewayConfig } from '../../config/sections/gateway.ts'
-import { concat } from '../../encoding/bytes.ts'
 import { plainCid } from '../../encoding/content-name.ts'
 import { inlineBlock } from '../../ipfs/block.ts'
 import type { MemberBlocks } from '../../ipfs/embedded/remote-blocks.ts'
@@ -17,9 +16,9 @@ import { limitedLog } from '../../observations/rate-limited-log.ts'
 import type { Access, PublicContent } from '../../sharing/public-content.ts'
 import { ApiError, badRequest, orBadRequest, statusOf } from '../errors.ts'
 import type { Problem } from '../http/problem.ts'
+import { followedBy, sandboxHeader, started } from '../http/representation.ts'
 import type { ApiRequest, HeaderList } from '../http/response.ts'
 import { ApiResponse, isStream } from '../http/response.ts'
-import { continued } from '../http/stream.ts'
 import type { Api } from '../service.ts'
 import { splitUrl } from '../service.ts'
 import { clientOf, Limits } from './limits.ts'
@@ -65,13 +64,10 @@ const commonHeaders: HeaderList = [
  */
 const sharedHostHeaders = ({ headers }: ApiResponse): HeaderList => [
   ['Referrer-Policy', 'no-referrer'],
-  // PDF viewers do not work in a sandbox, and a PDF never runs as a page.
-  ...headers.some(([name, value]) => name === 'Content-Type' && value === 'application/pdf') ? [] : [
-    [
-      'Content-Security-Policy',
-      'sandbox allow-scripts allow-forms allow-modals allow-popups allow-popups-to-escape-sandbox allow-downloads'
-    ] as const
-  ]
+  ...sandboxHeader(
+    headers.find(([name]) => name === 'Content-Type')?.[1],
+    'sandbox allow-scripts allow-forms allow-modals allow-popups allow-popups-to-escape-sandbox allow-downloads'
+  )
 ]
 
 /** Builds an error response. It must not be cached, because the content may be shared later. */
@@ -91,25 +87,6 @@ export const gatewayProblem: Problem = (status, message, headers = []) =>
 const notFound = (): ApiError => new ApiError(404, 'not found: this content does not exist or is not shared')
 const notCached = (): ApiError => new ApiError(412, 'this content is not stored on the gateway')
 const isCacheOnly = ({ headers }: ApiRequest): boolean => /\bonly-if-cached\b/.test(headers.get('cache-control') ?? '')
-
-/** Starts to read a body. Returns all of it, and calls `end` when it is no longer read. */
-async function started (body: AsyncIterable<Uint8Array>, end: () => void): Promise<AsyncIterable<Uint8Array>> {
-  const rest = body[Symbol.asyncIterator]()
-  const first: Uint8Array[] = []
-  for (let size = 0; size < leadingBytes;) {
-    const next = await rest.next()
-    if (next.done === true) break
-    first.push(next.value)
-    size += next.value.length
-  }
-  return (async function* () {
-    try {
-      yield* continued(concat(first.splice(0)), rest)
-    } finally {
-      end()
-    }
-  })()
-}
 
 export class Gateway implements Api {
   readonly #components: GatewayComponents
@@ -142,7 +119,7 @@ export class Gateway implements Api {
     try {
       const { status, headers, body } = (await this.#respond(request, ended.signal)).with(commonHeaders)
       if (request.method === 'GET' && isStream(body)) {
-        return new ApiResponse({ status, headers, body: await started(body, end) })
+        return new ApiResponse({ status, headers, body: followedBy(await started(body, leadingBytes), end) })
       }
       end()
       return new ApiResponse({ status, headers, body: request.method === 'GET' ? body : undefined })

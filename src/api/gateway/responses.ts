@@ -5,8 +5,9 @@ import type { ContentNode } from '../../ipfs/dag/content-reader.ts'
 import { readContent } from '../../ipfs/dag/content-reader.ts'
 import { disposition } from '../http/disposition.ts'
 import { contentTypeOf, symlinkType } from '../http/media-types.ts'
-import { parseRange } from '../http/range.ts'
-import type { ApiRequest, Body, HeaderList } from '../http/response.ts'
+import type { Representation, Seekable } from '../http/representation.ts'
+import { respondWith, seekable } from '../http/representation.ts'
+import type { ApiRequest } from '../http/response.ts'
 import { ApiResponse } from '../http/response.ts'
 import { carFile, carRequest } from './car.ts'
 import { formatFor, formatTypes } from './formats.ts'
@@ -29,70 +30,31 @@ export interface Exchange {
   readonly admitWalk: () => void
 }
 
-type File = Pick<Extract<ContentNode, { readonly kind: 'file' }>, 'size' | 'content'>
-
-interface Representation {
-  readonly type: string
-  readonly etag: string
-  /** The Content-Disposition header. */
-  readonly saveAs?: string | undefined
+interface Content extends Representation {
   /** True for a page whose HTML depends on the version of pinswarm. */
   readonly isGenerated?: boolean
-  /** A `File` supports ranges. The function is called only if the client's cached copy is outdated. */
-  readonly body: File | (() => Body)
 }
 
 const htmlType = 'text/html; charset=utf-8'
-const opaqueTag = (etag: string): string => etag.trim().replace(/^W\//, '')
 
-const fileOf = (bytes: Uint8Array): File => ({
-  size: BigInt(bytes.length),
-  async *content (range) {
-    yield range === undefined ? bytes : bytes.subarray(Number(range.offset), Number(range.offset + range.length))
-  }
-})
-
-/** Applies conditional and range headers. */
-function respondWith ({ type, etag, saveAs, isGenerated, body }: Representation, exchange: Exchange): ApiResponse {
-  const lifetime = isGenerated === true
+/** Serves content with the gateway's caching rules. */
+function serve (content: Content, { headers, isSite }: Exchange): ApiResponse {
+  const lifetime = content.isGenerated === true
     ? 'max-age=604800, stale-while-revalidate=2678400'
     : 'max-age=29030400, immutable'
-  const caching: HeaderList = [['Etag', etag], ['Cache-Control', exchange.isSite ? 'no-cache' : `public, ${lifetime}`]]
-  const headers: HeaderList = [
-    ...caching,
-    ['Content-Type', type],
-    ['Accept-Ranges', typeof body === 'function' ? 'none' : 'bytes'],
-    ...saveAs === undefined ? [] : [['Content-Disposition', saveAs] as const]
-  ]
-  const cached = exchange.headers.get('if-none-match')?.split(',').map(opaqueTag) ?? []
-  if (cached.includes(opaqueTag(etag)) || cached.includes('*')) return new ApiResponse({ status: 304, headers })
-  if (typeof body === 'function') return new ApiResponse({ status: 200, headers, body: body() })
-
-  const { size } = body
+  const cacheControl = isSite ? 'no-cache' : `public, ${lifetime}`
   // Of several ranges, only the first is served.
-  const [wanted = null] = exchange.headers.get('range')?.split(',') ?? []
-  const range = (exchange.headers.get('if-range') ?? etag) === etag ? parseRange(wanted, size) : undefined
-  if (range === 'unsatisfiable') {
-    return new ApiResponse({ status: 416, headers: [['Content-Range', `bytes */${size}`]] })
-  }
-  const part: HeaderList = range === undefined
-    ? []
-    : [['Content-Range', `bytes ${range.offset}-${range.offset + range.length - 1n}/${size}`]]
-  return new ApiResponse({
-    status: range === undefined ? 200 : 206,
-    headers: [...headers, ...part, ['Content-Length', String(range?.length ?? size)]],
-    body: body.content(range)
-  })
+  return respondWith({ ...content, cacheControl }, headers, headers.get('range')?.split(',')[0])
 }
 
 /** Reads the first `limit` bytes of a file. */
-export async function startOf (file: File, limit: number): Promise<Uint8Array> {
+export async function startOf (file: Seekable, limit: number): Promise<Uint8Array> {
   const chunks: Uint8Array[] = []
   for await (const chunk of file.content({ offset: 0n, length: BigInt(limit) })) chunks.push(chunk)
   return concat(chunks)
 }
 
-async function typeOf (name: string, file: File): Promise<string> {
+async function typeOf (name: string, file: Seekable): Promise<string> {
   const type = contentTypeOf(name)
   return type === 'application/octet-stream' ? sniffType(await startOf(file, sniffLength)) : type
 }
@@ -110,13 +72,13 @@ async function unixFsResponse (target: Target, exchange: Exchange): Promise<ApiR
   const node = await nodeOf(target, read)
   const etag = `"${target.cid}"`
   if (node.kind === 'symlink') {
-    return respondWith({ type: symlinkType, etag, body: fileOf(bytesOfName(node.target)) }, exchange)
+    return serve({ type: symlinkType, etag, body: seekable(bytesOfName(node.target)) }, exchange)
   }
   if (node.kind === 'file') {
     const isNamed = query.has('filename') || query.get('download') === 'true'
     const saveAs = isNamed ? saveAsFor(exchange, 'inline', target.name || node.name) : undefined
     const type = await typeOf(query.get('filename') ?? target.name, node)
-    return respondWith({ type, etag, saveAs, body: node }, exchange)
+    return serve({ type, etag, saveAs, body: node }, exchange)
   }
   // Relative links need the slash.
   if (!exchange.hasTrailingSlash) {
@@ -125,14 +87,14 @@ async function unixFsResponse (target: Target, exchange: Exchange): Promise<ApiR
   }
   const index = await findTarget(target.cid, ['index.html'], read)
   const page = index && await nodeOf(index, read)
-  if (page?.kind === 'file') return respondWith({ type: htmlType, etag, body: page }, exchange)
-  return respondWith({
+  if (page?.kind === 'file') return serve({ type: htmlType, etag, body: page }, exchange)
+  return serve({
     type: htmlType,
     etag: `"DirIndex-${pagesVersion}_CID-${target.cid}"`,
     isGenerated: true,
     body: () => {
       exchange.admitWalk()
-      return directoryPage(node, segments, exchange.isSite ? 0 : 2)
+      return { body: directoryPage(node, segments, exchange.isSite ? 0 : 2) }
     }
   }, exchange)
 }
@@ -142,13 +104,13 @@ export async function contentResponse (target: Target, exchange: Exchange): Prom
   const { cid } = target
   const { name, parameters } = formatFor(cid, exchange.query, exchange.headers.get('accept'))
   const archive = (type: string, tag: string, body: AsyncIterable<Uint8Array>): ApiResponse =>
-    respondWith({
+    serve({
       type,
       etag: `W/"${cid}.${tag}"`,
       saveAs: saveAsFor(exchange, 'attachment', `${cid}.${name}`),
       body: () => {
         exchange.admitWalk()
-        return body
+        return { body }
       }
     }, exchange)
   switch (name) {
@@ -156,7 +118,7 @@ export async function contentResponse (target: Target, exchange: Exchange): Prom
       return await unixFsResponse(target, exchange)
     case 'preview': {
       const etag = `"DagIndex-${pagesVersion}_CID-${cid}"`
-      return respondWith({ type: htmlType, etag, isGenerated: true, body: () => blockPage(target) }, exchange)
+      return serve({ type: htmlType, etag, isGenerated: true, body: () => ({ body: blockPage(target) }) }, exchange)
     }
     case 'tar':
       return archive(formatTypes.tar, 'x-tar', tarFile(cid, exchange.read))
@@ -171,7 +133,7 @@ export async function contentResponse (target: Target, exchange: Exchange): Prom
       const extension = name === 'raw' ? 'bin' : name.replace('dag-', '')
       const saveAs = saveAsFor(exchange, extension === 'json' ? 'inline' : 'attachment', `${cid}.${extension}`)
       const etag = `"${cid}.${name}"`
-      return respondWith({ type: formatTypes[name], etag, saveAs, body: fileOf(target.bytes) }, exchange)
+      return serve({ type: formatTypes[name], etag, saveAs, body: seekable(target.bytes) }, exchange)
     }
   }
 }

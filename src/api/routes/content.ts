@@ -22,10 +22,10 @@ import { parsePath, resolvePath } from '../../ipfs/dag/resolve.ts'
 import { ApiError, badRequest } from '../errors.ts'
 import { disposition } from '../http/disposition.ts'
 import { carType, contentTypeOf, directoryType, rawType, symlinkType } from '../http/media-types.ts'
-import { parseRange } from '../http/range.ts'
-import type { ApiRequest, HeaderList } from '../http/response.ts'
+import type { Representation } from '../http/representation.ts'
+import { followedBy, optionalHeader, respondWith, sandboxHeader, seekable, started } from '../http/representation.ts'
 import { ApiResponse, isStream } from '../http/response.ts'
-import { continued, hasStatusLine, linesOf, streamed } from '../http/stream.ts'
+import { hasStatusLine, linesOf, streamed } from '../http/stream.ts'
 import type { Format } from './content-formats.ts'
 import { carOf, formatOf } from './content-formats.ts'
 import type { Handler, RestRoute, RouteContext } from './route.ts'
@@ -36,104 +36,35 @@ import type { Handler, RestRoute, RouteContext } from './route.ts'
  */
 const typeOf = (name: string): string => contentTypeOf(name).replace('javascript', 'plain')
 
-/**
- * Returns the headers that every content response has. `type` is the file's content type. The sandbox header is omitted
- * for PDFs, because it makes PDF viewers show a blank page. That is safe, since type sniffing is disabled and a PDF
- * therefore never runs as a web page.
- */
-const commonHeaders = (type?: string): HeaderList => [
-  ['Vary', 'Accept'],
-  ['X-Content-Type-Options', 'nosniff'],
-  ...type === 'application/pdf'
-    ? []
-    : [
-      [
-        'Content-Security-Policy',
-        "sandbox; default-src 'none'; img-src 'self' data:; media-src 'self'; style-src 'unsafe-inline'"
-      ] as const
-    ]
-]
+const sandbox = "sandbox; default-src 'none'; img-src 'self' data:; media-src 'self'; style-src 'unsafe-inline'"
 
-const contentHeaders = ({ mode, mtime }: ContentNode, etag: string, type?: string): HeaderList => [
-  ['Etag', etag],
-  ...commonHeaders(type),
-  ...mode === undefined ? [] : [['X-Unixfs-Mode', mode.toString(8).padStart(4, '0')] as const],
-  ...mtime === undefined ? [] : [['X-Unixfs-Mtime', String(mtime)] as const]
-]
+/** Serves content with the headers that keep it from running as a page of this origin. */
+const serve = (content: Representation, { request }: RouteContext): ApiResponse =>
+  respondWith(content, request.headers).with([
+    ['Vary', 'Accept'],
+    ['X-Content-Type-Options', 'nosniff'],
+    ...sandboxHeader(content.type, sandbox)
+  ])
 
-const etagOf = ({ cid }: ContentNode, suffix = ''): string => `"${cid.toString()}${suffix}"`
-
-/** Checks whether the client's cached copy is current. */
-const isCached = (etag: string, { headers }: ApiRequest): boolean => headers.get('if-none-match') === etag
-
-/**
- * Builds the response that serves a file. With `isBlock`, the bytes in `node` are served as a raw block (`format=raw`).
- */
-function fileResponse (
-  node: Extract<ContentNode, { kind: 'file' }>,
-  { request, query }: RouteContext,
-  isBlock = false
-): ApiResponse {
-  const name = query.get('filename') ?? (isBlock ? node.name : '')
-  const type = isBlock ? rawType : typeOf(name === '' ? node.name : name)
-  const etag = etagOf(node, isBlock ? '.raw' : '')
-  const common = contentHeaders(node, etag, type)
-  if (isCached(etag, request)) return new ApiResponse({ status: 304, headers: common })
-  const headers: HeaderList = [
-    ['Content-Type', type],
-    ['Accept-Ranges', 'bytes'],
-    ...common,
-    ...name === ''
-      ? []
-      : [
-        [
-          'Content-Disposition',
-          disposition(isBlock || query.get('download') === 'true' ? 'attachment' : 'inline', name)
-        ] as const
-      ]
-  ]
-  const range = parseRange(request.headers.get('range'), node.size)
-  if (range === 'unsatisfiable') {
-    return new ApiResponse({ status: 416, headers: [['Content-Range', `bytes */${node.size}`], ...common] })
+function representationOf (node: ContentNode, { request, query }: RouteContext): Representation {
+  if (node.kind === 'symlink') return { type: symlinkType, body: () => ({ body: bytesOfName(node.target) }) }
+  if (node.kind === 'file') {
+    const name = query.get('filename') ?? ''
+    const saveAs = name === ''
+      ? undefined
+      : disposition(query.get('download') === 'true' ? 'attachment' : 'inline', name)
+    return { type: typeOf(name || node.name), saveAs, body: node }
   }
-  if (range === undefined) {
-    return new ApiResponse({
-      status: 200,
-      headers: [...headers, ['Content-Length', String(node.size)]],
-      body: node.content()
-    })
+  return {
+    type: `${directoryType}${hasStatusLine(request.headers.get('accept')) ? '; status=line' : ''}`,
+    body: () => {
+      const { headers, body, trailers } = streamed(
+        request,
+        linesOf(node.entries(), ({ name, cid, size, kind }) => ({ name, cid: cid.toString(), size, type: kind }))
+      )
+      return { headers: headers.filter(([name]) => name !== 'Content-Type'), body, trailers }
+    }
   }
-  const last = range.offset + range.length - 1n
-  return new ApiResponse({
-    status: 206,
-    headers: [
-      ...headers,
-      ['Content-Length', String(range.length)],
-      ['Content-Range', `bytes ${range.offset}-${last}/${node.size}`]
-    ],
-    body: node.content(range)
-  })
-}
-
-function directoryResponse (node: Extract<ContentNode, { kind: 'directory' }>, request: ApiRequest): ApiResponse {
-  const lines = linesOf(node.entries(), ({ name, cid, size, kind }) => ({
-    name,
-    cid: cid.toString(),
-    size,
-    type: kind
-  }))
-  const response = streamed(request, lines)
-  const type = `${directoryType}${hasStatusLine(request.headers.get('accept')) ? '; status=line' : ''}`
-  return new ApiResponse({
-    status: 200,
-    headers: [
-      ['Content-Type', type],
-      ...response.headers.filter(([name]) => name !== 'Content-Type'),
-      ...contentHeaders(node, etagOf(node))
-    ],
-    body: response.body,
-    trailers: response.trailers
-  })
 }
 
 async function blockResponse (
@@ -146,52 +77,26 @@ async function blockResponse (
   if (block === undefined) throw new ApiError(406, `this peer cannot serve the format ${format.name}`)
   const { root } = parsePath(path)
   const blockGet: BlockGet = async (cid, options) => await block(cid, { ...options, root })
+  const saveAs = (name: string): string => disposition('attachment', context.query.get('filename') ?? name)
   if (format.name === 'car') {
     const { cid, body } = await carOf(path, format, blockGet, { signal })
-    const name = context.query.get('filename') ?? `${cid}.car`
-    return new ApiResponse({
-      status: 200,
-      headers: [
-        ['Content-Type', carType],
-        ['Content-Disposition', disposition('attachment', name)],
-        ...commonHeaders()
-      ],
-      body
-    })
+    return serve({ type: carType, saveAs: saveAs(`${cid}.car`), body: () => ({ body }) }, context)
   }
   const cid = await resolvePath(path, blockGet, { signal })
-  const bytes = await blockGet(cid, { signal })
-  const size = BigInt(bytes.length)
-  const content = async function* ({ offset, length } = { offset: 0n, length: size }): AsyncGenerator<Uint8Array> {
-    yield bytes.subarray(Number(offset), Number(offset + length))
-  }
-  return fileResponse({ kind: 'file', cid, name: `${cid}.bin`, size, content }, context, true)
+  const body = seekable(await blockGet(cid, { signal }))
+  return serve({ type: rawType, etag: `"${cid}.raw"`, saveAs: saveAs(`${cid}.bin`), body }, context)
 }
 
 async function unixFsResponse (path: string, context: RouteContext, signal: AbortSignal): Promise<ApiResponse> {
-  const { cluster, request } = context
-  const node = await cluster.content(path, { signal })
-  if (node.kind === 'file') return await withFirstChunk(fileResponse(node, context))
-  const headers = contentHeaders(node, etagOf(node))
-  if (isCached(etagOf(node), request)) return new ApiResponse({ status: 304, headers })
-  if (node.kind === 'directory') return directoryResponse(node, request)
-  return new ApiResponse({
-    status: 200,
-    headers: [['Content-Type', symlinkType], ...headers],
-    body: bytesOfName(node.target)
-  })
-}
-
-/**
- * Delays the response until the first chunk of its body is ready. If only the root block of a file is available, the
- * HTTP status can then still report the file as missing.
- */
-async function withFirstChunk (response: ApiResponse): Promise<ApiResponse> {
+  const node = await context.cluster.content(path, { signal })
+  const response = serve({ ...representationOf(node, context), etag: `"${node.cid}"` }, context).with([
+    ...optionalHeader('X-Unixfs-Mode', node.mode?.toString(8).padStart(4, '0')),
+    ...optionalHeader('X-Unixfs-Mtime', node.mtime?.toString())
+  ])
   const { status, headers, body } = response
-  if (!isStream(body)) return response
-  const chunks = body[Symbol.asyncIterator]()
-  const first = await chunks.next()
-  return new ApiResponse({ status, headers, body: first.done === true ? '' : continued(first.value, chunks) })
+  if (node.kind !== 'file' || !isStream(body)) return response
+  // A file of which only the root block is available is reported as missing.
+  return new ApiResponse({ status, headers, body: await started(body, 1) })
 }
 
 function pathOf ({ param }: RouteContext): string {
@@ -220,14 +125,6 @@ function timeoutOf (query: URLSearchParams): number {
 
 /** Names of the errors that stores and exporters throw if a path does not exist. */
 const absent = new Set(['NotFoundError', 'BlockNotFoundError', 'NoPropError', 'ERR_NOT_FOUND', 'ERR_NO_PROP'])
-
-async function* followedBy<T> (items: AsyncIterable<T>, end: () => void): AsyncGenerator<T> {
-  try {
-    yield* items
-  } finally {
-    end()
-  }
-}
 
 /**
  * Handles `GET /ipfs/…`. The `timeout` parameter applies only until the response headers are sent. While the body is

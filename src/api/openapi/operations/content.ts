@@ -25,7 +25,11 @@ const headers = {
     'sandboxes the content so that its scripts cannot access the origin of this API; omitted for PDFs',
   'X-Content-Type-Options': 'nosniff'
 }
-const ofFiles = { ...headers, 'Accept-Ranges': 'bytes', 'Content-Disposition': 'the requested file name' }
+const ofFiles = {
+  ...headers,
+  'Accept-Ranges': '`bytes` for a file or a block, otherwise `none`',
+  'Content-Disposition': 'the requested file name'
+}
 const entries = { 'x-item-schema': ref('DirectoryEntry') }
 
 const content = {
@@ -54,7 +58,8 @@ const content = {
       text()
     ),
     inHeader('Range', 'the byte range of the file to return', text()),
-    inHeader('If-None-Match', 'the Etag of the cached copy', text())
+    inHeader('If-Range', 'an Etag. If it is not the current one, Range is ignored', text()),
+    inHeader('If-None-Match', 'the Etags of the cached copies, or `*`', text())
   ],
   answers: {
     200: {
@@ -74,7 +79,7 @@ const content = {
       headers: { ...ofFiles, 'Content-Range': 'the returned byte range' },
       content: { '*/*': {} }
     },
-    304: { description: 'the cached copy is current', headers },
+    304: { description: 'the cached copy is current', headers: ofFiles },
     416: {
       description: 'the range is outside the file',
       headers: { ...headers, 'Content-Range': 'the file size' }

@@ -1,0 +1,102 @@
+/** Serves content with conditional and range requests (RFC 9110 §13, §14), for the REST API, gateway and dashboard. */
+import { concat } from '../../encoding/bytes.ts'
+import type { ByteRange } from './range.ts'
+import { parseRange } from './range.ts'
+import type { ApiRequest, HeaderList, ResponseParts } from './response.ts'
+import { ApiResponse } from './response.ts'
+import { continued } from './stream.ts'
+
+/** Content of a known size that can be read from any offset. */
+export interface Seekable {
+  readonly size: bigint
+  readonly content: (range?: ByteRange) => AsyncIterable<Uint8Array>
+}
+
+export interface Representation {
+  readonly type: string
+  /** The entity tag, with its quotes. It must be strong if the body is seekable. */
+  readonly etag?: string | undefined
+  readonly cacheControl?: string | undefined
+  /** The Content-Disposition header. */
+  readonly saveAs?: string | undefined
+  /** Only a seekable body supports ranges. A function is not called if the client's cached copy is current. */
+  readonly body: Seekable | (() => Omit<ResponseParts, 'status'>)
+}
+
+export const seekable = (bytes: Uint8Array): Seekable => ({
+  size: BigInt(bytes.length),
+  async *content (range) {
+    yield range === undefined ? bytes : bytes.subarray(Number(range.offset), Number(range.offset + range.length))
+  }
+})
+
+/** Returns a list with the header, or an empty list if it has no value. */
+export const optionalHeader = (name: string, value: string | undefined): HeaderList =>
+  value === undefined ? [] : [[name, value]]
+
+/**
+ * Returns the header that sandboxes content of this type. A PDF gets none, because PDF viewers do not work in a
+ * sandbox. That is safe only together with `nosniff`, with which a PDF never runs as a page.
+ */
+export const sandboxHeader = (type: string | undefined, policy: string): HeaderList =>
+  type === 'application/pdf' ? [] : [['Content-Security-Policy', policy]]
+
+const opaqueTag = (etag: string): string => etag.trim().replace(/^W\//, '')
+
+/** Responds with 200, 206, 304 or 416. `wanted` takes the place of the request's Range header. */
+export function respondWith (
+  { type, etag, cacheControl, saveAs, body }: Representation,
+  request: ApiRequest['headers'],
+  wanted = request.get('range')
+): ApiResponse {
+  const validator = optionalHeader('Etag', etag)
+  const headers: HeaderList = [
+    ...validator,
+    ['Content-Type', type],
+    ['Accept-Ranges', typeof body === 'function' ? 'none' : 'bytes'],
+    ...optionalHeader('Cache-Control', cacheControl),
+    ...optionalHeader('Content-Disposition', saveAs)
+  ]
+  const current = ['*', etag && opaqueTag(etag)]
+  if (request.get('if-none-match')?.split(',').some((tag) => current.includes(opaqueTag(tag))) === true) {
+    return new ApiResponse({ status: 304, headers })
+  }
+  if (typeof body === 'function') return new ApiResponse({ status: 200, ...body() }).with(headers)
+
+  const { size } = body
+  const range = (request.get('if-range') ?? etag) === etag ? parseRange(wanted, size) : undefined
+  if (range === 'unsatisfiable') {
+    return new ApiResponse({ status: 416, headers: [...validator, ['Content-Range', `bytes */${size}`]] })
+  }
+  return new ApiResponse({
+    status: range === undefined ? 200 : 206,
+    headers: [
+      ...headers,
+      ...optionalHeader('Content-Range', range && `bytes ${range.offset}-${range.offset + range.length - 1n}/${size}`),
+      ['Content-Length', String(range?.length ?? size)]
+    ],
+    body: body.content(range)
+  })
+}
+
+/** Reads at least `length` bytes of a body, so that the status can still report an early failure. Returns all of it. */
+export async function started (body: AsyncIterable<Uint8Array>, length: number): Promise<AsyncIterable<Uint8Array>> {
+  const rest = body[Symbol.asyncIterator]()
+  const first: Uint8Array[] = []
+  for (let size = 0; size < length;) {
+    const next = await rest.next()
+    if (next.done === true) break
+    first.push(next.value)
+    size += next.value.length
+  }
+  return continued(concat(first), rest)
+}
+
+/** Yields a body, and calls `end` when it is no longer read. */
+export async function* followedBy (body: AsyncIterable<Uint8Array>, end: () => void): AsyncGenerator<Uint8Array> {
+  try {
+    yield* body
+  } finally {
+    end()
+  }
+}
