@@ -6,6 +6,7 @@ import type { CID } from 'multiformats/cid'
 import type { Added, AddEntry, AddOptions } from '../src/adder/adder.ts'
 import type { Allocator } from '../src/allocator/allocator.ts'
 import { raceSignal } from '../src/async/signals.ts'
+import { TaskGroup } from '../src/async/task-group.ts'
 import type { Cluster, ClusterEvents } from '../src/cluster/cluster.ts'
 import type { Peer } from '../src/cluster/peer.ts'
 import type { LocalOptions } from '../src/cluster/types.ts'
@@ -216,13 +217,11 @@ class ServerPeer implements NodePeer {
   readonly #components: Omit<Components, 'config'>
   readonly #log: Logger
   #config: Config
-  readonly #abort = new AbortController()
+  readonly #tasks = new TaskGroup()
   readonly #end = Promise.withResolvers<Error>()
   readonly ended = this.#end.promise
   readonly #helia = new LazyHelia()
   #running: RunningPeer | undefined
-  #starting: Promise<void> | undefined
-  #joining: Promise<void> = Promise.resolve()
   #stopping: Promise<void> | undefined
 
   constructor ({ config, ...parts }: Components) {
@@ -262,10 +261,7 @@ class ServerPeer implements NodePeer {
   }
 
   async start (abort?: AbortOptions): Promise<void> {
-    this.#starting ??= keepingSockets(async () => await this.#start(abort)).finally(() => {
-      this.#starting = undefined
-    })
-    await this.#starting
+    await this.#tasks.singleFlight('start', async () => await keepingSockets(async () => await this.#start(abort)))
   }
 
   async #start (abort?: AbortOptions): Promise<void> {
@@ -293,7 +289,7 @@ class ServerPeer implements NodePeer {
     const { consensus } = this.#peer
     // Join the bootstrap peers here only if the consensus is CRDT. The Raft component joins them itself, because it
     // must first decide what to do with its existing log.
-    if (consensus.name === 'crdt') this.#joining = this.#join()
+    if (consensus.name === 'crdt') void this.#tasks.track(this.#join())
     consensus.ended?.then(async (reason) => {
       this.#log.warn('stopping the peer:', reason.message)
       this.#end.resolve(reason)
@@ -308,7 +304,7 @@ class ServerPeer implements NodePeer {
     await Promise.all(bootstrap.map(async (address) => {
       const id = peerIdOf(address)
       if (trustBootstrap && !isPayer && id !== undefined) this.#peer.consensus.trust.trust(id)
-      await joinThrough(this.#peer, address, this.#log, this.#abort.signal)
+      await joinThrough(this.#peer, address, this.#log, this.#tasks.signal)
     }))
   }
 
@@ -317,10 +313,9 @@ class ServerPeer implements NodePeer {
   }
 
   async #stop (): Promise<void> {
-    this.#abort.abort(new Error('the peer is stopping'))
+    this.#tasks.abort()
     // Ignore a startup error, because the caller of `start` has already received it.
-    await this.#starting?.catch(() => {})
-    await this.#joining
+    await this.#tasks.idle()
     try {
       await this.#helia.stop()
     } finally {

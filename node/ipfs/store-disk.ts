@@ -2,8 +2,9 @@
  * Keeps the pin records and the blocks of the embedded store open while their disk is present. Without the disk, every
  * operation rejects with the cause. They are opened again when the disk returns or is accepted.
  */
+import { TaskGroup } from '../../src/async/task-group.ts'
 import type { AbortOptions, Logger } from '../../src/component.ts'
-import { errorText, every, systemClock } from '../../src/component.ts'
+import { errorText } from '../../src/component.ts'
 import type { BlockStorage, DamageHandler } from '../../src/ipfs/embedded/block-storage.ts'
 import { schedulePinCheck } from '../../src/ipfs/embedded/pin-check.ts'
 import type { Store } from '../../src/store/store.ts'
@@ -38,13 +39,12 @@ export class StoreDisk {
   readonly #folders: StoreFolders
   readonly #log: Logger
   readonly #sync: boolean | undefined
-  readonly #unwatched = new AbortController()
+  readonly #tasks: TaskGroup
   #storageMax: bigint
   #opened: Opened | undefined
   /** The reason why the store cannot be used. While it is reopened, it can already be read, but not yet written. */
   #failure: Error | undefined
   #onDamage: DamageHandler = (remove) => remove()
-  #watching: Promise<void> | undefined
 
   readonly store: Store = {
     get: async (...args) => await this.#readable.store.get(...args),
@@ -93,6 +93,7 @@ export class StoreDisk {
   constructor (folders: StoreFolders, log: Logger, { storageMax = 10_000_000_000n, sync }: StoreDiskOptions) {
     this.#folders = folders
     this.#log = log
+    this.#tasks = new TaskGroup({ log }, 'debug')
     this.#storageMax = storageMax
     this.#sync = sync
   }
@@ -122,16 +123,14 @@ export class StoreDisk {
   /** Watches the disk in the background. Calls `load` now if the store is open, and each time that it is reopened. */
   async watch (load: Load, options?: AbortOptions): Promise<void> {
     if (this.isOpen) await load(options)
-    const { signal } = this.#unwatched
-    const onError = (error: unknown): void => this.#log.debug('the store is unavailable: %s', errorText(error))
-    this.#watching ??= every(systemClock, pollInterval, async () => {
+    if (this.#tasks.taskCount > 0) return
+    this.#tasks.repeat('the store check', pollInterval, async () => {
       await (this.#opened?.blocks.check() ?? this.#reopen(load))
-    }, { signal, onError })
+    })
   }
 
   async unwatch (): Promise<void> {
-    this.#unwatched.abort()
-    await this.#watching
+    await this.#tasks.stop()
   }
 
   async close (): Promise<void> {
@@ -150,7 +149,7 @@ export class StoreDisk {
     await this.#closeLost()
     try {
       await this.#open()
-      await load({ signal: this.#unwatched.signal })
+      await load(this.#tasks)
     } catch (error) {
       throw this.#lose(error)
     }

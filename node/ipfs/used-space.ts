@@ -6,6 +6,7 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { TaskGroup } from '../../src/async/task-group.ts'
 import type { Logger } from '../../src/component.ts'
 import { errorText } from '../../src/component.ts'
 import { readIfExists, writeAtomic } from '../system/files.ts'
@@ -52,18 +53,18 @@ export class UsedSpace {
   readonly #root: string
   readonly #log: Logger
   readonly #activity = new Map<string, Activity>()
-  readonly #closed = new AbortController()
+  readonly #tasks: TaskGroup
   #accuracy: 'exact' | 'estimated' | 'unknown' = 'unknown'
   /** The size when the store was opened. `#accuracy` refers to this value. */
   #initial = 0n
   #growth = 0n
   #savedEstimate = 0n
   #saving = Promise.resolve()
-  #counting = Promise.resolve()
 
   constructor (root: string, log: Logger) {
     this.#root = root
     this.#log = log
+    this.#tasks = new TaskGroup({ log })
   }
 
   /** Loads the saved size. Starts the recount if the store was not closed gracefully. */
@@ -78,9 +79,7 @@ export class UsedSpace {
     await rm(join(this.#root, sizeFile), { force: true })
     // The outdated size must not reappear after a power loss.
     if (exact !== undefined) return await syncFolder(this.#root)
-    this.#counting = this.#count(stored).catch((error: unknown) => {
-      if (!this.#closed.signal.aborted) this.#log.error('failed to count the stored blocks: %s', error)
-    })
+    this.#tasks.spawn('counting the stored blocks', async () => await this.#count(stored))
   }
 
   get bytes (): bigint {
@@ -95,7 +94,7 @@ export class UsedSpace {
 
   /** Resolves when `bytes` is usable. That takes until the end of the recount if there is no estimate. */
   async known (): Promise<void> {
-    if (this.#accuracy === 'unknown') await this.#counting
+    if (this.#accuracy === 'unknown') await this.#tasks.idle()
   }
 
   /** Records growth, or shrinkage if `bytes` is negative. Use `change` for the files in folders. */
@@ -129,8 +128,7 @@ export class UsedSpace {
    * false, the disk is gone and nothing is saved.
    */
   async close (pending: () => Promise<unknown>): Promise<void> {
-    this.#closed.abort()
-    await this.#counting
+    await this.#tasks.stop()
     if (await pending() === false) return
     if (this.#accuracy === 'estimated') await this.#saveEstimate()
     if (this.#accuracy !== 'exact') return
@@ -159,7 +157,7 @@ export class UsedSpace {
 
   /** Determines the size that the store had when it was opened, while blocks are written and deleted. */
   async #count (stored: StoredBytes): Promise<void> {
-    const { signal } = this.#closed
+    const { signal } = this.#tasks
     let initial = BigInt(await stored.outsideFolders(signal))
     for (const folder of await stored.folders()) initial += BigInt(await this.#initialBytes(stored, folder, signal))
     signal.throwIfAborted()

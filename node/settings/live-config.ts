@@ -1,9 +1,9 @@
 /** Applies a changed configuration to the components of a running peer. */
 import { Mutex } from '../../src/async/mutex.ts'
+import { TaskGroup } from '../../src/async/task-group.ts'
 import { resolveOptions } from '../../src/cluster/components.ts'
 import type { ClusterPeer } from '../../src/cluster/peer.ts'
-import type { AbortOptions, Startable } from '../../src/component.ts'
-import { errorText } from '../../src/component.ts'
+import type { Startable } from '../../src/component.ts'
 import type { Config } from '../../src/config/config.ts'
 import { sizeKind } from '../../src/config/schema/value-types.ts'
 import type { History } from '../../src/history/history.ts'
@@ -42,14 +42,14 @@ function describe (name: SettingName, values: SettingValues): string {
 /** Also runs the scrub, because its interval can change. */
 export class LiveConfig implements Startable {
   readonly #components: LiveConfigComponents
-  readonly #abort = new AbortController()
+  readonly #tasks: TaskGroup
   readonly #scrubbing = new Mutex()
   #config: Config
   #scrub: Startable | undefined
-  #followUps: Promise<unknown> = Promise.resolve()
 
   constructor (components: LiveConfigComponents, config: Config) {
     this.#components = components
+    this.#tasks = new TaskGroup(components.peer.context, 'warn')
     this.#config = config
   }
 
@@ -58,8 +58,7 @@ export class LiveConfig implements Startable {
   }
 
   async stop (): Promise<void> {
-    this.#abort.abort(new Error('the peer is stopping'))
-    await this.#followUps
+    await this.#tasks.stop()
     await this.#restartScrub()
   }
 
@@ -79,29 +78,21 @@ export class LiveConfig implements Startable {
     for (const text of new Set(changed.map((name) => describe(name, after)))) {
       history.add({ kind: 'settings:changed', text })
     }
-    this.#followUp(async () => await this.#components.joinPage.update())
-    if (hasNewScrub) this.#followUp(async () => await this.#restartScrub())
-    if (changed.length > 0) this.#followUp(async (options) => await peer.announce(options))
+    this.#tasks.spawn('applying a setting', async () => await this.#components.joinPage.update())
+    if (hasNewScrub) this.#tasks.spawn('applying a setting', async () => await this.#restartScrub())
+    if (changed.length > 0) this.#tasks.spawn('applying a setting', async (options) => await peer.announce(options))
     if (after.storage_max > before.storage_max) {
-      this.#followUp(async (options) => {
+      this.#tasks.spawn('applying a setting', async (options) => {
         for await (const _ of peer.recoverAll({ ...options, local: true })) { /* Retries the pins that did not fit. */ }
       })
     }
-  }
-
-  #followUp (work: (options: AbortOptions) => Promise<void>): void {
-    const { signal } = this.#abort
-    const done = work({ signal }).catch((error: unknown) => {
-      if (!signal.aborted) this.#components.peer.context.log.warn('failed to apply a setting:', errorText(error))
-    })
-    this.#followUps = Promise.all([this.#followUps, done])
   }
 
   async #restartScrub (): Promise<void> {
     await this.#scrubbing.run(async () => {
       await this.#scrub?.stop()
       const { scrubInterval } = this.#config.cluster.replication
-      const isOn = scrubInterval > 0 && !this.#abort.signal.aborted
+      const isOn = scrubInterval > 0 && !this.#tasks.signal.aborted
       this.#scrub = isOn ? this.#components.createScrub(scrubInterval) : undefined
       await this.#scrub?.start()
     })

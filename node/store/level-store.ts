@@ -1,6 +1,7 @@
 /** The on-disk store, backed by LevelDB. Only one process can open it at a time. */
 import { ClassicLevel } from 'classic-level'
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
+import { TaskGroup } from '../../src/async/task-group.ts'
 import type { AbortOptions } from '../../src/component.ts'
 import type { BatchOptions, Store, StoreOperation, StoreRange } from '../../src/store/store.ts'
 import { prefixRange, rangeAfter } from '../../src/store/store.ts'
@@ -87,7 +88,7 @@ class LevelStore implements Store {
    * True after a failed write. The log may end in a partial record, and LevelDB would lose anything written after it.
    */
   #broken = false
-  #reopening: Promise<void> | undefined
+  readonly #tasks = new TaskGroup()
   #closed = false
 
   constructor (folder: string, database: Database, sync: boolean, mayHaveGaps: boolean) {
@@ -144,10 +145,7 @@ class LevelStore implements Store {
    */
   async mend (): Promise<void> {
     if (!this.#broken || this.#closed) return
-    this.#reopening ??= this.#reopen().finally(() => {
-      this.#reopening = undefined
-    })
-    await this.#reopening
+    await this.#tasks.singleFlight('reopen', async () => await this.#reopen())
   }
 
   async compact (prefix: string): Promise<void> {
@@ -192,7 +190,7 @@ class LevelStore implements Store {
 
   async close (): Promise<void> {
     if (this.#closed) return
-    await this.#reopening?.catch(() => {})
+    await this.#tasks.idle()
     this.#closed = true
     await yieldToEventLoop()
     // Sync before removing the marker file, so that the store is never marked as cleanly closed while batches are not
@@ -238,7 +236,7 @@ class LevelStore implements Store {
 
   async #run<T> (work: () => Promise<T>): Promise<T> {
     try {
-      await this.#reopening?.catch(() => {})
+      await this.#tasks.idle()
       // Try again if the last attempt to reopen the database failed.
       if (this.#broken && this.#database.status !== 'open') await this.mend()
       return await work()

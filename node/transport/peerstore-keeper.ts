@@ -2,8 +2,8 @@
  * Keeps the `peerstore` file up to date while the peer runs, so that it can reconnect after being killed. The Go
  * implementation only writes the file on a clean shutdown.
  */
+import { TaskGroup } from '../../src/async/task-group.ts'
 import type { Logger, Startable } from '../../src/component.ts'
-import { every, systemClock } from '../../src/component.ts'
 import type { KnownPeer } from '../../src/transport/transport.ts'
 import { writePeerstore } from './peerstore-file.ts'
 
@@ -30,8 +30,7 @@ export interface PeerstoreKeeperComponents {
 
 /** Writes the file soon after each change, and at shutdown. */
 export function keepPeerstore ({ path, known, onChange, isReady, log }: PeerstoreKeeperComponents): Startable {
-  const abort = new AbortController()
-  let running = Promise.resolve()
+  const tasks = new TaskGroup({ log }, 'warn')
   // The addresses that were last written to the file, as JSON. The initial value is an empty list, so that nothing is
   // written while no peers are known.
   let written = '[]'
@@ -53,16 +52,10 @@ export function keepPeerstore ({ path, known, onChange, isReady, log }: Peerstor
       onChange(() => {
         checksUntilWrite = 0
       })
-      running = every(systemClock, interval, check, {
-        signal: abort.signal,
-        onError: (error) => {
-          log.warn('failed to write the peerstore', error)
-        }
-      })
+      tasks.repeat('writing the peerstore', interval, check)
     },
     stop: async () => {
-      abort.abort(new Error('the peer is stopping'))
-      await running
+      await tasks.stop()
       await write()
     }
   }

@@ -274,7 +274,7 @@ export class ClusterPeer implements Peer {
     // The added content has reduced the free space. Publish new metrics, so that the next allocation takes this into
     // account.
     if (this.context.options.informerTriggerInterval > 0) {
-      this.#parts.background.spawn('metrics', async (abort) => {
+      this.#parts.background.tasks.spawn('metrics', async (abort) => {
         await this.#parts.background.publishInformers(abort)
       })
     }

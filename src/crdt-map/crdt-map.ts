@@ -4,8 +4,9 @@
  */
 import type { PeerId } from '@libp2p/interface'
 import { raceSignal } from '../async/signals.ts'
+import { TaskGroup } from '../async/task-group.ts'
 import type { AbortOptions, Clock, Logger, Startable } from '../component.ts'
-import { errorText, every } from '../component.ts'
+import { errorText } from '../component.ts'
 import { decodeBroadcast } from '../crdt/broadcast.ts'
 import type { Head } from '../crdt/heads.ts'
 import { sortedHeads } from '../crdt/heads.ts'
@@ -158,7 +159,7 @@ export class CrdtMap<T extends object> implements Startable {
     if (this.#running !== undefined) return
     await this.#stored.open()
     const { clock, logger, pubsub, onConnect, measures = newMeasures(), tracer } = this.#components
-    const abort = new AbortController()
+    const tasks = new TaskGroup({ clock, log: logger })
     let greeting = Promise.resolve()
     const writer = createWriter<T>({
       map: this.#stored,
@@ -170,18 +171,18 @@ export class CrdtMap<T extends object> implements Startable {
       // else.
       announce: async ({ cid }) => {
         this.#components.exchange.offer?.(cid)
-        await this.#broadcaster.announce(cid, abort.signal)
+        await this.#broadcaster.announce(cid, tasks.signal)
       }
     }, this.#options.batching)
     await this.#sync.start()
     await this.#relay?.start()
     const stopGreeting = onConnect?.((peer) => {
-      greeting = this.#broadcaster.greet(abort.signal)
+      greeting = this.#broadcaster.greet(tasks.signal)
       this.#sync.onPeerReady(peer)
       this.#relay?.onPeerReady(peer)
     }, this.topic)
     this.#running = {
-      abort,
+      tasks,
       writer,
       unsubscribe: pubsub.subscribe(this.topic, (message) => {
         this.#receive(message)
@@ -189,14 +190,18 @@ export class CrdtMap<T extends object> implements Startable {
       stopGreeting: async () => {
         stopGreeting?.()
         await greeting
-      },
-      loops: Promise.all([
-        this.#broadcaster.run(this.#options.rebroadcastInterval ?? 60_000, abort.signal),
-        this.#broadcaster.repeatAfterBursts(abort.signal),
-        this.#repairLoop(abort.signal),
-        logProgress({ clock, logger, progress: () => this.progress() }, abort.signal)
-      ])
+      }
     }
+    tasks.spawn(
+      'rebroadcasting',
+      async ({ signal }) => await this.#broadcaster.run(this.#options.rebroadcastInterval ?? 60_000, signal)
+    )
+    tasks.spawn('repeating announcements', async ({ signal }) => await this.#broadcaster.repeatAfterBursts(signal))
+    this.#scheduleRepair(tasks)
+    tasks.spawn(
+      'the progress log',
+      async ({ signal }) => await logProgress({ clock, logger, progress: () => this.progress() }, signal)
+    )
   }
 
   async stop (): Promise<void> {
@@ -204,13 +209,13 @@ export class CrdtMap<T extends object> implements Startable {
     if (running === undefined) return
     this.#running = undefined
     running.unsubscribe()
-    running.abort.abort(new Error('stopped'))
+    running.tasks.abort()
     await running.stopGreeting()
     await running.writer.stop()
     await this.#broadcaster.settled()
     await this.#relay?.stop()
     await this.#sync.stop()
-    await running.loops
+    await running.tasks.idle()
     await this.#stored.settled()
   }
 
@@ -385,24 +390,19 @@ export class CrdtMap<T extends object> implements Startable {
   }
 
   /** Repairs the map if it may be missing blocks, at startup and then every `repairInterval` ms. */
-  async #repairLoop (signal: AbortSignal): Promise<void> {
-    const { clock, logger } = this.#components
+  #scheduleRepair (tasks: TaskGroup): void {
     const interval = this.#options.repairInterval ?? 3_600_000
-    const onError = (error: unknown): void => {
-      if (!signal.aborted) logger.error('DAG repair failed:', errorText(error))
-    }
     const repair = async (): Promise<void> => {
       if (this.#stored.dirty) await this.#sync.repair()
     }
-    await repair().catch(onError)
-    if (interval > 0) await every(clock, interval, repair, { signal, onError })
+    if (interval > 0) tasks.repeat('DAG repair', interval, repair, { now: true })
+    else tasks.spawn('DAG repair', repair)
   }
 }
 
 interface Running<T> {
-  readonly abort: AbortController
+  readonly tasks: TaskGroup
   readonly writer: MapWriter<T>
   readonly unsubscribe: () => void
   readonly stopGreeting: () => Promise<void>
-  readonly loops: Promise<unknown>
 }

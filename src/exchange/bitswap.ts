@@ -2,6 +2,7 @@
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { onAbort } from '../async/signals.ts'
+import { TaskGroup } from '../async/task-group.ts'
 import type { Clock, ComponentLogger, Logger } from '../component.ts'
 import { errorText, systemClock } from '../component.ts'
 import { HeldBytes } from '../encoding/receive-budget.ts'
@@ -63,10 +64,9 @@ class Bitswap implements BitswapExchange {
   readonly #serves: NonNullable<BitswapComponents['serves']>
   readonly #log: Logger
   readonly #clock: Clock
-  readonly #abort = new AbortController()
+  readonly #tasks = new TaskGroup()
   readonly #peers = new Map<string, BitswapPeer>()
   readonly #wants: BitswapWants
-  readonly #reading = new Set<Promise<void>>()
   readonly #held = new HeldBytes(heldLimits)
   #listening: ReadonlyArray<() => void> = []
 
@@ -79,7 +79,7 @@ class Bitswap implements BitswapExchange {
     this.#serves = serves
     this.#log = logger.forComponent('bitswap')
     this.#clock = clock
-    this.#wants = new BitswapWants({ inFlight, patience, retryInterval, clock, random, signal: this.#abort.signal })
+    this.#wants = new BitswapWants({ inFlight, patience, retryInterval, clock, random, signal: this.#tasks.signal })
   }
 
   async start (): Promise<void> {
@@ -100,7 +100,7 @@ class Bitswap implements BitswapExchange {
   }
 
   async stop (): Promise<void> {
-    this.#abort.abort(new Error('exchange stopped'))
+    this.#tasks.abort(new Error('exchange stopped'))
     for (const unsubscribe of this.#listening) unsubscribe()
     for (const protocol of bitswapProtocols) await this.#transport.unhandle(protocol)
     this.#wants.stop()
@@ -108,7 +108,7 @@ class Bitswap implements BitswapExchange {
     await Promise.all([...this.#peers.values()].map(async (peer) => {
       await peer.idle()
     }))
-    await Promise.all(this.#reading)
+    await this.#tasks.idle()
     this.#peers.clear()
   }
 
@@ -136,7 +136,7 @@ class Bitswap implements BitswapExchange {
       blocks,
       log: this.#log,
       clock: this.#clock,
-      signal: this.#abort.signal
+      signal: this.#tasks.signal
     })
     this.#peers.set(name, peer)
     return peer
@@ -149,7 +149,7 @@ class Bitswap implements BitswapExchange {
   }
 
   #accept (stream: ByteStream): void {
-    const unsubscribe = onAbort(this.#abort.signal, () => {
+    const unsubscribe = onAbort(this.#tasks.signal, () => {
       stream.abort(new Error('exchange stopped'))
     })
     const reading = this.#read(stream)
@@ -158,11 +158,8 @@ class Bitswap implements BitswapExchange {
         if (error instanceof DecodeError) this.#transport.penalize(stream.remotePeer, error.message, 10)
         stream.abort(error instanceof Error ? error : new Error(errorText(error)))
       })
-      .finally(() => {
-        unsubscribe()
-        this.#reading.delete(reading)
-      })
-    this.#reading.add(reading)
+      .finally(unsubscribe)
+    void this.#tasks.track(reading)
   }
 
   async #read (stream: ByteStream): Promise<void> {

@@ -6,6 +6,7 @@ import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { backoffTime } from '../async/backoff.ts'
 import { withAnySignal } from '../async/signals.ts'
+import { TaskGroup } from '../async/task-group.ts'
 import { shuffled } from '../collections/shuffle.ts'
 import type { Clock, ComponentLogger, Logger } from '../component.ts'
 import { systemClock, timeSince } from '../component.ts'
@@ -73,9 +74,8 @@ export class ContentExchange implements BlockExchange {
   /** Peers that had the last block that was requested from them. */
   readonly #providers = new Set<string>()
   #searchedAt = -Infinity
-  readonly #serving = new Set<Promise<void>>()
   readonly #slots = new SendSlots()
-  #stopped = new AbortController()
+  #tasks = new TaskGroup()
   #unsubscribe: Array<() => void> = []
 
   constructor ({ transport, blocks, logger, clock = systemClock }: ContentComponents, options: ContentOptions = {}) {
@@ -93,7 +93,7 @@ export class ContentExchange implements BlockExchange {
   }
 
   async start (): Promise<void> {
-    this.#stopped = new AbortController()
+    this.#tasks = new TaskGroup()
     this.#unsubscribe = [
       this.#transport.onConnect((peer) => {
         this.#refused.delete(peer.toString())
@@ -108,25 +108,22 @@ export class ContentExchange implements BlockExchange {
         slots: this.#slots,
         clock: this.#clock,
         log: this.#log,
-        signal: this.#stopped.signal,
+        signal: this.#tasks.signal,
         penalize: (offence, points) => {
           this.#transport.penalize(stream.remotePeer, offence, points)
         }
       })
-        .finally(() => {
-          this.#serving.delete(serving)
-        })
-      this.#serving.add(serving)
+      void this.#tasks.track(serving)
     }, { maxInboundStreams: this.#options.maxInboundStreams })
   }
 
   async stop (): Promise<void> {
-    this.#stopped.abort(new Error('the content exchange has stopped'))
+    this.#tasks.abort(new Error('the content exchange has stopped'))
     for (const unsubscribe of this.#unsubscribe.splice(0)) unsubscribe()
     await this.#transport.unhandle(contentProtocol)
     await Promise.all([...this.#sessions.values()].map((session) => session.stop()))
     this.#sessions.clear()
-    await Promise.all(this.#serving)
+    await this.#tasks.idle()
   }
 
   #forget (name: string): void {
@@ -135,7 +132,7 @@ export class ContentExchange implements BlockExchange {
   }
 
   async fetch (cid: CID, options: FetchOptions = {}): Promise<Uint8Array> {
-    return await withAnySignal([options.signal, this.#stopped.signal], async (signal) => {
+    return await withAnySignal([options.signal, this.#tasks.signal], async (signal) => {
       for (let failures = 1;; failures++) {
         const bytes = await this.fetchNow(cid, { ...options, signal })
         if (bytes !== undefined) return bytes

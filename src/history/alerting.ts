@@ -1,4 +1,5 @@
 /** The alerting service of a server: looks for problems, records alerts, and sends them to the webhook. */
+import { TaskGroup } from '../async/task-group.ts'
 import type { Cluster, ClusterEvents } from '../cluster/cluster.ts'
 import type { PeerContext } from '../cluster/components.ts'
 import type { Startable } from '../component.ts'
@@ -19,8 +20,7 @@ const noticeNames: ReadonlySet<string> = new Set(['audit', 'rewards'])
 export class Alerting implements Startable {
   readonly alerts: Alerts
   readonly webhook: Webhook
-  readonly #abort = new AbortController()
-  #running: Promise<unknown> | undefined
+  readonly #tasks = new TaskGroup()
 
   constructor (components: AlertingComponents) {
     const { self, options, history, events } = components
@@ -37,11 +37,10 @@ export class Alerting implements Startable {
   }
 
   async start (): Promise<void> {
-    this.#running = Promise.all([this.alerts.run(this.#abort.signal), this.webhook.run(this.#abort.signal)])
+    for (const service of [this.alerts, this.webhook]) void this.#tasks.track(service.run(this.#tasks.signal))
   }
 
   async stop (): Promise<void> {
-    this.#abort.abort(new Error('the peer is stopping'))
-    await this.#running
+    await this.#tasks.stop()
   }
 }

@@ -2,10 +2,11 @@
 import type { CID } from 'multiformats/cid'
 import { backoffTime } from '../async/backoff.ts'
 import { raceSignal } from '../async/signals.ts'
+import { TaskGroup } from '../async/task-group.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { Member } from '../cluster/types.ts'
 import type { AbortOptions, Clock, Logger, Startable } from '../component.ts'
-import { errorText, every, timeSince } from '../component.ts'
+import { errorText, timeSince } from '../component.ts'
 import type { PinsetHooks } from '../consensus/consensus.ts'
 import { plural } from '../encoding/counts.ts'
 import { listText } from '../format-list.ts'
@@ -50,11 +51,10 @@ const isInternal = (pin: Pin | undefined): boolean =>
 export class Recorder implements Startable {
   readonly history: History
   readonly #components: RecorderComponents
-  readonly #abort = new AbortController()
+  readonly #tasks: TaskGroup
   readonly #merged = new Map<Change, { entry: HistoryEntry, pins: Pins, at: number }>()
   /** The names of the servers that have sent a ping. */
   readonly #names = new Map<string, string>()
-  #running: Promise<unknown> | undefined
   /** Whether the last save failed. */
   #hasFailed = false
   #pinned = noPins()
@@ -64,6 +64,7 @@ export class Recorder implements Startable {
 
   constructor (components: RecorderComponents) {
     this.#components = components
+    this.#tasks = new TaskGroup(components, 'debug')
     this.history = new History(components)
   }
 
@@ -89,9 +90,7 @@ export class Recorder implements Startable {
   }
 
   async start (options?: AbortOptions): Promise<void> {
-    const { cluster, clock, log } = this.#components
-    const onError = (error: unknown): void => log.debug('failed to update the history:', errorText(error))
-    const loop = { signal: this.#abort.signal, onError }
+    const { cluster } = this.#components
     await this.history.load(options)
     this.#reset()
     for (const { id, name, kind } of cluster().members?.() ?? []) {
@@ -99,15 +98,25 @@ export class Recorder implements Startable {
     }
     cluster().addEventListener('member:changed', ({ detail }) => this.#recordMember(detail))
     let samples = 0
-    this.#running = Promise.all([
-      every(clock, () => this.#hasFailed ? retryInterval : saveInterval, async () => await this.#save(), loop),
-      every(clock, () => backoffTime(++samples, 1_000, 600_000), async (abort) => await this.#measure(abort), loop)
-    ]).then(async () => await this.#save()).catch(onError)
+    this.#tasks.repeat(
+      'saving the history',
+      () => this.#hasFailed ? retryInterval : saveInterval,
+      async () => await this.#save()
+    )
+    this.#tasks.repeat(
+      'measuring the storage',
+      () => backoffTime(++samples, 1_000, 600_000),
+      async (abort) => await this.#measure(abort)
+    )
   }
 
   async stop (): Promise<void> {
-    this.#abort.abort()
-    await this.#running
+    const wasRunning = this.#tasks.taskCount > 0
+    await this.#tasks.stop()
+    if (!wasRunning) return
+    await this.#save().catch((error: unknown) =>
+      this.#components.log.debug('saving the history failed:', errorText(error))
+    )
   }
 
   /** Returns the entries, newest first, including the latest changes of the pinset. */

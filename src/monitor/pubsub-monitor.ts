@@ -1,7 +1,8 @@
 /** Exchanges metrics over the pubsub topic `monitor.metrics`. */
 import type { PeerId } from '@libp2p/interface'
+import { TaskGroup } from '../async/task-group.ts'
 import type { AbortOptions, Clock, ComponentLogger, Logger } from '../component.ts'
-import { errorText, every, silentLogger, systemClock, timeSince } from '../component.ts'
+import { errorText, silentLogger, systemClock, timeSince } from '../component.ts'
 import { limitedLog } from '../observations/rate-limited-log.ts'
 import type { PubSubMessage, Transport } from '../transport/transport.ts'
 import { FailureDetector } from './failure-detector.ts'
@@ -75,8 +76,7 @@ class PubsubMonitor implements Monitor {
   #alerts: readonly Alert[] = []
   /** The time of the monitor's last activity, used to detect suspension and clock jumps. */
   #activeAt = 0
-  #abort: AbortController | undefined
-  #checking = Promise.resolve()
+  #tasks: TaskGroup | undefined
   #unsubscribe: (() => void) | undefined
 
   constructor (
@@ -93,27 +93,22 @@ class PubsubMonitor implements Monitor {
   }
 
   async start (): Promise<void> {
-    if (this.#abort !== undefined) return
-    this.#abort = new AbortController()
+    if (this.#tasks !== undefined) return
+    this.#tasks = new TaskGroup({ clock: this.#clock, log: this.#log })
     this.#activeAt = this.#clock.now()
     this.#clocks.restart(this.#activeAt)
     this.#unsubscribe = this.#transport.pubsub.subscribe(metricsTopic, ({ data }) => {
       this.#receive(decodeMetric(data))
     }, (message) => this.#isMetric(message))
-    const onError = (error: unknown): void => {
-      this.#log.error('failed to check for expired metrics:', errorText(error))
-    }
-    this.#checking = every(this.#clock, this.#checkInterval, () => {
-      this.#check()
-    }, { signal: this.#abort.signal, onError })
+    this.#tasks.repeat('the check for expired metrics', this.#checkInterval, () => this.#check())
   }
 
   async stop (): Promise<void> {
-    this.#abort?.abort()
-    this.#abort = undefined
+    const stopping = this.#tasks?.stop()
+    this.#tasks = undefined
     this.#unsubscribe?.()
     this.#unsubscribe = undefined
-    await this.#checking
+    await stopping
   }
 
   async publish (metric: Metric, _options?: AbortOptions): Promise<void> {
@@ -267,7 +262,7 @@ class PubsubMonitor implements Monitor {
   #wake (): number {
     const now = this.#clock.now()
     const paused = now - this.#activeAt
-    if (this.#abort !== undefined && (paused > this.#checkInterval + lateness || paused < -lateness)) {
+    if (this.#tasks !== undefined && (paused > this.#checkInterval + lateness || paused < -lateness)) {
       this.#store.renew(this.#activeAt, now)
       this.#clocks.restart(now)
       this.#instances.restart()

@@ -1,4 +1,5 @@
 /** Reports the health of pins while no reconciler does, and scans the pinset only when the result can have changed. */
+import { TaskGroup } from '../async/task-group.ts'
 import type { AbortOptions } from '../component.ts'
 import { ClusterView } from './cluster-view.ts'
 import type { Findings } from './health.ts'
@@ -28,7 +29,7 @@ export class Reporter {
   readonly #view: ClusterView
   readonly #scanner: Scanner
   #last: Scan | undefined
-  #running: Promise<ReporterFindings> | undefined
+  readonly #tasks = new TaskGroup()
 
   /** Scans are shared between callers, so only `signal` aborts them. Without `requests`, only pings count. */
   constructor (host: ScanHost, timing: Timing, signal: AbortSignal, requests?: StatusRequests) {
@@ -50,12 +51,10 @@ export class Reporter {
    * them. Other changes are ignored until the findings are `maxAge` ms old.
    */
   async findings (maxAge = 0): Promise<ReporterFindings> {
-    if (this.#running === undefined && this.#last !== undefined && !this.#isDue(this.#last, maxAge)) {
+    if (!this.#tasks.isRunning('scan') && this.#last !== undefined && !this.#isDue(this.#last, maxAge)) {
       return this.#last.findings
     }
-    return await (this.#running ??= this.#scan().finally(() => {
-      this.#running = undefined
-    }))
+    return await this.#tasks.singleFlight('scan', async () => await this.#scan())
   }
 
   async *list (state: ReplicationState, options: AbortOptions): AsyncGenerator<PinReplication> {
@@ -64,7 +63,7 @@ export class Reporter {
 
   /** Resolves when no scan is running. */
   async idle (): Promise<void> {
-    await Promise.allSettled([this.#running])
+    await this.#tasks.idle()
   }
 
   #isDue ({ presence, endedAt, rest }: Scan, maxAge: number): boolean {

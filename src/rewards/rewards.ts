@@ -1,6 +1,7 @@
 /** The rewards service of one peer. The ledger determines its role: payer, auditor, owner or read-only. */
 import type { PrivateKey } from '@libp2p/interface'
-import { pauseFor, within } from '../async/signals.ts'
+import { within } from '../async/signals.ts'
+import { TaskGroup } from '../async/task-group.ts'
 import type { PeerContext } from '../cluster/components.ts'
 import type { AbortOptions, Logger, Startable } from '../component.ts'
 import { errorText, startAll, stopAll } from '../component.ts'
@@ -78,8 +79,7 @@ export class Rewards implements Startable {
   readonly #ends: EpochEnds
   readonly #gate: StartupGate
   readonly #services: readonly Startable[]
-  readonly #stopped = new AbortController()
-  readonly #loops: Array<Promise<void>> = []
+  readonly #tasks: TaskGroup
   /** The current error of each failing background task, by task name. */
   readonly #problems = new Map<string, string>()
   #claim: LedgerRecord<'claim'> | undefined
@@ -114,7 +114,8 @@ export class Rewards implements Startable {
     }
     const trees = new TreeStore(store, { get: async (cid, abort) => await connector.blockGetLocal(cid, abort) })
     const standings = this.standings = new Standings(context, peer.options.replicationGracePeriod)
-    const selfRepair = this.selfRepair = new SelfRepair(peer, log, this.#stopped.signal)
+    this.#tasks = new TaskGroup(this.context)
+    const selfRepair = this.selfRepair = new SelfRepair(peer, log, this.#tasks.signal)
     const auditor = this.#auditor = new Auditor(
       context,
       new Provers(context, components.openLink),
@@ -150,7 +151,7 @@ export class Rewards implements Startable {
     const terms = self === community.payer ? new TermsFile(this.context, files) : undefined
     await terms?.load()
     if (terms !== undefined && ledger.policy === undefined && await files.isFirstStart()) this.#gate.open()
-    this.#loops.push(this.#gate.run(this.#stopped.signal))
+    void this.#tasks.track(this.#gate.run(this.#tasks.signal))
     await this.standings.refresh()
     const slot = (): number => (ledger.policy?.slotSeconds ?? 4) * 1000
     const interval = (): number => Math.min(slot() / 4, 10_000)
@@ -165,7 +166,7 @@ export class Rewards implements Startable {
       this.#repeat(
         'moving the pins of departing peers',
         () => Math.min(slot() / 4, 60_000),
-        withPolicy(async (policy) => await this.membership.tick(policy, this.#stopped))
+        withPolicy(async (policy) => await this.membership.tick(policy, this.#tasks))
       )
     }
     this.#repeat('connecting to the payer', () => Math.min(slot(), 60_000), async () => await this.#reachWriters())
@@ -174,20 +175,19 @@ export class Rewards implements Startable {
     this.#repeat(
       'collecting audits',
       slot,
-      async () => await this.standings.collect(this.#auditor.journal, this.#stopped)
+      async () => await this.standings.collect(this.#auditor.journal, this.#tasks)
     )
-    this.#repeat('auditing', interval, withPolicy((policy) => this.#auditor.tick(policy, this.#stopped)))
+    this.#repeat('auditing', interval, withPolicy((policy) => this.#auditor.tick(policy, this.#tasks)))
     this.#repeat('closing epochs', interval, withPolicy(async (policy) => await this.#ends.tick(policy)))
     this.#repeat(
       'building Merkle trees',
       slot,
-      withPolicy(async (policy) => await this.#slicer.round(policy, this.#stopped))
+      withPolicy(async (policy) => await this.#slicer.round(policy, this.#tasks))
     )
   }
 
   async stop (): Promise<void> {
-    this.#stopped.abort(new Error('the peer is stopping'))
-    await Promise.all(this.#loops)
+    await this.#tasks.stop()
     await this.#auditor.idle()
     await stopAll(this.#services)
     await this.selfRepair.idle()
@@ -225,7 +225,7 @@ export class Rewards implements Startable {
   }
 
   async admit (peer: string, payTo: string | undefined): Promise<Body<'admission'>> {
-    const admission = await this.membership.admit(peer, payTo, this.#stopped)
+    const admission = await this.membership.admit(peer, payTo, this.#tasks)
     await this.standings.refresh()
     return admission
   }
@@ -278,7 +278,7 @@ export class Rewards implements Startable {
         const dial = within(
           clock,
           callTimeout,
-          this.#stopped,
+          this.#tasks,
           async (limited) => await transport.connect(peerIdOfText(writer), limited)
         )
         // Wait only for the dial to the payer, so that only its failure is reported. Unreachable auditors are dialed
@@ -303,24 +303,20 @@ export class Rewards implements Startable {
         seq: nextNumber(newest?.seq, clock.now())
       })
     }
-    await this.#intake.submit(this.#claim, this.#stopped)
+    await this.#intake.submit(this.#claim, this.#tasks)
   }
 
   /** Runs a task periodically. A failure is logged once, and listed as a problem for as long as it persists. */
   #repeat (task: string, pause: () => number, work: () => Promise<void>): void {
-    const { clock, log } = this.context
-    const { signal } = this.#stopped
-    const loop = async (): Promise<void> => {
-      for (; !signal.aborted; await pauseFor(clock, pause(), signal)) {
-        try {
-          await work()
-          this.#problems.delete(task)
-        } catch (error) {
-          if (!signal.aborted && this.#problems.get(task) !== errorText(error)) log.warn(`${task}:`, errorText(error))
-          this.#problems.set(task, errorText(error))
-        }
+    const { log } = this.context
+    this.#tasks.repeat(task, pause, async ({ signal }) => {
+      try {
+        await work()
+        this.#problems.delete(task)
+      } catch (error) {
+        if (!signal.aborted && this.#problems.get(task) !== errorText(error)) log.warn(`${task}:`, errorText(error))
+        this.#problems.set(task, errorText(error))
       }
-    }
-    this.#loops.push(loop())
+    }, { now: true })
   }
 }

@@ -7,6 +7,7 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
 import { backoffTime } from '../async/backoff.ts'
 import { forEachConcurrently } from '../async/concurrently.ts'
+import { TaskGroup } from '../async/task-group.ts'
 import { Wakeable } from '../async/wakeable-sleep.ts'
 import type { AbortOptions, Clock, Logger, Startable } from '../component.ts'
 import { errorText, timeSince } from '../component.ts'
@@ -80,9 +81,7 @@ export class Announcer implements Startable {
   readonly #queue = new Map<string, CID>()
   readonly #queueIdle: Wakeable
   readonly #roundIdle: Wakeable
-  readonly #stopped = new AbortController()
-  readonly #options = { signal: this.#stopped.signal }
-  #running: Promise<unknown> = Promise.resolve()
+  readonly #tasks: TaskGroup
   #round: Round | undefined
   /** When a new address last started a round. It is not stored, because an operator changes addresses by restarting. */
   #movedAt = -Infinity
@@ -95,6 +94,7 @@ export class Announcer implements Startable {
 
   constructor (components: AnnouncerComponents) {
     this.#components = components
+    this.#tasks = new TaskGroup(components)
     this.#roots = new AnnouncedRoots(components.store)
     this.#log = limitedLog(components.log, components.clock.now)
     this.#queueIdle = new Wakeable(components.clock)
@@ -103,12 +103,12 @@ export class Announcer implements Startable {
 
   async start (): Promise<void> {
     this.#round = await this.#roots.round()
-    this.#running = Promise.all([this.#runQueue(), this.#runRounds()])
+    this.#tasks.spawn('announcing new pins', async () => await this.#runQueue())
+    this.#tasks.spawn('renewing announcements', async () => await this.#runRounds())
   }
 
   async stop (): Promise<void> {
-    this.#stopped.abort(new Error('the peer is stopping'))
-    await this.#running
+    await this.#tasks.stop()
   }
 
   /** Call it when a pin is added, changed or removed, and when this peer has fetched its content. */
@@ -130,7 +130,7 @@ export class Announcer implements Startable {
   }
 
   async #runQueue (): Promise<void> {
-    const { signal } = this.#stopped
+    const { signal } = this.#tasks
     while (!signal.aborted) {
       const roots = Array.from(this.#queue.values(), rootOf)
       this.#queue.clear()
@@ -155,7 +155,7 @@ export class Announcer implements Startable {
   }
 
   async #runRounds (): Promise<void> {
-    const { signal } = this.#stopped
+    const { signal } = this.#tasks
     while (!signal.aborted) {
       const isDone = await this.#work().catch((error: unknown) => {
         this.#needsScan = true
@@ -176,7 +176,7 @@ export class Announcer implements Startable {
     if (!this.#hasDue) return true
     this.#hasDue = false
     let isDone = true
-    for await (const roots of this.#roots.list(this.#round, this.#options)) {
+    for await (const roots of this.#roots.list(this.#round, this.#tasks)) {
       if (roots.length > 0 && !await this.#announce(roots)) isDone = false
     }
     if (isDone) this.#error = ''
@@ -202,8 +202,8 @@ export class Announcer implements Startable {
   async #scan (): Promise<void> {
     this.#needsScan = false
     this.#hasDue = true
-    for await (const roots of this.#roots.list(undefined, this.#options)) await this.#held(roots)
-    for await (const cids of this.#components.candidates(this.#options)) {
+    for await (const roots of this.#roots.list(undefined, this.#tasks)) await this.#held(roots)
+    for await (const cids of this.#components.candidates(this.#tasks)) {
       await this.#add(cids.map(rootOf))
     }
   }
@@ -227,7 +227,7 @@ export class Announcer implements Startable {
     await forEachConcurrently(roots, concurrentChecks, async (root) => {
       const { cid } = root
       const isKey = inlineBlock(cid) === undefined && cid.multihash.bytes.length <= maxKeyBytes
-      const list = isKey && await this.#components.holds(cid, this.#options) ? held : others
+      const list = isKey && await this.#components.holds(cid, this.#tasks) ? held : others
       list.push(root)
     })
     return [held, others]
@@ -240,7 +240,7 @@ export class Announcer implements Startable {
     if (this.#components.addresses().length === 0) return this.#failed('the peer has no public address')
     let isDone = true
     let groups = [roots]
-    while (groups.length > 0 && !this.#stopped.signal.aborted) {
+    while (groups.length > 0 && !this.#tasks.signal.aborted) {
       const left: Array<readonly Root[]> = []
       await forEachConcurrently(groups, concurrentLookups, async (group) => {
         try {
@@ -266,7 +266,7 @@ export class Announcer implements Startable {
     if (chosen === undefined || (await this.#held([chosen])).length === 0) {
       return { inside: [], outside: [roots.filter((root) => root !== chosen)] }
     }
-    const region = await this.#components.network.lookup(chosen.cid.multihash.bytes, this.#options)
+    const region = await this.#components.network.lookup(chosen.cid.multihash.bytes, this.#tasks)
     const { inside = [], before = [], after = [] } = Object.groupBy(roots, ({ position }) => {
       if (distance(position, chosen.position) < region.radius) return 'inside'
       return position < chosen.position ? 'before' : 'after'
@@ -279,7 +279,7 @@ export class Announcer implements Startable {
     const held = await this.#held(roots)
     if (held.length === 0) return
     const keys = held.map(({ cid }) => cid.multihash.bytes)
-    const confirmed = await network.provide(servers, keys, addresses(), this.#options)
+    const confirmed = await network.provide(servers, keys, addresses(), this.#tasks)
     if (confirmed * 2 < servers.length) {
       throw new Error(`only ${confirmed} of ${servers.length} DHT servers stored the records`)
     }
@@ -289,7 +289,7 @@ export class Announcer implements Startable {
   }
 
   #failed (error: unknown): false {
-    if (this.#stopped.signal.aborted) return false
+    if (this.#tasks.signal.aborted) return false
     const text = errorText(error)
     if (text !== this.#error) this.#log.warn('failed to announce shared pins, will retry:', text)
     this.#error = text

@@ -4,6 +4,7 @@
  */
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
+import { TaskGroup } from '../async/task-group.ts'
 import { Wakeable } from '../async/wakeable-sleep.ts'
 import type { AbortOptions, Clock, Logger, Startable } from '../component.ts'
 import { errorText, timeSince } from '../component.ts'
@@ -54,8 +55,7 @@ export class PublicContent implements Startable {
   readonly #log: Logger
   readonly #queue = new Map<string, CID>()
   readonly #idle: Wakeable
-  readonly #stopped = new AbortController()
-  #running = Promise.resolve()
+  readonly #tasks: TaskGroup
   #scannedAt = 0
   /** Time from the last scan to the next, in ms. */
   #scanAfter = 0
@@ -63,6 +63,7 @@ export class PublicContent implements Startable {
   /** `indexed` must be `all` if any listener serves all pins. */
   constructor (components: PublicContentComponents, indexed: Serve) {
     this.#components = components
+    this.#tasks = new TaskGroup(components)
     this.#indexed = indexed
     this.#index = new BlockIndex(components.store, components.connector)
     this.#log = limitedLog(components.log, components.clock.now)
@@ -70,12 +71,11 @@ export class PublicContent implements Startable {
   }
 
   async start (): Promise<void> {
-    this.#running = this.#run(this.#stopped.signal)
+    this.#tasks.spawn('indexing public content', async ({ signal }) => await this.#run(signal))
   }
 
   async stop (): Promise<void> {
-    this.#stopped.abort(new Error('the peer is stopping'))
-    await this.#running
+    await this.#tasks.stop()
   }
 
   /**
@@ -142,9 +142,9 @@ export class PublicContent implements Startable {
   }
 
   async #attempt (task: string, work: () => Promise<void>): Promise<void> {
-    if (this.#stopped.signal.aborted) return
+    if (this.#tasks.signal.aborted) return
     await work().catch((error: unknown) => {
-      if (this.#stopped.signal.aborted) return
+      if (this.#tasks.signal.aborted) return
       this.#log.warn(`failed to ${task}, so some public blocks cannot be requested by their own CID:`, errorText(error))
       this.#scanAfter = Math.min(this.#scanAfter, timeSince(this.#components.clock, this.#scannedAt) + retryInterval)
     })

@@ -4,6 +4,7 @@
  */
 import { backoffTime } from '../async/backoff.ts'
 import { Mutex } from '../async/mutex.ts'
+import { TaskGroup } from '../async/task-group.ts'
 import { Wakeable } from '../async/wakeable-sleep.ts'
 import type { Clock, Logger } from '../component.ts'
 import { errorText } from '../component.ts'
@@ -24,7 +25,7 @@ export class SpaceReclaimer {
   /** CID strings of the pins that failed for lack of space. */
   readonly #lackedSpace = new Set<string>()
   readonly #mutex = new Mutex()
-  #reclaiming: Promise<void> | undefined
+  readonly #tasks = new TaskGroup()
   /** Number of consecutive retry delays since a pin was last stored successfully. It determines the next delay. */
   #failures = 0
   #triedAgain = false
@@ -44,15 +45,13 @@ export class SpaceReclaimer {
 
   /** Resolves when space may be available. Never rejects. */
   async ready (): Promise<void> {
-    await this.#reclaiming
+    await this.#tasks.idle()
   }
 
   /** Starts reclaiming space after a write failed because the store is full. */
   full (signal: AbortSignal): void {
     if (!signal.aborted) {
-      this.#reclaiming ??= this.#reclaim(signal).finally(() => {
-        this.#reclaiming = undefined
-      })
+      void this.#tasks.singleFlight('reclaim', async () => await this.#reclaim(signal))
     }
   }
 

@@ -4,6 +4,7 @@
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import { forEachConcurrently } from '../async/concurrently.ts'
+import { TaskGroup } from '../async/task-group.ts'
 import type { AbortOptions, Clock, ComponentLogger, Logger } from '../component.ts'
 import { errorText, silentLogger, systemClock } from '../component.ts'
 import type { IncompletePinSource } from '../ipfs/embedded/pin-check.ts'
@@ -122,8 +123,7 @@ class StatelessTracker implements PinTracker {
   readonly #reclaimer: SpaceReclaimer
   readonly #retention: Retention
   readonly #workers: Workers
-  #abort: AbortController | undefined
-  #working: Promise<unknown> = Promise.resolve()
+  #tasks: TaskGroup | undefined
   #unsubscribe: (() => void) | undefined
 
   constructor (
@@ -206,12 +206,12 @@ class StatelessTracker implements PinTracker {
   }
 
   async start (): Promise<void> {
-    if (this.#abort !== undefined) return
-    this.#abort = new AbortController()
+    if (this.#tasks !== undefined) return
+    this.#tasks = new TaskGroup()
     await this.#keeper.load?.()
     await this.#retention.load()
-    const { signal } = this.#abort
-    this.#working = Promise.all([this.#workers.run(signal), this.#keeper.run(signal)])
+    const { signal } = this.#tasks
+    void this.#tasks.track(Promise.all([this.#workers.run(signal), this.#keeper.run(signal)]))
     const { transport } = this.#components
     this.#unsubscribe = transport?.onConnect(() => {
       if (transport.connectedPeers().length <= 1) this.#keeper.reconnected?.()
@@ -220,10 +220,10 @@ class StatelessTracker implements PinTracker {
 
   async stop (): Promise<void> {
     this.#unsubscribe?.()
-    this.#abort?.abort()
+    this.#tasks?.abort()
     this.#retention.stop()
     this.#operations.cancelAll()
-    await this.#working
+    await this.#tasks?.idle()
     await this.#reclaimer.ready()
   }
 

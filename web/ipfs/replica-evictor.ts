@@ -4,6 +4,7 @@
  * created and `begin` is called.
  */
 import type { CID } from 'multiformats/cid'
+import { TaskGroup } from '../../src/async/task-group.ts'
 import { systemClock } from '../../src/component.ts'
 import { evictUnpinned } from '../../src/ipfs/embedded/evict.ts'
 import { UnreadablePinError } from '../../src/ipfs/errors.ts'
@@ -22,7 +23,7 @@ const batchSize = 8
 export class ReplicaEvictor {
   readonly #freed = new FreedSpace()
   #components: EvictorComponents | undefined
-  #evicting: Promise<boolean> | undefined
+  readonly #tasks = new TaskGroup()
 
   begin (components: EvictorComponents): void {
     this.#components = components
@@ -44,10 +45,7 @@ export class ReplicaEvictor {
   /** Evicts some replicas. Returns true if space may now be available. */
   async evict (): Promise<boolean> {
     if (this.#components === undefined) return false
-    this.#evicting ??= this.#evictBatch(this.#components).finally(() => {
-      this.#evicting = undefined
-    })
-    return await this.#evicting
+    return await this.#tasks.singleFlight('evict', this.#evictBatch.bind(this, this.#components))
   }
 
   async #evictBatch ({ connector, isElsewhere }: EvictorComponents): Promise<boolean> {

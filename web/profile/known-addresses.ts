@@ -1,8 +1,8 @@
 /** Persists peer addresses, so that a tab can find the cluster even if the peer in its join link is gone. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
+import { TaskGroup } from '../../src/async/task-group.ts'
 import type { Logger, Startable } from '../../src/component.ts'
-import { errorText, every, systemClock } from '../../src/component.ts'
 import type { Store } from '../../src/store/store.ts'
 import type { Libp2pTransport } from '../../src/transport/libp2p/libp2p.ts'
 
@@ -30,8 +30,7 @@ export function keepAddresses (
   transport: Pick<Libp2pTransport, 'connectedPeers' | 'addressesOf'>,
   log: Logger
 ): Startable {
-  const abort = new AbortController()
-  let running = Promise.resolve()
+  const tasks = new TaskGroup({ log }, 'debug')
   let written = ''
   const write = async (): Promise<void> => {
     const addresses = await transport.addressesOf(transport.connectedPeers())
@@ -40,15 +39,8 @@ export function keepAddresses (
     await store.batch([{ type: 'put', key, value: new TextEncoder().encode(text) }])
     written = text
   }
-  // A failed write is retried at the next interval.
-  const onError = (error: unknown): void => log.debug('failed to save the peer addresses: %s', errorText(error))
   return {
-    start: async () => {
-      running = every(systemClock, interval, write, { signal: abort.signal, onError })
-    },
-    stop: async () => {
-      abort.abort(new Error('the peer is stopping'))
-      await running
-    }
+    start: async () => tasks.repeat('saving the peer addresses', interval, write),
+    stop: async () => await tasks.stop()
   }
 }

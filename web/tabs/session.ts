@@ -5,6 +5,7 @@
 import type { Api } from '../../src/api/api.ts'
 import type { Transport } from '../../src/api/client/transport.ts'
 import { failingAs, localTransport } from '../../src/api/client/transport.ts'
+import { TaskGroup } from '../../src/async/task-group.ts'
 import type { AbortOptions, Logger } from '../../src/component.ts'
 import { errorText, systemClock, timeSince } from '../../src/component.ts'
 import { LeaderGoneError, SleepingTabError } from '../errors.ts'
@@ -65,9 +66,7 @@ interface Lead<R> {
 
 export class TabSession<R extends Running> {
   readonly #components: SessionComponents<R>
-  readonly #ended = new AbortController()
-  /** Pending work that `stop` waits for. */
-  readonly #work = new Set<Promise<unknown>>()
+  readonly #tasks = new TaskGroup()
   #lead: Lead<R> | undefined
   #client: TabClient | undefined
   #confirmedAt = 0
@@ -96,7 +95,7 @@ export class TabSession<R extends Running> {
 
   /** Aborts when the session ends. */
   get signal (): AbortSignal {
-    return this.#ended.signal
+    return this.#tasks.signal
   }
   /** The peer, if it is running in this tab. */
   get running (): R | undefined {
@@ -105,15 +104,15 @@ export class TabSession<R extends Running> {
 
   /** Resolves once this tab or another tab serves requests. */
   async start (options?: AbortOptions): Promise<void> {
-    await this.#track(this.#begin(options))
+    await this.#tasks.track(this.#begin(options))
   }
 
   async stop (): Promise<void> {
-    this.#ended.abort(new Error('the peer in this tab is stopped'))
+    this.#tasks.abort(new Error('the peer in this tab is stopped'))
     this.#client?.close()
     this.#client = undefined
     const ending = this.#lead === undefined ? undefined : this.#end(this.#lead)
-    await Promise.allSettled([ending, ...this.#work])
+    await Promise.allSettled([ending, this.#tasks.idle()])
     this.#lead = undefined
     this.#components.channel.close()
     await ending
@@ -148,20 +147,11 @@ export class TabSession<R extends Running> {
     await this.#ready.promise
   }
 
-  async #track<T> (work: Promise<T>): Promise<T> {
-    this.#work.add(work)
-    try {
-      return await work
-    } finally {
-      this.#work.delete(work)
-    }
-  }
-
   /** Makes this tab a follower: it forwards requests to the leader tab until it is elected itself. */
   #follow (): void {
     this.#client = tabClient(this.#components.channel, this.#components)
     this.#components.onRole('follower')
-    void this.#track(
+    void this.#tasks.track(
       this.#components.election.next(this.signal).then(async (turn) => {
         await this.#run(turn)
       })
@@ -175,7 +165,7 @@ export class TabSession<R extends Running> {
     const lead: Lead<R> = { turn, abort: new AbortController() }
     this.#lead = lead
     const lose = (error: Error): void => {
-      if (error instanceof LeadershipLostError) void this.#track(this.#stepDown(lead))
+      if (error instanceof LeadershipLostError) void this.#tasks.track(this.#stepDown(lead))
       else this.#components.onFailed(error)
     }
     void turn.lost.then(() => {
@@ -241,7 +231,7 @@ export class TabSession<R extends Running> {
     return lead.turn.confirm().then(() => {
       this.#confirmedAt = now
     }, async (error: unknown) => {
-      void this.#track(this.#stepDown(lead))
+      void this.#tasks.track(this.#stepDown(lead))
       throw error
     })
   }

@@ -1,7 +1,7 @@
 /** Reloads the configuration of a running peer, on request or when `service.json` changes. */
 import type { PeerId } from '@libp2p/interface'
+import { TaskGroup } from '../../../src/async/task-group.ts'
 import type { AbortOptions, Logger, Startable } from '../../../src/component.ts'
-import { every, systemClock } from '../../../src/component.ts'
 import type { Config, Environment } from '../../../src/config/config.ts'
 import type { Loaded } from '../../folder/folder.ts'
 import type { NodePeer } from '../../peer.ts'
@@ -48,39 +48,33 @@ function trustText (before: TrustedPeers, now: TrustedPeers): string {
 
 export class Reloader implements Startable {
   readonly #components: ReloaderComponents
-  readonly #abort = new AbortController()
+  readonly #tasks: TaskGroup
   /** The version of the configuration file at the last reload (`#read`) and at the last poll (`#seen`). */
   #read: string
   #seen: string
-  #polling = Promise.resolve()
   #queue = Promise.resolve()
 
   /** `version` is the `fileVersion` of the file from which the running configuration was read. */
   constructor (components: ReloaderComponents, version: string) {
     this.#components = components
+    this.#tasks = new TaskGroup(components, 'warn')
     this.#read = version
     this.#seen = version
   }
 
   async start (): Promise<void> {
-    const onError = (error: unknown): void => {
-      this.#components.log.warn(`${this.#components.path}:`, error)
-    }
-    this.#polling = every(systemClock, pollInterval, async () => {
-      await this.#poll()
-    }, { signal: this.#abort.signal, onError })
+    this.#tasks.repeat(`reading ${this.#components.path}`, pollInterval, async () => await this.#poll())
   }
 
   async stop (): Promise<void> {
-    this.#abort.abort()
-    await this.#polling
+    await this.#tasks.stop()
     await this.#queue
   }
 
   /** Reloads the configuration. An invalid configuration is logged and ignored. Never rejects. */
   async reload (): Promise<void> {
     this.#queue = this.#queue.then(async () => {
-      if (!this.#abort.signal.aborted) await this.#reload()
+      if (!this.#tasks.signal.aborted) await this.#reload()
     })
     await this.#queue
   }
@@ -94,7 +88,7 @@ export class Reloader implements Startable {
   async #reload (): Promise<void> {
     const { peer, path, load, environment, log } = this.#components
     const before = peer.config.consensus.crdt.trustedPeers
-    const { signal } = this.#abort
+    const { signal } = this.#tasks
     try {
       this.#read = await fileVersion(path)
       const { taken, waiting } = peer.reconfigure((await load({ signal })).config)

@@ -9,6 +9,7 @@ import type { ReachabilityInfo } from '../../../src/api/routes/sharing.ts'
 import { backoffTime } from '../../../src/async/backoff.ts'
 import { mapConcurrently } from '../../../src/async/concurrently.ts'
 import { pauseFor } from '../../../src/async/signals.ts'
+import { TaskGroup } from '../../../src/async/task-group.ts'
 import { shuffled } from '../../../src/collections/shuffle.ts'
 import type { Clock, Logger, Startable } from '../../../src/component.ts'
 import { errorText } from '../../../src/component.ts'
@@ -55,24 +56,23 @@ export const autonatDialBack =
 export class Reachability implements Startable {
   readonly #components: ReachabilityComponents
   readonly #isConfigured: boolean
-  readonly #stopped = new AbortController()
-  #running = Promise.resolve()
+  readonly #tasks: TaskGroup
   #result: Result = { reachability: 'unknown', advice: 'The first check is still running.' }
   #confirmed: Multiaddr | undefined
 
   /** `isConfigured` is true if the operator has set the addresses to announce. No others are announced then. */
   constructor (components: ReachabilityComponents, isConfigured: boolean) {
     this.#components = components
+    this.#tasks = new TaskGroup(components)
     this.#isConfigured = isConfigured
   }
 
   async start (): Promise<void> {
-    this.#running = this.#run(this.#stopped.signal)
+    this.#tasks.spawn('the reachability check', async ({ signal }) => await this.#run(signal))
   }
 
   async stop (): Promise<void> {
-    this.#stopped.abort(new Error('the peer is stopping'))
-    await this.#running
+    await this.#tasks.stop()
   }
 
   /** Returns the addresses for provider records: the node's public ones, and the one at which servers reached it. */

@@ -19,7 +19,7 @@ export function peerEvents ({ context, background, events }: EventSources): Star
   const totals = new PinTotals({
     connector,
     spawn: (name, work) => {
-      background.spawn(name, work)
+      background.tasks.spawn(name, work)
     }
   })
   const progress = new ProgressThrottle(clock, () => {

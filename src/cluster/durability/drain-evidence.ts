@@ -5,6 +5,7 @@
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import { forEachConcurrently } from '../../async/concurrently.ts'
+import { TaskGroup } from '../../async/task-group.ts'
 import { FingerprintSet } from '../../collections/fingerprint-set.ts'
 import { monotonicTime } from '../../component.ts'
 import { awaitConfirmation } from '../holders/holders.ts'
@@ -24,13 +25,12 @@ export class DrainEvidence implements Evidence {
   readonly allocated = new FingerprintSet()
   readonly #components: SurveyComponents
   readonly #peer: PeerId
-  readonly #abort = new AbortController()
+  readonly #tasks = new TaskGroup()
   /** The CIDs that each process has hashed. */
   readonly #hashed = new Map<string, FingerprintSet>()
   /** The bytes that the running checks have read, by CID. */
   readonly #reading = new Map<string, number>()
   #counts = { pins: 0, checked: 0 }
-  #running: Promise<void> | undefined
 
   constructor (components: SurveyComponents, peer: PeerId) {
     this.#components = components
@@ -41,25 +41,22 @@ export class DrainEvidence implements Evidence {
   /** Undefined unless evidence is being collected. */
   get progress (): Verification | undefined {
     const bytes = [...this.#reading.values()].reduce((sum, each) => sum + each, 0)
-    return this.#running && { ...this.#counts, bytes }
+    return this.#tasks.isRunning('collect') ? { ...this.#counts, bytes } : undefined
   }
 
   isHashed = (holder: PeerId, cid: string): boolean => this.#hashed.get(this.#processOf(holder))?.has(cid) === true
 
   /** Collects the evidence that is missing, unless that is already under way. The `ignored` servers do not count. */
   async collect (ignored: ReadonlySet<string>): Promise<void> {
-    await (this.#running ??= this.#collect(ignored).finally(() => {
-      this.#running = undefined
-    }))
+    await this.#tasks.singleFlight('collect', async () => await this.#collect(ignored))
   }
 
   async stop (): Promise<void> {
-    this.#abort.abort(new Error('the drain has ended'))
-    await this.#running?.catch(() => {})
+    await this.#tasks.stop(new Error('the drain has ended'))
   }
 
   async #collect (ignored: ReadonlySet<string>): Promise<void> {
-    const options = { signal: this.#abort.signal, since: this.since }
+    const options = { signal: this.#tasks.signal, since: this.since }
     const survey = new DrainSurvey(this.#components, this.#peer, { signal: options.signal })
     const asking = { holders: survey.holders, clock: this.#components.clock }
     const counts = this.#counts = { pins: 0, checked: 0 }

@@ -3,7 +3,8 @@ import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import { Mutex } from '../../async/mutex.ts'
 import { TimeoutError, within } from '../../async/signals.ts'
-import { type AbortOptions, errorText, every, monotonicTime, type Startable } from '../../component.ts'
+import { TaskGroup } from '../../async/task-group.ts'
+import { type AbortOptions, errorText, monotonicTime, type Startable } from '../../component.ts'
 import { FollowerModeError } from '../../errors.ts'
 import { isSynchronized } from '../../records/progress.ts'
 import type { DrainRecord } from '../../rpc/methods.ts'
@@ -52,13 +53,12 @@ export class Drains implements Startable {
   readonly #components: DrainsComponents & DrainRemovalComponents
   readonly #records: DrainRecords
   readonly #exchange: DrainExchange
-  readonly #abort = new AbortController()
+  readonly #tasks: TaskGroup
   /** Two concurrent removals could each rely on the replicas of the other peer. */
   readonly #removals = new Mutex()
   /** By peer ID. */
   readonly #evidence = new Map<string, DrainEvidence>()
   #removing: string | undefined
-  #running = Promise.resolve()
 
   constructor (components: DrainsComponents) {
     const { options, reconciler } = components
@@ -70,6 +70,7 @@ export class Drains implements Startable {
       }
     })
     this.#exchange = new DrainExchange(components, this.#records)
+    this.#tasks = new TaskGroup(components, 'warn')
     this.#components = {
       ...components,
       repairs: () => !options.followerMode && (options.replicationRepair || reconciler.active() !== undefined),
@@ -80,23 +81,19 @@ export class Drains implements Startable {
   }
 
   async start (): Promise<void> {
-    const { clock, log, options: { followerMode, monitorPingInterval } } = this.#components
+    const { options: { followerMode, monitorPingInterval } } = this.#components
     await this.#records.load()
     const cleanup = new DrainCleanup(this.#components, this.#records)
-    this.#running = every(clock, monitorPingInterval, async (options) => {
+    this.#tasks.repeat('updating the drain records', monitorPingInterval, async (options) => {
       this.#expireEvidence()
       if (followerMode || this.#records.all().length === 0) return
       await this.#exchange.catchUp(options)
       await cleanup.run(options)
-    }, {
-      signal: this.#abort.signal,
-      onError: (error) => log.warn('failed to update the drain records:', errorText(error))
     })
   }
 
   async stop (): Promise<void> {
-    this.#abort.abort(new Error('the peer is stopping'))
-    await Promise.all([this.#running, ...Array.from(this.#evidence.values(), async (each) => await each.stop())])
+    await Promise.all([this.#tasks.stop(), ...Array.from(this.#evidence.values(), async (each) => await each.stop())])
   }
 
   draining (): ReadonlySet<string> {
@@ -202,7 +199,7 @@ export class Drains implements Startable {
     await within(
       this.#components.clock,
       responseTimeout,
-      { signal: this.#abort.signal },
+      this.#tasks,
       async (limited) => await requireOtherReplicas(this.#components, peer, limited, byStatus)
     ).catch((error: unknown) => {
       if (byStatus || !(error instanceof TimeoutError)) throw error
@@ -266,6 +263,6 @@ export class Drains implements Startable {
     await this.#records.set(peer, state)
     const verb = state === 'gone' ? 'removed' : state === 'ended' ? 'stopped draining' : 'started draining'
     this.#components.log.info(`${verb} peer ${peer.toString()}`)
-    await this.#exchange.withAll({ signal: this.#abort.signal })
+    await this.#exchange.withAll(this.#tasks)
   }
 }

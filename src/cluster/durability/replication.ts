@@ -2,8 +2,9 @@
  * The replication service of a server: runs the reconciler, provides the report and its gauge, and raises the alert.
  */
 import type { CID } from 'multiformats/cid'
+import { TaskGroup } from '../../async/task-group.ts'
 import type { AbortOptions, Startable } from '../../component.ts'
-import { errorText, every } from '../../component.ts'
+import { errorText } from '../../component.ts'
 import { plural } from '../../encoding/counts.ts'
 import { asObject, parseJson } from '../../encoding/go/json.ts'
 import { peerIdFromText } from '../../encoding/peer-ids.ts'
@@ -51,11 +52,10 @@ export class Replication implements Startable {
   readonly space: SpaceLedger
   readonly #components: ReplicationComponents
   readonly #timing: Timing
-  readonly #abort = new AbortController()
+  readonly #tasks: TaskGroup
   readonly #host: PeerHost
   readonly #reporter: Reporter
   readonly #repair: Repair | undefined
-  #running: Promise<unknown> = Promise.resolve()
   #startedAt = Infinity
   #hasWarned = false
   #counts: ReplicationReport['counts'] | undefined
@@ -67,6 +67,7 @@ export class Replication implements Startable {
   constructor (components: ReplicationComponents) {
     const { replicationGracePeriod, followerMode } = components.options
     this.#components = components
+    this.#tasks = new TaskGroup(components)
     this.#timing = timingFor(replicationGracePeriod)
     this.drains = new Drains({
       ...components,
@@ -102,11 +103,11 @@ export class Replication implements Startable {
         peers: host.presence
       },
       this.#timing,
-      this.#abort.signal,
+      this.#tasks.signal,
       followerMode ? undefined : statusRequests(components)
     )
     const caveats = (): readonly ReplicationCaveat[] => this.#caveats()
-    this.inventory = new InventoryService({ ...components, caveats }, host, this.#timing, this.#abort.signal)
+    this.inventory = new InventoryService({ ...components, caveats }, host, this.#timing, this.#tasks.signal)
     this.#repair = followerMode ? undefined : new Repair(components, host)
   }
 
@@ -147,23 +148,16 @@ export class Replication implements Startable {
   }
 
   async start (): Promise<void> {
-    const { clock, log, options } = this.#components
-    const { signal } = this.#abort
+    const { options } = this.#components
     const interval = Math.max(this.#timing.tick, Math.min(options.monitorPingInterval, this.#timing.scan))
     await this.gaps.load()
     this.#startedAt = this.#host.monotonic()
-    this.#running = Promise.all([
-      this.#repair?.run(signal),
-      every(clock, interval, async () => await this.#check(), {
-        signal,
-        onError: (error) => log.error('failed to check the replication of pins:', errorText(error))
-      })
-    ])
+    this.#tasks.spawn('repair', async ({ signal }) => await this.#repair?.run(signal))
+    this.#tasks.repeat('the replication check', interval, async () => await this.#check())
   }
 
   async stop (): Promise<void> {
-    this.#abort.abort(new Error('the peer is stopping'))
-    await Promise.all([this.#running, this.#reporter.idle(), this.inventory.idle()])
+    await Promise.all([this.#tasks.stop(), this.#reporter.idle(), this.inventory.idle()])
   }
 
   /**
@@ -251,7 +245,7 @@ export class Replication implements Startable {
   /** Requests another peer's report. Periodic checks do so every minute, or every 5 minutes while it fails. */
   async #fetch (from: string | undefined, isFresh: boolean): Promise<ReplicationReport | undefined> {
     if (from === undefined) return undefined
-    const [last, at, { signal }] = [this.#fetched, this.#host.monotonic(), this.#abort]
+    const [last, at, { signal }] = [this.#fetched, this.#host.monotonic(), this.#tasks]
     const maxAge = last?.report === undefined ? this.#timing.scan : this.#timing.scan / 5
     if (!isFresh && last?.from === from && at - last.at < maxAge) return last.report
     let report: ReplicationReport | undefined
@@ -315,7 +309,7 @@ export class Replication implements Startable {
 
   async #check (): Promise<void> {
     this.inventory.expire()
-    await this.gaps.update({ signal: this.#abort.signal })
+    await this.gaps.update(this.#tasks)
     if (this.#isStarting()) return
     const report = await this.#report(false)
     this.#counts = report.counts

@@ -2,6 +2,7 @@
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { pauseFor, withAnySignal } from '../../async/signals.ts'
+import { TaskGroup } from '../../async/task-group.ts'
 import { LruMap } from '../../collections/bounded-map.ts'
 import { type AbortOptions, errorText, monotonicTime, type Startable } from '../../component.ts'
 import { checkDag, hashingReader } from '../../ipfs/dag/check-dag.ts'
@@ -41,9 +42,8 @@ export class CopyChecker implements Startable {
   /** The pins whose blocks the tracker is fetching. */
   readonly #fetching = new LruMap<string, true>(maxRemembered)
   readonly #jobs = new Map<string, Job>()
-  readonly #abort = new AbortController()
+  readonly #tasks = new TaskGroup()
   #current: { readonly job: Job, readonly startedAt: number } | undefined
-  #running: Promise<void> | undefined
   #unsubscribe: (() => void) | undefined
 
   constructor (components: Components) {
@@ -67,8 +67,7 @@ export class CopyChecker implements Startable {
 
   async stop (): Promise<void> {
     this.#unsubscribe?.()
-    this.#abort.abort(new Error('the peer is stopping'))
-    await this.#running
+    await this.#tasks.stop()
   }
 
   /** Serves `PinTracker.Check`. Starts a check unless there is evidence, and waits for it unless that takes long. */
@@ -103,12 +102,12 @@ export class CopyChecker implements Startable {
   #enqueue (cid: CID, hash: boolean, isTrusted: boolean): Job | undefined {
     const key = cid.toString()
     const isFull = this.#jobs.size >= (isTrusted ? maxQueued : maxQueued / 2)
-    if (this.#abort.signal.aborted || (isFull && !this.#jobs.has(key))) return undefined
+    if (this.#tasks.signal.aborted || (isFull && !this.#jobs.has(key))) return undefined
     const job = this.#jobs.get(key) ?? { cid, hash, isTrusted, bytes: 0, isVoid: false, ended: new AbortController() }
     job.hash ||= hash
     job.isTrusted ||= isTrusted
     this.#jobs.set(key, job)
-    this.#running ??= this.#work()
+    if (this.#current === undefined) void this.#tasks.track(this.#work())
     return job
   }
 
@@ -120,17 +119,17 @@ export class CopyChecker implements Startable {
       this.#current = { job, startedAt: monotonicTime(clock) }
       await this.#run(job).catch((error: unknown) => {
         job.isVoid = true
-        if (!this.#abort.signal.aborted) log.warn('failed to check the blocks of %s: %s', job.cid, errorText(error))
+        if (!this.#tasks.signal.aborted) log.warn('failed to check the blocks of %s: %s', job.cid, errorText(error))
       })
       this.#jobs.delete(job.cid.toString())
       job.ended.abort()
     }
-    this.#current = this.#running = undefined
+    this.#current = undefined
   }
 
   async #run (job: Job): Promise<void> {
     const { connector, consensus: { log: { pinset } }, log } = this.#components
-    const { signal } = this.#abort
+    const { signal } = this.#tasks
     signal.throwIfAborted()
     const pin = await pinset.get(job.cid, { signal })
     if (pin === undefined) return

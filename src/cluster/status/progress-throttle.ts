@@ -1,4 +1,5 @@
 /** Throttles sync progress events to a few per second. */
+import { TaskGroup } from '../../async/task-group.ts'
 import type { Clock } from '../../component.ts'
 
 /** Minimum time between two events, in ms. */
@@ -11,7 +12,7 @@ const interval = 250
 export class ProgressThrottle {
   readonly #clock: Clock
   readonly #emit: () => void
-  readonly #stopped = new AbortController()
+  readonly #tasks = new TaskGroup()
   #planned = false
 
   constructor (clock: Clock, emit: () => void) {
@@ -20,15 +21,15 @@ export class ProgressThrottle {
   }
 
   changed (): void {
-    if (this.#planned || this.#stopped.signal.aborted) return
+    if (this.#planned || this.#tasks.signal.aborted) return
     this.#planned = true
-    this.#clock.sleep(interval, { signal: this.#stopped.signal }).then(() => {
+    this.#clock.sleep(interval, this.#tasks).then(() => {
       this.#planned = false
       this.#emit()
     }, () => {})
   }
 
   stop (): void {
-    this.#stopped.abort(new Error('stopped'))
+    this.#tasks.abort()
   }
 }

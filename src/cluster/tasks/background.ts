@@ -1,6 +1,6 @@
 /** Starts, cancels and awaits all background tasks of a peer. */
+import { TaskGroup } from '../../async/task-group.ts'
 import type { AbortOptions, Startable } from '../../component.ts'
-import { errorText, every } from '../../component.ts'
 import type { Informer } from '../../informer/informer.ts'
 import type { Bootstrapping, PeerContext } from '../components.ts'
 import type { KuboFeeder } from '../ipfs/kubo-feeder.ts'
@@ -45,8 +45,7 @@ export interface AnnounceOptions extends AbortOptions {
 
 export class Background implements Startable {
   readonly #components: BackgroundComponents
-  readonly #abort = new AbortController()
-  readonly #tasks = new Set<Promise<void>>()
+  readonly tasks: TaskGroup
   readonly #ready = Promise.withResolvers<void>()
   readonly #undo: Array<() => void> = []
   #isReady = false
@@ -57,6 +56,7 @@ export class Background implements Startable {
 
   constructor (components: BackgroundComponents) {
     this.#components = components
+    this.tasks = new TaskGroup(components.context)
     // Prevents an unhandled rejection if the peer stops and `ready()` was never called.
     this.#ready.promise.catch(() => {})
   }
@@ -81,7 +81,7 @@ export class Background implements Startable {
         this.#schedulePing()
       }),
       transport.onDisconnect((peer) => {
-        this.spawn('peer liveness check', async (abort) => {
+        this.tasks.spawn('peer liveness check', async (abort) => {
           await members.left(peer, abort)
         })
       }),
@@ -92,19 +92,19 @@ export class Background implements Startable {
     metrics.onIpfsBack(() => {
       this.#onIpfsRestored()
     })
-    // A peer without free space publishes no free space. An add right after a removal must find it.
+    // A peer that is out of space publishes no disk metric. An add right after a removal must find it.
     this.#components.context.connector.onSpace?.(() => {
-      if (this.#isReady) this.spawn('metrics', async (abort) => await this.publishInformers(abort))
+      if (this.#isReady) this.tasks.spawn('metrics', async (abort) => await this.publishInformers(abort))
     })
-    this.spawn('members', async ({ signal }) => {
+    this.tasks.spawn('members', async ({ signal }) => {
       await members.run(signal)
     })
     if (bootstrap !== undefined) {
-      this.spawn('bootstrap', async (abort) => {
+      this.tasks.spawn('bootstrap', async (abort) => {
         await this.#bootstrap(bootstrap, abort)
       })
     }
-    this.spawn('start', async ({ signal }) => {
+    this.tasks.spawn('start', async ({ signal }) => {
       await this.#becomeReady(signal)
     })
     if (options.followerMode) this.#components.context.log.info('follower mode: this peer does not change the pinset')
@@ -112,23 +112,10 @@ export class Background implements Startable {
 
   async stop (): Promise<void> {
     for (const undo of this.#undo.splice(0)) undo()
-    const reason = new Error('the peer is stopping')
-    this.#abort.abort(reason)
-    this.#ready.reject(reason)
-    while (this.#tasks.size > 0) await Promise.all(this.#tasks)
+    this.tasks.abort()
+    this.#ready.reject(this.tasks.signal.reason)
+    await this.tasks.idle()
     if (this.#components.bootstrap !== undefined) await this.#components.bootstrap.stop()
-  }
-
-  /** Runs a task until it finishes or the peer stops. Logs failures. */
-  spawn (name: string, work: (options: { readonly signal: AbortSignal }) => Promise<void>): void {
-    const { signal } = this.#abort
-    if (signal.aborted) return
-    const task = work({ signal }).catch((error: unknown) => {
-      if (!signal.aborted) this.#components.context.log.error(`${name} failed:`, errorText(error))
-    }).finally(() => {
-      this.#tasks.delete(task)
-    })
-    this.#tasks.add(task)
   }
 
   /**
@@ -141,7 +128,7 @@ export class Background implements Startable {
     this.#triggers += count
     if (this.#triggers < informerTriggerInterval || this.#isPublishing) return
     this.#isPublishing = true
-    this.spawn('metrics', async (abort) => {
+    this.tasks.spawn('metrics', async (abort) => {
       // Publish again if the count has reached the threshold again in the meantime. This can happen because publishing
       // has to ask IPFS for its free space, which may be slow.
       while (this.#triggers >= informerTriggerInterval && !abort.signal.aborted) {
@@ -178,11 +165,11 @@ export class Background implements Startable {
     if (!this.#isReady) return
     const { maintenance, peers, context: { clock, options: { monitorPingInterval } } } = this.#components
     await this.announce(options)
-    this.spawn('swarm connect', async (abort) => {
+    this.tasks.spawn('swarm connect', async (abort) => {
       await clock.sleep(monitorPingInterval, abort)
       await peers.connectSwarms(abort)
     })
-    this.spawn('recovery', async (abort) => {
+    this.tasks.spawn('recovery', async (abort) => {
       await maintenance.recover(abort)
     })
   }
@@ -197,11 +184,11 @@ export class Background implements Startable {
     if (!this.#isReady) return
     const { context: { log, options }, peers, maintenance } = this.#components
     log.info('IPFS is responding again')
-    this.spawn('recovery', async (abort) => {
+    this.tasks.spawn('recovery', async (abort) => {
       await maintenance.recover(abort)
     })
     if (options.connectSwarmsDelay > 0) {
-      this.spawn('swarm connect', async (abort) => {
+      this.tasks.spawn('swarm connect', async (abort) => {
         await peers.connectSwarms(abort)
       })
     }
@@ -232,7 +219,7 @@ export class Background implements Startable {
 
   #startLoops (): void {
     const {
-      context: { clock, consensus, log, options },
+      context: { clock, consensus, options },
       discovery,
       informers,
       kuboFeeder,
@@ -240,59 +227,45 @@ export class Background implements Startable {
       peers,
       maintenance
     } = this.#components
-    const repeat = (
-      name: string,
-      interval: number | (() => number),
-      now: boolean,
-      work: (options: AbortOptions) => Promise<void>
-    ): void => {
-      const onError = (error: unknown): void => {
-        log.error(`${name} failed:`, errorText(error))
-      }
-      this.spawn(name, async ({ signal }) => {
-        if (now) {
-          await work({ signal }).catch((error: unknown) => {
-            if (!signal.aborted) onError(error)
-          })
-        }
-        await every(clock, interval, work, { signal, onError })
-      })
-    }
     for (const informer of informers) {
-      this.spawn(informer.name, async ({ signal }) => {
+      this.tasks.spawn(informer.name, async ({ signal }) => {
         await metrics.runInformer(informer, signal)
       })
     }
     if (kuboFeeder !== undefined) {
-      this.spawn('kubo feeder', async ({ signal }) => {
+      this.tasks.spawn('kubo feeder', async ({ signal }) => {
         await kuboFeeder.run(signal)
       })
     }
-    repeat('ping', options.monitorPingInterval, true, async (abort) => {
-      await metrics.publishPing(abort)
+    this.tasks.repeat('ping', options.monitorPingInterval, async (abort) => await metrics.publishPing(abort), {
+      now: true
     })
     // Announce a repaired disk without waiting for the next ping, because no pin can move to this peer until then.
-    repeat('storage check', () => metrics.isIpfsUp ? options.monitorPingInterval : 1000, false, async (abort) => {
+    this.tasks.repeat('storage check', () => metrics.isIpfsUp ? options.monitorPingInterval : 1000, async (abort) => {
       if (await metrics.hasStorageAgain(abort)) await this.announce(abort)
     })
-    repeat('trust check', options.monitorPingInterval, false, async () => await this.#components.acceptance.review())
+    this.tasks.repeat(
+      'trust check',
+      options.monitorPingInterval,
+      async () => await this.#components.acceptance.review()
+    )
     const duplicates = new DuplicateIdentityDetector(this.#components.context)
-    repeat('duplicate identity check', duplicateCheckInterval, false, async (abort) => {
+    this.tasks.repeat('duplicate identity check', duplicateCheckInterval, async (abort) => {
       await duplicates.check(abort)
     })
     if (discovery !== undefined) {
-      repeat('peer discovery', discoveryInterval, false, async (abort) => {
+      this.tasks.repeat('peer discovery', discoveryInterval, async (abort) => {
         await discovery.round(abort)
       })
     }
-    repeat('recovery', options.pinRecoverInterval, true, async (abort) => {
-      await maintenance.recover(abort)
+    this.tasks.repeat('recovery', options.pinRecoverInterval, async (abort) => await maintenance.recover(abort), {
+      now: true
     })
-    repeat('state sync', options.stateSyncInterval, false, async (abort) => {
+    this.tasks.repeat('state sync', options.stateSyncInterval, async (abort) => {
       await maintenance.syncState(abort)
     })
     if (options.connectSwarmsDelay > 0) {
-      this.spawn('swarm connect', async (abort) => {
+      this.tasks.spawn('swarm connect', async (abort) => {
         // Wait until the peerset contains another peer. This peer may be alone at first, for example if it started
         // before the machine's network was up.
         do await clock.sleep(options.connectSwarmsDelay, abort)
@@ -306,7 +279,7 @@ export class Background implements Startable {
   #schedulePing (): void {
     if (this.#isPingScheduled || !this.#isReady) return
     this.#isPingScheduled = true
-    this.spawn('ping after connect', async (abort) => {
+    this.tasks.spawn('ping after connect', async (abort) => {
       await this.#components.context.clock.sleep(connectPingDelay, abort)
       this.#isPingScheduled = false
       await this.#components.metrics.publishPing(abort)

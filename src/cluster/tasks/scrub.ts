@@ -4,6 +4,7 @@
  * `pin_error`. The progress is stored, down to the position within a pin.
  */
 import { raceSignal } from '../../async/signals.ts'
+import { TaskGroup } from '../../async/task-group.ts'
 import type { Startable } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import { checkDag, type Damage, hashingReader, isCorrupt } from '../../ipfs/dag/check-dag.ts'
@@ -38,9 +39,7 @@ export class Scrub implements Startable {
   readonly #interval: number
   /** Time in ms between two rounds of reads, and between two saves of the progress. */
   readonly #period: number
-  readonly #abort = new AbortController()
-  readonly #options = { signal: this.#abort.signal }
-  #running = Promise.resolve()
+  readonly #tasks: TaskGroup
   #progress: ScrubProgress
   /** The block that is being checked. The walk has already removed it from the stack. */
   #step: WalkStep | undefined
@@ -51,6 +50,7 @@ export class Scrub implements Startable {
   /** @param interval the time between the beginnings of two passes, in ms */
   constructor (components: ScrubComponents, interval: number) {
     this.#components = components
+    this.#tasks = new TaskGroup(components)
     this.#interval = interval
     this.#period = Math.min(Math.max(interval / 100, 50), 60_000)
     this.#progress = newPass(components.clock.now())
@@ -66,18 +66,17 @@ export class Scrub implements Startable {
     }
     measures.scrubCompletedAt = this.#progress.completedAt
     this.#savedAt = this.#progress.elapsed
-    this.#running = this.#run()
+    this.#tasks.spawn('the scrub', async () => await this.#run())
   }
 
   async stop (): Promise<void> {
-    this.#abort.abort(new Error('the peer is stopping'))
-    await this.#running
+    await this.#tasks.stop()
   }
 
   /** Runs passes until the peer stops. Never rejects. */
   async #run (): Promise<void> {
     const { clock, ready, log } = this.#components
-    const { signal } = this.#options
+    const { signal } = this.#tasks
     for (let hasFailed = false; !signal.aborted;) {
       try {
         if (hasFailed) await this.#sleep(this.#period)
@@ -91,7 +90,7 @@ export class Scrub implements Startable {
         hasFailed = false
       } catch (error) {
         hasFailed = true
-        if (!this.#abort.signal.aborted) log.error('the scrub failed and will be retried: %s', errorText(error))
+        if (!this.#tasks.signal.aborted) log.error('the scrub failed and will be retried: %s', errorText(error))
       }
     }
     await this.#save()
@@ -101,11 +100,11 @@ export class Scrub implements Startable {
     const { self, connector, consensus: { log: { pinset } }, clock, measures, log } = this.#components
     const progress = this.#progress
     // The size only affects the pace, so the pass also runs without it.
-    const stat = await this.#retrying(async () => await connector.repoStat(this.#options)).catch(() => undefined)
+    const stat = await this.#retrying(async () => await connector.repoStat(this.#tasks)).catch(() => undefined)
     this.#expectedBytes = Math.max(Number(stat?.repoSize ?? 0), progress.lastBytes, 1)
     const unfinished = progress.pin && progress.stack.length > 0 ? await pinset.get(progress.pin) : undefined
     if (unfinished !== undefined) await this.#scrub(unfinished)
-    for await (const pin of pinset.pins({ ...this.#options, after: progress.pin })) {
+    for await (const pin of pinset.pins({ ...this.#tasks, after: progress.pin })) {
       await this.#pace()
       progress.visited++
       progress.pin = pin.cid
@@ -113,7 +112,7 @@ export class Scrub implements Startable {
       progress.stack = pin.type !== 'meta-pin' && isAllocatedTo(pin, self) ? [{ cid: pin.cid, depth: 0 }] : []
       if (progress.stack.length > 0) await this.#scrub(pin)
     }
-    this.#abort.signal.throwIfAborted()
+    this.#tasks.signal.throwIfAborted()
     progress.isComplete = true
     measures.scrubCompletedAt = progress.completedAt = Math.max(0, clock.now())
     await this.#save()
@@ -126,14 +125,14 @@ export class Scrub implements Startable {
     const progress = this.#progress
     try {
       // A pin that IPFS does not hold is the tracker's job.
-      if (await this.#retrying(async () => await heldVersion(this.#components, pin, this.#options)) !== undefined) {
+      if (await this.#retrying(async () => await heldVersion(this.#components, pin, this.#tasks)) !== undefined) {
         // The pin may have been replaced by one with a smaller depth since the stack was saved.
         progress.stack = progress.stack.filter(({ depth }) => pin.maxDepth < 0 || depth <= pin.maxDepth)
         await checkDag(
           pin,
           { get: async (cid, _, depth) => await this.#read({ cid, depth }) },
           {
-            ...this.#options,
+            ...this.#tasks,
             stack: progress.stack,
             concurrency: 1,
             onDamage: async (damage) => await this.#retrying(async () => await this.#report(pin, damage))
@@ -142,7 +141,7 @@ export class Scrub implements Startable {
         progress.pins++
       }
     } catch (error) {
-      this.#abort.signal.throwIfAborted()
+      this.#tasks.signal.throwIfAborted()
       progress.skipped++
       this.#components.log.warn('the scrub skipped pin %s: %s', pin.cid, errorText(error))
     }
@@ -155,7 +154,7 @@ export class Scrub implements Startable {
     this.#step = step
     await this.#pace()
     const found = await this.#retrying(async (isLastAttempt) => {
-      const read = await hashingReader(this.#components.connector).get(step.cid, this.#options, step.depth)
+      const read = await hashingReader(this.#components.connector).get(step.cid, this.#tasks, step.depth)
       // A read error in kubo may be temporary, so it counts only if it persists.
       if (read instanceof Error && !(isCorrupt(read) || isLastAttempt || progress.isPinDamaged)) throw read
       return read
@@ -171,7 +170,7 @@ export class Scrub implements Startable {
   async #report (pin: Pin, { block, error }: Damage): Promise<boolean> {
     const { measures, log } = this.#components
     const progress = this.#progress
-    const isHeld = await reportDamage(this.#components, pin, block, this.#options, !progress.isPinDamaged)
+    const isHeld = await reportDamage(this.#components, pin, block, this.#tasks, !progress.isPinDamaged)
     this.#step = undefined
     if (isHeld && !progress.isPinDamaged) {
       progress.isPinDamaged = true
@@ -192,8 +191,8 @@ export class Scrub implements Startable {
       try {
         return await work(attempt === maxAttempts)
       } catch (error) {
-        const isDown = await connector.id(this.#options).then(() => false, () => true)
-        this.#abort.signal.throwIfAborted()
+        const isDown = await connector.id(this.#tasks).then(() => false, () => true)
+        this.#tasks.signal.throwIfAborted()
         if (!isDown && attempt === maxAttempts) throw error
         if (isDown && !wasDown) log.info('the scrub is paused until IPFS responds: %s', errorText(error))
         attempt = isDown ? 1 : attempt + 1
@@ -217,13 +216,13 @@ export class Scrub implements Startable {
 
   /** Waits until the pass is `elapsed` ms old. */
   async #waitUntil (elapsed: number): Promise<void> {
-    this.#abort.signal.throwIfAborted()
+    this.#tasks.signal.throwIfAborted()
     await this.#advance(0)
     while (this.#progress.elapsed < elapsed) await this.#sleep(this.#period)
   }
 
   async #sleep (ms: number): Promise<void> {
-    await this.#components.clock.sleep(ms, this.#options)
+    await this.#components.clock.sleep(ms, this.#tasks)
     await this.#advance(ms)
   }
 

@@ -6,6 +6,7 @@
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import { within } from '../../async/signals.ts'
+import { TaskGroup } from '../../async/task-group.ts'
 import { TokenBucket } from '../../async/token-bucket.ts'
 import { shuffled } from '../../collections/shuffle.ts'
 import type { AbortOptions, Startable } from '../../component.ts'
@@ -70,8 +71,7 @@ interface Components extends ConsensusPeer {
 export class HeadsRequester implements Startable {
   readonly #components: Components
   readonly #bucket: TokenBucket
-  readonly #tasks = new Set<Promise<void>>()
-  #stopped = new AbortController()
+  #tasks = new TaskGroup()
   #unsubscribers: ReadonlyArray<() => void> = []
   #isAlone = true
 
@@ -82,7 +82,7 @@ export class HeadsRequester implements Startable {
 
   async start (): Promise<void> {
     const { transport } = this.#components
-    this.#stopped = new AbortController()
+    this.#tasks = new TaskGroup(this.#components)
     this.#unsubscribers = [
       transport.onConnect(() => {
         this.#listen()
@@ -96,8 +96,7 @@ export class HeadsRequester implements Startable {
 
   async stop (): Promise<void> {
     for (const unsubscribe of this.#unsubscribers) unsubscribe()
-    this.#stopped.abort(new Error('stopped'))
-    await Promise.all(this.#tasks)
+    await this.#tasks.stop()
   }
 
   /**
@@ -105,11 +104,7 @@ export class HeadsRequester implements Startable {
    * peer announces any.
    */
   #listen (): void {
-    const { signal } = this.#stopped
-    const task = this.#onConnected({ signal }).catch((error: unknown) => {
-      if (!signal.aborted) this.#components.log.error('failed to request the pinset: %s', errorText(error))
-    }).finally(() => this.#tasks.delete(task))
-    this.#tasks.add(task)
+    this.#tasks.spawn('requesting the pinset', async (abort) => await this.#onConnected(abort))
   }
 
   /**

@@ -1,5 +1,6 @@
 /** Runs the Raft algorithm with a real clock, disk and network, until it is stopped or the disk fails. */
 import { abortWith, onAbort } from '../../async/signals.ts'
+import { TaskGroup } from '../../async/task-group.ts'
 import type { AbortOptions, Clock, Logger } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import { StoreError } from '../../store/errors.ts'
@@ -45,10 +46,8 @@ export class RaftNode {
   readonly machine: StateMachine
   readonly #components: NodeComponents
   readonly #stored: StoredRaft
-  readonly #ended = new AbortController()
+  readonly #tasks = new TaskGroup()
   readonly #callers = new Set<Caller>()
-  /** All running tasks that use the disk. */
-  readonly #tasks = new Set<Promise<void>>()
   #isWoken = false
   #keptSnapshot = 0
   /** The time and the log index of the last check for whether to take a snapshot. */
@@ -65,19 +64,19 @@ export class RaftNode {
   }
 
   get hasEnded (): boolean {
-    return this.#ended.signal.aborted
+    return this.#tasks.signal.aborted
   }
 
   /** Runs the node. Resolves with the reason that it ended, after all disk access has finished. */
   async run (signal: AbortSignal): Promise<unknown> {
-    const unlink = abortWith(this.#ended, signal)
+    const unlink = abortWith(this.#tasks, signal)
     this.#spawn(this.#tick())
     this.#spawn(this.#apply())
-    const reason = await new Promise((resolve) => onAbort(this.#ended.signal, resolve))
+    const reason = await new Promise((resolve) => onAbort(this.#tasks.signal, resolve))
     unlink()
     for (const { reject } of this.#callers) reject(reason)
     this.#components.conditions.check()
-    while (this.#tasks.size > 0) await Promise.all(this.#tasks)
+    await this.#tasks.idle()
     return reason
   }
 
@@ -85,7 +84,7 @@ export class RaftNode {
   async until (holds: () => boolean, options?: AbortOptions): Promise<void> {
     await this.#components.conditions.until(() => {
       if (holds()) return true
-      this.#ended.signal.throwIfAborted()
+      this.#tasks.signal.throwIfAborted()
       return false
     }, options)
   }
@@ -102,7 +101,7 @@ export class RaftNode {
   }
 
   async receive (from: string, request: Request): Promise<Response> {
-    this.#ended.signal.throwIfAborted()
+    this.#tasks.signal.throwIfAborted()
     const caller = Promise.withResolvers<Response | undefined>()
     this.#callers.add(caller)
     this.raft.receive(from, request, caller)
@@ -170,7 +169,7 @@ export class RaftNode {
     const cause = isImport(this.raft.log.base)
       ? '`state import` was run only on this peer, or with a different file than on the other voters'
       : 'The peers were initialized with different init_peerset values, or `state import` was not run on all voters'
-    this.#ended.abort(new MembershipError(
+    this.#tasks.abort(new MembershipError(
       `entry ${index} of the local Raft log conflicts with the log of the leader ${leader}. ${cause}. To rejoin, discard this peer's Raft log. ${
         moveAdvice(this.machine.count())
       }`
@@ -192,7 +191,7 @@ export class RaftNode {
       response = request.kind === 'snapshot'
         ? await snapshots.read(
           request.snapshot,
-          async (data) => await client.install(to, request, data, this.#ended, onProgress)
+          async (data) => await client.install(to, request, data, this.#tasks, onProgress)
         )
         : await client.call(to, request, onProgress)
     } catch (error) {
@@ -219,7 +218,7 @@ export class RaftNode {
     for (;;) {
       this.raft.tick(clock.now())
       this.wake()
-      await clock.sleep(tickInterval(options), this.#ended)
+      await clock.sleep(tickInterval(options), this.#tasks)
     }
   }
 
@@ -232,7 +231,7 @@ export class RaftNode {
       || machine.applied - this.#lastCheck.index >= maxNewEntries
     while (!this.hasEnded) {
       await this.until(() => canApply() || isCheckDue())
-      if (canApply()) await machine.advance(log, log.applicable, hooks, this.#ended)
+      if (canApply()) await machine.advance(log, log.applicable, hooks, this.#tasks)
       conditions.check()
       if (isCheckDue()) await this.#snapshotIfDue()
     }
@@ -246,7 +245,7 @@ export class RaftNode {
     try {
       if (machine.applied - raft.log.snapshot.index < least) return
       const snapshot = raft.log.snapshotAt(machine.applied) ?? raft.log.snapshot
-      await machine.saveSnapshot(snapshot, this.#ended)
+      await machine.saveSnapshot(snapshot, this.#tasks)
       raft.compact(snapshot)
       log.info(`saved a snapshot at log entry ${snapshot.index}: ${machine.count()} pins`)
     } catch (error) {
@@ -260,7 +259,6 @@ export class RaftNode {
   }
 
   #spawn (work: Promise<void>): void {
-    const task = work.catch((error: unknown) => this.#ended.abort(error)).finally(() => this.#tasks.delete(task))
-    this.#tasks.add(task)
+    void this.#tasks.track(work.catch((error: unknown) => this.#tasks.abort(error)))
   }
 }

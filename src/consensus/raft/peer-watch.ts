@@ -1,5 +1,6 @@
 /** Maintains connections to the other voters, and detects the removal of this peer. */
 import { within } from '../../async/signals.ts'
+import { TaskGroup } from '../../async/task-group.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import { peerIdOfText } from '../../encoding/parse-address.ts'
@@ -38,10 +39,10 @@ export async function connectToVoters (components: BootstrapComponents, abort: A
 /** Resolves with the reason once this peer is no longer a member. */
 export async function watchPeers (components: BootstrapComponents, abort: AbortOptions): Promise<Error> {
   const { self, voter, clock, options, limitedLog } = components
-  let connecting: Promise<void> | undefined
+  const tasks = new TaskGroup()
   for (let leaderless = 0;;) {
     await clock.sleep(options.peerWatchInterval, abort)
-    connecting ??= connectToVoters(components, abort).finally(() => connecting = undefined)
+    void tasks.singleFlight('connect', async () => await connectToVoters(components, abort))
     const formerMember = await formerCluster(components, abort)
     if (formerMember !== undefined) return new LostLogError(formerMember)
     const raft = voter.running?.node.raft

@@ -3,6 +3,7 @@ import { equals } from 'multiformats/bytes'
 import { CID } from 'multiformats/cid'
 import { Mutex } from '../../async/mutex.ts'
 import { raceSignal, within } from '../../async/signals.ts'
+import { TaskGroup } from '../../async/task-group.ts'
 import type { AbortOptions, Clock, ComponentLogger, Startable } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import { peerIdOfText } from '../../encoding/parse-address.ts'
@@ -65,12 +66,11 @@ export class RaftConsensus implements Consensus {
   readonly #tracer: Tracer | undefined
   readonly #redirect: Redirect
   readonly #server: Startable
-  readonly #stopped = new AbortController()
+  readonly #tasks = new TaskGroup()
   readonly #ready = Promise.withResolvers<void>()
   readonly #end = Promise.withResolvers<Error>()
   readonly ended = this.#end.promise
   readonly #listeners = new Set<() => void>()
-  readonly #tasks: Array<Promise<void>> = []
   readonly #writesToGo = new Mutex()
   #isRemoved = false
   #heardAt = -Infinity
@@ -113,7 +113,7 @@ export class RaftConsensus implements Consensus {
     const voter = new Voter(shared)
     this.#components = { ...shared, voter }
     this.#tracer = tracer
-    this.#redirect = new Redirect({ ...this.#components, stopped: this.#stopped.signal })
+    this.#redirect = new Redirect({ ...this.#components, stopped: this.#tasks.signal })
     this.#server = raftServer(transport, raftHandlers(voter, () => this.#heardAt = clock.now()))
     // Prevent an unhandled rejection if the peer stops while no caller is waiting for readiness.
     this.#ready.promise.catch(() => {})
@@ -253,8 +253,8 @@ export class RaftConsensus implements Consensus {
   }
 
   async #beMember (bootstrap: RaftBootstrap): Promise<void> {
-    await bootstrap.enter(this.#stopped)
-    const reason = await watchPeers(this.#components, this.#stopped)
+    await bootstrap.enter(this.#tasks)
+    const reason = await watchPeers(this.#components, this.#tasks)
     // Record that this peer was a voter, so that the next start looks for its cluster instead of founding a new one.
     if (reason instanceof LostLogError) await this.#components.storage.setMembership('voter')
     this.#isRemoved = reason instanceof RemovedError || reason instanceof LostLogError
@@ -267,11 +267,11 @@ export class RaftConsensus implements Consensus {
    */
   async #becomeReady (): Promise<void> {
     const { self, voter, conditions, clock, options } = this.#components
-    for (;; await clock.sleep(options.commitRetryDelay, this.#stopped)) {
-      await conditions.until(() => voter.voters.includes(self), this.#stopped)
-      if (await this.#confirm(this.#stopped).then(() => true, () => false)) break
+    for (;; await clock.sleep(options.commitRetryDelay, this.#tasks)) {
+      await conditions.until(() => voter.voters.includes(self), this.#tasks)
+      if (await this.#confirm(this.#tasks).then(() => true, () => false)) break
     }
-    await connectToVoters(this.#components, this.#stopped)
+    await connectToVoters(this.#components, this.#tasks)
     this.#ready.resolve()
   }
 
@@ -301,7 +301,7 @@ export class RaftConsensus implements Consensus {
       log.info(`${leader === self ? 'this peer' : leader} is the leader for term ${voter.running?.node.raft.term}`)
       // Send a read request now to find out whether the new leader is a Go peer. A failure is harmless, because the
       // next request to the leader reveals the same.
-      this.#redirect.confirm(this.#stopped).catch((error: unknown) =>
+      this.#redirect.confirm(this.#tasks).catch((error: unknown) =>
         log.debug('failed to reach the leader:', errorText(error))
       )
     })
@@ -310,14 +310,14 @@ export class RaftConsensus implements Consensus {
   /** Watches the value that `read` returns, and calls `act` whenever it changes. Runs until the peer stops. */
   async #follow<T> (read: () => T | undefined, act: (value: T | undefined) => void | Promise<void>): Promise<never> {
     for (let seen: T | undefined;;) {
-      await this.#components.conditions.until(() => read() !== seen, this.#stopped)
+      await this.#components.conditions.until(() => read() !== seen, this.#tasks)
       await act(seen = read())
     }
   }
 
   #spawn (work: Promise<void>): void {
-    this.#tasks.push(work.catch((error: unknown) => {
-      if (!this.#stopped.signal.aborted) this.#end.resolve(error instanceof Error ? error : new Error(errorText(error)))
+    void this.#tasks.track(work.catch((error: unknown) => {
+      if (!this.#tasks.signal.aborted) this.#end.resolve(error instanceof Error ? error : new Error(errorText(error)))
     }))
   }
 
@@ -328,13 +328,13 @@ export class RaftConsensus implements Consensus {
     )
     await within(clock, lastSnapshotTime, {}, async (limited) => await voter.running?.node.shortenLog(limited))
       .catch((error: unknown) => log.debug('skipped the final snapshot:', errorText(error)))
-    this.#stopped.abort(new Error('the peer is stopping'))
-    this.#ready.reject(this.#stopped.signal.reason)
+    this.#tasks.abort()
+    this.#ready.reject(this.#tasks.signal.reason)
     conditions.check()
     await this.#server.stop()
     await voter.halt()
     client.reset()
-    await Promise.all(this.#tasks)
+    await this.#tasks.idle()
     await voter.close()
     if (this.#isRemoved) await storage.backUp()
   }

@@ -1,6 +1,7 @@
 /** Manages this peer's role as a Raft voter: it holds the stored Raft data and runs the Raft node. */
 import { backoffTime } from '../../async/backoff.ts'
 import { pauseFor } from '../../async/signals.ts'
+import { TaskGroup } from '../../async/task-group.ts'
 import { errorText } from '../../component.ts'
 import { StoreError } from '../../store/errors.ts'
 import type { DurableState } from './core/messages.ts'
@@ -28,7 +29,7 @@ export class Voter {
   #stored: StoredRaft | undefined
   #last: Running | undefined
   #failure: unknown
-  #life: { readonly stop: AbortController, readonly done: Promise<void> } | undefined
+  #tasks = new TaskGroup()
 
   constructor (components: VoterComponents) {
     this.#components = components
@@ -70,8 +71,8 @@ export class Voter {
 
   /** Starts the node with an already stored state. */
   run (state: DurableState): void {
-    const stop = new AbortController()
-    this.#life = { stop, done: this.#live(state, stop.signal) }
+    this.#tasks = new TaskGroup()
+    void this.#tasks.track(this.#live(state, this.#tasks.signal))
   }
 
   /** Stores a new state and starts the node. The stores must be empty. */
@@ -81,8 +82,7 @@ export class Voter {
   }
 
   async halt (): Promise<void> {
-    this.#life?.stop.abort(new Error('the peer is stopping'))
-    await this.#life?.done
+    await this.#tasks.stop()
     this.#last = this.#failure = undefined
   }
 

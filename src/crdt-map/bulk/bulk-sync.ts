@@ -5,6 +5,7 @@
  */
 import type { PeerId } from '@libp2p/interface'
 import { onAbort, startTimer, withTimeout } from '../../async/signals.ts'
+import { TaskGroup } from '../../async/task-group.ts'
 import type { Clock, Logger } from '../../component.ts'
 import { errorText, timeSince } from '../../component.ts'
 import { framesOf } from '../../encoding/frames.ts'
@@ -58,13 +59,13 @@ export class BulkSync {
   readonly #options: Required<{ [K in keyof BulkSyncOptions]: number }>
   /** The peers that are temporarily skipped. Each is skipped for `time` ms, starting at the timestamp `since`. */
   readonly #refused = new Map<string, { readonly since: number, readonly time: number }>()
-  readonly #serving = new Map<ByteStream, Promise<void>>()
+  readonly #serving = new Set<ByteStream>()
   /** Counts each peer's requests in the current rate limit window, which started at the timestamp `since`. */
   #requests = { since: -Infinity, times: new Map<string, number>() }
   /** The peers that the current sync has already tried. */
   readonly #tried = new Set<string>()
   #sending: ByteStream | undefined
-  #stopped = new AbortController()
+  #tasks = new TaskGroup()
   #unsubscribers: ReadonlyArray<() => void> = []
   #incoming: BulkReceiver | undefined
   #received = 0
@@ -92,7 +93,7 @@ export class BulkSync {
   /** Starts serving bulk sync. `onPeer` is called for each peer that connects from now on. */
   async start (onPeer: (peer: PeerId) => void): Promise<void> {
     const { streams, map, logger } = this.#components
-    this.#stopped = new AbortController()
+    this.#tasks = new TaskGroup()
     this.#unsubscribers = [
       streams.onConnect((peer) => {
         this.forgive(peer)
@@ -104,7 +105,7 @@ export class BulkSync {
     ]
     await streams.handle(this.#protocol, (stream) => {
       const busy = this.#isOverLimit(stream.remotePeer) || this.#serving.size >= maxServed
-        || [...this.#serving.keys()].some(({ remotePeer }) => remotePeer.equals(stream.remotePeer))
+        || [...this.#serving].some(({ remotePeer }) => remotePeer.equals(stream.remotePeer))
       const serving = serveSync(stream, map, logger, {
         idleTimeout: 3 * this.#options.answerTimeout,
         onBadRequest: (reason) => {
@@ -113,17 +114,18 @@ export class BulkSync {
       }, busy).finally(() => {
         this.#serving.delete(stream)
       })
-      this.#serving.set(stream, serving)
+      this.#serving.add(stream)
+      void this.#tasks.track(serving)
     }, { maxInboundStreams })
   }
 
   async stop (): Promise<void> {
     const reason = new Error('stopped')
-    this.#stopped.abort(reason)
+    this.#tasks.abort(reason)
     for (const unsubscribe of this.#unsubscribers) unsubscribe()
     await this.#components.streams.unhandle(this.#protocol)
-    for (const stream of this.#serving.keys()) stream.abort(reason)
-    await Promise.all(this.#serving.values())
+    for (const stream of this.#serving) stream.abort(reason)
+    await this.#tasks.idle()
     this.#refused.clear()
   }
 
@@ -173,7 +175,7 @@ export class BulkSync {
   async run (first: readonly PeerId[]): Promise<boolean> {
     const { logger, streams } = this.#components
     this.#tried.clear()
-    while (!this.#stopped.signal.aborted) {
+    while (!this.#tasks.signal.aborted) {
       const [peer] = this.#others(first)
       if (peer === undefined) return false
       this.#tried.add(peer.toString())
@@ -185,7 +187,7 @@ export class BulkSync {
         }
         this.#refuse(peer, this.#options.answerTimeout)
       } catch (error) {
-        if (this.#stopped.signal.aborted) return false
+        if (this.#tasks.signal.aborted) return false
         const unknown = error instanceof Error && error.name === 'UnsupportedProtocolError'
         if (unknown) logger.debug('peer does not support', this.#protocol, peer)
         else logger.warn('bulk sync failed with', peer, errorText(error))
@@ -202,7 +204,7 @@ export class BulkSync {
   /** Syncs from one peer. Returns the number of blocks received, or undefined if the peer refused. */
   async #syncFrom (peer: PeerId): Promise<number | undefined> {
     const { map, streams, clock } = this.#components
-    const { signal } = this.#stopped
+    const { signal } = this.#tasks
     const summary = await summarize(map.order({ signal }), map.blocks)
     const stream = await withTimeout(
       clock,

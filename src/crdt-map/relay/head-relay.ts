@@ -9,9 +9,10 @@
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { onAbort, pauseFor, withTimeout } from '../../async/signals.ts'
+import { TaskGroup } from '../../async/task-group.ts'
 import { shuffled } from '../../collections/shuffle.ts'
 import type { AbortOptions } from '../../component.ts'
-import { errorText, every } from '../../component.ts'
+import { errorText } from '../../component.ts'
 import { decodeBroadcast, encodeBroadcast } from '../../crdt/broadcast.ts'
 import { maxBroadcastBytes, maxLinks } from '../../crdt/limits.ts'
 import { concat } from '../../encoding/bytes.ts'
@@ -70,8 +71,7 @@ export class HeadRelay implements AnnouncementRelay {
   readonly #protocol: string
   readonly #kept: KeptAnnouncements
   readonly #onError: (error: unknown) => void
-  readonly #tasks = new Set<Promise<void>>()
-  #stopped = new AbortController()
+  #tasks = new TaskGroup()
   #update: 'idle' | 'running' | 'again' = 'idle'
 
   constructor (host: RelayHost, streams: RelayStreams, options: HeadRelayOptions = {}) {
@@ -86,20 +86,20 @@ export class HeadRelay implements AnnouncementRelay {
 
   async start (): Promise<void> {
     const { clock, isTrusted, onProgress, random = Math.random } = this.#host
-    const { signal } = this.#stopped = new AbortController()
+    const { signal } = this.#tasks = new TaskGroup({ clock, log: this.#host.logger })
     await this.#kept.load()
     await this.#streams.handle(this.#protocol, (stream) => this.#run(this.#respond(stream)), { maxInboundStreams: 4 })
     onAbort(signal, onProgress(() => this.#updateSoon()))
-    this.#run(every(clock, pollInterval, () => {
+    this.#tasks.repeat('polling for head announcements', pollInterval, () => {
       const [peer] = shuffled(this.#streams.connectedPeers().filter((each) => !isTrusted(each)), random)
       if (peer !== undefined) this.onPeerReady(peer)
-    }, { signal, onError: this.#onError }))
+    })
   }
 
   async stop (): Promise<void> {
-    this.#stopped.abort(new Error('stopped'))
+    this.#tasks.abort()
     await this.#streams.unhandle(this.#protocol)
-    await Promise.all(this.#tasks)
+    await this.#tasks.idle()
     await this.#kept.update().catch(this.#onError)
   }
 
@@ -119,7 +119,7 @@ export class HeadRelay implements AnnouncementRelay {
   /** Requests a peer's announcements, and starts to fetch the heads that trusted peers have signed. */
   async request (peer: PeerId): Promise<HeadsResponse> {
     try {
-      return await withTimeout(this.#host.clock, requestTimeout, this.#stopped, async (limited) => {
+      return await withTimeout(this.#host.clock, requestTimeout, this.#tasks, async (limited) => {
         const stream = await this.#streams.openStream(peer, this.#protocol, limited)
         return await withStream(stream, limited, async () => await this.#read(stream))
       })
@@ -162,7 +162,7 @@ export class HeadRelay implements AnnouncementRelay {
     await withTimeout(
       clock,
       requestTimeout,
-      this.#stopped,
+      this.#tasks,
       async (limited) =>
         await withStream(stream, limited, async () => {
           await stream.write(response, limited)
@@ -196,7 +196,7 @@ export class HeadRelay implements AnnouncementRelay {
   }
 
   async #updateWhileNeeded (): Promise<void> {
-    const { signal } = this.#stopped
+    const { signal } = this.#tasks
     const isNeeded = (): boolean => this.#update === 'again' && !signal.aborted
     while (isNeeded()) {
       this.#update = 'running'
@@ -208,10 +208,9 @@ export class HeadRelay implements AnnouncementRelay {
 
   /** Runs a task in the background. Failed requests are normal: Go peers, tabs and older peers lack the protocol. */
   #run (work: Promise<unknown>): void {
-    const task = work.then(() => {}, (error: unknown) => {
+    void this.#tasks.track(work).catch((error: unknown) => {
       this.#host.logger.debug('failed to exchange head announcements:', errorText(error))
-    }).finally(() => this.#tasks.delete(task))
-    this.#tasks.add(task)
+    })
   }
 }
 

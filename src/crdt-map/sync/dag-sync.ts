@@ -8,6 +8,7 @@
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { pauseFor } from '../../async/signals.ts'
+import { TaskGroup } from '../../async/task-group.ts'
 import type { Clock, Logger } from '../../component.ts'
 import { errorText, timeSince } from '../../component.ts'
 import type { DeltaBlock } from '../../crdt/block.ts'
@@ -87,11 +88,10 @@ export class DagSync {
   /** IDs of blocks that are not fetched again until the next retry. */
   readonly #givenUp = new Set<string>()
   readonly #retry: SyncRetry
-  readonly #running = new Set<Promise<void>>()
   #merging = false
   #watching = false
   #expectsMany = false
-  #abort = new AbortController()
+  #tasks = new TaskGroup()
 
   constructor (
     components: {
@@ -139,7 +139,7 @@ export class DagSync {
   }
 
   async start (): Promise<void> {
-    this.#abort = new AbortController()
+    this.#tasks = new TaskGroup()
     await this.#bulk?.start((peer) => {
       this.#syncIfMissing([peer])
     })
@@ -148,10 +148,10 @@ export class DagSync {
 
   async stop (): Promise<void> {
     const reason = new Error('stopped')
-    this.#abort.abort(reason)
+    this.#tasks.abort(reason)
     for (const job of this.#jobs.fetching) job.abort?.abort(reason)
     await this.#bulk?.stop()
-    while (this.#running.size > 0) await Promise.allSettled(this.#running)
+    await this.#tasks.idle()
     this.#jobs.clear()
     this.#waiting.clear()
     this.#ready.length = 0
@@ -199,7 +199,7 @@ export class DagSync {
   async repair (): Promise<void> {
     if (this.#map.markedDirty) {
       this.#logger.info('scanning the DAG for missing blocks')
-      await this.#map.findMissing({ signal: this.#abort.signal })
+      await this.#map.findMissing(this.#tasks)
       await this.#map.setDirty(false)
     }
     this.#retry.reset()
@@ -220,14 +220,14 @@ export class DagSync {
   /** Starts a bulk sync of all missing blocks. No-op if there is no peer to sync from. */
   #startBulk (first: readonly PeerId[]): void {
     const scheduler = this.#scheduler
-    if (scheduler === undefined || this.#abort.signal.aborted || !scheduler.mayRun(first)) return
+    if (scheduler === undefined || this.#tasks.signal.aborted || !scheduler.mayRun(first)) return
     this.#run(scheduler.run(first, () => {
       // If the bulk sync has ended, it has dropped the Bloom filter, so clear the flag that says that the filter is in
       // use.
       if (!scheduler.isRunning) this.#expectsMany = false
       // Resume the queued fetch jobs. A job whose block arrived through the bulk sync ends without fetching it.
       this.#pump()
-    }, this.#abort.signal))
+    }, this.#tasks.signal))
   }
 
   #bulkRuns (): number {
@@ -247,7 +247,7 @@ export class DagSync {
   }
 
   #pump (): void {
-    if (this.#abort.signal.aborted) return
+    if (this.#tasks.signal.aborted) return
     if (
       this.#jobs.queued === 0 && this.#jobs.fetching.size === 0 && this.#waiting.size === 0 && this.#ready.length === 0
     ) this.#refill()
@@ -260,10 +260,9 @@ export class DagSync {
   }
 
   #run (work: Promise<void>): void {
-    const run = work.catch((error: unknown) => {
-      if (!this.#abort.signal.aborted) this.#logger.error('DAG sync failed:', errorText(error))
-    }).finally(() => this.#running.delete(run))
-    this.#running.add(run)
+    void this.#tasks.track(work).catch((error: unknown) => {
+      if (!this.#tasks.signal.aborted) this.#logger.error('DAG sync failed:', errorText(error))
+    })
   }
 
   /**
@@ -271,7 +270,7 @@ export class DagSync {
    * is being fetched or is waiting.
    */
   async #watch (): Promise<void> {
-    const { signal } = this.#abort
+    const { signal } = this.#tasks
     this.#watching = true
     while (!signal.aborted && (this.#jobs.fetching.size > 0 || this.#waiting.size > 0)) {
       await pauseFor(this.#clock, tick, signal)
@@ -309,7 +308,7 @@ export class DagSync {
         this.#arrived(job, block, await this.#map.missingLinks(block))
       }
     } catch (error) {
-      if (!this.#abort.signal.aborted) this.#failed(job, error)
+      if (!this.#tasks.signal.aborted) this.#failed(job, error)
     } finally {
       job.abort = undefined
       this.#jobs.done(job)
@@ -355,7 +354,7 @@ export class DagSync {
   }
 
   #merge (): void {
-    if (this.#merging || this.#ready.length === 0 || this.#abort.signal.aborted) return
+    if (this.#merging || this.#ready.length === 0 || this.#tasks.signal.aborted) return
     this.#merging = true
     this.#run(
       this.#mergeReady().finally(() => {
@@ -367,7 +366,7 @@ export class DagSync {
   }
 
   async #mergeReady (): Promise<void> {
-    while (this.#ready.length > 0 && !this.#abort.signal.aborted) {
+    while (this.#ready.length > 0 && !this.#tasks.signal.aborted) {
       const jobs = this.#ready.splice(0, this.#options.maxWaitingBlocks)
       const { wanted } = this.#map
       const wereWanted = jobs.filter(({ id }) => wanted.has(id))
@@ -426,14 +425,14 @@ export class DagSync {
   }
 
   async #retryLater (job: Job): Promise<void> {
-    await this.#clock.sleep(headBackoff * 2 ** job.attempts, { signal: this.#abort.signal })
+    await this.#clock.sleep(headBackoff * 2 ** job.attempts, this.#tasks)
     this.#jobs.again(job)
     this.#pump()
   }
 
   #planRetry (): void {
     this.#run(
-      this.#retry.plan(this.#abort.signal).then((isDue) => {
+      this.#retry.plan(this.#tasks.signal).then((isDue) => {
         if (isDue) this.#resume()
       })
     )

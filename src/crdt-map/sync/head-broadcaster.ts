@@ -1,6 +1,7 @@
 /** Announces new heads, and rebroadcasts those that no peer has announced for a while. */
 import type { CID } from 'multiformats/cid'
 import { pauseFor } from '../../async/signals.ts'
+import { TaskGroup } from '../../async/task-group.ts'
 import type { Clock, Logger } from '../../component.ts'
 import { errorText, timeSince } from '../../component.ts'
 import { encodeBroadcast } from '../../crdt/broadcast.ts'
@@ -46,7 +47,7 @@ export class HeadBroadcaster {
   readonly #components: Components
   readonly #topic: string
   readonly #seen = new Set<string>()
-  #greeting: Promise<void> | undefined
+  readonly #tasks = new TaskGroup()
   #connectedAt = -Infinity
   #announcedInARow = 0
   #lastAnnounced = -Infinity
@@ -122,10 +123,7 @@ export class HeadBroadcaster {
    */
   async greet (signal: AbortSignal): Promise<void> {
     this.#connectedAt = this.#components.clock.now()
-    this.#greeting ??= this.#greet(signal).finally(() => {
-      this.#greeting = undefined
-    })
-    await this.#greeting
+    await this.#tasks.singleFlight('greet', async () => await this.#greet(signal))
   }
 
   async #greet (signal: AbortSignal): Promise<void> {

@@ -6,6 +6,7 @@ import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
 import { batches } from '../../async/batches.ts'
+import { TaskGroup } from '../../async/task-group.ts'
 import type { FingerprintSet } from '../../collections/fingerprint-set.ts'
 import type { AbortOptions, Clock, ComponentLogger, Logger } from '../../component.ts'
 import { systemClock } from '../../component.ts'
@@ -116,12 +117,11 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
   readonly #app: AppRecords
   readonly #local: LocalBackend
   /** @internal */
-  protected readonly stopped = new AbortController()
+  protected readonly tasks = new TaskGroup()
   #awaited: () => Iterable<CID> = () => []
   /** @internal */
   protected clusterPins: ClusterPins | undefined
   #onIncomplete: IncompletePinListener | undefined
-  #collecting: Promise<void> | undefined
   #stopping: Promise<void> | undefined
 
   constructor (
@@ -136,7 +136,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     this.members = members
     this.#resolveName = resolveName
     this.#measures = measures
-    this.uploads = new Uploads(clock, this.stopped.signal)
+    this.uploads = new Uploads(clock, this.tasks.signal)
     this.pending = new PendingUploads(store, clock)
     this.#app = new AppRecords(store, clock)
     this.#log = logger.forComponent('helia')
@@ -156,7 +156,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
       records: this.#pins,
       markIncomplete: (cid, reason) => this.#markIncomplete(cid, reason),
       log: this.#log,
-      signal: this.stopped.signal
+      signal: this.tasks.signal
     })
     this.pinner = new Pinner({
       storage,
@@ -181,7 +181,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
         await sync()
       },
       freeSpace: () => this.freeSpace(),
-      stopped: this.stopped.signal,
+      stopped: this.tasks.signal,
       pinTimeout: this.pinTimeout,
       requestTimeout: options.requestTimeout ?? defaultRequestTimeout
     })
@@ -212,9 +212,9 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
   }
 
   async #close (): Promise<void> {
-    this.stopped.abort(new Error('the IPFS node has stopped'))
+    this.tasks.abort(new Error('the IPFS node has stopped'))
     await this.#local.idle()
-    await this.#collecting
+    await this.tasks.idle()
     await this.#check.idle()
     try {
       await this.#network.stop()
@@ -388,7 +388,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
   }
 
   async #awaitPin (roots: readonly string[], keys: FingerprintSet): Promise<void> {
-    const { signal } = this.stopped
+    const { signal } = this.tasks
     if (this.pending.isPruneDue) this.pending.prune(this.clusterPins, { signal }).catch(() => {})
     await this.pending.add(roots, keys)
   }
@@ -428,16 +428,14 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
 
   /** Frees space after the store filled up. Never rejects. @internal */
   protected async freeSpace (): Promise<void> {
-    const collect = async (): Promise<void> => {
+    await this.tasks.singleFlight('free space', async () => {
       try {
-        const removed = await evictUnpinned(this, { signal: this.stopped.signal })
+        const removed = await evictUnpinned(this, this.tasks)
         this.#log.info('the store was full: removed %d unpinned blocks', removed)
       } catch (error) {
-        if (!this.stopped.signal.aborted) this.#log.warn('the store is full, and garbage collection failed: %s', error)
+        if (!this.tasks.signal.aborted) this.#log.warn('the store is full, and garbage collection failed: %s', error)
       }
-      this.#collecting = undefined
-    }
-    await (this.#collecting ??= collect())
+    })
   }
 
   async blockGetLocal (cid: CID, { root = cid }: ResolveOptions = {}): Promise<Uint8Array | undefined> {

@@ -1,6 +1,7 @@
 /** Implements the operations of a Helia node on the embedded store of this process or tab. */
 import type { CID } from 'multiformats/cid'
 import { withAnySignal } from '../../async/signals.ts'
+import { TaskGroup } from '../../async/task-group.ts'
 import type { AbortOptions } from '../../component.ts'
 import { blockKey, inlineBlock, isSupportedCodec, maxBlockSize } from '../block.ts'
 import { walkDag } from '../dag/dag-walk.ts'
@@ -33,7 +34,7 @@ export interface LocalBackend {
 
 export function localBackend (components: LocalBackendComponents): LocalBackend {
   const { storage, app, fetcher, stopped, requestTimeout } = components
-  const running = new Set<Promise<unknown>>()
+  const tasks = new TaskGroup()
   /** The block keys of all pins of the application. Computed on demand, and discarded when a pin changes. */
   let pinned: Set<string> | undefined
   let pinChanges = 0
@@ -48,9 +49,7 @@ export function localBackend (components: LocalBackendComponents): LocalBackend 
     async (input: Input, options: Options): Promise<Output> => {
       stopped.throwIfAborted()
       options.signal?.throwIfAborted()
-      const working = work(input, options)
-      running.add(working)
-      return await working.finally(() => running.delete(working))
+      return await tasks.track(work(input, options))
     }
   const abortable = <Input, Output>(work: (input: Input, options: AbortOptions) => Promise<Output>) =>
     operation(async (input: Input, options: AbortOptions) =>
@@ -104,7 +103,7 @@ export function localBackend (components: LocalBackendComponents): LocalBackend 
     write: operation(async (entries) => await app.write(entries)),
     entries: operation(async (prefix, options) => app.entries(prefix, options))
   }
-  return { backend, idle: async () => await Promise.allSettled(running) }
+  return { backend, idle: async () => await tasks.idle() }
 }
 
 async function putProtected (

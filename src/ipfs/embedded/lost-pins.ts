@@ -7,6 +7,7 @@
  * again. The search never removes a pin: a pinset that lacks it may itself have been evicted.
  */
 import type { CID } from 'multiformats/cid'
+import { TaskGroup } from '../../async/task-group.ts'
 import type { Clock, ComponentLogger, Startable } from '../../component.ts'
 import { errorText, systemClock, timeSince } from '../../component.ts'
 import type { Store } from '../../store/store.ts'
@@ -54,10 +55,10 @@ export function lostPinSearch (
   { storage, store, onLost, logger, clock = systemClock }: LostPinSearchComponents,
   { rate = 20 * 1024 * 1024, delay = 30_000 }: LostPinSearchOptions = {}
 ): LostPinSearch {
-  const [records, log, abort] = [new PinRecords(store), logger.forComponent('lost-pins'), new AbortController()]
-  const { signal } = abort
+  const [records, log] = [new PinRecords(store), logger.forComponent('lost-pins')]
+  const tasks = new TaskGroup({ log }, 'warn')
+  const { signal } = tasks
   const pass = pinPass({ store, records, log, signal }, cursorKey)
-  let running = Promise.resolve()
   let lost = 0
 
   /** Marks the pin as incomplete, unless the block is stored by now or the pin has been removed. */
@@ -104,15 +105,8 @@ export function lostPinSearch (
   }
 
   return {
-    start: async () => {
-      running = search().catch((error: unknown) => {
-        if (!signal.aborted) log.warn('failed to check the stored pins: %s', errorText(error))
-      })
-    },
-    stop: async () => {
-      abort.abort(new Error('the pin check was stopped'))
-      await running
-    },
-    done: async () => await running.then(() => lost)
+    start: async () => tasks.spawn('checking the stored pins', search),
+    stop: async () => await tasks.stop(),
+    done: async () => await tasks.idle().then(() => lost)
   }
 }

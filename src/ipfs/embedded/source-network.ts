@@ -7,6 +7,7 @@ import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
 import { abortWith, pauseFor, raceSignal, withTimeout } from '../../async/signals.ts'
+import { TaskGroup } from '../../async/task-group.ts'
 import { LruMap } from '../../collections/bounded-map.ts'
 import type { Clock, ComponentLogger, Logger } from '../../component.ts'
 import { errorText, systemClock, timeSince } from '../../component.ts'
@@ -74,11 +75,10 @@ export class SourceNetwork implements ContentNetwork {
   readonly #options: SourceNetworkOptions
   readonly #clock: Clock
   readonly #log: Logger
-  readonly #stopped = new AbortController()
+  readonly #tasks = new TaskGroup()
   readonly #remembered = new LruMap<string, Multiaddr>(maxRemembered)
   /** Time of the last failed dial, by peer. */
   readonly #failed = new Map<string, number>()
-  readonly #dialling = new Map<string, Promise<void>>()
   #fed: ReadonlyMap<string, PeerId> = new Map()
   /** IDs of the IPFS nodes for which an "unreachable" warning has already been logged. */
   readonly #unreachable = new Set<string>()
@@ -97,7 +97,7 @@ export class SourceNetwork implements ContentNetwork {
 
   async fetch (cid: CID, { signal, origins, onUnavailable }: NetworkFetchOptions): Promise<Uint8Array> {
     const either = new AbortController()
-    const detachers = [abortWith(either, signal), abortWith(either, this.#stopped.signal)]
+    const detachers = [abortWith(either, signal), abortWith(either, this.#tasks.signal)]
     const dialling = this.#keepDialling(origins, either.signal, onUnavailable)
     try {
       await this.#waitForSource(origins, either.signal)
@@ -168,12 +168,12 @@ export class SourceNetwork implements ContentNetwork {
 
   /** Dials a peer unless a dial to it is already in progress. Never rejects. */
   async #dial (peer: string, addresses: readonly Multiaddr[]): Promise<void> {
-    if (this.#dialling.has(peer) || timeSince(this.#clock, this.#failed.get(peer) ?? -Infinity) < dialBackoff) return
-    const dial = async (): Promise<void> => {
+    if (this.#tasks.isRunning(peer) || timeSince(this.#clock, this.#failed.get(peer) ?? -Infinity) < dialBackoff) return
+    await this.#tasks.singleFlight(peer, async () => {
       try {
         const link = await this.#link()
         if (link.peers().some((connected) => connected.toString() === peer)) return
-        await withTimeout(this.#clock, dialTimeout, this.#stopped, async (options) => {
+        await withTimeout(this.#clock, dialTimeout, this.#tasks, async (options) => {
           await link.dial(addresses, options)
         })
         this.#unreachable.delete(peer)
@@ -182,13 +182,8 @@ export class SourceNetwork implements ContentNetwork {
         this.#failed.set(peer, this.#clock.now())
         this.#log.debug('failed to connect to IPFS node %s: %s', peer, error)
         this.#warnUnreachable(peer, error)
-      } finally {
-        this.#dialling.delete(peer)
       }
-    }
-    const dialling = dial()
-    this.#dialling.set(peer, dialling)
-    await dialling
+    })
   }
 
   /** Remembers the addresses for future fetches. */
@@ -216,7 +211,7 @@ export class SourceNetwork implements ContentNetwork {
    * this peer has.
    */
   #warnUnreachable (name: string, reason: unknown): void {
-    if (!this.#fed.has(name) || this.#unreachable.has(name) || this.#stopped.signal.aborted) return
+    if (!this.#fed.has(name) || this.#unreachable.has(name) || this.#tasks.signal.aborted) return
     this.#unreachable.add(name)
     this.#log.warn(
       'cannot reach kubo node %s of another cluster peer, so that node cannot fetch content stored only on this peer: %s',
@@ -238,7 +233,7 @@ export class SourceNetwork implements ContentNetwork {
   #started: ContentLink | undefined
 
   async #link (): Promise<ContentLink> {
-    this.#stopped.signal.throwIfAborted()
+    this.#tasks.signal.throwIfAborted()
     const starting = this.#starting ?? this.#components.open((peer) => this.#fed.has(peer.toString()))
     this.#starting = starting
     try {
@@ -251,8 +246,7 @@ export class SourceNetwork implements ContentNetwork {
   }
 
   async stop (): Promise<void> {
-    this.#stopped.abort(new Error('the libp2p node for content transfer has stopped'))
-    await Promise.all(this.#dialling.values())
+    await this.#tasks.stop(new Error('the libp2p node for content transfer has stopped'))
     // A node that failed to start does not need to be stopped.
     await (await this.#starting?.catch(() => undefined))?.stop()
   }

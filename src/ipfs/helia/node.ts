@@ -8,6 +8,7 @@ import * as dagJson from '@ipld/dag-json'
 import type { DNS } from '@multiformats/dns'
 import { createHeliaLight } from 'helia'
 import * as json from 'multiformats/codecs/json'
+import { TaskGroup } from '../../async/task-group.ts'
 import type { HeliaBackend } from '../embedded/backend.ts'
 import { storeBlocks } from './blocks.ts'
 import { storeDatastore } from './datastore.ts'
@@ -66,12 +67,9 @@ export function createStoreNode (backend: HeliaBackend, { dns }: StoreNodeOption
 
 /** Returns a function that resolves with the started node. It starts the node again if the application stopped it. */
 export function whenStarted (helia: Helia): () => Promise<Helia> {
-  let starting: Promise<Helia> | undefined
+  const tasks = new TaskGroup()
   return async () => {
     if (helia.status === 'started') return helia
-    starting ??= helia.start().finally(() => {
-      starting = undefined
-    })
-    return await starting
+    return await tasks.singleFlight('start', async () => await helia.start())
   }
 }

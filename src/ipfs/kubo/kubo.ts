@@ -6,6 +6,7 @@ import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
 import { batches } from '../../async/batches.ts'
+import { TaskGroup } from '../../async/task-group.ts'
 import type { AbortOptions, Clock, ComponentLogger, Logger } from '../../component.ts'
 import { systemClock } from '../../component.ts'
 import { InvalidConfigError } from '../../errors.ts'
@@ -116,8 +117,7 @@ export class KuboConnector implements IpfsConnector {
   readonly #damaged: DamagedPins
   readonly #isLoopback: boolean
   readonly #requestTimeout: number
-  readonly #background = new Set<Promise<void>>()
-  readonly #stopped = new AbortController()
+  readonly #tasks = new TaskGroup()
   /** Number of pins in progress. */
   #pinning = 0
   #clusterPins: ClusterPins | undefined
@@ -184,8 +184,8 @@ export class KuboConnector implements IpfsConnector {
   }
 
   async stop (): Promise<void> {
-    this.#stopped.abort(new Error('the IPFS connector has stopped'))
-    await Promise.all([...this.#background, this.#damaged.save()])
+    this.#tasks.abort(new Error('the IPFS connector has stopped'))
+    await Promise.all([this.#tasks.idle(), this.#damaged.save()])
   }
 
   #call ({ signal }: AbortOptions = {}, timeout = this.#requestTimeout): KuboCall {
@@ -228,14 +228,11 @@ export class KuboConnector implements IpfsConnector {
 
   #connectOrigins (origins: readonly Multiaddr[]): void {
     for (const origin of origins.slice(0, maxOrigins)) {
-      const connecting = this.swarmConnect([origin], { signal: this.#stopped.signal })
+      const connecting = this.swarmConnect([origin], this.#tasks)
         .catch((error: unknown) => {
           this.#log.debug('failed to connect to origin %s: %s', origin, error)
         })
-        .finally(() => {
-          this.#background.delete(connecting)
-        })
-      this.#background.add(connecting)
+      void this.#tasks.track(connecting)
     }
   }
 

@@ -1,6 +1,7 @@
 /** Decides when the embedded store measures what it can reclaim, and when it collects. See docs/storage.md. */
 import { Mutex } from '../../async/mutex.ts'
 import { raceSignal, withAnySignal } from '../../async/signals.ts'
+import { TaskGroup } from '../../async/task-group.ts'
 import { Wakeable } from '../../async/wakeable-sleep.ts'
 import { type AbortOptions, type Clock, errorText, type Logger, monotonicTime } from '../../component.ts'
 import { maxBlockSize } from '../block.ts'
@@ -57,11 +58,9 @@ export class Collector {
   #isExhausted = false
   /** Counts the passes that freed space. */
   #successes = 0
-  #reclaiming: Promise<boolean> | undefined
-  #reserving: Promise<void> | undefined
   /** The bytes that may be written before the free disk space is checked again. */
   #unchecked = 0
-  #running: Promise<void> | undefined
+  readonly #tasks = new TaskGroup()
 
   /** `interval` is the time in ms between scheduled collections, or 0 for none. */
   constructor (components: CollectorComponents, interval: number) {
@@ -89,12 +88,12 @@ export class Collector {
     this.#last.endedAt = this.#now
     if (this.#interval > 0) this.#collectAt = this.#now + Math.min(this.#interval, firstCollection)
     this.released()
-    this.#running ??= this.#run()
+    void this.#tasks.singleFlight('poll', async () => await this.#run())
   }
 
   /** Resolves when all work has ended, after `stopped` has aborted. */
   async idle (): Promise<void> {
-    await this.#running
+    await this.#tasks.idle()
     await this.#mutex.run(async () => {})
   }
 
@@ -150,7 +149,7 @@ export class Collector {
   /** Runs `write`, which stores `bytes`. If the store is full, frees space and runs it again. */
   async write (bytes: number, write: () => Promise<void>): Promise<void> {
     if ((this.#unchecked -= bytes) < 0) {
-      await (this.#reserving ??= this.#keepDiskReserve().finally(() => this.#reserving = undefined))
+      await this.#tasks.singleFlight('reserve', async () => await this.#keepDiskReserve())
     }
     for (;;) {
       const successes = this.#successes
@@ -159,9 +158,9 @@ export class Collector {
       } catch (error) {
         if (!isStorageFull(error)) throw error
       }
-      this.#reclaiming ??= this.#reclaim(bytes, successes).finally(() => this.#reclaiming = undefined)
+      const hasFreed = await this.#tasks.singleFlight('reclaim', async () => await this.#reclaim(bytes, successes))
       // The limit may have been raised meanwhile.
-      if (!await this.#reclaiming) return await write()
+      if (!hasFreed) return await write()
     }
   }
 

@@ -69,7 +69,7 @@ export class ServerConnector extends BatchingConnector {
       onStat: (stat) => this.#announceSpace(stat),
       clock,
       log: logger.forComponent('helia'),
-      stopped: this.stopped.signal
+      stopped: this.tasks.signal
     }, options.gcInterval ?? 0)
     this.#fit = new FitCheck({
       storage,
@@ -89,7 +89,7 @@ export class ServerConnector extends BatchingConnector {
   }
 
   override async stop (): Promise<void> {
-    this.stopped.abort(new Error('the IPFS node has stopped'))
+    this.tasks.abort(new Error('the IPFS node has stopped'))
     await this.#collector.idle()
     await super.stop()
   }

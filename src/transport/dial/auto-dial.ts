@@ -3,6 +3,7 @@
  */
 import type { PeerId } from '@libp2p/interface'
 import { Backoff } from '../../async/backoff.ts'
+import { TaskGroup } from '../../async/task-group.ts'
 import type { AbortOptions, Clock, Logger } from '../../component.ts'
 import { errorText } from '../../component.ts'
 
@@ -25,9 +26,8 @@ const maxDials = 2
 export class AutoDialer {
   readonly #components: AutoDialerComponents
   readonly #target: number
-  readonly #abort = new AbortController()
+  readonly #tasks = new TaskGroup()
   readonly #backoff: Backoff
-  readonly #dialing = new Map<string, Promise<void>>()
 
   /** `target` is the number of connected peers at which auto-dialing stops. */
   constructor (components: AutoDialerComponents, target: number) {
@@ -44,17 +44,13 @@ export class AutoDialer {
     const name = peer.toString()
     const { self, connectedPeers } = this.#components
     if (
-      this.#abort.signal.aborted || this.#dialing.has(name) || this.#dialing.size >= maxDials || peer.equals(self)
+      this.#tasks.signal.aborted || this.#tasks.isRunning(name) || this.#tasks.taskCount >= maxDials
+      || peer.equals(self)
       || this.#backoff.isWaiting(name)
     ) return
     const connected = connectedPeers()
     if (connected.length >= this.#target || connected.some((other) => other.equals(peer))) return
-    this.#dialing.set(
-      name,
-      this.#dial(peer, name).finally(() => {
-        this.#dialing.delete(name)
-      })
-    )
+    void this.#tasks.singleFlight(name, async () => await this.#dial(peer, name))
   }
 
   /** Clears all backoffs after a network change. */
@@ -63,13 +59,12 @@ export class AutoDialer {
   }
 
   async stop (): Promise<void> {
-    this.#abort.abort(new Error('the transport is stopping'))
-    await Promise.all(this.#dialing.values())
+    await this.#tasks.stop(new Error('the transport is stopping'))
   }
 
   async #dial (peer: PeerId, name: string): Promise<void> {
     const { self, connectedPeers, connect, clock, log } = this.#components
-    const { signal } = this.#abort
+    const { signal } = this.#tasks
     try {
       if (self.toString() > name) await clock.sleep(tieBreakDelay, { signal })
       if (connectedPeers().some((other) => other.equals(peer))) return

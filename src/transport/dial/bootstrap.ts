@@ -5,6 +5,7 @@
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { withAnySignal, withTimeout } from '../../async/signals.ts'
+import { TaskGroup } from '../../async/task-group.ts'
 import { shuffled } from '../../collections/shuffle.ts'
 import type { AbortOptions, Clock, ComponentLogger, Logger, Startable } from '../../component.ts'
 import { errorText, systemClock } from '../../component.ts'
@@ -56,7 +57,7 @@ export class Bootstrap implements Startable {
   readonly #random: () => number
   readonly #resolve: NameResolver | undefined
   readonly #options: Required<{ [K in keyof BootstrapOptions]: NonNullable<BootstrapOptions[K]> }>
-  readonly #abort = new AbortController()
+  readonly #tasks: TaskGroup
   /** The peers that have permanent addresses. They are dialed first. */
   readonly #priority = new Map<string, PeerId>()
   readonly #addresses = new Map<string, readonly Multiaddr[]>()
@@ -65,8 +66,6 @@ export class Bootstrap implements Startable {
   #unresolved: readonly Multiaddr[] = []
   /** Names whose resolution failure has already been logged as a warning. */
   readonly #logged = new Set<string>()
-  #running: Promise<unknown> = Promise.resolve()
-  #discovering: Promise<void> | undefined
   /** Whether another discovery round was requested while the current round was running. */
   #discoverAgain = false
   #next = 0
@@ -78,6 +77,7 @@ export class Bootstrap implements Startable {
     this.#transport = transport
     this.#log = logger.forComponent('pstoremgr')
     this.#clock = clock
+    this.#tasks = new TaskGroup({ clock, log: this.#log }, 'debug')
     this.#random = random
     this.#resolve = resolve
     const {
@@ -129,43 +129,23 @@ export class Bootstrap implements Startable {
   }
 
   async start (): Promise<void> {
-    const { signal } = this.#abort
-    const every = async (ms: number, round: () => Promise<void>): Promise<void> => {
-      while (true) {
-        await this.#clock.sleep(ms, { signal })
-        await round().catch((error: unknown) => {
-          this.#log.debug('peer discovery failed: %s', errorText(error))
-        })
-      }
-    }
-    this.#running = Promise.allSettled([
-      every(this.#options.interval, async () => {
-        await this.#discover()
-      }),
-      every(this.#options.priorityInterval, async () => {
-        await this.#dialPriority()
-      })
-    ])
+    this.#tasks.repeat('peer discovery', this.#options.interval, async () => await this.#discover())
+    this.#tasks.repeat('dialing priority peers', this.#options.priorityInterval, async () => await this.#dialPriority())
   }
 
   /** Starts a discovery round immediately, for example after the network returns or the page wakes up. */
   lookNow (): void {
-    if (this.#abort.signal.aborted) return
-    this.#discoverAgain = this.#discovering !== undefined
-    this.#discovering ??= this.#discover()
-      .catch((error: unknown) => {
-        this.#log.debug('peer discovery failed: %s', errorText(error))
-      })
-      .finally(() => {
-        this.#discovering = undefined
+    this.#discoverAgain = this.#tasks.isRunning('look')
+    if (this.#discoverAgain) return
+    this.#tasks.spawn('peer discovery', async () => {
+      await this.#tasks.singleFlight('look', async () => await this.#discover()).finally(() => {
         if (this.#discoverAgain) this.lookNow()
       })
+    })
   }
 
   async stop (): Promise<void> {
-    this.#abort.abort(new Error('bootstrap stopped'))
-    await this.#discovering
-    await this.#running
+    await this.#tasks.stop(new Error('bootstrap stopped'))
   }
 
   async #discover (): Promise<void> {
@@ -230,7 +210,7 @@ export class Bootstrap implements Startable {
       // Re-add the permanent addresses, because the address book expires its entries.
       await this.#transport.remember(this.#addresses.get(peer.toString()) ?? [])
       return await withAnySignal(
-        [this.#abort.signal, signal],
+        [this.#tasks.signal, signal],
         async (either) =>
           await withTimeout(
             this.#clock,

@@ -7,6 +7,7 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Libp2p } from 'libp2p'
 import { backoffTime } from '../../async/backoff.ts'
 import { raceSignal, withTimeout } from '../../async/signals.ts'
+import { TaskGroup } from '../../async/task-group.ts'
 import type { AbortOptions, Clock, Logger } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import { isRelayed, isWebRtc, peerOf, withPeer } from '../addresses.ts'
@@ -47,11 +48,9 @@ const reasons = (error: unknown): string =>
 export class Dialler {
   readonly #components: DiallerComponents
   readonly #timeout: number
-  readonly #stop = new AbortController()
+  readonly #tasks = new TaskGroup()
   /** Dials in progress, by peer. */
   readonly #reaching = new Map<string, Promise<Connection>>()
-  /** Indirect connections that are being upgraded to direct ones. */
-  readonly #upgrading = new Map<Connection, Promise<void>>()
 
   constructor (components: DiallerComponents, timeout: number) {
     this.#components = components
@@ -67,8 +66,7 @@ export class Dialler {
   }
 
   async stop (): Promise<void> {
-    this.#stop.abort(new NotStartedError())
-    await Promise.all(this.#upgrading.values())
+    await this.#tasks.stop(new NotStartedError())
   }
 
   async dial (target: PeerId | Multiaddr, { signal }: AbortOptions = {}): Promise<Connection> {
@@ -142,7 +140,7 @@ export class Dialler {
         return await withTimeout(
           clock,
           time,
-          this.#stop,
+          this.#tasks,
           async ({ signal }) => await node.dial([...addresses], { force: node.getConnections(peer).length > 0, signal })
         )
       } catch (error) {
@@ -167,7 +165,7 @@ export class Dialler {
       const [found, fallback] = [unlimited(), relayed()]
       if (found !== undefined) return found
       // Stop if no relayed connection exists: no relay knows the peer, so further attempts would fail too.
-      if (fallback === undefined || this.#stop.signal.aborted) break
+      if (fallback === undefined || this.#tasks.signal.aborted) break
       // Start using the relayed connection while WebRTC is retried, because WebRTC never succeeds if both peers are
       // behind NAT.
       connections.useRelayed(fallback)
@@ -200,7 +198,7 @@ export class Dialler {
       const { multiaddrs } = await withTimeout(
         clock,
         this.#timeout,
-        this.#stop,
+        this.#tasks,
         async ({ signal }) => await node.peerRouting.findPeer(peer, { useCache: false, signal })
       )
       return multiaddrs.map((address) => withPeer(address, peer))
@@ -235,14 +233,8 @@ export class Dialler {
   }
 
   #startUpgrade (connection: Connection): void {
-    if (this.#upgrading.has(connection)) return
-    this.#upgrading.set(
-      connection,
-      // Ignore the rejection, which only means that the dialer has stopped. `#upgrade` logs failed dials itself.
-      this.#upgrade(connection).catch(() => {}).finally(() => {
-        this.#upgrading.delete(connection)
-      })
-    )
+    // Ignore the rejection, which only means that the dialer has stopped. `#upgrade` logs failed dials itself.
+    void this.#tasks.singleFlight(connection, async () => await this.#upgrade(connection).catch(() => {}))
   }
 
   /** Keeps trying to open a direct connection for as long as only this relayed or WebRTC connection exists. */
@@ -251,7 +243,7 @@ export class Dialler {
     const { remotePeer } = connection
     for (let attempts = 0;; attempts++) {
       const delay = attempts === 0 ? firstUpgrade : backoffTime(attempts, secondUpgrade, lastUpgrade)
-      await clock.sleep(delay, { signal: this.#stop.signal })
+      await clock.sleep(delay, this.#tasks)
       const best = connections.to(remotePeer)
       if (connection.status !== 'open' || (best !== undefined && isDirect(best))) return
       await this.#reachOnce(remotePeer).catch((error: unknown) => {

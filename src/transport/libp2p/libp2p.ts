@@ -4,6 +4,7 @@
 import type { Connection, Libp2p, PeerDiscovery, PeerId, PeerInfo, Stream } from '@libp2p/interface'
 import { KEEP_ALIVE } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
+import { TaskGroup } from '../../async/task-group.ts'
 import { LruMap } from '../../collections/bounded-map.ts'
 import type { AbortOptions, Clock, ComponentLogger, Logger } from '../../component.ts'
 import { errorText, systemClock } from '../../component.ts'
@@ -108,7 +109,7 @@ class NodeTransport implements Libp2pTransport {
    * peer store.
    */
   readonly #forgotten = new LruMap<string, true>(1000)
-  readonly #background = new Set<Promise<void>>()
+  readonly #tasks = new TaskGroup()
   readonly #clearTimers: () => void
 
   constructor (
@@ -180,7 +181,7 @@ class NodeTransport implements Libp2pTransport {
       if (connection !== undefined) this.#watch.forget(connection.remoteAddr)
       this.#named.set(peer.toString(), true)
       this.#forgotten.delete(peer.toString())
-      if (this.#connections.isProtected(peer)) this.#run(this.#tag(peer))
+      if (this.#connections.isProtected(peer)) void this.#tasks.track(this.#tag(peer))
     })
   }
 
@@ -205,7 +206,7 @@ class NodeTransport implements Libp2pTransport {
     this.#pubsub.stop()
     await Promise.all([this.#autoDialer.stop(), this.#dialler.stop()])
     await this.node.stop()
-    await Promise.all(this.#background)
+    await this.#tasks.idle()
     this.#clearTimers()
   }
 
@@ -330,7 +331,7 @@ class NodeTransport implements Libp2pTransport {
   protect (peer: PeerId): void {
     if (this.#connections.isProtected(peer) || peer.equals(this.peerId)) return
     this.#connections.protect(peer)
-    this.#run(this.#tag(peer))
+    void this.#tasks.track(this.#tag(peer))
   }
 
   penalize (peer: PeerId, offence: string, points: number): void {
@@ -349,7 +350,7 @@ class NodeTransport implements Libp2pTransport {
   /** Dials a peer that was discovered on the local network. */
   #dialDiscovered ({ id, multiaddrs }: PeerInfo): void {
     if (this.node.status !== 'started' || this.#connections.to(id) !== undefined || id.equals(this.peerId)) return
-    this.#run(
+    void this.#tasks.track(
       this.#store(multiaddrs.map((address) => withPeer(address, id)))
         .then(async () => {
           await this.connect(id)
@@ -388,11 +389,6 @@ class NodeTransport implements Libp2pTransport {
     } catch (error) {
       this.#log.warn('failed to mark the connection to %s as one to keep open: %s', peer, errorText(error))
     }
-  }
-
-  #run (work: Promise<void>): void {
-    this.#background.add(work)
-    void work.finally(() => this.#background.delete(work))
   }
 }
 

@@ -3,6 +3,7 @@
  * unfinished pins reveal the problems of all rows. Only the visible rows are confirmed, so the others stay unknown.
  */
 import { pauseFor } from '../../../src/async/signals.ts'
+import { TaskGroup } from '../../../src/async/task-group.ts'
 import { systemClock } from '../../../src/component.ts'
 import { parseStatusFilter } from '../../../src/pin/status.ts'
 import type { Members } from '../session/members.ts'
@@ -19,7 +20,7 @@ export class StatusFeed {
   readonly #session: Session
   readonly #members: Members
   readonly #onChange: () => void
-  readonly #stopped = new AbortController()
+  readonly #tasks = new TaskGroup()
   #round = new AbortController()
   #pause = new AbortController()
   #visible: readonly string[] = []
@@ -66,13 +67,13 @@ export class StatusFeed {
   }
 
   stop (): void {
-    this.#stopped.abort()
+    this.#tasks.abort()
     this.#unsubscribe()
     this.interrupted()
   }
 
   async #run (): Promise<void> {
-    const { signal: stopped } = this.#stopped
+    const { signal: stopped } = this.#tasks
     while (!stopped.aborted) {
       this.#pause = new AbortController()
       this.#round = new AbortController()

@@ -2,6 +2,7 @@
 import type { ApiEvent } from '../../../src/api/events.ts'
 import { backoffTime } from '../../../src/async/backoff.ts'
 import { onAbort, pauseFor, withTimeout } from '../../../src/async/signals.ts'
+import { TaskGroup } from '../../../src/async/task-group.ts'
 import type { AbortOptions, Clock } from '../../../src/component.ts'
 import { errorText, systemClock } from '../../../src/component.ts'
 import { subscribeTo } from '../listeners.ts'
@@ -40,7 +41,7 @@ export class LiveStream implements Live {
   readonly #source: LiveSource
   readonly #clock: Clock
   readonly #firstWait: number
-  readonly #abort = new AbortController()
+  readonly #tasks = new TaskGroup()
   readonly #states = new Set<() => void>()
   readonly #listeners = new Set<
     { readonly types: readonly EventType[], readonly listener: (event: ApiEvent) => void }
@@ -58,17 +59,17 @@ export class LiveStream implements Live {
   /** Opens the stream and keeps it open; resolves after `stop`. */
   async run (): Promise<void> {
     let failures = 0
-    while (!this.#abort.signal.aborted) {
+    while (!this.#tasks.signal.aborted) {
       this.#wake = new AbortController()
       await this.#connect()
       if (this.state === 'live') failures = 0
-      if (this.#abort.signal.aborted) return
+      if (this.#tasks.signal.aborted) return
       this.#wasInterrupted = true
       this.#set('offline')
       await pauseFor(
         this.#clock,
         backoffTime(++failures, this.#firstWait, maxDelay),
-        AbortSignal.any([this.#abort.signal, this.#wake.signal])
+        AbortSignal.any([this.#tasks.signal, this.#wake.signal])
       )
     }
   }
@@ -80,7 +81,7 @@ export class LiveStream implements Live {
   }
 
   stop (): void {
-    this.#abort.abort()
+    this.#tasks.abort()
   }
 
   /** Marks the peer as permanently stopped for the given reason. */
@@ -104,7 +105,7 @@ export class LiveStream implements Live {
   /** Opens the event stream and reads it until it breaks. */
   async #connect (): Promise<void> {
     const broken = new AbortController()
-    const signal = AbortSignal.any([this.#abort.signal, this.#wake.signal, broken.signal])
+    const signal = AbortSignal.any([this.#tasks.signal, this.#wake.signal, broken.signal])
     const reading = this.#read(signal)
     // The timer below fires if the peer is slow to answer `probe`. With a remote peer, it aborts the connection
     // attempt, which is then retried. With a peer in this browser, it shows the offline state while the attempt keeps

@@ -8,6 +8,7 @@
 import type { GossipSub } from '@libp2p/gossipsub'
 import type { PeerId, Stream } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
+import { TaskGroup } from '../../../async/task-group.ts'
 import { TokenBucket } from '../../../async/token-bucket.ts'
 import { LruMap } from '../../../collections/bounded-map.ts'
 import type { Clock, Logger } from '../../../component.ts'
@@ -91,7 +92,7 @@ export class GossipGuard {
   readonly #components: GossipGuardComponents
   readonly #neighbours = new LruMap<string, PeerLimits>(maxRemembered)
   readonly #authors = new LruMap<string, TokenBucket>(maxRemembered)
-  readonly #abort = new AbortController()
+  readonly #tasks = new TaskGroup()
 
   constructor (gossip: GossipSub, components: GossipGuardComponents) {
     this.#components = components
@@ -134,7 +135,7 @@ export class GossipGuard {
 
   /** Cancels all work that is waiting because of a rate limit. */
   stop (): void {
-    this.#abort.abort(new Error('the transport is stopping'))
+    this.#tasks.abort(new Error('the transport is stopping'))
   }
 
   #limitsOf (peer: PeerId): PeerLimits {
@@ -182,7 +183,7 @@ export class GossipGuard {
         const part = messages.slice(at, at + slice)
         await this.#wait(limits.messages, part.length)
         await handle(from, { messages: part })
-        if (at + slice < messages.length) await this.#components.clock.sleep(0, { signal: this.#abort.signal })
+        if (at + slice < messages.length) await this.#components.clock.sleep(0, this.#tasks)
       }
       if (control !== undefined) {
         const prune = (control.prune ?? []).map((entry) => ({
@@ -207,7 +208,7 @@ export class GossipGuard {
 
   async #wait (bucket: TokenBucket, amount: number): Promise<void> {
     const ms = bucket.spend(amount)
-    if (ms > 0) await this.#components.clock.sleep(ms, { signal: this.#abort.signal })
+    if (ms > 0) await this.#components.clock.sleep(ms, this.#tasks)
   }
 }
 
