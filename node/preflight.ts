@@ -6,7 +6,7 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { createServer } from 'node:net'
-import { silentLogger } from '../src/component.ts'
+import { errorText, silentLogger } from '../src/component.ts'
 import type { Config } from '../src/config/config.ts'
 import type { Findings } from '../src/config/schema/diagnostics.ts'
 import type { HttpApiConfig } from '../src/config/sections/http-api.ts'
@@ -64,7 +64,7 @@ export async function inspectStart (components: StartComponents, { resync = fals
     await check('api.ipfsproxy', () => upstreamOf(ipfsproxy.nodeMultiaddress, ipfsproxy.nodeHttps))
   }
   await readTokens(folder).catch((error: unknown) => {
-    findings.warn('tokens.json', ` cannot be read, so all tokens are rejected: ${String(error)}`)
+    findings.warn('tokens.json', ` cannot be read, so all tokens are rejected: ${errorText(error)}`)
   })
   if (!resync) {
     await check('datastore', async () => {
@@ -139,7 +139,7 @@ async function tryAddress (key: string, address: Multiaddr, all: readonly Multia
     try {
       await once(socket, 'listening')
     } catch (error) {
-      throw new InvalidConfigError(key, `cannot listen on ${address}: ${codeOf(error) ?? String(error)}`, {
+      throw new InvalidConfigError(key, `cannot listen on ${address}: ${codeOf(error) ?? errorText(error)}`, {
         cause: error
       })
     } finally {

@@ -102,12 +102,28 @@ export async function stopAll (components: readonly Startable[]): Promise<void> 
  * that Node.js throws when all addresses of a host are unreachable.
  */
 export function errorText (error: unknown): string {
-  if (!(error instanceof Error)) return String(error) || 'unknown error'
+  if (typeof error !== 'object' || error === null) return String(error) || 'unknown error'
+  if (!(error instanceof Error)) return objectText(error)
   if (error.message !== '') return error.message
   if (error instanceof AggregateError && error.errors.length > 0) {
     return [...new Set(error.errors.map(errorText))].join('; ')
   }
   return error.name === 'Error' ? 'unknown error' : error.name
+}
+
+/** The fields that describe a thrown object. WebSocket, WebRTC and IndexedDB report failures as events. */
+interface Thrown {
+  readonly message?: unknown
+  readonly error?: unknown
+  readonly type?: unknown
+  readonly target?: { readonly error?: unknown, readonly url?: unknown } | null
+}
+
+function objectText ({ message, type, target, error = target?.error }: Thrown): string {
+  if (typeof message === 'string' && message !== '') return message
+  if (typeof target?.url === 'string') return `the connection to ${target.url} failed`
+  if (error instanceof Error) return errorText(error)
+  return typeof type === 'string' ? `unexpected ${type} event` : 'unknown error'
 }
 
 export interface EveryOptions {
@@ -142,4 +158,4 @@ export async function every (
   }
 }
 
-export const asError = (reason: unknown): Error => reason instanceof Error ? reason : new Error(String(reason))
+export const asError = (reason: unknown): Error => reason instanceof Error ? reason : new Error(errorText(reason))

@@ -1,21 +1,25 @@
-/** Errors shared between modules. Check them by `name`. Their messages are part of the REST and RPC contract. */
+/** Errors shared between modules. Check them by `name` or `errorCode`. Messages that Go also has must not change. */
+import { CodedError, type CodedErrorOptions, type ErrorCode } from './error-codes.ts'
 import { listText } from './format-list.ts'
 
-/** A CID is not in the pinset. The REST API recognizes this error by its message, and responds with 404. */
+/** A CID is not in the pinset. Go peers recognize this error by its message. */
 export class PinNotFoundError extends Error {
   override name = 'PinNotFoundError'
+  readonly errorCode?: ErrorCode = 'pin_not_found'
   constructor (options?: ErrorOptions) {
     super('pin is not part of the pinset', options)
   }
 }
 
 /** An external value could not be parsed. `field` names the offending key or parameter. */
-export class InvalidValueError extends Error {
+export class InvalidValueError extends CodedError {
   override name = 'InvalidValueError'
   readonly field: string
-  constructor (field: string, reason: string, options?: ErrorOptions) {
+  readonly reason: string
+  constructor (field: string, reason: string, options?: CodedErrorOptions) {
     super(`${field}: ${reason}`, options)
     this.field = field
+    this.reason = reason
   }
 }
 
@@ -25,12 +29,17 @@ export class DecodeError extends Error {
 }
 
 /** A pin request violates the cluster's rules (types, replication factors, expiry…). */
-export class PinRefusedError extends Error {
+export class PinRefusedError extends CodedError {
   override name = 'PinRefusedError'
+  /** A rule that Go also has needs the code `invalid_pin`, which keeps Go's HTTP status. */
+  constructor (message?: string, options?: CodedErrorOptions) {
+    super(message, { errorCode: 'pin_refused', ...options })
+  }
 }
 
 export class FollowerModeError extends Error {
   override name = 'FollowerModeError'
+  readonly errorCode?: ErrorCode = 'follower_mode'
   constructor () {
     super('this peer is configured to be in follower mode. Write operations are disabled')
   }
@@ -49,6 +58,8 @@ export type Candidates = {
 
 export class InsufficientAllocationsError extends Error {
   override name = 'InsufficientAllocationsError'
+  /** `out_of_space` if peers are ineligible because they are full. */
+  errorCode?: ErrorCode = 'not_enough_peers'
   readonly needed: number
   readonly wanted: number
   readonly available: number
@@ -78,6 +89,7 @@ export const candidatesText = (candidates: readonly Candidates[]): string =>
 /** Content was added and pinned, but too few peers stored it. The peers that lack the content retry automatically. */
 export class FewerCopiesError extends Error {
   override name = 'FewerCopiesError'
+  readonly errorCode?: ErrorCode = 'fewer_copies'
   /** `missing` lists each peer that lacks the content, with the reason. */
   constructor (cid: string, copies: number, needed: number, missing: readonly string[]) {
     super(
@@ -89,10 +101,14 @@ export class FewerCopiesError extends Error {
 }
 
 /** The remote peer responded to an RPC call with an error. `kind` is the Go implementation's ErrType. */
-export class RpcError extends Error {
+export class RpcError extends CodedError {
   override name = 'RpcError'
   readonly kind: 'application' | 'server' | 'client' | 'authorization'
-  constructor (message: string, kind: 'application' | 'server' | 'client' | 'authorization', options?: ErrorOptions) {
+  constructor (
+    message: string,
+    kind: 'application' | 'server' | 'client' | 'authorization',
+    options?: CodedErrorOptions
+  ) {
     super(message, options)
     this.kind = kind
   }
@@ -102,8 +118,10 @@ export class RpcError extends Error {
 export class InvalidConfigError extends Error {
   override name = 'InvalidConfigError'
   readonly key: string
+  readonly reason: string
   constructor (key: string, reason: string, options?: ErrorOptions) {
     super(`${key}: ${reason}`, options)
     this.key = key
+    this.reason = reason
   }
 }

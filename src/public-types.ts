@@ -172,3 +172,4 @@ export type {
 export type { Libp2pTransportComponents } from './transport/libp2p/libp2p.ts'
 export type { AddressBook, KnownPeer, PubSubMessage, StreamHandlerOptions } from './transport/transport.ts'
 export type { DirectCertificate, IceServer, WebRtcOptions } from './transport/webrtc/webrtc.ts'
+export type { CodedError, CodedErrorOptions } from './error-codes.ts'

@@ -76,7 +76,7 @@ async function connectOptions (endpoint: DirectEndpoint, signal: AbortSignal): P
     return { host: endpoint.peer, createConnection: () => socket }
   } catch (cause) {
     if (signal.aborted) throw cause
-    throw new ConnectError(cause instanceof Error ? messageOf(cause) : String(cause), { cause })
+    throw new ConnectError(cause instanceof Error ? messageOf(cause) : errorText(cause), { cause })
   }
 }
 
@@ -141,7 +141,7 @@ async function exchange (
     }
   } catch (cause) {
     if (signal.aborted) throw cause
-    throw new ConnectError(cause instanceof Error ? messageOf(cause) : String(cause), { cause })
+    throw new ConnectError(cause instanceof Error ? messageOf(cause) : errorText(cause), { cause })
   }
   onConnect()
   const sending = writeBody(outgoing, request.body).catch((error: unknown) => {

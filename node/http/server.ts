@@ -9,6 +9,7 @@ import type { Problem } from '../../src/api/http/problem.ts'
 import type { ApiRequest, ApiResponse } from '../../src/api/http/response.ts'
 import type { ComponentLogger, Logger, Startable } from '../../src/component.ts'
 import { errorText, longestTimer } from '../../src/component.ts'
+import { CodedError } from '../../src/error-codes.ts'
 import { accessLine, redactUrl } from './access-log.ts'
 import { compressed } from './compression.ts'
 import { HeadLimits } from './head-limits.ts'
@@ -303,7 +304,9 @@ class ApiHttpServer implements HttpServer {
       })
     })
     const timer = setTimeout(() => {
-      for (const abort of this.#running.keys()) abort.abort(new Error('the API is stopping'))
+      for (const abort of this.#running.keys()) {
+        abort.abort(new CodedError('the API is stopping', { errorCode: 'stopping' }))
+      }
       for (const server of servers) server.closeAllConnections()
     }, this.#options.stopTimeout ?? 5000)
     await Promise.all(this.#running.values())

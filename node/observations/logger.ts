@@ -113,8 +113,9 @@ export function parseLevels (text: string): ReadonlyMap<string, Level> {
 
 const textOf = (value: unknown): string => {
   if (value instanceof Error) {
-    return value.cause === undefined ? value.message : `${value.message}: ${textOf(value.cause)}`
+    return value.cause === undefined ? errorText(value) : `${errorText(value)}: ${textOf(value.cause)}`
   }
+  if (value instanceof Event) return errorText(value)
   if (typeof value === 'string') return value
   if (typeof value === 'object' && value !== null && value.toString === Object.prototype.toString) {
     try {

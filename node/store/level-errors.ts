@@ -1,5 +1,6 @@
 /** Translates LevelDB errors into `StoreError`s. */
 import { asError, errorText } from '../../src/component.ts'
+import { levelSays } from '../../src/foreign-errors.ts'
 import { StoreError } from '../../src/store/errors.ts'
 
 /** The remedy that error messages give for a damaged folder. */
@@ -18,9 +19,8 @@ const rootText = (error: unknown): string =>
 const damageCodes = ['LEVEL_CORRUPTION', 'LEVEL_INVALID']
 const isDamage = (error: unknown): boolean =>
   codesOf(error).some((code) => damageCodes.includes(code))
-  || /Corruption:|\.(ldb|sst): (Invalid argument|No such file)/.test(rootText(error))
-const isFull = (error: unknown): boolean =>
-  /no space left|file too large|disk quota exceeded|ENOSPC|EFBIG|EDQUOT/i.test(rootText(error))
+  || levelSays('damaged', rootText(error))
+const isFull = (error: unknown): boolean => levelSays('full', rootText(error))
 
 export const damagedError = (folder: string, what: string, options?: ErrorOptions): StoreError =>
   new StoreError('damaged', `the data folder ${folder} is damaged: ${what}; ${repairAdvice}`, options)

@@ -2,7 +2,6 @@
 import { execFile } from 'node:child_process'
 import type { Logger } from '../../src/component.ts'
 import type { Environment } from '../../src/config/config.ts'
-import { recoveryGuide } from '../../src/consensus/raft/errors.ts'
 
 /** Timeout for `systemd-notify` in ms, so that it cannot block the peer. */
 const notifyTimeout = 5000
@@ -56,6 +55,8 @@ export interface StartOptions {
   readonly lacking: () => readonly string[]
   /** Location of the IPFS node, for the status message. */
   readonly ipfs: string
+  /** Whether the peer uses the embedded store instead of kubo. @default false */
+  readonly isEmbedded?: boolean | undefined
   /** Whether the peer uses Raft. A Raft peer depends on other peers, so it may never become ready. @default false */
   readonly isRaft?: boolean | undefined
   /** Time in ms until the service counts as started even if the peer is not ready. @default 30_000 */
@@ -63,8 +64,16 @@ export interface StartOptions {
 }
 
 /** If the peer is waiting for IPFS or for a Raft leader, returns a status message and advice for the operator. */
-function obstacleOf ({ lacking, ipfs, isRaft }: StartOptions): readonly [status: string, remedy: string] | undefined {
+function obstacleOf (
+  { lacking, ipfs, isEmbedded, isRaft }: StartOptions
+): readonly [status: string, remedy: string] | undefined {
   if (!lacking().includes('consensus')) {
+    if (isEmbedded === true) {
+      return [
+        `waiting for the embedded store in ${ipfs}; this peer cannot add or pin content until it is ready`,
+        'A large store takes longer to start. If the log shows a storage error, check that its disk is mounted and writable'
+      ]
+    }
     return [
       `waiting for the IPFS node at ${ipfs} to respond; this peer cannot add or pin content until then`,
       'Start kubo at that address, change ipfs_connector.ipfshttp.node_multiaddress, or use "init --ipfs helia" for the embedded store'
@@ -73,7 +82,7 @@ function obstacleOf ({ lacking, ipfs, isRaft }: StartOptions): readonly [status:
   if (isRaft !== true) return undefined
   return [
     'waiting for a Raft leader to send its log; this peer cannot add or pin content until then',
-    `\`ipfs-cluster-ctl health raft\` shows which voters respond. If most voters are lost permanently, ${recoveryGuide}`
+    'Catching up with a large pinset takes time. `ipfs-cluster-ctl health raft` shows the progress, and what to do if there is no leader'
   ]
 }
 

@@ -51,7 +51,8 @@ export class CarImport {
       if (!codecs.has(block.cid.code)) {
         throw new InvalidValueError(
           'format',
-          `block ${block.cid} has an unsupported codec: use dag-pb, raw or dag-cbor`
+          `block ${block.cid} has an unsupported codec: use dag-pb, raw or dag-cbor`,
+          { errorCode: 'invalid_request' }
         )
       }
       if (!await matchesCid(block.cid, block.bytes)) throw new BlockMismatchError(block.cid)

@@ -52,7 +52,8 @@ export function cidMaker ({ hash: chosen = 'sha2-256', cidVersion = 0 }: AddOpti
     if (!unsupportedHash.test(name)) throw new Error('hash function name not known')
     throw new InvalidValueError(
       'hash',
-      `IPFS does not accept ${name} blocks. Use sha2-256, sha2-512, sha3-256, blake2b-256 or blake3`
+      `IPFS does not accept ${name} blocks. Use sha2-256, sha2-512, sha3-256, blake2b-256 or blake3`,
+      { errorCode: 'invalid_request' }
     )
   }
   if (name !== 'sha2-256' && cidVersion === 0) throw new Error('invalid cid: invalid v0 prefix')

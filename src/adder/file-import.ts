@@ -86,7 +86,9 @@ export async function importFile (content: AsyncIterable<Uint8Array>, options: F
 /** Stores a symbolic link. */
 export async function importLink (target: string, { put, cidOf }: Pick<FileImport, 'put' | 'cidOf'>): Promise<Linked> {
   if (target.length > maxTarget) {
-    throw new InvalidValueError('path', `the symbolic link target exceeds ${maxTarget} characters`)
+    throw new InvalidValueError('path', `the symbolic link target exceeds ${maxTarget} characters`, {
+      errorCode: 'invalid_request'
+    })
   }
   const bytes = dagPb.encode({ Data: new UnixFS({ type: 'symlink', data: bytesOfName(target) }).marshal(), Links: [] })
   const cid = await cidOf(dagPb.code, bytes)

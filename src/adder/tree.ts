@@ -20,9 +20,9 @@ export function segmentsOf (path: string): readonly string[] {
     ? all.filter((segment) => segment !== '' && segment !== '.')
     : all
   if (segments.includes('..') || path.includes('\0')) {
-    throw new InvalidValueError('path', `${JSON.stringify(path)} must not contain ".." or a NUL character`)
+    throw invalidPath(`${JSON.stringify(path)} must not contain ".." or a NUL character`)
   }
-  if (segments.length > maxDepth) throw new InvalidValueError('path', `exceeds the limit of ${maxDepth} nested folders`)
+  if (segments.length > maxDepth) throw invalidPath(`exceeds the limit of ${maxDepth} nested folders`)
   return segments
 }
 
@@ -35,7 +35,7 @@ export class DirectoryTree {
     for (const segment of segments) {
       const found = folder.get(segment)
       if (found !== undefined && !(found instanceof Map)) {
-        throw new InvalidValueError('path', `${segments.join('/')} is both a file and a folder`)
+        throw invalidPath(`${segments.join('/')} is both a file and a folder`)
       }
       const next: Folder = found ?? new Map()
       if (found === undefined) {
@@ -57,10 +57,10 @@ export class DirectoryTree {
    */
   addFile (segments: readonly string[], linked: Linked): void {
     const name = segments.at(-1)
-    if (name === undefined) throw new InvalidValueError('path', 'the file name must not be empty')
+    if (name === undefined) throw invalidPath('the file name must not be empty')
     const folder = this.#folder(segments.slice(0, -1))
     const found = folder.get(name)
-    if (found instanceof Map) throw new InvalidValueError('path', `${segments.join('/')} is both a file and a folder`)
+    if (found instanceof Map) throw invalidPath(`${segments.join('/')} is both a file and a folder`)
     if (found !== undefined && !found.cid.equals(linked.cid)) {
       throw new DecodeError(
         `two different files are named ${JSON.stringify(segments.join('/').toWellFormed())}: nothing was pinned`
@@ -100,4 +100,8 @@ async function* putFolder (folder: Folder, path: string, put: PutBlock, cidOf: C
     if (linked !== undefined) entries.set(name, linked)
   }
   yield { path, ...await putDirectory(entries, put, cidOf) }
+}
+
+function invalidPath (reason: string): Error {
+  return new InvalidValueError('path', reason, { errorCode: 'invalid_request' })
 }

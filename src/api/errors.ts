@@ -1,9 +1,10 @@
 /** REST API errors, shared by the server and the client. */
 import { errorText } from '../component.ts'
+import { CodedError, type CodedErrorOptions, errorCodeOf, httpStatusOf } from '../error-codes.ts'
 import type { Candidates } from '../errors.ts'
 
-/** An error response. `code` is the HTTP status, or 0 if no server responded. */
-export class ApiError extends Error {
+/** An error response. `code` is the HTTP status, or 0 if no server responded. `errorCode` gives the cause. */
+export class ApiError extends CodedError {
   override name = 'ApiError'
   readonly code: number
   /**
@@ -14,9 +15,9 @@ export class ApiError extends Error {
   constructor (
     code: number,
     message: string,
-    { candidates, ...options }: ErrorOptions & { readonly candidates?: readonly Candidates[] | undefined } = {}
+    { candidates, ...options }: CodedErrorOptions & { readonly candidates?: readonly Candidates[] | undefined } = {}
   ) {
-    super(message, options)
+    super(message, { errorCode: errorCodeOf(options.cause), ...options })
     this.code = code
     this.candidates = candidates
   }
@@ -34,11 +35,6 @@ export function orBadRequest<T> (parse: () => T, message: (reason: string) => st
   }
 }
 
-/**
- * Returns the HTTP status for an error. A "pin not found" error maps to 404. That error is recognized by its message
- * rather than its class, because it may come from another peer.
- */
-export function statusOf (error: unknown): number {
-  if (error instanceof Error && error.name === 'ApiError') return (error as ApiError).code
-  return errorText(error) === 'pin is not part of the pinset' ? 404 : 500
-}
+/** Returns the HTTP status for an error, which may come from another peer. */
+export const statusOf = (error: unknown): number =>
+  error instanceof Error && error.name === 'ApiError' ? (error as ApiError).code : httpStatusOf(errorCodeOf(error))

@@ -4,6 +4,7 @@ import type { Clock } from '../component.ts'
 import { errorText, systemClock } from '../component.ts'
 import { percentDecode } from '../encoding/file-names.ts'
 import { escapeHtml } from '../encoding/html.ts'
+import { errorCodeOf } from '../error-codes.ts'
 import { candidatesIn } from '../errors.ts'
 import { badRequest, statusOf } from './errors.ts'
 import type { Problem } from './http/problem.ts'
@@ -37,7 +38,7 @@ export interface Router<C> {
 }
 
 export const errorResponse = (problem: Problem, error: unknown): ApiResponse =>
-  problem(statusOf(error), errorText(error), [], candidatesIn(error))
+  problem(statusOf(error), errorText(error), [], candidatesIn(error), errorCodeOf(error))
 
 /**
  * Percent-decodes a path parameter. With `allowBytes`, the result need not be valid UTF-8. Only `GET /ipfs/…` allows

@@ -8,6 +8,7 @@ import { anySignal } from 'any-signal'
 import { raceSignal } from 'race-signal'
 import type { AbortOptions, Clock } from '../component.ts'
 import { longestTimer, systemClock } from '../component.ts'
+import type { ErrorCode } from '../error-codes.ts'
 
 /**
  * `anySignal` combines several signals into one; call its `clear()` to remove the listeners. `raceSignal` settles like
@@ -18,6 +19,7 @@ export { anySignal, raceSignal }
 /** An operation timed out. The default message matches the Go implementation. */
 export class TimeoutError extends Error {
   override name = 'TimeoutError'
+  readonly errorCode?: ErrorCode = 'timeout'
   constructor (message = 'context deadline exceeded', options?: ErrorOptions) {
     super(message, options)
   }

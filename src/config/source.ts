@@ -5,7 +5,7 @@ import { errorText, systemClock } from '../component.ts'
 import { splitCredentials } from '../encoding/basic-auth.ts'
 import { concat } from '../encoding/bytes.ts'
 import { isObject } from '../encoding/object-fields.ts'
-import { InvalidConfigError } from '../errors.ts'
+import { InvalidConfigError, InvalidValueError } from '../errors.ts'
 import { decodeText, parseJsonText } from '../input/text.ts'
 import { lookUp } from './document.ts'
 import type { Json, JsonObject } from './json.ts'
@@ -22,7 +22,7 @@ export function parseDocument (content: Uint8Array | string, name: string): Json
   try {
     document = parseJsonText(typeof content === 'string' ? content : decodeText(content, name), name) as Json
   } catch (cause) {
-    throw new InvalidConfigError(name, errorText(cause).slice(name.length + 2), { cause })
+    throw new InvalidConfigError(name, cause instanceof InvalidValueError ? cause.reason : errorText(cause), { cause })
   }
   if (!isObject(document)) throw new InvalidConfigError(name, `expected an object, found ${typeName(document)}`)
   return document
@@ -49,6 +49,9 @@ async function readBounded (response: Response, source: string): Promise<Uint8Ar
   return concat(chunks)
 }
 
+/** The server of a remote configuration is unreachable, or responds with an error. */
+export class SourceUnavailableError extends InvalidConfigError {}
+
 /** Fetches the document that `source` names. */
 export async function fetchSource (
   source: string,
@@ -64,10 +67,12 @@ export async function fetchSource (
     })
   } catch (error) {
     if (error instanceof InvalidConfigError) throw error
-    throw new InvalidConfigError('source', `could not fetch configuration from source: ${address}`, { cause: error })
+    throw new SourceUnavailableError('source', `could not fetch configuration from source: ${address}`, {
+      cause: error
+    })
   }
   if (response.status >= 300) {
-    throw new InvalidConfigError(
+    throw new SourceUnavailableError(
       'source',
       `unsuccessful request (${response.status}): ${new TextDecoder().decode(bytes.subarray(0, 1000))}`
     )

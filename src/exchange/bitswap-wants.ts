@@ -6,6 +6,7 @@ import { backoffTime } from '../async/backoff.ts'
 import { onAbort, pauseFor } from '../async/signals.ts'
 import type { Clock } from '../component.ts'
 import { timeSince } from '../component.ts'
+import type { ErrorCode } from '../error-codes.ts'
 import type { FetchOptions } from '../ipfs/block-exchange.ts'
 import type { BitswapPeer } from './bitswap-peer.ts'
 
@@ -77,6 +78,7 @@ const queueCheck = 32
 /** No connected peer has the block. */
 class BlockNotFoundError extends Error {
   override name = 'BlockNotFoundError'
+  readonly errorCode?: ErrorCode = 'no_provider'
   constructor (cid: CID) {
     super(`no connected peer has block ${cid.toString()}`)
   }

@@ -57,6 +57,8 @@ export interface PinList {
   readonly refused: readonly RefusedRow[]
   /** The number of refused entries, including those beyond `maxRefused`. */
   readonly refusedCount: number
+  /** The first error in the JSON syntax. */
+  readonly syntaxError?: string | undefined
   /** CIDs that occur in the input but were neither accepted as pins nor ignored for a known reason. */
   readonly unexplained: readonly UnexplainedCid[]
   /** The number of distinct CIDs that were ignored, by reason. */
@@ -113,6 +115,7 @@ class Ledger {
   /** Damaged CIDs that have already been reported as part of a rejected entry. */
   readonly #damaged = new Set<string>()
   readonly #refused: RefusedRow[] = []
+  #syntaxError: string | undefined
   readonly #cidFields = new Set<string>()
   readonly #nameFields = new Set<string>()
   readonly #counts = { refusedCount: 0, repeated: 0, paths: 0, leading: 0 }
@@ -124,6 +127,7 @@ class Ledger {
   }
 
   add (entry: Entry): void {
+    if (entry.isSyntaxError === true) this.#syntaxError ??= entry.error
     if (entry.error !== undefined) this.#reject({ line: entry.line, values: [] }, entry.error)
     const own = this.#choice.ownValues(entry)
     const cids = entry.values.map((value) => [value, [...cidsIn(value.text)]] as const)
@@ -249,6 +253,7 @@ class Ledger {
       ...this.#counts,
       pins: [...this.#pins.values()],
       refused: this.#refused,
+      syntaxError: this.#syntaxError,
       unexplained,
       ignored: [...ignored],
       columns: isPlain

@@ -1,6 +1,7 @@
 /** Errors of the IPFS connectors. Their messages are reported with the `pin_error` status. */
 import type { CID } from 'multiformats/cid'
 import { errorText } from '../component.ts'
+import type { ErrorCode } from '../error-codes.ts'
 import { unsupportedCodecName } from './codec-names.ts'
 
 /**
@@ -8,6 +9,7 @@ import { unsupportedCodecName } from './codec-names.ts'
  */
 export class PinTimeoutError extends Error {
   override name = 'PinTimeoutError'
+  readonly errorCode?: ErrorCode = 'content_unavailable'
   /** @param timeout in milliseconds */
   constructor (cid: CID, timeout: number, options?: ErrorOptions) {
     super(`context canceled: pinning ${cid} made no progress for ${timeout / 1000} s`, options)
@@ -17,6 +19,7 @@ export class PinTimeoutError extends Error {
 /** The block was found neither locally nor on any queried peer. */
 export class BlockNotFoundError extends Error {
   override name = 'BlockNotFoundError'
+  readonly errorCode?: ErrorCode = 'content_unavailable'
   constructor (cid: CID, options?: ErrorOptions) {
     super(`block ${cid} was not found`, options)
   }
@@ -36,6 +39,7 @@ export class UnsupportedCodecError extends Error {
 /** Garbage collection cannot determine which blocks belong to a pin. */
 export class UnreadablePinError extends Error {
   override name = 'UnreadablePinError'
+  readonly errorCode?: ErrorCode = 'gc_refused'
   constructor (pin: CID, cause: unknown) {
     super(
       `garbage collection deleted nothing because pin ${pin} is unreadable: ${errorText(cause)}; `
@@ -48,6 +52,7 @@ export class UnreadablePinError extends Error {
 /** The embedded store would grow beyond its storage limit. */
 export class StorageFullError extends Error {
   override name = 'StorageFullError'
+  readonly errorCode?: ErrorCode = 'out_of_space'
   /** `used` and `storageMax` are in bytes. */
   constructor (used: bigint, storageMax: bigint) {
     super(`the IPFS store is full: ${used} of ${storageMax} bytes used`)
@@ -60,6 +65,7 @@ export const isStorageFull = (error: unknown): boolean => error instanceof Error
 /** Unpinning was rejected because `unpin_disable` is set. */
 export class UnpinDisabledError extends Error {
   override name = 'UnpinDisabledError'
+  readonly errorCode?: ErrorCode = 'unpin_disabled'
   constructor () {
     super('ipfs unpinning is disallowed by configuration on this peer')
   }

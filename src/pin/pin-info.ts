@@ -2,6 +2,7 @@
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
+import type { ErrorCode } from '../error-codes.ts'
 import type { TrackerStatus } from './status.ts'
 
 /** One peer's view of a pin, without the pin's own fields. */
@@ -13,6 +14,8 @@ export interface PinInfoShort {
   readonly timestamp: number
   /** The error message, or empty if there is no error. */
   readonly error: string
+  /** The code of the error, if it has one. Go peers and pinswarm up to 0.3.0 send none. */
+  readonly errorCode?: ErrorCode | undefined
   readonly attemptCount: number
   readonly priorityPin: boolean
 }

@@ -65,6 +65,7 @@ export const shortToJson = (info: PinInfoShort) => ({
   status: info.status,
   timestamp: formatGoTime(info.timestamp),
   error: info.error,
+  error_code: info.errorCode,
   attempt_count: info.attemptCount,
   priority_pin: info.priorityPin
 })

@@ -5,7 +5,7 @@ import type { ReplicationReport, ReplicationState } from './report.ts'
 
 /** The result of a scan. */
 export interface Findings
-  extends Pick<ReplicationReport, 'scannedAt' | 'pins' | 'counts' | 'states' | 'blocked' | 'overdue'>
+  extends Pick<ReplicationReport, 'scannedAt' | 'pins' | 'counts' | 'states' | 'blocked' | 'overdue' | 'outOfSpace'>
 {
   /** The offline peers that pins depend on, with the number of pins allocated to each. */
   readonly offline: ReadonlyMap<string, number>

@@ -104,6 +104,11 @@ export class Reconciler {
     return this.#active
   }
 
+  /** True while this peer is active but removes no replicas, because another reconciler may still be at work. */
+  get isPaused (): boolean {
+    return this.#active === this.#host.self && this.#host.monotonic() - this.#pausedAt < this.timing.pause
+  }
+
   /** The result of the last scan. Undefined before the first one, and unless this peer is active. */
   get findings (): Findings | undefined {
     return this.#findings

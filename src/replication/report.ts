@@ -62,6 +62,10 @@ export interface ReplicationReport {
   readonly blocked: Readonly<Record<BlockedReason, number>>
   /** The number of pins that have been under-replicated for the grace period. */
   readonly overdue: number
+  /** The number of under-replicated pins for which a holder has no space, if there are any. */
+  readonly outOfSpace?: number | undefined
+  /** True if the reconciler is new, and removes no replicas yet. */
+  readonly removalsPaused?: boolean | undefined
   /** In ms. */
   readonly gracePeriod: number
   /** Whether repair is enabled on the peer that made the report. A follower never repairs. */

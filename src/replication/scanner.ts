@@ -63,6 +63,8 @@ export const needsReplicas = (pin: PinJson, now: number): boolean =>
 /** Returns true for the root of sharded content that has not expired. */
 export const isLiveRoot = (pin: PinJson, now: number): boolean => pin.type === 'meta-pin' && isUnexpired(pin, now)
 
+const hasFullHolder = ({ holders, missing }: Assessment): boolean => holders.some((peer) => missing[peer] === 'full')
+
 export class Scanner {
   readonly #host: ScanHost
   readonly #view: ClusterView
@@ -92,6 +94,7 @@ export class Scanner {
     const blocked = { 'no source': 0, 'no eligible peer': 0, 'too many failed replicas': 0 }
     const shortSince = new Map<string, number>()
     let overdue = 0
+    let outOfSpace: number | undefined
     const loads = new Map<string, number>()
     // Overwritten edits come first, then pins with 0, 1, 2 and more healthy replicas, and then rebalancing.
     const queues: string[][] = [[], [], [], [], [], []]
@@ -104,6 +107,7 @@ export class Scanner {
       for (const state of this.#statesOf(assessment, decision)) {
         counts[state]++
         if (state !== 'under_replicated') continue
+        if (hasFullHolder(assessment)) outOfSpace = (outOfSpace ?? 0) + 1
         const key = view.statuses.problemsOf(pin.cid) === undefined && pin.type !== 'meta-pin'
           ? `${pin.replication_factor_min} ${pin.allocations?.join() ?? ''}`
           : pin.cid
@@ -116,7 +120,7 @@ export class Scanner {
       const replicas = decide === undefined ? [] : view.replicasOf(pin)
       const decision = decide?.(pin, replicas)
       count(pin, view.assess(pin), decision)
-      for (const { peer, outOfSpace } of replicas) if (outOfSpace) view.downtime.failed(peer)
+      for (const replica of replicas) if (replica.outOfSpace) view.downtime.failed(replica.peer)
       if (decision?.rule === 'blocked') blocked[decision.reason]++
       if (decision === undefined || decision.rule === 'blocked') return
       const isBalancing = decision.rule !== 'trim'
@@ -188,7 +192,17 @@ export class Scanner {
       new Map(Array.from(peers, (peer) => [peer, loads.get(peer) ?? 0]))
     const [offline, draining] = [withLoads(view.offline()), withLoads(view.draining)]
     return {
-      findings: { scannedAt: this.#host.clock.now(), pins, counts, states, blocked, overdue, offline, draining },
+      findings: {
+        scannedAt: this.#host.clock.now(),
+        pins,
+        counts,
+        states,
+        blocked,
+        overdue,
+        outOfSpace,
+        offline,
+        draining
+      },
       backlog: [...new Set(queues.flat())].slice(0, maxBacklog)
     }
   }

@@ -5,6 +5,7 @@ import { type AbortOptions, asError, type Clock, systemClock } from '../componen
 import { decode, encodeAfter } from '../encoding/msgpack/msgpack.ts'
 import { ValueReader } from '../encoding/msgpack/value-reader.ts'
 import { DecodeError, RpcError } from '../errors.ts'
+import { codeOfText } from '../foreign-errors.ts'
 import type { ByteStream, Transport } from '../transport/transport.ts'
 import { type Arguments, ArgumentSender, readWithTimeout } from './argument-sender.ts'
 import { finish } from './finish.ts'
@@ -226,8 +227,9 @@ async function readHeader (reader: ValueReader): Promise<boolean> {
 }
 
 function failureIn (header: Uint8Array): RpcError | undefined {
-  const { error, errorType } = decode(response, header)
-  return error !== '' || errorType !== 0 ? new RpcError(error, kinds[errorType] ?? 'application') : undefined
+  const { error, errorType, errorCode } = decode(response, header)
+  if (error === '' && errorType === 0) return undefined
+  return new RpcError(error, kinds[errorType] ?? 'application', { errorCode: errorCode ?? codeOfText(error) })
 }
 
 /**
@@ -252,7 +254,11 @@ async function readReady<M extends RpcStreamName> (
 }
 
 function required<T> (handler: T | undefined, method: RpcMethodName): T {
-  if (handler === undefined) throw new RpcError(`rpc: can't find method ${method.split('.')[1] ?? ''}`, 'server')
+  if (handler === undefined) {
+    throw new RpcError(`rpc: can't find method ${method.split('.')[1] ?? ''}`, 'server', {
+      errorCode: 'unknown_method'
+    })
+  }
   return handler
 }
 

@@ -7,6 +7,7 @@ import { onAbort } from '../async/signals.ts'
 import { type Clock, type ComponentLogger, errorText, type Logger, systemClock } from '../component.ts'
 import { decode, encode, encodeAfter } from '../encoding/msgpack/msgpack.ts'
 import { ValueReader } from '../encoding/msgpack/value-reader.ts'
+import { errorCodeOf } from '../error-codes.ts'
 import { RpcError } from '../errors.ts'
 import type { SpanOptions, Tracer } from '../observations/tracer.ts'
 import { traced, tracedEach } from '../observations/tracer.ts'
@@ -108,7 +109,8 @@ class Call implements CallContext {
     const kind = error instanceof CallError ? error.kind : 'application'
     const header = encode(response, {
       service: this.service,
-      error: errorText(error) || 'unknown error',
+      error: errorText(error),
+      errorCode: errorCodeOf(error),
       errorType: errorTypes[kind]
     })
     const whole = new Uint8Array(header.length + nil.length)
@@ -121,6 +123,8 @@ class Call implements CallContext {
 /** An error raised by the RPC server itself rather than by a method handler. */
 class CallError extends RpcError {}
 const serverError = (text: string): CallError => new CallError(text, 'server')
+const unknownMethod = ({ method }: ServiceId): CallError =>
+  new CallError(`rpc: can't find method ${method}`, 'server', { errorCode: 'unknown_method' })
 
 class Server {
   readonly #handlers: RpcHandlers
@@ -236,7 +240,7 @@ class Server {
     const name = `${service.name}.${service.method}`
     if (name.length > maxNames) throw serverError('rpc: service and method names are too long')
     if (!services.has(service.name)) throw serverError(`rpc: can't find service ${service.name}`)
-    if (!Object.hasOwn(rpcPolicy, name)) throw serverError(`rpc: can't find method ${service.method}`)
+    if (!Object.hasOwn(rpcPolicy, name)) throw unknownMethod(service)
     const access: Access = this.#closed.has(name) ? 'closed' : rpcPolicy[name as keyof typeof rpcPolicy]
     if (access === 'closed' || !isRpcMethod(name) || (access === 'trusted' && !this.#trust.isTrusted(caller))) {
       throw new CallError(`client does not have permissions to call ${name}`, 'authorization')
@@ -315,7 +319,7 @@ const services = new Set(Object.keys(rpcPolicy).map((name) => name.slice(0, name
 
 /** Returns `handler`, or throws if it is undefined. The error is the same as for an unknown method. */
 function served<T> (handler: T | undefined, { service }: Call): T {
-  if (handler === undefined) throw serverError(`rpc: can't find method ${service.method}`)
+  if (handler === undefined) throw unknownMethod(service)
   return handler
 }
 

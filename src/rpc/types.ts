@@ -19,6 +19,7 @@ import {
   uint,
   uint64
 } from '../encoding/msgpack/msgpack.ts'
+import { type ErrorCode, parseErrorCode } from '../error-codes.ts'
 import type { IpfsId, RepoStat } from '../ipfs/ipfs.ts'
 import { withExternalEntry, withoutExternalEntry } from '../pin/external.ts'
 import type { PinInfo } from '../pin/pin-info.ts'
@@ -47,6 +48,9 @@ const pinMode: Schema<PinMode> = mapped(
 
 /** Encoded as a single status bit. Unknown bits decode as the `undefined` status. */
 export const trackerStatus: Schema<TrackerStatus> = mapped(int, statusFromBits, (status) => trackerStatusBits[status])
+
+/** Go and earlier releases skip the fields that hold a code. */
+const errorCode: Schema<ErrorCode | undefined> = mapped(str, parseErrorCode, (code) => code ?? '')
 
 export const pinFields: Fields<Omit<Pin, 'external'>> = {
   replicationFactorMin: ['rn', int],
@@ -82,6 +86,7 @@ export const pinInfo: Schema<PinInfo> = struct<PinInfo>('PinInfo', {
   status: ['st', trackerStatus],
   timestamp: ['ts', time],
   error: ['e', str],
+  errorCode: ['pe', errorCode],
   attemptCount: ['a', int],
   priorityPin: ['y', bool],
   blocks: ['pb', optional(int)]
@@ -147,9 +152,11 @@ export interface Response {
   readonly service: ServiceId
   readonly error: string
   readonly errorType: number
+  readonly errorCode?: ErrorCode | undefined
 }
 export const response: Schema<Response> = struct<Response>('Response', {
   service: ['Service', serviceId],
   error: ['Error', str],
-  errorType: ['ErrType', int]
+  errorType: ['ErrType', int],
+  errorCode: ['pe', errorCode]
 })

@@ -32,8 +32,8 @@ export interface Keeper {
    * Returns true if this peer stores the pin or intends to. `cid` is the CID string of a pin allocated to this peer.
    */
   has: (cid: string) => boolean
-  /** Returns the error message for a pin that is allocated to this peer, but that the keeper will not store. */
-  refusal?: (cid: CID) => string
+  /** Returns the error for a pin that is allocated to this peer, but that the keeper will not store. */
+  refusal?: (cid: CID) => Error | string
   /** Returns true for a pin that the keeper wants unpinned, although `has` is true for it. */
   declines?: (pin: Pin) => boolean
   /**

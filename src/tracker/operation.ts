@@ -1,5 +1,6 @@
 /** A tracker operation that is in flight or has failed. */
 import type { CID } from 'multiformats/cid'
+import type { ErrorCode } from '../error-codes.ts'
 import type { Pin } from '../pin/pin.ts'
 import type { TrackerStatus } from '../pin/status.ts'
 
@@ -19,6 +20,7 @@ export interface OperationState {
   readonly timestamp: number
   /** The error message, or an empty string. */
   readonly error: string
+  readonly errorCode?: ErrorCode | undefined
   /** The number of blocks that the running attempt has found, once there is one. */
   readonly blocks?: number | undefined
 }
@@ -42,6 +44,7 @@ export class Operation implements OperationState {
   readonly deferred: boolean
   /** If not empty, the operation is reported as failed although it is still running. */
   error = ''
+  errorCode: ErrorCode | undefined
   phase: 'queued' | 'running' = 'queued'
   /** The latest version of the pin, if known. It may be replaced while the operation runs. */
   pin: Pin | undefined

@@ -4,6 +4,7 @@
  */
 import { CID } from 'multiformats/cid'
 import { onAbort } from '../async/signals.ts'
+import type { ErrorCode } from '../error-codes.ts'
 import { cidKey, textBytes } from '../pin/keys.ts'
 import type { Pin } from '../pin/pin.ts'
 import type { TrackerStatus } from '../pin/status.ts'
@@ -223,19 +224,20 @@ export class Operations {
   }
 
   /** Reports an error for a running operation without ending it. An empty string clears the error. */
-  setError (operation: Operation, error: string): void {
+  setError (operation: Operation, error: string, errorCode?: ErrorCode): void {
     if (operation.error === error || !this.#isCurrent(operation)) return
     this.#add(statusOf(operation), -1)
     operation.error = error
+    operation.errorCode = errorCode
     this.#add(statusOf(operation), 1)
     if (operation.pin !== undefined) this.#options.onChange(operation.pin, operation)
   }
 
   /** Marks an operation as failed. It is kept until it is recovered or replaced. */
-  fail (operation: Operation, error: string, now: number): void {
+  fail (operation: Operation, error: string, now: number, errorCode?: ErrorCode): void {
     if (!this.finish(operation)) return
     const { type, cid, priority, attempts } = operation
-    const state: OperationState = { type, phase: 'failed', priority, attempts, timestamp: now, error }
+    const state: OperationState = { type, phase: 'failed', priority, attempts, timestamp: now, error, errorCode }
     this.#keep(cid, { ...state, error: error.replaceAll(operation.key, cidMark) })
     if (operation.pin !== undefined) this.#options.onChange(operation.pin, state)
   }

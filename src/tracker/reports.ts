@@ -2,6 +2,7 @@
 import type { PeerId } from '@libp2p/interface'
 import type { Clock, Logger } from '../component.ts'
 import { errorText } from '../component.ts'
+import type { ErrorCode } from '../error-codes.ts'
 import type { PingValue } from '../monitor/metric.ts'
 import type { PinInfo, PinInfoShort } from '../pin/pin-info.ts'
 import { summaryOfPinJson, timeOfPinJson } from '../pin/pin-json.ts'
@@ -17,6 +18,7 @@ import type { PinProgress } from './tracker.ts'
 export interface Settled {
   readonly status: TrackerStatus
   readonly error?: string
+  readonly errorCode?: ErrorCode | undefined
   readonly timestamp: number
 }
 export type StatusListener = (info: PinInfo, progress?: PinProgress) => void
@@ -101,9 +103,19 @@ export class Reports {
   }
 
   #short (
-    { status, error = '', timestamp, attempts, priority }: Settled & Pick<OperationState, 'attempts' | 'priority'>
+    { status, error = '', errorCode, timestamp, attempts, priority }:
+      & Settled
+      & Pick<OperationState, 'attempts' | 'priority'>
   ): PinInfoShort {
-    return { ...this.#components.identity(), status, timestamp, error, attemptCount: attempts, priorityPin: priority }
+    return {
+      ...this.#components.identity(),
+      status,
+      timestamp,
+      error,
+      errorCode,
+      attemptCount: attempts,
+      priorityPin: priority
+    }
   }
 
   #about ({ cid, name, allocations, origins, metadata, timestamp }: Pin, short: PinInfoShort): PinInfo {

@@ -7,6 +7,7 @@ import { forEachConcurrently } from '../async/concurrently.ts'
 import { TaskGroup } from '../async/task-group.ts'
 import type { AbortOptions, Clock, ComponentLogger, Logger } from '../component.ts'
 import { errorText, silentLogger, systemClock } from '../component.ts'
+import { errorCodeOf } from '../error-codes.ts'
 import type { IncompletePinSource } from '../ipfs/embedded/pin-check.ts'
 import type { IpfsConnector, IpfsPinStatus } from '../ipfs/ipfs.ts'
 import type { PingValue } from '../monitor/metric.ts'
@@ -271,6 +272,7 @@ class StatelessTracker implements PinTracker {
       return this.#reports.settled(pin, {
         status: 'cluster_error',
         error: errorText(error),
+        errorCode: errorCodeOf(error),
         timestamp: this.#clock.now()
       })
     }

@@ -21,6 +21,8 @@ const maxAttempts = 65_535
 /** Maximum number of interned error messages. */
 const maxTexts = 1000
 
+type Failure = Pick<OperationState, 'error' | 'errorCode'>
+
 /** A doubly linked list of slots. */
 interface Queue {
   first: number
@@ -49,8 +51,8 @@ export class WaitingOperations {
   /** A hash table whose entries are slot numbers plus one, so that 0 marks an empty position. */
   #table = new Int32Array(firstCapacity * 2)
   readonly #long = new Map<number, Uint8Array>()
-  readonly #errors = new Map<number, string>()
-  readonly #texts = new Map<string, string>()
+  readonly #errors = new Map<number, Failure>()
+  readonly #texts = new Map<string, Failure>()
   readonly #queues: readonly Queue[] = Array.from({ length: 3 * types.length }, () => ({
     first: none,
     last: none,
@@ -92,7 +94,7 @@ export class WaitingOperations {
    * is true.
    */
   set (id: Uint8Array, state: OperationState, first = false): void {
-    const { type, phase, priority, deferred, attempts, timestamp, error } = state
+    const { type, phase, priority, deferred, attempts, timestamp, error, errorCode } = state
     this.delete(id)
     if (this.#free === none && this.#end === this.#capacity) this.#resize(this.#capacity * 2)
     const slot = this.#free === none ? this.#end++ : this.#free
@@ -104,7 +106,7 @@ export class WaitingOperations {
       | (priority ? priorityFlag : 0) | (deferred === true ? deferredFlag : 0)
     this.#attempts[slot] = Math.min(attempts, maxAttempts)
     this.#times[slot] = timestamp
-    if (error !== '') this.#errors.set(slot, this.#intern(error))
+    if (error !== '') this.#errors.set(slot, this.#intern({ error, errorCode }))
     this.#table[this.#position(id)] = slot + 1
     this.#size++
     if (phase !== 'failed') this.#link(slot, first)
@@ -164,17 +166,18 @@ export class WaitingOperations {
       ...(flags & deferredFlag) === 0 ? {} : { deferred: true },
       attempts: this.#attempts[slot] ?? 0,
       timestamp: this.#times[slot] ?? 0,
-      error: this.#errors.get(slot) ?? ''
+      error: '',
+      ...this.#errors.get(slot)
     }
   }
 
-  /** Interns a string, so that equal messages are stored once. */
-  #intern (text: string): string {
-    const known = this.#texts.get(text)
-    if (known !== undefined) return known
+  /** Interns a failure, so that equal messages are stored once. */
+  #intern (failure: Failure): Failure {
+    const known = this.#texts.get(failure.error)
+    if (known !== undefined && known.errorCode === failure.errorCode) return known
     if (this.#texts.size >= maxTexts) this.#texts.clear()
-    this.#texts.set(text, text)
-    return text
+    this.#texts.set(failure.error, failure)
+    return failure
   }
 
   /** Returns the hash table position of this CID. If the CID is absent, returns the free position where it belongs. */

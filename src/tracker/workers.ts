@@ -5,7 +5,8 @@
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions, Clock, Logger } from '../component.ts'
-import { errorText, timeSince } from '../component.ts'
+import { asError, errorText, timeSince } from '../component.ts'
+import { errorCodeOf } from '../error-codes.ts'
 import { isStorageFull, PinTimeoutError } from '../ipfs/errors.ts'
 import type { IpfsConnector } from '../ipfs/ipfs.ts'
 import type { Pin } from '../pin/pin.ts'
@@ -201,11 +202,13 @@ export class Workers {
         this.#components.operations.putBack(operation, false)
         return
       }
-      const reason = error instanceof PinTimeoutError && operation.error !== '' ? operation.error : errorText(error)
+      const [reason, code] = error instanceof PinTimeoutError && operation.error !== ''
+        ? [operation.error, operation.errorCode]
+        : [errorText(error), errorCodeOf(error)]
       if (!(error instanceof RetainedError)) {
         this.#components.log.error(`${operation.type} of ${operation.key} failed:`, reason)
       }
-      this.#components.operations.fail(operation, reason, this.#components.clock.now())
+      this.#components.operations.fail(operation, reason, this.#components.clock.now(), code)
       if (isStorageFull(error) && this.#components.connector.onSpace === undefined) this.#handleFull(operation, stopped)
     }
   }
@@ -236,7 +239,7 @@ export class Workers {
       const { pin } = operation
       if (pin === undefined) throw new TypeError('the queued pin operation does not specify what to pin')
       const { keeper, operations } = this.#components
-      if (keeper.refusal !== undefined && !keeper.has(operation.key)) throw new Error(keeper.refusal(pin.cid))
+      if (keeper.refusal !== undefined && !keeper.has(operation.key)) throw asError(keeper.refusal(pin.cid))
       await this.#components.reclaimer.fit(operation.key, async () => {
         await this.#components.connector.pin(pin, {
           signal,
@@ -244,7 +247,7 @@ export class Workers {
             this.#stalls.progressed(operation)
           },
           onUnavailable: (remedy) => {
-            operations.setError(operation, unavailable(pin.cid, remedy))
+            operations.setError(operation, unavailable(pin.cid, remedy), 'no_provider')
           },
           onProgress: (blocks, bytes) => {
             operation.blocks = blocks

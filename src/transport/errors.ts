@@ -1,8 +1,10 @@
 /** Errors shared by all transports. The names match those in libp2p. */
+import type { ErrorCode } from '../error-codes.ts'
 
 /** No connection to the peer could be made. */
 export class DialError extends Error {
   override name = 'DialError'
+  readonly errorCode?: ErrorCode = 'peer_unreachable'
 }
 
 /** The remote peer does not serve the protocol. */

@@ -9,11 +9,12 @@ import { globalPinInfoToJson } from '../../src/api/json/status.ts'
 import type { Cluster } from '../../src/cluster/cluster.ts'
 import { ClusterEmitter } from '../../src/cluster/events.ts'
 import type { VerifyOptions, VerifyStep } from '../../src/cluster/ipfs/verify.ts'
+import { invalidPin } from '../../src/cluster/pins/pin-rules.ts'
 import type { Lacking, LocalOptions } from '../../src/cluster/types.ts'
 import type { AbortOptions } from '../../src/component.ts'
 import { encodeJson } from '../../src/encoding/go/json.ts'
 import type { Candidates } from '../../src/errors.ts'
-import { InsufficientAllocationsError, PinNotFoundError, PinRefusedError } from '../../src/errors.ts'
+import { InsufficientAllocationsError, PinNotFoundError } from '../../src/errors.ts'
 import type { ContentNode } from '../../src/ipfs/dag/content-reader.ts'
 import type { Alert, Metric } from '../../src/monitor/metric.ts'
 import { cidKey } from '../../src/pin/keys.ts'
@@ -117,9 +118,9 @@ export class MemoryCluster implements Cluster {
     const wanted = { ...defaultPinOptions, ...options }
     const min = wanted.replicationFactorMin === 0 ? -1 : wanted.replicationFactorMin
     const max = wanted.replicationFactorMax === 0 ? -1 : wanted.replicationFactorMax
-    if (min > 0 && max > 0 && min > max) throw new PinRefusedError('cluster.replication_factor_min is larger than max')
+    if (min > 0 && max > 0 && min > max) throw invalidPin('cluster.replication_factor_min is larger than max')
     if (wanted.expireAt !== undefined && wanted.expireAt < this.now()) {
-      throw new PinRefusedError('pin.ExpireAt set before current time')
+      throw invalidPin('pin.ExpireAt set before current time')
     }
     if (min > members.length) throw new InsufficientAllocationsError(min, max, members.length, this.candidates)
     if (wanted.pinUpdate !== undefined) await this.pinGet(wanted.pinUpdate)

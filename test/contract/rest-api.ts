@@ -67,7 +67,7 @@ function compare (each: Case, response: TestResponse): void {
     expect(response.text.trim().split('\n').map((line) => JSON.parse(line) as unknown), at).toMatchObject(each.lines)
   }
   if (each.message !== undefined) {
-    expect(JSON.parse(response.text), at).toEqual({
+    expect({ ...JSON.parse(response.text) as object, error_code: undefined }, at).toEqual({
       code: each.status,
       message: typeof each.message === 'string' ? each.message : expect.stringMatching(each.message) as string
     })

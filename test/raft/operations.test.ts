@@ -232,7 +232,7 @@ describe('without a leader', () => {
       const file = async function* () {
         yield { kind: 'file', path: 'a', content: pieces(Uint8Array.of(1)) } as const
       }
-      const cause = /^timed out waiting for leader.*Recover from a lost majority/
+      const cause = /^timed out waiting for leader.*`health raft` shows/
       await expect(collect(alone.peer.add(file(), { pin: defaultPinOptions }))).rejects.toThrow(cause)
       await expect(alone.peer.pin(testCid(2))).rejects.toThrow(cause)
     }

@@ -1,6 +1,7 @@
 /** The root component. Shows the connection screens until a session exists, then the dashboard shell. */
 import type { JSX } from 'preact'
 import { useCallback, useEffect, useState } from 'preact/hooks'
+import { errorText } from '../../src/component.ts'
 import type { WebPeer } from '../web-peer.ts'
 import { endPinList } from './pin-list/pin-list.ts'
 import { navigate, useRoute } from './route.ts'
@@ -62,7 +63,7 @@ export function App ({ link }: { readonly link: TakenLink }): JSX.Element {
   useEffect(() => {
     const abort = new AbortController()
     decideStart(link, abort.signal).then(go, (error: unknown) => {
-      go({ kind: 'connect', problem: String(error) })
+      go({ kind: 'connect', problem: errorText(error) })
     })
     return () => {
       abort.abort()

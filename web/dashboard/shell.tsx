@@ -4,7 +4,6 @@ import { useEffect, useRef, useState } from 'preact/hooks'
 import { isBlockedByBrowser } from '../transport/webrtc-direct.ts'
 import type { Route } from './route.ts'
 import { hrefOf, redirect, useRoute } from './route.ts'
-import { noPeerReachable } from './session/event-stream.ts'
 import { mayChange } from './session/permissions.ts'
 import type { LiveState, Session } from './session/session.ts'
 import type { IconName, Tone } from './ui/index.ts'
@@ -45,7 +44,7 @@ function useConnectionState ({ live, peer }: Session): ConnectionState {
   useEffect(() => {
     void isBlockedByBrowser(peer?.joined.addresses ?? []).then(setBlocked)
   }, [peer])
-  return state === 'offline' && live.failure === noPeerReachable && isBlocked ? 'blocked' : state
+  return state === 'offline' && live.isIsolated && isBlocked ? 'blocked' : state
 }
 
 const liveLabels: Readonly<Record<ConnectionState, readonly [Tone, string]>> = {
@@ -138,9 +137,9 @@ function Head (
   )
 }
 
-function offlineText ({ mode, live: { failure } }: Session): string {
+function offlineText ({ mode, live: { failure, isIsolated } }: Session): string {
   if (mode === 'remote') return 'The peer is not responding. The data shown may be out of date.'
-  return failure === noPeerReachable
+  return isIsolated
     ? 'No cluster peer is reachable. Your changes will sync when the connection is restored.'
     : `The peer in this browser has stopped${failure === undefined ? '' : `: ${failure}`}.`
 }
@@ -151,9 +150,7 @@ function Banner ({ session }: { readonly session: Session }): JSX.Element {
     <div class="banner" role="status">
       <Icon name="offline" />
       <p>{offlineText(session)}{session.mode === 'remote' && isBusy && ' Uploads will resume automatically.'}</p>
-      {session.live.failure !== noPeerReachable && (
-        <Button icon="recover" onClick={session.live.retry}>Retry now</Button>
-      )}
+      {!session.live.isIsolated && <Button icon="recover" onClick={session.live.retry}>Retry now</Button>}
     </div>
   )
 }

@@ -6,7 +6,8 @@ import * as dagCbor from '@ipld/dag-cbor'
 import type { Transport } from '../../src/api/client/transport.ts'
 import { type ApiRequest, ApiResponse } from '../../src/api/http/response.ts'
 import type { AbortOptions } from '../../src/component.ts'
-import { errorText } from '../../src/component.ts'
+import { asError, errorText } from '../../src/component.ts'
+import { type CodedError, errorCodeOf } from '../../src/error-codes.ts'
 import type { HeliaBackend } from '../../src/ipfs/embedded/backend.ts'
 import { joined } from '../../src/ipfs/helia/local-blockstore.ts'
 import { LeaderGoneError } from '../errors.ts'
@@ -17,7 +18,7 @@ export type OperationName = keyof HeliaBackend
 /** `/helia/` is not a route of the REST API. The origin is a placeholder, because requests never leave the browser. */
 const route = 'http://tab.invalid/helia/'
 
-type Reply = { readonly value: unknown } | { readonly error: { readonly name: string, readonly message: string } }
+type Reply = { readonly value: unknown } | { readonly error: Pick<CodedError, 'name' | 'message' | 'errorCode'> }
 
 /** Runs an operation on the store of this tab. Reads a listing to its end, so that a failed call can be repeated. */
 export async function callLocal (
@@ -65,7 +66,9 @@ export function serveCall (backend: HeliaBackend, { url, body, signal }: ApiRequ
       return { value: await callLocal(backend, name as OperationName, input, { signal }) ?? null }
     } catch (cause) {
       const error = cause instanceof LeadershipLostError ? new LeaderGoneError() : cause
-      return { error: { name: error instanceof Error ? error.name : 'Error', message: errorText(error) } }
+      const errorCode = errorCodeOf(error)
+      // dag-cbor cannot encode undefined.
+      return { error: { name: asError(error).name, message: errorText(error), ...errorCode && { errorCode } } }
     }
   }
   return run().then((reply) => new ApiResponse({ status: 200, body: dagCbor.encode(reply) }))

@@ -3,6 +3,7 @@ import type { ClientRequest, ClientResponse, Transport } from '../../src/api/cli
 import type { HeaderList } from '../../src/api/http/response.ts'
 import { toStream } from '../../src/api/http/response.ts'
 import { onAbort } from '../../src/async/signals.ts'
+import { CodedError, errorCodeOf } from '../../src/error-codes.ts'
 import { LeaderGoneError } from '../errors.ts'
 import type { TabChannel } from './channel.ts'
 import type { TabMessage } from './messages.ts'
@@ -188,7 +189,7 @@ class Call {
       this.#finish()
       this.#trailers.resolve(reply.trailers ?? [])
     } else {
-      this.fail(new Error(reply.message))
+      this.fail(new CodedError(reply.message, { errorCode: errorCodeOf(reply) }))
     }
   }
 

@@ -51,7 +51,7 @@ export type TabMessage =
   }
   | { readonly kind: 'data', readonly id: string, readonly bytes: Uint8Array }
   | { readonly kind: 'end', readonly id: string, readonly trailers?: HeaderList | undefined }
-  | { readonly kind: 'fail', readonly id: string, readonly message: string }
+  | { readonly kind: 'fail', readonly id: string, readonly message: string, readonly errorCode?: unknown }
 
 const isText = (value: unknown, max: number): value is string => typeof value === 'string' && value.length <= max
 const isCount = (value: unknown, max: number): value is number =>

@@ -2,6 +2,7 @@
 import type { Api } from '../../src/api/api.ts'
 import { localTransport } from '../../src/api/client/transport.ts'
 import { errorText } from '../../src/component.ts'
+import { errorCodeOf } from '../../src/error-codes.ts'
 import type { TabChannel } from './channel.ts'
 import type { TabMessage } from './messages.ts'
 import { maxChunk, window } from './messages.ts'
@@ -146,7 +147,14 @@ class Responder {
       }
       this.#channel.send({ kind: 'end', id, trailers: await response.trailers })
     } catch (error) {
-      if (!signal.aborted) this.#channel.send({ kind: 'fail', id, message: errorText(error).slice(0, 4096) })
+      if (!signal.aborted) {
+        this.#channel.send({
+          kind: 'fail',
+          id,
+          message: errorText(error).slice(0, 4096),
+          errorCode: errorCodeOf(error)
+        })
+      }
     }
   }
 

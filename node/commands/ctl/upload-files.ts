@@ -15,6 +15,7 @@ import {
 } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import type { UploadEntry } from '../../../src/api/multipart/writer.ts'
+import { errorText } from '../../../src/component.ts'
 import { bytesOfName, nameOfBytes } from '../../../src/encoding/file-names.ts'
 import { codeOf } from '../../system/files.ts'
 import { UsageError } from './command.ts'
@@ -37,7 +38,7 @@ export const onDisk = (path: string): string | Buffer => path.isWellFormed() ? p
 
 /** Converts a file system error to a UsageError that names the file. */
 function failed (call: string, path: string, cause: unknown): UsageError {
-  const code = codeOf(cause) ?? String(cause)
+  const code = codeOf(cause) ?? errorText(cause)
   return new UsageError(`error : ${call} ${path.toWellFormed()}: ${reasons[code] ?? code}`, { cause })
 }
 

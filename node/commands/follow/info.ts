@@ -1,6 +1,6 @@
 /** `ipfs-cluster-follow <name> info`. */
 import { errorText, silentLogger } from '../../../src/component.ts'
-import { sourceOf } from '../../../src/config/source.ts'
+import { sourceOf, SourceUnavailableError } from '../../../src/config/source.ts'
 import { splitCredentials } from '../../../src/encoding/basic-auth.ts'
 import { readDocument } from '../../folder/folder.ts'
 import { exists } from '../../folder/setup.ts'
@@ -18,7 +18,7 @@ async function loadIfReachable (context: FollowContext): Promise<Awaited<ReturnT
   try {
     return await loadFollower(context, {}, silentLogger.forComponent('config'))
   } catch (error) {
-    if (/could not fetch configuration|unsuccessful request/.test(errorText(error))) return undefined
+    if (error instanceof SourceUnavailableError) return undefined
     throw new FollowError(`reading the configurations in ${context.folder.path}: ${errorText(error)}`, { cause: error })
   }
 }

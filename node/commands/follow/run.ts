@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { AbortOptions } from '../../../src/component.ts'
 import { errorText } from '../../../src/component.ts'
 import type { Environment } from '../../../src/config/config.ts'
+import { ForeignRecordsError } from '../../../src/store/errors.ts'
 import type { Loaded } from '../../folder/folder.ts'
 import { ForeignStoreError } from '../../folder/foreign-store.ts'
 import { FolderLockedError } from '../../folder/lock.ts'
@@ -101,7 +102,7 @@ export async function run (context: FollowContext, flags: RunFlags): Promise<num
     const cause = error instanceof Error ? error.cause : undefined
     const goStore = cause instanceof ForeignStoreError
       ? cause.path
-      : errorText(cause).includes('another IPFS Cluster program')
+      : cause instanceof ForeignRecordsError
       ? folder.at('leveldb')
       : undefined
     if (goStore === undefined) throw error

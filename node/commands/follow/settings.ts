@@ -65,10 +65,7 @@ export function settingsOf (flags: SettingFlags): FollowSettings {
     return decodeSection(followSchema, given, '-', () => {})
   } catch (error) {
     if (!(error instanceof InvalidConfigError)) throw error
-    throw new InvalidConfigError(
-      flags.ipfs !== undefined && error.message.includes('ipfs') ? '--ipfs' : '--max-storage',
-      error.message.replace(/^.*?: /, '')
-    )
+    throw new InvalidConfigError(error.key === '-.ipfs' ? '--ipfs' : '--max-storage', error.reason)
   }
 }
 

@@ -2,7 +2,6 @@
  * Replaces configured ports that are in use with free ports, and saves the configuration. Used for `--randomports` and
  * for a second peer on the same machine.
  */
-import { errorText } from '../../../src/component.ts'
 import type { Config } from '../../../src/config/config.ts'
 import { decodeConfig } from '../../../src/config/decode.ts'
 import { sourceOf } from '../../../src/config/source.ts'
@@ -48,9 +47,9 @@ export async function startErrors (
   const remedy = command === undefined
     ? ''
     : `. To switch this peer to free ports, run: ${command} --randomports`
-  return (error) =>
-    new CommandError(
-      'starting cluster',
-      taken.length === 0 ? error : `${errorText(error)}. Already in use by another program: ${ports}${remedy}`
-    )
+  return (error) => {
+    const failure = new CommandError('starting cluster', error)
+    if (taken.length > 0) failure.message += `. Already in use by another program: ${ports}${remedy}`
+    return failure
+  }
 }

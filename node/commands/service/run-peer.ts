@@ -2,7 +2,6 @@
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { onAbort } from '../../../src/async/signals.ts'
 import type { AbortOptions } from '../../../src/component.ts'
-import { errorText } from '../../../src/component.ts'
 import type { Config } from '../../../src/config/config.ts'
 import { multiaddrText } from '../../../src/config/schema/value-types.ts'
 import { version } from '../../../src/version.ts'
@@ -196,12 +195,13 @@ async function serve (
     await startedService(ready, environment, log, {
       lacking: () => peer.cluster.lacking(),
       isRaft: peer.config.consensus.raft !== undefined,
+      isEmbedded: peer.config.ipfsConnector.kind === 'helia',
       ipfs: peer.config.ipfsConnector.kind === 'helia'
         ? folder.at(peer.config.ipfsConnector.helia.folder)
         : peer.config.ipfsConnector.ipfshttp.nodeMultiaddress.toString()
     })
   } catch (error) {
-    if (!signal.aborted) throw new CommandError('starting cluster', errorText(error))
+    if (!signal.aborted) throw new CommandError('starting cluster', error)
   }
   await stopped.promise
 }

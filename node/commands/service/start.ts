@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { join as joinPath } from 'node:path'
 import { errorText, systemClock } from '../../../src/component.ts'
 import type { Config } from '../../../src/config/config.ts'
+import { JoinFailedError } from '../../../src/consensus/raft/errors.ts'
 import { printable } from '../../../src/encoding/printable.ts'
 import { version } from '../../../src/version.ts'
 import { webUiFolder } from '../../apis/webui.ts'
@@ -170,7 +171,7 @@ async function joinAndStart (
     })
   } catch (error) {
     // If a Raft peer stopped because the cluster did not admit it, print troubleshooting hints.
-    if (errorText(error).includes('could not join')) context.err(unreachedText(options))
+    if (error instanceof Error && error.cause instanceof JoinFailedError) context.err(unreachedText(options))
     throw error
   } finally {
     stopped.abort()

@@ -22,6 +22,7 @@ import type { ComponentLogger, Logger } from '../../../src/component.ts'
 import { errorText, systemClock } from '../../../src/component.ts'
 import type { HeliaConfig } from '../../../src/config/sections/helia.ts'
 import { defaultPublicListen, defaultPublicPort } from '../../../src/config/sections/helia.ts'
+import { listenFailureIn } from '../../../src/foreign-errors.ts'
 import { isLoopback, isRelayed } from '../../../src/transport/addresses.ts'
 import { noRandomWalk } from '../../../src/transport/libp2p/full-services.ts'
 import { datastoreOf } from '../../../src/transport/libp2p/node.ts'
@@ -120,9 +121,9 @@ async function listen (
       }
       return node
     } catch (cause) {
-      const isTaken = errorText(cause).includes('EADDRINUSE')
+      const { isTaken, reason: failure } = listenFailureIn(errorText(cause))
       if (isTaken && isDefault && port !== 0 && settings.announceMultiaddress.length === 0) continue
-      const reason = isTaken ? 'a port is in use' : /listen E\w+.*/.exec(errorText(cause))?.[0] ?? errorText(cause)
+      const reason = isTaken ? 'a port is in use' : failure
       throw new Error(
         `the public IPFS node cannot listen on ${listenMultiaddress.join(', ')}: ${reason}. `
           + 'Change ipfs_connector.helia.listen_multiaddress',

@@ -7,6 +7,7 @@ import { Channel } from '../../async/bounded-queue.ts'
 import { anySignal, pauseFor } from '../../async/signals.ts'
 import type { Clock, Logger } from '../../component.ts'
 import { errorText, systemClock } from '../../component.ts'
+import { CodedError, type CodedErrorOptions, errorCodeOf } from '../../error-codes.ts'
 import type { Block } from '../../ipfs/ipfs.ts'
 import type { NodeWithMeta } from '../../rpc/methods.ts'
 import type { RpcClient } from '../../rpc/rpc.ts'
@@ -14,10 +15,10 @@ import type { Delivery } from '../adder.ts'
 import { linkedSize } from '../linked-size.ts'
 
 /** Thrown when sending blocks failed for every destination. `cause` is the first destination's error. */
-export class AllDestinationsFailedError extends Error {
+export class AllDestinationsFailedError extends CodedError {
   override name = 'AllDestinationsFailedError'
   /** @param reasons the failure reason of each destination */
-  constructor (reasons: readonly string[], options?: ErrorOptions) {
+  constructor (reasons: readonly string[], options?: CodedErrorOptions) {
     super(`failed to put block on all destinations: ${reasons.join('; ')}`, options)
   }
 }
@@ -205,6 +206,9 @@ export class BlockStreamer {
 
   #allFailed (): AllDestinationsFailedError {
     const reasons = this.delivery.failed.map(({ peer, reason }) => `${peer}: ${reason}`)
-    return new AllDestinationsFailedError(reasons, { cause: this.#destinations[0]?.failure })
+    const codes = this.#destinations.map(({ failure }) => errorCodeOf(failure))
+    const errorCode = (['out_of_space', 'ipfs_unreachable', 'peer_unreachable', 'timeout'] as const)
+      .find((code) => codes.includes(code))
+    return new AllDestinationsFailedError(reasons, { cause: this.#destinations[0]?.failure, errorCode })
   }
 }

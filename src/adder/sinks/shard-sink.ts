@@ -5,6 +5,7 @@
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import type { Logger } from '../../component.ts'
+import { CodedError } from '../../error-codes.ts'
 import { DecodeError } from '../../errors.ts'
 import type { Block } from '../../ipfs/ipfs.ts'
 import { cidKey } from '../../pin/keys.ts'
@@ -107,7 +108,9 @@ export class ShardSink implements BlockSink {
 
   async #open (): Promise<Shard> {
     if (this.#shards.length === maxLinks) {
-      throw new Error(`the upload exceeds the limit of ${maxLinks} shards. Increase shard-size`)
+      throw new CodedError(`the upload exceeds the limit of ${maxLinks} shards. Increase shard-size`, {
+        errorCode: 'invalid_request'
+      })
     }
     const left = (this.#options.size ?? 0) - this.#totalSize
     const size = Math.min(this.#pin.shardSize, left > 0 ? left : Infinity)

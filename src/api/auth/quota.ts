@@ -89,7 +89,9 @@ export class Quota {
       const texts = cids.map((each) => each?.toString())
       // Call `fitsQuota` only near the limit, because it scans all reservations and there may be many.
       if (pinned.size + reservations.size + texts.length > max && !fitsQuota(owned, max, texts)) {
-        throw new ApiError(403, `forbidden: quota exceeded: ${owner} is limited to ${max} pins`)
+        throw new ApiError(403, `forbidden: quota exceeded: ${owner} is limited to ${max} pins`, {
+          errorCode: 'quota_exceeded'
+        })
       }
       for (const text of texts) {
         const slot = Symbol('slot')

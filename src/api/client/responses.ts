@@ -1,8 +1,11 @@
 /** Parses API responses: JSON values, line streams and errors. */
+import { errorText } from '../../component.ts'
 import type { Json, JsonObject } from '../../encoding/go/json.ts'
 import { asInteger, asList, asObject, asText, parseJson } from '../../encoding/go/json.ts'
+import { parseErrorCode } from '../../error-codes.ts'
 import type { Candidates } from '../../errors.ts'
 import { DecodeError } from '../../errors.ts'
+import { codeOfText } from '../../foreign-errors.ts'
 import { ApiError } from '../errors.ts'
 import { hasStatusLine, streamErrorsIn } from '../http/stream.ts'
 import type { ClientResponse } from './transport.ts'
@@ -27,8 +30,13 @@ const candidatesOf = (value: Json | undefined): readonly Candidates[] | undefine
     }
   })
 
-const errorOf = ({ code, message, candidates }: JsonObject): ApiError =>
-  new ApiError(asInteger(code, 'code'), asText(message, 'message'), { candidates: candidatesOf(candidates) })
+function errorOf ({ code, message, error_code: errorCode, candidates }: JsonObject): ApiError {
+  const text = asText(message, 'message')
+  return new ApiError(asInteger(code, 'code'), text, {
+    candidates: candidatesOf(candidates),
+    errorCode: parseErrorCode(errorCode) ?? codeOfText(text)
+  })
+}
 
 /**
  * Converts an error response to an ApiError. If the body is not an API error (for example, a proxy's error page), its
@@ -56,7 +64,7 @@ export async function valueOf (response: ClientResponse, also?: number): Promise
   try {
     return parseJson(text)
   } catch (cause) {
-    throw new ApiError(response.status, cause instanceof Error ? cause.message : 'invalid JSON', { cause })
+    throw new ApiError(response.status, errorText(cause), { cause })
   }
 }
 
@@ -96,5 +104,5 @@ export async function* linesOf (response: ClientResponse): AsyncGenerator<Json> 
   }
   if (closing) throw new ApiError(0, 'the response was truncated')
   const failures = streamErrorsIn(await response.trailers ?? [])
-  if (failures.length > 0) throw new ApiError(500, failures.join('; '))
+  if (failures.length > 0) throw errorOf({ code: 500, message: failures.join('; ') })
 }

@@ -1,3 +1,4 @@
+import type { ErrorCode } from '../../error-codes.ts'
 import type { Candidates } from '../../errors.ts'
 import type { ApiResponse, HeaderList } from './response.ts'
 
@@ -6,5 +7,6 @@ export type Problem = (
   status: number,
   message: string,
   headers?: HeaderList,
-  candidates?: readonly Candidates[]
+  candidates?: readonly Candidates[],
+  errorCode?: ErrorCode
 ) => ApiResponse

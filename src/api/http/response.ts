@@ -1,10 +1,11 @@
 /** Request and response types for routes. Unlike the web Response, an ApiResponse can carry trailers. */
 import { errorText } from '../../component.ts'
-import type { Json } from '../../encoding/go/json.ts'
+import type { Json, JsonObject } from '../../encoding/go/json.ts'
 import { encodeJson } from '../../encoding/go/json.ts'
+import { type ErrorCode, errorCodeOf } from '../../error-codes.ts'
 import type { Candidates } from '../../errors.ts'
 import { candidatesIn } from '../../errors.ts'
-import { statusOf } from '../errors.ts'
+import { ApiError, statusOf } from '../errors.ts'
 
 export type HeaderList = ReadonlyArray<readonly [name: string, value: string]>
 export type Body = string | Uint8Array | AsyncIterable<Uint8Array>
@@ -106,11 +107,23 @@ export const json = (value: Json, status = 200): ApiResponse => jsonText(encodeJ
 export const noContent = (headers: HeaderList = []): ApiResponse =>
   new ApiResponse({ status: 204, headers: [...jsonType, ...headers] })
 export const empty = (status: number): ApiResponse => new ApiResponse({ status })
+
+/** The codes of refusals that have no more specific one. Go's API does not use these statuses. */
+const generalCodes: Readonly<Record<number, ErrorCode>> = { 403: 'forbidden', 409: 'conflict' }
+
+/** Returns the JSON form of an error. */
+export function errorToJson (error: unknown): JsonObject {
+  const code = statusOf(error)
+  const errorCode = errorCodeOf(error) ?? generalCodes[code]
+  return { code, message: errorText(error), error_code: errorCode, candidates: candidatesIn(error) }
+}
+
+export const failure = (error: unknown, headers: HeaderList = []): ApiResponse =>
+  jsonText(encodeJson(errorToJson(error)), statusOf(error), headers)
 export const failureWith = (
   code: number,
   message: string,
   headers: HeaderList = [],
-  candidates?: readonly Candidates[]
-): ApiResponse => jsonText(encodeJson({ code, message, candidates }), code, headers)
-export const failure = (error: unknown, headers: HeaderList = []): ApiResponse =>
-  failureWith(statusOf(error), errorText(error), headers, candidatesIn(error))
+  candidates?: readonly Candidates[],
+  errorCode?: ErrorCode
+): ApiResponse => failure(new ApiError(code, message, { candidates, errorCode }), headers)

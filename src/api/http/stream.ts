@@ -9,10 +9,8 @@
 import { errorText } from '../../component.ts'
 import type { Json } from '../../encoding/go/json.ts'
 import { encodeJson } from '../../encoding/go/json.ts'
-import { candidatesIn } from '../../errors.ts'
-import { statusOf } from '../errors.ts'
 import type { ApiRequest, HeaderList } from './response.ts'
-import { ApiResponse, failure, noContent } from './response.ts'
+import { ApiResponse, errorToJson, failure, noContent } from './response.ts'
 
 export const statusLineType = 'application/x-ndjson; status=line'
 /**
@@ -50,16 +48,7 @@ export interface StreamSettings {
 }
 
 const closingLine = (failed: unknown): Uint8Array =>
-  jsonLine(
-    failed === undefined
-      ? { stream_status: 'complete' }
-      : {
-        stream_status: 'failed',
-        code: statusOf(failed),
-        message: errorText(failed),
-        candidates: candidatesIn(failed)
-      }
-  )
+  jsonLine(failed === undefined ? { stream_status: 'complete' } : { stream_status: 'failed', ...errorToJson(failed) })
 
 /**
  * Creates a 200 response that streams `source`, whose chunks must be whole lines. If the source fails, the error is

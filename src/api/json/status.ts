@@ -2,6 +2,7 @@
 import { formatTime, timeOf } from '../../encoding/go/json-time.ts'
 import type { Json, JsonObject } from '../../encoding/go/json.ts'
 import { asBoolean, asInteger, asObject, asText } from '../../encoding/go/json.ts'
+import { parseErrorCode } from '../../error-codes.ts'
 import type { GlobalPinInfo, PinInfoShort, PinSummary } from '../../pin/pin-info.ts'
 import { shortToJson } from '../../pin/status-text.ts'
 import type { TrackerStatus } from '../../pin/status.ts'
@@ -53,6 +54,7 @@ export function shortFromJson (value: Json, at: string): PinInfoShort {
     status: statusOf(info['status']),
     timestamp: timeOf(info['timestamp'], `${at}.timestamp`) ?? 0,
     error: asText(info['error'], `${at}.error`),
+    errorCode: parseErrorCode(info['error_code']),
     attemptCount: asInteger(info['attempt_count'], `${at}.attempt_count`),
     priorityPin: asBoolean(info['priority_pin'], `${at}.priority_pin`)
   }

@@ -3,6 +3,7 @@ import type { PeerId } from '@libp2p/interface'
 import { Mutex } from '../../async/mutex.ts'
 import { type Clock, errorText, type Logger, timeSince } from '../../component.ts'
 import { decode, encode } from '../../encoding/msgpack/msgpack.ts'
+import { CodedError } from '../../error-codes.ts'
 import { maxDrainRecords, methodSchemas } from '../../rpc/method-schemas.ts'
 import type { DrainRecord } from '../../rpc/methods.ts'
 import type { Store } from '../../store/store.ts'
@@ -100,10 +101,11 @@ export class DrainRecords {
       )
       const records = this.#merged([{ peer, state, time }])
       if (records.get(peer.toString())?.state !== state) {
-        throw new Error(
+        throw new CodedError(
           known === undefined
             ? `${maxDrainRecords} peers are draining, which is the limit. Remove drained peers or cancel drains first`
-            : `the drain record of ${peer.toString()} has the latest possible time, so it cannot be replaced`
+            : `the drain record of ${peer.toString()} has the latest possible time, so it cannot be replaced`,
+          { errorCode: 'drain_refused' }
         )
       }
       await this.#save(records)

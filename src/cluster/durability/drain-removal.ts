@@ -2,12 +2,13 @@
 import type { PeerId } from '@libp2p/interface'
 import { raceSignal } from '../../async/signals.ts'
 import { type AbortOptions, errorText } from '../../component.ts'
+import type { ErrorCode } from '../../error-codes.ts'
 import type { RemoveOptions } from '../cluster.ts'
 import type { Members } from '../members/members.ts'
 import type { DrainEvidence } from './drain-evidence.ts'
 import type { DrainState } from './drain-records.ts'
 import type { BlockedPin } from './drain-status.ts'
-import { DrainSurvey, notHashed, type SurveyComponents } from './drain-survey.ts'
+import { DrainSurvey, type SurveyComponents } from './drain-survey.ts'
 import { hasChangesOf } from './known-changes.ts'
 
 export interface DrainRemovalComponents extends SurveyComponents {
@@ -23,6 +24,7 @@ export interface DrainRemovalComponents extends SurveyComponents {
 /** Thrown if a request is valid, but the state of the cluster does not allow it. The message gives the remedy. */
 export class DrainRefusedError extends Error {
   override name = 'DrainRefusedError'
+  readonly errorCode?: ErrorCode = 'drain_refused'
 }
 
 /** The number of pins that a refusal names. */
@@ -52,7 +54,7 @@ async function lastAfterChecks (
     const last: BlockedPin[] = []
     let isUnhashed = false
     for await (const pin of survey.lastReplicas(new Set(), evidence)) {
-      if (pin.reason === notHashed && round <= maxRounds) isUnhashed = true
+      if (pin.code === 'not_hashed' && round <= maxRounds) isUnhashed = true
       else if (last.push(pin) > maxNamed) break
     }
     evidence.statusOnly = survey.statusOnly

@@ -1,8 +1,23 @@
 /** The progress of a drain, as the REST API and its client present it. */
 
+/** Identifies the reason why a pin cannot leave a draining peer. */
+export type BlockedPinCode =
+  | 'awaiting_audit'
+  | 'history_gap'
+  | 'no_eligible_peer'
+  | 'no_other_holder'
+  | 'no_other_server'
+  | 'no_source'
+  | 'not_hashed'
+  | 'retained'
+  | 'status_refused'
+  | 'too_many_failures'
+
 export interface BlockedPin {
   readonly cid: string
   readonly reason: string
+  /** Undefined if the status comes from pinswarm 0.3.0. */
+  readonly code?: BlockedPinCode | undefined
 }
 
 /** The progress of the checks that other servers make before the peer's copies are given up. */
@@ -36,6 +51,8 @@ export interface DrainStatus {
   readonly unconfirmed: number | undefined
   /** True if the drain cannot complete, because changes of the pinset have been missing for the grace period. */
   readonly hasGap?: boolean | undefined
+  /** True if the pins stay allocated to the peer for now, because the reconciler is new and removes no replicas yet. */
+  readonly removalsPaused?: boolean | undefined
   /** Set while other servers hash their copies. The pins that they have not checked yet count as unconfirmed. */
   readonly verification?: Verification | undefined
   /** The number of pins that only Go peers or earlier releases confirm, which report a status but check no blocks. */

@@ -32,7 +32,9 @@ interface Copy extends BlockedPin {
   readonly isRetained?: boolean
 }
 
-export const notHashed = 'no other server has hashed its copy yet'
+type Obstacle = Omit<BlockedPin, 'cid'>
+
+const notHashed: Obstacle = { code: 'not_hashed', reason: 'no other server has hashed its copy yet' }
 /** The time in ms that one survey spends on requests for evidence, summed over the requests. */
 const checkBudget = 4000
 const anyCid = CID.parse('bafkqaaa')
@@ -105,14 +107,16 @@ export class DrainSurvey {
 
   /**
    * Yields the pins that the peer may hold, and that no other server confirms. The `ignored` servers do not count. With
-   * `evidence`, a pin for which only the evidence is missing is yielded with the reason `notHashed`.
+   * `evidence`, a pin for which only the evidence is missing is yielded with the code `not_hashed`.
    */
   async *lastReplicas (ignored: ReadonlySet<string> = new Set(), evidence?: Evidence): AsyncGenerator<BlockedPin> {
     const checked = mapInOrder(this.copies(ignored), async (copy) => ({
       cid: copy.cid,
-      reason: await this.#reasonToKeep(copy, evidence)
+      obstacle: await this.#reasonToKeep(copy, evidence)
     }))
-    for await (const { cid, reason } of checked) if (reason !== undefined) yield { cid, reason }
+    for await (const { cid, obstacle } of checked) {
+      if (obstacle !== undefined) yield { cid, code: obstacle.code, reason: obstacle.reason }
+    }
   }
 
   /** Adds those of the `moved` pins to `statusOnly` whose holders all lack the means to check their blocks. */
@@ -157,9 +161,20 @@ export class DrainSurvey {
     )
     for await (const pins of this.#pins()) {
       for (const { cid, allocations, replication_factor_max: max } of pins) {
-        if (max < 0) yield { cid, others: servers, reason: 'no other server confirms this pin with factor -1' }
-        else if (allocations?.includes(this.#id) === true) {
-          yield { cid, others: others(allocations), reason: 'no other holder confirms this pin' }
+        if (max < 0) {
+          yield {
+            cid,
+            others: servers,
+            code: 'no_other_server',
+            reason: 'no other server confirms this pin with factor -1'
+          }
+        } else if (allocations?.includes(this.#id) === true) {
+          yield {
+            cid,
+            others: others(allocations),
+            code: 'no_other_holder',
+            reason: 'no other holder confirms this pin'
+          }
         }
       }
     }
@@ -169,6 +184,7 @@ export class DrainSurvey {
       yield {
         cid: cid.toString(),
         others: pin.allocations.length === 0 ? servers : others(pin.allocations.map(String)),
+        code: 'retained',
         reason: 'the peer retains a copy, and no holder confirms this pin',
         isRetained: true
       }
@@ -194,7 +210,7 @@ export class DrainSurvey {
     return (await this.holders.confirm(CID.parse(cid), peers, 1, { ...this.#options, byStatus: true })).isEnough
   }
 
-  async #reasonToKeep (copy: Copy, evidence: Evidence | undefined): Promise<string | undefined> {
+  async #reasonToKeep (copy: Copy, evidence: Evidence | undefined): Promise<Obstacle | undefined> {
     const isHashed = evidence?.isHashed ?? (() => true)
     const { cid, others } = copy
     const current = others.filter((peer) => this.holders.verifies(peer))
@@ -205,14 +221,14 @@ export class DrainSurvey {
       return undefined
     }
     if (!await this.mayHold(copy)) return undefined
-    return !isUnhashed || evidence === undefined ? copy.reason : await this.#checkNow(copy, evidence)
+    return !isUnhashed || evidence === undefined ? copy : await this.#checkNow(copy, evidence)
   }
 
   /**
    * Asks for evidence until that has taken a few seconds in total. Pins that keep arriving thus need no further round
    * of checks, which would never end.
    */
-  async #checkNow ({ cid, others, reason }: Copy, { since, add }: Evidence): Promise<string | undefined> {
+  async #checkNow ({ cid, others, code, reason }: Copy, { since, add }: Evidence): Promise<Obstacle | undefined> {
     const { clock } = this.#components
     if (this.#checkTime >= checkBudget) return notHashed
     const started = monotonicTime(clock)
@@ -221,7 +237,7 @@ export class DrainSurvey {
     this.#checkTime += monotonicTime(clock) - started
     if (hashedBy !== undefined) add(hashedBy, cid)
     else if (isEnough) this.#countStatusOnly(cid)
-    return isEnough ? undefined : isChecking ? notHashed : reason
+    return isEnough ? undefined : isChecking ? notHashed : { code, reason }
   }
 
   /**

@@ -25,7 +25,7 @@ import {
   requireOtherReplicas
 } from './drain-removal.ts'
 import type { BlockedPin, DrainStatus } from './drain-status.ts'
-import { DrainSurvey, notHashed, type SurveyComponents } from './drain-survey.ts'
+import { DrainSurvey, type SurveyComponents } from './drain-survey.ts'
 import { hasChangesOf } from './known-changes.ts'
 
 /** The reconciler, which moves the pins of draining peers. It may run on another server. */
@@ -36,6 +36,8 @@ export interface DrainReconciler {
   blocked: (options: AbortOptions) => AsyncIterable<BlockedPin>
   /** Returns true if the history of the pinset has a gap, so that no holder is removed. */
   hasGap: () => boolean
+  /** Returns true if the active reconciler is new, and removes no holder yet. */
+  isPaused: () => Promise<boolean>
   requestScan: () => void
 }
 
@@ -145,13 +147,13 @@ export class Drains implements Startable {
       evidence?.allocated.add(pin.cid)
       if (await survey.lacksRetention(pin)) unprotected++
       const reason = hasGap ? 'the history of the pinset has a gap' : draining ? survey.awaitedAudit(pin) : undefined
-      if (reason !== undefined) block({ cid: pin.cid, reason })
+      if (reason !== undefined) block({ cid: pin.cid, code: hasGap ? 'history_gap' : 'awaiting_audit', reason })
     }
     let unhashed = 0
     if (allocated > 0 && blocked === 0) { for await (const pin of this.#blocked(peer, options)) block(pin) }
     if (allocated === 0 && evidence?.progress === undefined) {
       for await (const pin of survey.lastReplicas(this.draining(), draining ? evidence : undefined)) {
-        if (pin.reason === notHashed) unhashed++
+        if (pin.code === 'not_hashed') unhashed++
         else block(pin)
       }
       if (unhashed > 0) this.#collect(peer)
@@ -163,6 +165,7 @@ export class Drains implements Startable {
       verification: evidence?.progress,
       statusOnly: draining && allocated === 0 ? survey.statusOnly : evidence?.statusOnly ?? 0,
       hasGap,
+      ...draining && allocated > 0 && await reconciler.isPaused() && { removalsPaused: true },
       ...this.#records.all().some((record) => record.peer.equals(peer) && isRemoval(record)) && { removed: true },
       peer: peer.toString(),
       draining,
@@ -247,9 +250,9 @@ export class Drains implements Startable {
 
   async *#blocked (peer: PeerId, options: AbortOptions): AsyncGenerator<BlockedPin> {
     const { reconciler, consensus: { log: { pinset } } } = this.#components
-    for await (const { cid, reason } of reconciler.blocked(options)) {
-      const pin = await pinset.get(CID.parse(cid), options)
-      if (pin?.allocations.some((holder) => holder.equals(peer)) === true) yield { cid, reason }
+    for await (const blocked of reconciler.blocked(options)) {
+      const pin = await pinset.get(CID.parse(blocked.cid), options)
+      if (pin?.allocations.some((holder) => holder.equals(peer)) === true) yield blocked
     }
   }
 

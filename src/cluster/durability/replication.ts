@@ -42,6 +42,12 @@ export type ReplicationComponents = RepairComponents & Omit<DrainsComponents, 'r
 /** The number of ping intervals after the start in which a holder that appears offline may just not have pinged yet. */
 const startupPings = 3
 
+const blockedCodes = {
+  'no source': 'no_source',
+  'no eligible peer': 'no_eligible_peer',
+  'too many failed replicas': 'too_many_failures'
+} as const
+
 export class Replication implements Startable {
   /** The peer starts it earlier than this service, and stops it later. */
   readonly drains: Drains
@@ -75,6 +81,7 @@ export class Replication implements Startable {
         active: () => this.active,
         blocked: (options) => this.#blocked(options),
         hasGap: () => this.gaps.overdue > 0,
+        isPaused: async () => this.active !== undefined && (await this.#report(false)).removalsPaused === true,
         requestScan: () => this.requestScan()
       }
     })
@@ -203,8 +210,8 @@ export class Replication implements Startable {
     const { counts } = await this.#report(false)
     for (const state of (['blocked', 'unverified'] as const).filter((each) => counts[each] > 0)) {
       for await (const { cid, reason } of this.list(state, options)) {
-        if (state === 'blocked') yield { cid, reason: reason ?? 'unknown' }
-        else if (reason === undefined) yield { cid, reason: 'a holder refuses status requests' }
+        if (state === 'blocked') yield { cid, code: reason && blockedCodes[reason], reason: reason ?? 'unknown' }
+        else if (reason === undefined) yield { cid, code: 'status_refused', reason: 'a holder refuses status requests' }
       }
     }
   }
@@ -287,6 +294,7 @@ export class Replication implements Startable {
         storageFailed: failed.has(peer.id) || undefined
       })),
       transfers: ranked(Array.from(transfers, ([id, { length }]) => [id, length])),
+      removalsPaused: this.#repair?.reconciler?.isPaused === true || undefined,
       queued: source?.queued ?? 0,
       draining: ranked(draining)
     }

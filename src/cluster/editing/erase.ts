@@ -5,6 +5,7 @@ import { forEachConcurrently } from '../../async/concurrently.ts'
 import { within } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
+import { errorCodeOf } from '../../error-codes.ts'
 import type { EraseResult, RemainingCopy } from '../../pin/editing.ts'
 import { remainingReasons } from '../../pin/editing.ts'
 import { maxErased } from '../../rpc/method-schemas.ts'
@@ -74,8 +75,8 @@ async function eraseOn (
     abort.signal?.throwIfAborted()
     if (!isOnline) return { reason: 'offline' }
     if (isAuthorizationError(error)) return { reason: 'untrusted' }
-    const cause = errorText(error)
-    return cause.includes("can't find method") ? { reason: 'unsupported' } : { reason: 'error', cause }
+    if (errorCodeOf(error) === 'unknown_method') return { reason: 'unsupported' }
+    return { reason: 'error', cause: errorText(error) }
   }
 }
 

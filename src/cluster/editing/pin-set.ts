@@ -37,7 +37,7 @@ export async function* setPins (
 ): AsyncGenerator<EditResult> {
   const { signal } = options
   if (typeof edit.expireAt === 'number' && edit.expireAt <= components.clock.now()) {
-    throw new PinRefusedError('the expiry is in the past')
+    throw new PinRefusedError('the expiry is in the past', { errorCode: 'invalid_request' })
   }
   await catchUp(components, { signal })
   const request = new EditRequest(components, edit, options)
@@ -176,7 +176,7 @@ class EditRequest {
     } catch (cause) {
       throw new PinRefusedError(
         `a minimum of ${wanted.replicationFactorMin} and a maximum of ${wanted.replicationFactorMax} replicas are invalid. The minimum must not exceed the maximum, and -1 must be given for both`,
-        { cause }
+        { cause, errorCode: 'invalid_request' }
       )
     }
   }

@@ -10,7 +10,6 @@ import { forEachConcurrently } from '../../async/concurrently.ts'
 import { Wakeable } from '../../async/wakeable-sleep.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText, timeSince } from '../../component.ts'
-import { UnpinDisabledError } from '../../ipfs/errors.ts'
 import type { RemovedPin } from '../../pin/editing.ts'
 import { keyToCid } from '../../pin/keys.ts'
 import type { Pin } from '../../pin/pin.ts'
@@ -47,7 +46,6 @@ const longestDelay = 720_000
 const busyDelay = 1000
 const concurrency = 32
 const batchSize = 250
-const unpinDisabled = new UnpinDisabledError().message
 
 export class UnpinJournal {
   readonly #components: Components
@@ -164,8 +162,8 @@ export class UnpinJournal {
   async #stateOf ({ cid, removed }: Entry, abort: AbortOptions): Promise<State> {
     const { self, consensus, connector, tracker } = this.#components
     if (removed !== undefined) {
-      const { status, error } = await tracker.status(cid, abort)
-      if (status === 'unpinned' || error === unpinDisabled) return 'done'
+      const { status, errorCode } = await tracker.status(cid, abort)
+      if (status === 'unpinned' || errorCode === 'unpin_disabled') return 'done'
       if (status === 'unpin_error') return 'failed'
       if (status === 'unpin_queued' || status === 'unpinning') return 'queued'
     }

@@ -6,6 +6,7 @@ import { within } from '../../async/signals.ts'
 import { type AbortOptions, errorText } from '../../component.ts'
 import { formatGoTime } from '../../encoding/go/time.ts'
 import { peerIdFromText } from '../../encoding/peer-ids.ts'
+import { codeOfStatus } from '../../foreign-errors.ts'
 import type { PinInfo } from '../../pin/pin-info.ts'
 import { matchesFilter, trackerStatusBits as bits } from '../../pin/status.ts'
 import type { HolderStatus, StatusRequests, StatusResponse } from '../../replication/host.ts'
@@ -22,8 +23,6 @@ const maxStatuses = 100_000
  * is left to its periodic recovery, which queues the pins that are gone.
  */
 const maxCompared = 20_000
-/** Matches the errors of a full embedded store, of a full disk under kubo, and of an exhausted storage budget. */
-const spaceError = /store is full|no space left|not enough space|disk quota exceeded|storage budget/i
 
 /** A peer with a storage budget reports `remote` for a pin with factor -1 that it has skipped. */
 const isSkipped = ({ status, allocations }: PinInfo): boolean => status === 'remote' && allocations.length === 0
@@ -41,7 +40,7 @@ export const requestStatuses = (
 
 export function statusRequests ({ rpc, monitor, consensus, clock, log }: Components): StatusRequests {
   const statusOf = (info: PinInfo, peer: PeerId): HolderStatus => {
-    const { cid, allocations, created, status, error, timestamp, blocks } = info
+    const { cid, allocations, created, status, timestamp, blocks } = info
     // Without a count of blocks, the age of the attempt shows progress, because `pin_timeout` ends one that has none.
     const progress = monitor.latestPing(peer)?.verifies === true ? blocks : clock.now() - timestamp
     return {
@@ -50,7 +49,7 @@ export function statusRequests ({ rpc, monitor, consensus, clock, log }: Compone
       // The pinset stores whole seconds.
       timestamp: formatGoTime(Math.floor(created / 1000) * 1000),
       status,
-      outOfSpace: status === 'pin_error' ? spaceError.test(error) : isSkipped(info),
+      outOfSpace: status === 'pin_error' ? codeOfStatus(info) === 'out_of_space' : isSkipped(info),
       progress: status === 'pinning' ? progress : undefined
     }
   }

@@ -16,7 +16,7 @@ const storageTimeout = 5_000
 /** Sums the repository size and storage limit of all peers that respond. */
 export async function repoStat (components: Components, { signal }: AbortOptions = {}): Promise<RepoStat> {
   const peers = await components.consensus.peerset.peers()
-  const stats = await statsOf(components, peers, { signal, timeout: responseTimeout, level: 'error' })
+  const stats = await statsOf(components, peers, { signal, timeout: responseTimeout })
   return [...stats.values()].reduce(
     (sum, { repoSize, storageMax, reclaimable }) => ({
       repoSize: sum.repoSize + repoSize,
@@ -37,14 +37,14 @@ export async function peerStorage (
 ): Promise<ReadonlyMap<string, RepoStat>> {
   const { consensus, monitor } = components
   const servers = (await consensus.peerset.peers()).filter((peer) => monitor.latestPing(peer)?.light !== true)
-  return await statsOf(components, servers, { signal, timeout: storageTimeout, level: 'debug' })
+  return await statsOf(components, servers, { signal, timeout: storageTimeout })
 }
 
-/** Leaves out the peers that fail, and logs their errors at `level`. */
+/** Leaves out the peers that fail. That is not logged as an error, because alerts already report such peers. */
 async function statsOf (
   { self, connector, rpc, clock, log }: Components,
   peers: readonly PeerId[],
-  { signal, timeout, level }: AbortOptions & { readonly timeout: number, readonly level: 'error' | 'debug' }
+  { signal, timeout }: AbortOptions & { readonly timeout: number }
 ): Promise<ReadonlyMap<string, RepoStat>> {
   const query = async (peer: PeerId, options: AbortOptions): Promise<RepoStat> =>
     peer.equals(self) ? await connector.repoStat(options) : await rpc.call(peer, 'IPFSConnector.RepoStat', {}, options)
@@ -57,7 +57,7 @@ async function statsOf (
       )
     } catch (error) {
       signal?.throwIfAborted()
-      if (!isAuthorizationError(error)) log[level](`${peer.toString()} repo/stat errored:`, errorText(error))
+      if (!isAuthorizationError(error)) log.debug(`${peer.toString()} repo/stat errored:`, errorText(error))
     }
   }))
   return stats

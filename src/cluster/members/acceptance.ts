@@ -77,7 +77,8 @@ export class Acceptance {
       throw new PinRefusedError(
         `no trusted peer accepts changes from this peer. Make the change on a trusted peer. Or: ${
           remedy(self.toString())
-        }`
+        }`,
+        { errorCode: 'untrusted_peer' }
       )
     }
     if (verdict === 'accepted' || this.#hasUnconfirmed === true) return

@@ -119,6 +119,7 @@ export class PinAllocation {
       const candidates = candidatesFor(this.#components, request, unfit)
       const explained = new InsufficientAllocationsError(needed, wanted, available, candidates)
       if (candidates.some(({ reason }) => reason === noSpace)) {
+        explained.errorCode = 'out_of_space'
         explained.message +=
           ' Peers report not enough free space: remove pins, or run "pinswarm settings set storage-limit=SIZE" on them'
       }

@@ -6,14 +6,7 @@ import { fit, type FitOf } from '../../allocator/allocator.ts'
 import type { AbortOptions, Logger } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import type { ChangeOptions } from '../../consensus/consensus.ts'
-import {
-  candidatesIn,
-  candidatesText,
-  FollowerModeError,
-  InvalidValueError,
-  PinNotFoundError,
-  PinRefusedError
-} from '../../errors.ts'
+import { candidatesIn, candidatesText, FollowerModeError, InvalidValueError, PinNotFoundError } from '../../errors.ts'
 import type { ResolveOptions } from '../../ipfs/ipfs.ts'
 import { limitedLog } from '../../observations/rate-limited-log.ts'
 import { withoutExternalEntry } from '../../pin/external.ts'
@@ -23,7 +16,7 @@ import { unshared } from '../../pin/sharing.ts'
 import type { PeerContext } from '../components.ts'
 import { type AllocationComponents, PinAllocation } from './allocation.ts'
 import { NoDestinationsError, requireCopies } from './copies.ts'
-import { preparePin } from './pin-rules.ts'
+import { invalidPin, preparePin } from './pin-rules.ts'
 import { removeOldParts, removePart, removeSharded } from './shard-removal.ts'
 import { hasHigherFactor } from './shards.ts'
 import type { SpaceLedger } from './space-ledger.ts'
@@ -111,7 +104,7 @@ export class PinPipeline {
         await removePart(this.#components, pin, { ...abort, unlessChanged })
         return pin
       case 'bad-type':
-        throw new PinRefusedError('unrecognized pin type')
+        throw invalidPin('unrecognized pin type')
     }
     await log.delete(cid, { ...abort, unlessChanged })
     return pin
@@ -138,7 +131,7 @@ export class PinPipeline {
     this.#refuseFollower()
     const { consensus: { log }, clock } = this.#components
     const existing = await this.#existing(from, abort)
-    if (existing.type !== 'pin') throw new PinRefusedError('this pin type cannot be updated')
+    if (existing.type !== 'pin') throw invalidPin('this pin type cannot be updated')
     const now = clock.now()
     const pin: Pin = {
       ...existing,

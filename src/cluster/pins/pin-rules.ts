@@ -28,7 +28,7 @@ export function preparePin (
   const pin = isEverywhere(factored) ? { ...factored, allocations: [] } : factored
   checkFactors(pin)
   if (pin.expireAt !== undefined && pin.expireAt < now) {
-    throw new PinRefusedError('pin.ExpireAt set before current time')
+    throw invalidPin('pin.ExpireAt set before current time')
   }
   if (existing !== undefined) {
     checkReplacement(pin, existing)
@@ -36,6 +36,9 @@ export function preparePin (
   }
   return pin
 }
+
+/** Creates the error for a rule that Go also has. */
+export const invalidPin = (reason: string): Error => new PinRefusedError(reason, { errorCode: 'invalid_pin' })
 
 function checkFactors ({ replicationFactorMin: min, replicationFactorMax: max }: Pin): void {
   const reason = min === 0 || max === 0
@@ -49,17 +52,17 @@ function checkFactors ({ replicationFactorMin: min, replicationFactorMax: max }:
     : (min === -1) !== (max === -1)
     ? 'cluster.replication_factor_min and max must be -1 when one of them is'
     : undefined
-  if (reason !== undefined) throw new PinRefusedError(reason)
+  if (reason !== undefined) throw invalidPin(reason)
 }
 
 function checkReplacement (pin: Pin, existing: Pin): void {
   if (existing.type !== pin.type) {
-    throw new PinRefusedError(
+    throw invalidPin(
       `cannot repin CID with different tracking method, clear state with pin rm to proceed. New: ${pin.type}. Was: ${existing.type}`
     )
   }
   if (existing.mode === 'recursive' && pin.mode !== 'recursive') {
-    throw new PinRefusedError(
+    throw invalidPin(
       `cannot repin a CID which is already pinned in recursive mode (new pin is pinned as ${pin.mode}). Unpin it first.`
     )
   }
@@ -67,7 +70,7 @@ function checkReplacement (pin: Pin, existing: Pin): void {
 
 function checkType (pin: Pin): void {
   const refuse = (reason: string): never => {
-    throw new PinRefusedError(reason)
+    throw invalidPin(reason)
   }
   switch (pin.type) {
     case 'pin':

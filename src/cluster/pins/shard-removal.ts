@@ -6,6 +6,7 @@ import type { ChangeOptions } from '../../consensus/consensus.ts'
 import { PinRefusedError } from '../../errors.ts'
 import { type Pin, pinTypeFlag } from '../../pin/pin.ts'
 import type { PeerContext } from '../components.ts'
+import { invalidPin } from './pin-rules.ts'
 import { partsOf } from './shards.ts'
 
 type Components = Pick<PeerContext, 'connector' | 'consensus' | 'clock' | 'log'>
@@ -50,7 +51,8 @@ export async function removeSharded (
       `the root was removed, but its shards stay pinned: ${
         errorText(cause)
       }. Later, restore the root and remove it again, or remove the shards with "pin rm"`,
-      { cause }
+      // This is a failure, and part of the request took effect.
+      { cause, errorCode: undefined }
     )
   })
 }
@@ -86,7 +88,7 @@ export async function removePart (components: Components, part: Pin, options: Ch
   await components.consensus.log.settled()
   if ((await rootsByPart(components, { signal: options.signal })).has(part.cid.toString())) {
     const kind = part.type === 'shard-pin' ? 'shard' : 'Cluster DAG'
-    throw new PinRefusedError(`cannot unpin a ${kind} directly. Unpin content root CID instead`)
+    throw invalidPin(`cannot unpin a ${kind} directly. Unpin content root CID instead`)
   }
   await components.consensus.log.delete(part.cid, options)
 }

@@ -36,7 +36,7 @@ export async function partsOf (
   } catch (cause) {
     throw new PinRefusedError(
       `cannot read ${reference.toString()}, the block that lists the shards: ${errorText(cause)}`,
-      { cause }
+      { cause, errorCode: 'content_unavailable' }
     )
   }
 }

@@ -1,6 +1,8 @@
 /** Combines the per-peer statuses of a pin. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
+import { errorText } from '../../component.ts'
+import { errorCodeOf } from '../../error-codes.ts'
 import type { PingValue } from '../../monitor/metric.ts'
 import type { GlobalPinInfo, PinInfo, PinInfoShort, PinSummary } from '../../pin/pin-info.ts'
 import type { Pin } from '../../pin/pin.ts'
@@ -41,12 +43,13 @@ export interface Placeholder {
   /** The peer's latest ping; undefined when none was seen. */
   readonly ping: PingValue | undefined
   readonly status: TrackerStatus
-  readonly error?: string | undefined
+  /** What the request to the peer threw. */
+  readonly error?: unknown
   readonly now: number
 }
 
 /** Builds a placeholder status for a peer that was not queried or did not respond. */
-export function placeholderInfo (about: Pin | CID, { peer, ping, status, error = '', now }: Placeholder): PinInfo {
+export function placeholderInfo (about: Pin | CID, { peer, ping, status, error, now }: Placeholder): PinInfo {
   const summary = 'type' in about
     ? {
       cid: about.cid,
@@ -62,7 +65,8 @@ export function placeholderInfo (about: Pin | CID, { peer, ping, status, error =
     ...ping ?? { peerName: '', ipfsAddresses: [] },
     peer,
     status,
-    error,
+    error: error === undefined ? '' : errorText(error),
+    errorCode: errorCodeOf(error),
     timestamp: now,
     attemptCount: 0,
     priorityPin: false

@@ -105,7 +105,7 @@ export class StatusQueries {
     const { monitor, clock } = this.#components
     const now = clock.now()
     const builder = new GlobalInfoBuilder()
-    const fillIn = (peer: PeerId, status: 'unpinned' | 'remote' | 'cluster_error', error?: string): void => {
+    const fillIn = (peer: PeerId, status: 'unpinned' | 'remote' | 'cluster_error', error?: unknown): void => {
       builder.add(placeholderInfo(pin ?? cid, { peer, ping: monitor.latestPing(peer), status, error, now }))
     }
     const wasQueried = ([peer]: readonly [PeerId, PeerResponse]): boolean =>
@@ -121,7 +121,7 @@ export class StatusQueries {
       } else if ('error' in response && !isAuthorizationError(response.error)) failed.push([peer, response.error])
     }
     for (const [peer, error] of reportedFailures(monitor, failed, () => infos)) {
-      fillIn(peer, 'cluster_error', errorText(error))
+      fillIn(peer, 'cluster_error', error)
     }
     return builder.build(cid, now)
   }

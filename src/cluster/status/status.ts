@@ -245,7 +245,7 @@ const placeholderFor = ({ monitor, clock }: Named, cid: CID, peer: PeerId, error
     peer,
     ping: monitor.latestPing(peer),
     status: 'cluster_error',
-    error: errorText(error),
+    error,
     now: clock.now()
   })
 

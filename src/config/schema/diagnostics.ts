@@ -74,7 +74,7 @@ export class Findings {
 
   /** Records an error thrown by another startup step. `at` is used as the key if the error has none. */
   add (error: unknown, at: string): void {
-    if (error instanceof InvalidConfigError) this.error(error.key, error.message.slice(error.key.length + 2))
+    if (error instanceof InvalidConfigError) this.error(error.key, error.reason)
     else this.error(at, errorText(error))
   }
 

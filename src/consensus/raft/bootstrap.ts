@@ -10,7 +10,7 @@ import { plural } from '../../encoding/counts.ts'
 import type { AddressBook } from '../../transport/transport.ts'
 import { RaftLog } from './core/log.ts'
 import { foundingState, joiningState, majorityOf, sameVoters } from './core/messages.ts'
-import { FoundersMissingError, MembershipError, moveAdvice, rejoinAdvice } from './errors.ts'
+import { FoundersMissingError, JoinFailedError, MembershipError, moveAdvice, rejoinAdvice } from './errors.ts'
 import type { LoadedLog } from './log-store.ts'
 import { type PeerReport, pollVoters, queryPeer, survey, type SurveyComponents } from './survey.ts'
 import type { Voter, VoterComponents } from './voter.ts'
@@ -112,7 +112,7 @@ export class RaftBootstrap {
         failures.push(errorText(error))
       }
     }
-    throw new MembershipError(`could not join: ${failures.join('; ')}`)
+    throw new JoinFailedError(failures.join('; '))
   }
 
   async #connectTo (addresses: readonly Multiaddr[], abort: AbortOptions): Promise<void> {
@@ -141,7 +141,7 @@ export class RaftBootstrap {
       ? others.find(({ voters }) => voters.length > 0)
       : expecting.find(({ term }) => term > 1)
     if (member !== undefined) return await this.#join(member, abort)
-    if (membership === 'invited') throw new MembershipError('could not join: no cluster member responded')
+    if (membership === 'invited') throw new JoinFailedError('no cluster member responded')
     if (membership === 'voter') {
       throw new MembershipError(
         `this peer was a member of a Raft cluster, but its log is missing. To rejoin, ${rejoinAdvice}. If no other member is left, see "Restore raft.old.N" in docs/raft.md. To create an empty cluster, run \`state cleanup\` first`

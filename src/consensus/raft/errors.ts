@@ -1,11 +1,14 @@
 /** Raft errors. If the Go implementation has an equivalent error, the message starts with the same text. */
+import { errorText } from '../../component.ts'
 import { plural } from '../../encoding/counts.ts'
+import { CodedError, type ErrorCode, errorCodeOf } from '../../error-codes.ts'
 
 export class NoLeaderError extends Error {
   override name = 'NoLeaderError'
+  readonly errorCode?: ErrorCode = 'no_leader'
   constructor (reason = 'context deadline exceeded') {
     super(
-      `timed out waiting for leader: ${reason}. Nothing was changed. A majority of the members must be running and connected: \`health raft\` shows the unreachable ones. If they are lost permanently, ${recoveryGuide}`
+      `timed out waiting for leader: ${reason}. Nothing was changed. A majority of the members must be running and connected: \`health raft\` shows the unreachable ones, and what to do`
     )
   }
 }
@@ -16,15 +19,19 @@ export class NoLeaderError extends Error {
  */
 export class OutcomeUnknownError extends Error {
   override name = 'OutcomeUnknownError'
-  constructor (reason: string) {
+  readonly errorCode?: ErrorCode = 'outcome_unknown'
+  /** The failure, without the advice. */
+  readonly reason: string
+  constructor (cause: unknown) {
+    const reason = errorText(cause)
     super(
-      reason.includes(unknown)
+      errorCodeOf(cause) === 'outcome_unknown'
         ? reason
-        : `${reason}: ${unknown}. The change may still be committed, so check whether it took effect before retrying`
+        : `${reason}: the outcome is unknown. The change may still be committed, so check whether it took effect before retrying`
     )
+    this.reason = reason
   }
 }
-const unknown = 'the outcome is unknown'
 
 /** Thrown if a change failed without reaching any member's log, so that it is safe to retry. */
 export class NotAcceptedError extends Error {
@@ -32,8 +39,15 @@ export class NotAcceptedError extends Error {
 }
 
 /** The peer cannot become or remain a voter without operator action. */
-export class MembershipError extends Error {
+export class MembershipError extends CodedError {
   override name = 'MembershipError'
+}
+
+/** No member of the cluster admitted this peer. */
+export class JoinFailedError extends MembershipError {
+  constructor (reason: string) {
+    super(`could not join: ${reason}`)
+  }
 }
 
 export class FoundersMissingError extends Error {

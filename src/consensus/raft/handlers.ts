@@ -1,6 +1,6 @@
 /** Handles incoming Raft requests from other members. */
 import { errorText } from '../../component.ts'
-import { MembershipError, NotAcceptedError } from './errors.ts'
+import { MembershipError, NotAcceptedError, OutcomeUnknownError } from './errors.ts'
 import type { RaftNode } from './node.ts'
 import type { Voter } from './voter.ts'
 import type { RaftHandlers } from './wire/server.ts'
@@ -34,7 +34,8 @@ export function raftHandlers (voter: Voter, onContact: () => void): RaftHandlers
         return await (changes.length === 0 ? proposer?.read() : proposer?.commit(changes))
       } catch (error) {
         if (error instanceof NotAcceptedError) return undefined
-        throw error
+        // Raft's frames have no error code. The sender treats every failure as an unknown outcome, and adds the advice.
+        throw error instanceof OutcomeUnknownError ? new Error(error.reason) : error
       }
     }
   }

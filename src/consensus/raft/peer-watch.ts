@@ -61,12 +61,16 @@ export async function watchPeers (components: BootstrapComponents, abort: AbortO
       )
     }
     if (!isListed) continue
+    const hasMajority = voter.voters.length - missing.length >= majorityOf(voter.voters)
+    const remedy = hasMajority
+      ? 'A majority responds, so wait for the election'
+      : `If they or their data are lost permanently, ${recoveryGuide}. ${advice}`
     limitedLog.error(
       `there is no leader. An election needs ${
         majorityOf(voter.voters)
       } of the ${voter.voters.length} voters, and these are unavailable: ${
         missing.join(', ') || 'none'
-      }. Check that they are running, reachable and use the same secret. If they or their data are lost permanently, ${recoveryGuide}. ${advice}`
+      }. Check that they are running, reachable and use the same secret. ${remedy}`
     )
   }
 }

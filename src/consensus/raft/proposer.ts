@@ -3,7 +3,6 @@
  */
 import { equals } from 'multiformats/bytes'
 import { Mutex } from '../../async/mutex.ts'
-import { errorText } from '../../component.ts'
 import { encodePin } from '../../pin/pin-proto.ts'
 import { pinOf } from '../../pinset/pin-view.ts'
 import type { Leader } from './core/leader.ts'
@@ -65,7 +64,7 @@ export class Proposer {
       if (voters.includes(peer) === isVoter) return await this.read()
       if (!isVoter && voters.length === 1) throw new MembershipError('cannot remove ourselves from a 1-peer cluster')
       if (isVoter && voters.length >= maxVoters) {
-        throw new MembershipError(`a Raft cluster has at most ${maxVoters} peers`)
+        throw new MembershipError(`a Raft cluster has at most ${maxVoters} peers`, { errorCode: 'conflict' })
       }
       return await this.#committed(leader, isVoter ? leader.addVoter(peer) : leader.removeVoter(peer))
     })
@@ -94,7 +93,7 @@ export class Proposer {
         return false
       })
     } catch (error) {
-      throw new OutcomeUnknownError(errorText(error))
+      throw new OutcomeUnknownError(error)
     }
     return position
   }

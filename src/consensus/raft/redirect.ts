@@ -213,5 +213,5 @@ export class Redirect {
 }
 
 function asUnknown (error: unknown): never {
-  throw error instanceof NotAcceptedError ? error : new OutcomeUnknownError(errorText(error))
+  throw error instanceof NotAcceptedError ? error : new OutcomeUnknownError(error)
 }

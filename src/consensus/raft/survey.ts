@@ -101,6 +101,7 @@ export async function checkNewcomer (components: SurveyComponents, peer: PeerId,
   const { voters } = await queryPeer(components, peer, abort)
   if (voters.length === 0 || voters.includes(components.transport.peerId.toString())) return
   throw new MembershipError(
-    `${peer.toString()} belongs to another Raft cluster. Stop it, count its pins with \`state raft info\`, and save them with \`state export -f pins.json\`. Then run \`state cleanup\` there, and ${rejoinAdvice}`
+    `${peer.toString()} belongs to another Raft cluster. Stop it, count its pins with \`state raft info\`, and save them with \`state export -f pins.json\`. Then run \`state cleanup\` there, and ${rejoinAdvice}`,
+    { errorCode: 'conflict' }
   )
 }

@@ -6,7 +6,7 @@ import { DecodeError } from '../../errors.ts'
 import { entryOperation } from '../../records/effects.ts'
 import { decodeRecord, encodeRecord } from '../../records/record.ts'
 import type { View } from '../../records/view.ts'
-import { StoreError } from '../../store/errors.ts'
+import { ForeignRecordsError, StoreError } from '../../store/errors.ts'
 import type { Store, StoreOperation } from '../../store/store.ts'
 import { prefixRange } from '../../store/store.ts'
 import type { Rules } from '../rules.ts'
@@ -85,7 +85,7 @@ const formatOperation = (layout: Layout, format: Format): StoreOperation => ({
 
 async function checkOwner (store: Store, layout: Layout): Promise<void> {
   if (await store.has(layout.foreign)) {
-    throw new StoreError(
+    throw new ForeignRecordsError(
       'unavailable',
       `the store holds the CRDT state of another IPFS Cluster program under ${layout.all}. To keep the pinset, run \`state export\` with that program, then \`state import\` with this one. To start empty, run \`daemon --resync\`. Either way, the old store is moved to a backup`
     )

@@ -81,7 +81,7 @@ export function* entriesIn (text: string): Generator<Entry> {
     if (value === undefined) {
       const { place, isEnd } = locateJsonError(json, { line, column: start - lineStart + 1 })
       const error = `not valid JSON: ${isEnd ? 'unexpected end of input at' : 'syntax error at'} ${place}`
-      yield { line, group: '', values: [], error }
+      yield { line, group: '', values: [], error, isSyntaxError: true }
       // After invalid JSON, skip ahead to the next JSON value, so that the rest of the invalid text is not parsed as a
       // table. Any CIDs in the skipped text are later reported to the user as unexplained.
       at = matchEnd(jsonOnLaterLine, text, at) ?? text.length

@@ -31,6 +31,8 @@ export interface Entry {
    * entries in the same group have CIDs.
    */
   readonly group: string
+  /** True if the entry is invalid JSON. */
+  readonly isSyntaxError?: boolean | undefined
   /**
    * Whether the entry is commented out. `maybe` means that the line begins with `#` but otherwise looks like an entry.
    */

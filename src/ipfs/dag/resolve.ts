@@ -5,6 +5,7 @@ import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../component.ts'
 import { plainCid } from '../../encoding/content-name.ts'
 import { bytesOfName } from '../../encoding/file-names.ts'
+import type { ErrorCode } from '../../error-codes.ts'
 import { InvalidValueError } from '../../errors.ts'
 import { followIpldLink } from './ipld-path.ts'
 import type { UnixFsNode } from './unixfs-node.ts'
@@ -16,6 +17,7 @@ export type BlockGet = (cid: CID, options: AbortOptions) => Promise<Uint8Array>
 export class PathNotFoundError extends Error {
   /** Use the same error name that ipfs-unixfs-exporter uses for a missing path. */
   override name = 'NotFoundError'
+  readonly errorCode?: ErrorCode = 'path_not_found'
   constructor (path: string, options?: ErrorOptions) {
     super(`${path} was not found`, options)
   }
@@ -24,7 +26,11 @@ export class PathNotFoundError extends Error {
 /** Splits a path into its root CID and segments. The path starts with `/ipfs/`, `/ipld/` or a bare CID. */
 export function parsePath (path: string): { readonly root: CID, readonly segments: readonly string[] } {
   const [first = '', ...rest] = path.split('/').filter((segment) => segment !== '')
-  if (first === 'ipns') throw new InvalidValueError('path', `${path}: a name can only be pinned, through a server peer`)
+  if (first === 'ipns') {
+    throw new InvalidValueError('path', `${path}: a name can only be pinned, through a server peer`, {
+      errorCode: 'invalid_request'
+    })
+  }
   const [root = '', ...segments] = first === 'ipfs' || first === 'ipld' ? rest : [first, ...rest]
   try {
     return { root: plainCid(root), segments }

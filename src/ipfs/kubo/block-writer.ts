@@ -2,6 +2,7 @@
 import { equals } from 'multiformats/bytes'
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions, Logger } from '../../component.ts'
+import { kuboSays } from '../../foreign-errors.ts'
 import type { Measures } from '../../observations/measures.ts'
 import { inlineBlock } from '../block.ts'
 import { carBytes } from '../dag/car-writer.ts'
@@ -63,7 +64,7 @@ export class KuboBlockWriter {
       if (!(error instanceof IpfsError)) throw error
       // Stop using CAR imports if the error is permanent. For example, the credentials may not allow `dag/import`, a
       // proxy may not support it, or a kubo from 2022 may reject a CAR without roots.
-      this.#canImport = error.code === 500 && !error.reason.includes('root')
+      this.#canImport = error.code === 500 && !kuboSays('needsRoot', error.reason)
       log.debug('CAR import failed, falling back to block/put: %s', error.reason)
       return false
     }

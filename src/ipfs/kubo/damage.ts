@@ -6,6 +6,7 @@ import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import type { Logger } from '../../component.ts'
 import { errorText } from '../../component.ts'
+import { kuboSays } from '../../foreign-errors.ts'
 import { cidKey, keyToCid } from '../../pin/keys.ts'
 import type { Pin } from '../../pin/pin.ts'
 import type { Store, StoreOperation } from '../../store/store.ts'
@@ -24,12 +25,6 @@ export class CorruptBlockError extends Error {
     super(`block ${cid} is corrupt in kubo's repository: run ipfs-cluster-ctl ipfs verify --full --repair`, options)
   }
 }
-
-/** Returns true if a kubo error message means that a block failed its hash check. */
-export const isHashMismatch = (reason: string): boolean => reason.includes('different hash than requested')
-
-/** Returns true if a kubo error message means that a block is missing. */
-export const isNotFound = (reason: string): boolean => /not find|not found/.test(reason)
 
 export interface DamagedPinsComponents {
   readonly read: IpfsConnector['blockGetLocal']
@@ -166,7 +161,7 @@ export async function deleteCorruptBlocks (http: KuboHttp, call: KuboCall, log: 
   // Run a read-only scan first to detect read errors. This is needed because a scan with the `heal` option deletes a
   // block on any read error, even a temporary one.
   for await (const problem of scan(http, '', call)) {
-    if (isHashMismatch(problem) || isNotFound(problem)) continue
+    if (kuboSays('hashMismatch', problem) || kuboSays('notFound', problem)) continue
     throw new Error(
       `kubo cannot read its repository, and a repair would delete the unreadable blocks: ${problem}. Fix the disk or the file permissions, then repair again`
     )
@@ -174,7 +169,7 @@ export async function deleteCorruptBlocks (http: KuboHttp, call: KuboCall, log: 
   const deleteWith = async (query: string): Promise<void> => {
     for await (const problem of scan(http, query, call)) {
       // Older kubo versions ignore the `heal` and `drop` options, and report the block without removing it.
-      if (!/, (removed|failed to remove)/.test(problem)) {
+      if (!kuboSays('triedRemoval', problem)) {
         throw new Error(
           'this kubo cannot replace corrupt blocks (it lacks "ipfs repo verify --heal"): upgrade to kubo 0.39 or later, then repair again'
         )
@@ -187,7 +182,7 @@ export async function deleteCorruptBlocks (http: KuboHttp, call: KuboCall, log: 
     // because this peer is about to upload the blocks anyway.
     await deleteWith('?heal=true&heal-timeout=1s')
   } catch (error) {
-    if (!(error instanceof IpfsError && error.reason.includes('online mode'))) throw error
+    if (!(error instanceof IpfsError && kuboSays('needsNetwork', error.reason))) throw error
     await deleteWith('?drop=true')
   }
 }
@@ -196,10 +191,10 @@ export async function deleteCorruptBlocks (http: KuboHttp, call: KuboCall, log: 
 async function* scan (http: KuboHttp, query: string, call: KuboCall): AsyncGenerator<string> {
   try {
     for await (const lines of http.valueChunks(`repo/verify${query}`, call)) {
-      yield* lines.map(decodeVerifyLine).filter((message) => message.includes(' was corrupt'))
+      yield* lines.map(decodeVerifyLine).filter((message) => kuboSays('blockCorrupt', message))
     }
   } catch (error) {
     // Ignore the final summary, which kubo sends as an error if any block was corrupt.
-    if (!(error instanceof IpfsError && error.reason.startsWith('verify complete'))) throw error
+    if (!(error instanceof IpfsError && kuboSays('verifySummary', error.reason))) throw error
   }
 }

@@ -5,6 +5,7 @@
  * file system (S3).
  */
 import type { AbortOptions } from '../../component.ts'
+import { kuboFolderIn } from '../../foreign-errors.ts'
 import { IpfsError } from './http.ts'
 import { decodeBlocksFolder, decodeSystem } from './responses.ts'
 
@@ -45,9 +46,7 @@ const absentFile = 'pinswarm-no-such-file'
  */
 async function repositoryFolder (getJson: GetJson): Promise<string | undefined> {
   const error = await getJson(`config/show?config-file=${absentFile}`).catch((error: unknown) => error)
-  if (!(error instanceof IpfsError) || !error.reason.startsWith('open ')) return undefined
-  const end = error.reason.indexOf(absentFile)
-  return end < 0 ? undefined : error.reason.slice('open '.length, end)
+  return error instanceof IpfsError ? kuboFolderIn(error.reason, absentFile) : undefined
 }
 
 /** Returns the free bytes on the disk that holds kubo's blocks, or undefined if that disk is unknown. */

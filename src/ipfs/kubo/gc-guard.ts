@@ -9,6 +9,7 @@ import { raceSignal } from '../../async/signals.ts'
 import { LruMap } from '../../collections/bounded-map.ts'
 import type { AbortOptions, Clock } from '../../component.ts'
 import { timeSince } from '../../component.ts'
+import type { ErrorCode } from '../../error-codes.ts'
 import type { Block, BlockPutOptions, GcOptions } from '../ipfs.ts'
 import { Upload } from '../upload.ts'
 
@@ -25,6 +26,7 @@ export interface KuboGcGuardComponents {
 /** Garbage collection did not start, because it would have deleted needed blocks. */
 export class GcRefusedError extends Error {
   override name = 'GcRefusedError'
+  readonly errorCode?: ErrorCode = 'gc_refused'
   constructor (reason: string, remedy: string) {
     super(`garbage collection refused: ${reason}. ${remedy}, or use --force (force=true) to collect anyway`)
   }

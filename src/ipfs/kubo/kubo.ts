@@ -10,6 +10,7 @@ import { TaskGroup } from '../../async/task-group.ts'
 import type { AbortOptions, Clock, ComponentLogger, Logger } from '../../component.ts'
 import { systemClock } from '../../component.ts'
 import { InvalidConfigError } from '../../errors.ts'
+import { kuboSays } from '../../foreign-errors.ts'
 import type { Measures } from '../../observations/measures.ts'
 import { newMeasures } from '../../observations/measures.ts'
 import type { Pin } from '../../pin/pin.ts'
@@ -324,7 +325,7 @@ export class KuboConnector implements IpfsConnector {
       )) yield decodeGcLine(line)
     } catch (error) {
       // Ignore kubo's final summary error, because the individual errors have already been yielded.
-      if (!(error instanceof IpfsError && error.reason === 'encountered errors during gc run')) throw error
+      if (!(error instanceof IpfsError && kuboSays('gcSummary', error.reason))) throw error
     }
   }
 

@@ -7,6 +7,7 @@
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions, Clock, Logger } from '../../component.ts'
 import { errorText } from '../../component.ts'
+import { kuboSays } from '../../foreign-errors.ts'
 import type { Measures } from '../../observations/measures.ts'
 import type { Pin } from '../../pin/pin.ts'
 import type { IpfsPinStatus, PinProgressOptions } from '../ipfs.ts'
@@ -113,7 +114,7 @@ export class KuboPins {
       await this.#components.http.value(`pin/rm?arg=${cid}`, { signal, timeout: this.#options.unpinTimeout })
       if (!this.#uncounted.delete(cid.toString())) this.#components.measures.ipfsPins--
     } catch (error) {
-      if (!(error instanceof IpfsError && error.reason.includes('not pinned or pinned indirectly'))) throw error
+      if (!(error instanceof IpfsError && kuboSays('nothingToUnpin', error.reason))) throw error
     }
   }
 
@@ -141,7 +142,7 @@ export class KuboPins {
         const line of this.#components.http.values(`pin/ls?stream=true&${argumentsOf(cids)}&type=recursive`, call)
       ) if (decodePinLine(line).type === 'recursive') held++
     } catch (error) {
-      if (error instanceof IpfsError && notPinned.test(error.reason)) return false
+      if (error instanceof IpfsError && kuboSays('notPinned', error.reason)) return false
       throw error
     }
     return held === cids.length
@@ -193,12 +194,11 @@ export class KuboPins {
 }
 
 const pinLsPath = (cid: CID, type: PinType): string => `pin/ls?stream=true&arg=${cid}&type=${type}`
-const notPinned = /not pinned$/
 
 /** Returns 'unpinned' only if kubo reports it explicitly. A missing or truncated response is an error. */
 function statusIn (result: KuboResult | undefined, cid: CID, type: PinType, path = ''): IpfsPinStatus {
   if (result?.refused !== undefined) {
-    if (notPinned.test(result.refused)) return 'unpinned'
+    if (kuboSays('notPinned', result.refused)) return 'unpinned'
     throw new IpfsError(path, result.status, result.refused)
   }
   if (result?.value === undefined) {

@@ -1,7 +1,8 @@
 /** Reads blocks from kubo. Kubo does not hash on read by default, so every block is hashed here. */
 import type { CID } from 'multiformats/cid'
+import { kuboSays } from '../../foreign-errors.ts'
 import { inlineBlock, matchesCid, maxBlockSize } from '../block.ts'
-import { CorruptBlockError, isHashMismatch, isNotFound } from './damage.ts'
+import { CorruptBlockError } from './damage.ts'
 import type { KuboCall, KuboHttp } from './http.ts'
 import { IpfsError } from './http.ts'
 
@@ -19,13 +20,13 @@ export async function readBlock (
     return bytes
   } catch (error) {
     if (!(error instanceof IpfsError)) throw error
-    if (isNotFound(error.reason)) return undefined
-    throw isHashMismatch(error.reason) ? new CorruptBlockError(cid, { cause: error }) : error
+    if (kuboSays('notFound', error.reason)) return undefined
+    throw kuboSays('hashMismatch', error.reason) ? new CorruptBlockError(cid, { cause: error }) : error
   }
 }
 
 /** Returns the given CIDs, except those whose block kubo reports as missing. */
 export async function storedBlocks (http: KuboHttp, cids: readonly CID[], call: KuboCall): Promise<readonly CID[]> {
   const results = await http.batch(cids.map((cid) => `block/stat?arg=${cid}&offline=true`), call)
-  return cids.filter((_, index) => !isNotFound(results[index]?.refused ?? ''))
+  return cids.filter((_, index) => !kuboSays('notFound', results[index]?.refused ?? ''))
 }

@@ -29,3 +29,11 @@ export class PinTooLargeError extends StorageFullError {
     this.message = `the IPFS store is full: ${cause}. ${isLimit ? limitRemedy : diskRemedy}`
   }
 }
+
+const noted = new WeakSet<Error>()
+
+/** Appends a note to the message only once, because the writes of one batch share their error. */
+export function addNote (error: StorageFullError, note: string): void {
+  if (!noted.has(error)) error.message += `. Note: ${note}`
+  noted.add(error)
+}

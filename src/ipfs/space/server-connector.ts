@@ -24,6 +24,7 @@ import { Bin, day } from './bin.ts'
 import { linksOnly } from './block-info.ts'
 import { type CollectionComponents, erase } from './collection.ts'
 import { Collector } from './collector.ts'
+import { addNote } from './errors.ts'
 import { FitCheck } from './fit-check.ts'
 import { RootValues } from './root-values.ts'
 
@@ -175,8 +176,7 @@ export class ServerConnector extends BatchingConnector {
     if (this.#oversized.has(block.bytes)) return await super.put(block)
     await this.#collector.write(block.bytes.length, async () => await super.put(block)).catch((error: unknown) => {
       const cause = this.#collector.failure || (this.#holds.size > 0 ? holdRemedy : '')
-      // The writes of one batch share their error.
-      if (error instanceof StorageFullError && !error.message.endsWith(cause)) error.message += `. Note: ${cause}`
+      if (error instanceof StorageFullError && cause !== '') addNote(error, cause)
       throw error
     })
   }

@@ -9,7 +9,7 @@ import type { Fetch } from './provers.ts'
 
 /** The start of the `question` of an `empty` audit that had a challenge. */
 export const unpaidQuestion = 'a block of '
-/** The `reason` of an `empty` audit whose challenge was answered correctly. */
+/** The `reason` of an `empty` audit whose challenge was answered correctly. Ledgers store it: never reword it. */
 export const provenReason = 'the peer holds no paid pin, and has proven an unpaid one'
 const maxSteps = 32
 

@@ -23,7 +23,6 @@ const emptyLedgerWait = 90_000
 const warnAfter = { first: 30_000, again: 3_600_000 }
 
 /** The start of the reasons that prove that a newer state exists. The wait must not be overridden then. */
-const fetching = 'it is fetching'
 
 /** The heads of a peer's ledger, or the reason why it has not sent them. */
 type Response = readonly CID[] | 'unsupported' | 'failed'
@@ -39,6 +38,7 @@ export class StartupGate {
   #startedAt = 0
   /** What the payer is waiting for, or undefined once it may sign. */
   #reason: string | undefined
+  #isFetching = false
 
   constructor (context: RewardsContext) {
     this.#context = context
@@ -52,7 +52,7 @@ export class StartupGate {
 
   /** A message that explains the wait, or undefined if there is none. */
   get problem (): string | undefined {
-    const remedy = this.#reason?.startsWith(fetching) === true
+    const remedy = this.#isFetching
       ? 'Wait until it has finished'
       : 'If no peer has a newer ledger, run `ipfs-cluster-ctl rewards resume`'
     return this.#reason
@@ -79,10 +79,11 @@ export class StartupGate {
     const isWaiting = (): boolean => !this.isOpen && !signal.aborted
     if (isWaiting()) log.info('comparing the ledger with other peers before signing anything')
     for (; isWaiting(); await pauseFor(clock, checkInterval, signal)) {
-      const reason = await this.#round().catch(errorText)
+      const wait = await this.#round().catch(errorText)
       if (!isWaiting()) return
-      this.#reason = reason
-      if (reason === undefined) log.info('the ledger check is complete, signing resumes')
+      this.#isFetching = typeof wait === 'object'
+      this.#reason = typeof wait === 'object' ? `it is fetching ${wait.fetching}` : wait
+      if (wait === undefined) log.info('the ledger check is complete, signing resumes')
       else if (timeSince(clock, warning.since) >= warning.after) {
         log.warn(`${this.problem}`)
         warning = { after: warnAfter.again, since: clock.now() }
@@ -91,7 +92,7 @@ export class StartupGate {
   }
 
   /** Queries the peers that are due. Returns the reason to wait, or undefined if there is none. */
-  async #round (): Promise<string | undefined> {
+  async #round (): Promise<string | { readonly fetching: string } | undefined> {
     const { self, ledger, transport, consensus, clock, log } = this.#context
     const roster = await ledger.roster()
     const { writers, policy } = ledger
@@ -109,10 +110,10 @@ export class StartupGate {
     const isConfirmed = (await Promise.all(ledgers.map(async (heads) => await ledger.has(heads)))).includes(true)
     // Check these last. A block that arrived during this round may name other members and auditors.
     if (this.#missing.size > 0 || ledger.isIncomplete || roster !== await ledger.roster()) {
-      return `${fetching} records that it lacks`
+      return { fetching: 'records that it lacks' }
     }
     // Audits against a partial pinset would underpay the owners.
-    if (consensus.progress().queue > 0) return `${fetching} the pinset`
+    if (consensus.progress().queue > 0) return { fetching: 'the pinset' }
     if (isConfirmed) {
       const isEarly = policy === undefined && timeSince(clock, this.#startedAt) < emptyLedgerWait
       return isEarly ? 'no peer has sent a ledger so far, so it waits up to 90 s for others' : undefined

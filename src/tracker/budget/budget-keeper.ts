@@ -7,6 +7,7 @@ import { CID } from 'multiformats/cid'
 import { pauseFor, withTimeout } from '../../async/signals.ts'
 import { Wakeable } from '../../async/wakeable-sleep.ts'
 import { errorText, timeSince } from '../../component.ts'
+import { CodedError } from '../../error-codes.ts'
 import { dagSize } from '../../ipfs/dag/dag-size.ts'
 import { cidKey } from '../../pin/keys.ts'
 import type { Pin } from '../../pin/pin.ts'
@@ -114,10 +115,15 @@ class BudgetKeeper implements Keeper {
     return !this.#former.has(cid.toString())
   }
 
-  refusal (cid: CID): string {
+  refusal (cid: CID): Error {
     return this.#later.has(cid.toString())
-      ? "the pin's size is unknown, because no reachable peer supplied its root block"
-      : `the pin does not fit in this peer's storage budget of ${this.#selection.budget} bytes. Raise pin_tracker.stateless.max_storage (--max-storage), or allocate the pin to another peer`
+      ? new CodedError("the pin's size is unknown, because no reachable peer supplied its root block", {
+        errorCode: 'content_unavailable'
+      })
+      : new CodedError(
+        `the pin does not fit in this peer's storage budget of ${this.#selection.budget} bytes. Raise pin_tracker.stateless.max_storage (--max-storage), or allocate the pin to another peer`,
+        { errorCode: 'out_of_space' }
+      )
   }
 
   async load (): Promise<void> {

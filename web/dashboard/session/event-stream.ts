@@ -27,8 +27,11 @@ export interface LiveOptions {
   readonly clock?: Clock | undefined
 }
 
-/** The failure reason when no cluster peer is reachable. */
-export const noPeerReachable = 'no cluster peer is reachable'
+class IsolatedError extends Error {
+  constructor () {
+    super('no cluster peer is reachable')
+  }
+}
 const noResponse = 'the peer did not respond'
 
 const maxDelay = 15_000
@@ -37,7 +40,7 @@ const probeTimeout = 5_000
 /** Provides a peer's live events and connection state by reading its event stream. Runs until `stop` is called. */
 export class LiveStream implements Live {
   state: LiveState = 'connecting'
-  failure: string | undefined
+  #failure: unknown
   readonly #source: LiveSource
   readonly #clock: Clock
   readonly #firstWait: number
@@ -84,11 +87,20 @@ export class LiveStream implements Live {
     this.#tasks.abort()
   }
 
+  get failure (): string | undefined {
+    return this.#failure === undefined ? undefined : errorText(this.#failure)
+  }
+
+  /** True if the peer in this browser runs, but reaches no other peer. */
+  get isIsolated (): boolean {
+    return this.#failure instanceof IsolatedError
+  }
+
   /** Marks the peer as permanently stopped for the given reason. */
   end (reason: string): void {
     this.#hasEnded = true
     this.stop()
-    this.failure = reason
+    this.#failure = reason
     this.#set('offline')
   }
 
@@ -113,7 +125,7 @@ export class LiveStream implements Live {
     const { recheckAfter } = this.#source
     const slowProbe = setTimeout(() => {
       if (recheckAfter === undefined) return broken.abort(new Error(noResponse))
-      this.failure = noPeerReachable
+      this.#failure = new IsolatedError()
       this.#set('offline')
     }, recheckAfter ?? maxDelay)
     try {
@@ -128,9 +140,9 @@ export class LiveStream implements Live {
       clearTimeout(slowProbe)
       this.#opened()
       await Promise.race([reading, this.#untilProbeFails(signal)])
-      this.failure = 'the event stream ended'
+      this.#failure = 'the event stream ended'
     } catch (error) {
-      if (!this.#hasEnded) this.failure = errorText(error)
+      if (!this.#hasEnded) this.#failure = error
     } finally {
       clearTimeout(slowProbe)
       broken.abort()
@@ -149,7 +161,7 @@ export class LiveStream implements Live {
     const { promise, reject } = Promise.withResolvers<never>()
     const check = (): void => {
       withTimeout(this.#clock, recheckAfter ?? probeTimeout, { signal }, probe).catch(() => {
-        reject(new Error(recheckAfter === undefined ? noResponse : noPeerReachable))
+        reject(recheckAfter === undefined ? new Error(noResponse) : new IsolatedError())
       })
     }
     for (const type of ['online', 'offline', 'visibilitychange']) {
@@ -168,7 +180,7 @@ export class LiveStream implements Live {
   }
 
   #opened (): void {
-    this.failure = undefined
+    this.#failure = undefined
     this.#set('live')
     if (this.#wasInterrupted) this.#emit({ type: 'events:dropped', data: 0 })
     this.#wasInterrupted = false

@@ -6,7 +6,7 @@ import type { Pin } from '../../../src/pin/pin.ts'
 import { recover, restoreRequestOf, titleOf, unpin } from '../actions.ts'
 import { hrefOfPath, parsePath } from '../content/location.ts'
 import { pinListOf } from '../pin-list/pin-list.ts'
-import { httpStatus, isOutOfSpace } from '../problem.ts'
+import { httpStatus } from '../problem.ts'
 import { hrefOf, useRoute } from '../route.ts'
 import { mayChange } from '../session/permissions.ts'
 import type { Session } from '../session/session.ts'
@@ -19,6 +19,7 @@ import { usePageKeys } from './pin/navigation.tsx'
 import { EditDialog, PinFacts } from './pin/options.tsx'
 import { ShareButton } from './pin/share.tsx'
 import '../styles/pin.css'
+import { codeOfStatus } from '../../../src/foreign-errors.ts'
 
 /** Updates the size when the inventory arrives, without rendering the content again. */
 function SizedFacts ({ session, pin }: { readonly session: Session, readonly pin: Pin }): JSX.Element {
@@ -58,7 +59,7 @@ function NotPinned (
 /** Returns true if every missing copy lacks space. A peer retries those by itself when it has more. */
 function cannotFit ({ statuses }: PinDetails): boolean {
   const errors = statuses.kind === 'loaded' ? [...statuses.value.values()].filter(({ error }) => error !== '') : []
-  return errors.length > 0 && errors.every(({ error }) => isOutOfSpace(error))
+  return errors.length > 0 && errors.every((info) => codeOfStatus(info) === 'out_of_space')
 }
 
 function Actions (

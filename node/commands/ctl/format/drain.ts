@@ -1,21 +1,22 @@
 /** Formats the status of a drain as text. */
-import type { DrainStatus, Verification } from '../../../../src/cluster/durability/drain-status.ts'
+import type { BlockedPinCode, DrainStatus, Verification } from '../../../../src/cluster/durability/drain-status.ts'
 import { formatCount, plural } from '../../../../src/encoding/counts.ts'
+import { drainCodeOfText } from '../../../../src/foreign-errors.ts'
 import { humanBytes } from './humanize.ts'
 
-/** Remedies for the reasons why a pin is blocked, by the start of the reason. */
-const remedies: ReadonlyArray<readonly [string, string]> = [
+/** Remedies for the reasons why a pin is blocked. */
+const remedies: ReadonlyArray<readonly [BlockedPinCode, string]> = [
   [
-    'no eligible peer',
+    'no_eligible_peer',
     'Add a peer, fix one that "health problems" lists, free up space, or lower the replication factor of these pins.'
   ],
-  ['no source', 'No online holder has the content. Bring a holder back, add the content again, or unpin it.'],
-  ['too many failed', 'Too many holders failed to store these pins. Check "status CID", and pin them again.'],
-  ['no other server', 'Pins with factor -1 need another online server that has the content and is not draining.'],
-  ['the peer retains', 'Retained copies wait for their new holders. Check "status CID".'],
-  ['waiting for an audit', 'A rewards owner counts once it has passed an audit. Check "rewards status ID".'],
-  ['a holder refuses', 'Add the trusted servers to trusted_peers on the other holders.'],
-  ['the history', 'Start the peer whose changes are missing, or run "health sync --give-up".']
+  ['no_source', 'No online holder has the content. Bring a holder back, add the content again, or unpin it.'],
+  ['too_many_failures', 'Too many holders failed to store these pins. Check "status CID", and pin them again.'],
+  ['no_other_server', 'Pins with factor -1 need another online server that has the content and is not draining.'],
+  ['retained', 'Retained copies wait for their new holders. Check "status CID".'],
+  ['awaiting_audit', 'A rewards owner counts once it has passed an audit. Check "rewards status ID".'],
+  ['status_refused', 'Add the trusted servers to trusted_peers on the other holders.'],
+  ['history_gap', 'Start the peer whose changes are missing, or run "health sync --give-up".']
 ]
 
 export const verificationProgress = ({ pins, checked, bytes }: Verification): string =>
@@ -42,18 +43,22 @@ export function drainProgress (status: DrainStatus): string {
   return [
     `${plural(allocated, 'pin')} left to move`,
     ...blocked > 0 ? [`${formatCount(blocked)} blocked`] : [],
-    ...reconciler === undefined ? ['waiting for an active reconciler'] : []
+    ...reconciler === undefined ? ['waiting for an active reconciler'] : [],
+    ...status.removalsPaused === true
+      ? ['the reconciler is new and removes no replicas yet (15 minutes by default)']
+      : []
   ].join(', ')
 }
 
 /** Lists the blocked pins with their reasons and remedies. Returns an empty string if there are none. */
 export function formatBlocked ({ blocked, blockedPins }: DrainStatus): string {
   if (blocked === 0) return ''
+  const codes = new Set(blockedPins.map(({ code, reason }) => code ?? drainCodeOfText(reason)))
   return [
     'Blocked pins:',
     ...blockedPins.map(({ cid, reason }) => `  ${cid} | ${reason}`),
     ...blocked > blockedPins.length ? [`  and ${formatCount(blocked - blockedPins.length)} more`] : [],
-    ...remedies.filter(([start]) => blockedPins.some(({ reason }) => reason.startsWith(start))).map(([, text]) => text),
+    ...remedies.filter(([code]) => codes.has(code)).map(([, text]) => text),
     ''
   ].join('\n')
 }

@@ -105,8 +105,13 @@ function sourceLines ({ reconciler, basis, repair }: ReplicationReport): readonl
 }
 
 function shortageRemedies (report: ReplicationReport, program: string): readonly string[] {
-  const { counts, offline, draining, reconciler, repair } = report
+  const { counts, offline, draining, reconciler, repair, transfers, outOfSpace = 0 } = report
   const steps = [
+    ...outOfSpace === 0 ? [] : [
+      `Holders have no space for ${
+        plural(outOfSpace, 'pin')
+      }. Remove pins, add a server, or run "${program} settings set storage-limit=SIZE" on them.`
+    ],
     ...offline.some(({ id, storageFailed }) => storageFailed !== true && !draining.some((peer) => peer.id === id))
       ? ['Bring the offline peers back online.']
       : [],
@@ -122,10 +127,10 @@ function shortageRemedies (report: ReplicationReport, program: string): readonly
         ? `Find out why no peer repairs pins, with "${program} health problems".`
         : 'Turn repair on, so that missing replicas are added on other peers.'
     )
-  } else if (counts.blocked < counts.under_replicated) {
+  } else if (transfers.length > 0 || Math.max(counts.blocked, outOfSpace) < counts.under_replicated) {
     steps.push('Wait for running transfers. Offline and failed holders are replaced within the grace period.')
   }
-  if (counts.unavailable > 0 && counts.blocked === 0) {
+  if (counts.unavailable > outOfSpace && counts.blocked === 0) {
     steps.push('An unavailable pin needs one of its holders back, or its content added again.')
   }
   return steps

@@ -111,7 +111,7 @@ export async function readList (
   }
   report(list, name, purpose === 'remove', err)
   if (list.pins.length === 0) {
-    const syntax = list.refused.find(({ reason }) => reason.startsWith('not valid JSON'))?.reason
+    const syntax = list.syntaxError
     const none = list.unexplained.length + list.ignored.length === 0 ? 'no CID found in' : 'no usable CID found in'
     throw new UsageError(`error : ${syntax === undefined ? `${none} ${name}` : `${name} is ${syntax}`}`)
   }

@@ -10,6 +10,7 @@ import { concat } from '../../../encoding/bytes.ts'
 import { decode, encode, str } from '../../../encoding/msgpack/msgpack.ts'
 import { ValueReader } from '../../../encoding/msgpack/value-reader.ts'
 import { RpcError } from '../../../errors.ts'
+import { codeOfText } from '../../../foreign-errors.ts'
 import type { ByteStream } from '../../../transport/transport.ts'
 import { NotAcceptedError } from '../errors.ts'
 
@@ -130,7 +131,7 @@ export class RpcPipeline {
       if (waiting === undefined) throw new Error('received a response without a pending request')
       this.#restartTimer()
       if (text === '') waiting.resolve(body)
-      else waiting.reject(new RpcError(text, 'application'))
+      else waiting.reject(new RpcError(text, 'application', { errorCode: codeOfText(text) }))
     }
   }
 }

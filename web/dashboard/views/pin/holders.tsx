@@ -6,7 +6,7 @@ import { isEverywhere } from '../../../../src/pin/pin.ts'
 import type { PinProgress } from '../../../../src/tracker/tracker.ts'
 import { type Copies, copiesOf, sharingHosts } from '../../copies.ts'
 import { pinListOf } from '../../pin-list/pin-list.ts'
-import { explainError } from '../../problem.ts'
+import { explainStatus } from '../../problem.ts'
 import type { Members } from '../../session/members.ts'
 import type { Session } from '../../session/session.ts'
 import type { Column, Loaded } from '../../ui/index.ts'
@@ -55,7 +55,7 @@ function Status ({ info, isUnreachable, lastSeen }: Row): JSX.Element {
   return (
     <div>
       <StatusBadge status={info.status} />
-      {info.error !== '' && <p class="holder-error" title={info.error}>{explainError(info.error)}</p>}
+      {info.error !== '' && <p class="holder-error" title={info.error}>{explainStatus(info)}</p>}
     </div>
   )
 }

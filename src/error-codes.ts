@@ -1,0 +1,59 @@
+/** Codes identify errors across processes, where classes are lost. A message may be reworded, but a code never is. */
+
+/** The HTTP status of each refusal. All other codes have status 500, which Go also uses for its own refusals. */
+const statuses = {
+  invalid_request: 400,
+  forbidden: 403,
+  quota_exceeded: 403,
+  pin_not_found: 404,
+  conflict: 409,
+  // Not 403, which clients take to mean that their credentials are insufficient.
+  untrusted_peer: 409,
+  pin_refused: 409,
+  drain_refused: 409,
+  gc_refused: 409
+} as const
+
+/** A newer peer may send codes that are not listed here. */
+export type ErrorCode =
+  | keyof typeof statuses
+  | 'content_unavailable'
+  | 'fewer_copies'
+  | 'follower_mode'
+  | 'invalid_pin'
+  | 'ipfs_unreachable'
+  | 'no_leader'
+  | 'no_provider'
+  | 'not_enough_peers'
+  | 'out_of_space'
+  | 'outcome_unknown'
+  | 'path_not_found'
+  | 'peer_unreachable'
+  | 'stopping'
+  | 'timeout'
+  | 'unknown_method'
+  | 'unpin_disabled'
+
+export interface CodedErrorOptions extends ErrorOptions {
+  readonly errorCode?: ErrorCode | undefined
+}
+
+/** An error whose code is chosen where it is thrown. A class with one code only needs an `errorCode` field. */
+export class CodedError extends Error {
+  readonly errorCode?: ErrorCode | undefined
+  constructor (message?: string, options?: CodedErrorOptions) {
+    super(message, options)
+    this.errorCode = options?.errorCode
+  }
+}
+
+/** Reads a code from another process. A malformed one is dropped, so that the error itself still arrives. */
+export const parseErrorCode = (value: unknown): ErrorCode | undefined =>
+  typeof value === 'string' && /^\w{1,64}$/.test(value) ? value as ErrorCode : undefined
+
+/** Returns the code of any thrown value, if it has one. The code of its cause does not count. */
+export const errorCodeOf = (error: unknown): ErrorCode | undefined =>
+  parseErrorCode((error as CodedErrorOptions | null | undefined)?.errorCode)
+
+export const httpStatusOf = (code: ErrorCode | undefined): number =>
+  code !== undefined && Object.hasOwn(statuses, code) ? statuses[code as keyof typeof statuses] : 500

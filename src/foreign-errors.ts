@@ -1,0 +1,95 @@
+/**
+ * Classifies the errors of programs that send no code: Go IPFS Cluster, kubo, libraries, and pinswarm up to 0.3.0. No
+ * other module may match the text of an error. Never add a text of the current pinswarm: give that error a code.
+ */
+import type { ErrorCode } from './error-codes.ts'
+
+/** The first match wins, so an error that quotes other errors comes before them. */
+const texts: ReadonlyArray<readonly [ErrorCode, RegExp]> = [
+  // pinswarm up to 0.3.0
+  ['outcome_unknown', /the outcome is unknown/],
+  ['fewer_copies', /is pinned, but stored on/],
+  ['out_of_space', /(?:store|storage) is full|storage budget|Peers report not enough free space/],
+  ['no_provider', /^no connected peer has/],
+  ['path_not_found', /^\/\S+ was not found/],
+  ['stopping', /the API is stopping/],
+  // Go IPFS Cluster, kubo and browsers
+  ['pin_not_found', /^pin is not part of the pinset$/],
+  ['not_enough_peers', /not enough peers to allocate/],
+  ['out_of_space', /no space left|not enough space|disk quota exceeded|ENOSPC|QuotaExceeded/i],
+  ['follower_mode', /follower mode/],
+  ['unpin_disabled', /unpinning is disallowed/],
+  ['unknown_method', /can't find method/],
+  ['no_leader', /timed out waiting for leader/],
+  ['ipfs_unreachable', /\/api\/v0\/.*(?:refused|reset|no such host)/s],
+  ['peer_unreachable', /failed to dial|dial backoff|connection refused/],
+  ['timeout', /deadline exceeded|timed out|due to timeout/i],
+  ['content_unavailable', /context canceled|block \S+ (?:was )?not found|could not find \S|not found locally/],
+  ['path_not_found', /no link named/]
+]
+/** Bounds the time that a peer's text takes to classify. */
+const maxLength = 4096
+
+export const codeOfText = (text: string): ErrorCode | undefined =>
+  texts.find(([, pattern]) => pattern.test(text.slice(0, maxLength)))?.[0]
+
+/** Returns the code of the error in a pin status from any kind of peer. */
+export const codeOfStatus = (
+  { error, errorCode }: { readonly error: string, readonly errorCode?: ErrorCode | undefined }
+): ErrorCode | undefined => errorCode ?? codeOfText(error)
+
+/** Reads the numbers in Go's message for `not_enough_peers`. */
+export function peerCountsIn (text: string): { readonly needed: number, readonly available: number } | undefined {
+  const [, needed, available] = /least: (\d+)\..*candidates: (\d+)\./s.exec(text.slice(0, maxLength)) ?? []
+  return needed === undefined ? undefined : { needed: Number(needed), available: Number(available) }
+}
+
+/** The reasons for which pinswarm 0.3.0 blocks a drain, by their first words. */
+const drainTexts = [
+  ['no_eligible_peer', 'no eligible peer'],
+  ['no_source', 'no source'],
+  ['too_many_failures', 'too many failed'],
+  ['no_other_server', 'no other server'],
+  ['retained', 'the peer retains'],
+  ['awaiting_audit', 'waiting for an audit'],
+  ['status_refused', 'a holder refuses']
+] as const
+
+export const drainCodeOfText = (text: string): typeof drainTexts[number][0] | undefined =>
+  drainTexts.find(([, start]) => text.startsWith(start))?.[0]
+
+const kuboTexts = {
+  notFound: /not find|not found/,
+  hashMismatch: /different hash than requested/,
+  notPinned: /not pinned$/,
+  nothingToUnpin: /not pinned or pinned indirectly/,
+  needsRoot: /root/,
+  needsNetwork: /online mode/,
+  blockCorrupt: / was corrupt/,
+  triedRemoval: /, (?:removed|failed to remove)/,
+  verifySummary: /^verify complete/,
+  gcSummary: /^encountered errors during gc run$/
+}
+
+/** Returns true if a message of kubo has this meaning. Each meaning applies only to the commands that can cause it. */
+export const kuboSays = (meaning: keyof typeof kuboTexts, text: string): boolean => kuboTexts[meaning].test(text)
+
+/** Returns the folder in which kubo failed to open `file`. */
+export function kuboFolderIn (text: string, file: string): string | undefined {
+  const end = text.indexOf(file)
+  return text.startsWith('open ') && end >= 0 ? text.slice('open '.length, end) : undefined
+}
+
+const levelTexts = {
+  damaged: /Corruption:|\.(?:ldb|sst): (?:Invalid argument|No such file)/,
+  full: /no space left|file too large|disk quota exceeded|ENOSPC|EFBIG|EDQUOT/i
+}
+
+/** Returns true if a message of LevelDB has this meaning. */
+export const levelSays = (meaning: keyof typeof levelTexts, text: string): boolean => levelTexts[meaning].test(text)
+
+/** Extracts the system's error from the report in which libp2p lists the addresses that it failed to listen on. */
+export const listenFailureIn = (text: string): { readonly isTaken: boolean, readonly reason: string } => ({
+  isTaken: text.includes('EADDRINUSE'),
+  reason: /listen E\w+.*/.exec(text)?.[0] ?? text
+})
