@@ -91,7 +91,6 @@ export class LiveStream implements Live {
     return this.#failure === undefined ? undefined : errorText(this.#failure)
   }
 
-  /** True if the peer in this browser runs, but reaches no other peer. */
   get isIsolated (): boolean {
     return this.#failure instanceof IsolatedError
   }

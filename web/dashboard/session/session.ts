@@ -18,6 +18,8 @@ export interface Live {
   readonly state: LiveState
   /** The reason for the `offline` state. */
   readonly failure: string | undefined
+  /** True if the peer in this browser runs, but reaches no other peer. */
+  readonly isIsolated: boolean
   /** Registers a listener for changes of `state` and returns an unsubscribe function. */
   readonly onState: (listener: () => void) => () => void
   readonly subscribe: (types: readonly EventType[], listener: (event: ApiEvent) => void) => () => void
