@@ -167,7 +167,7 @@ const withPrefix = { PATH: `${join(prefix, 'bin')}${delimiter}${process.env['PAT
 
 async function checkFromGit (): Promise<void> {
   refuseGlobalFromGit(prefix)
-  await installAsDocumented('docs/usage.md', prefix, folder)
+  await installAsDocumented('docs/setup.md', prefix, folder)
   await smokeTest('pinswarm', folder, withPrefix)
   await smokeTest('npx --no -- pinswarm', await install(folder, gitUrl, { flags: ['--prefer-offline'] }))
   process.stdout.write('The smoke test passed for a global and a local installation from git\n')

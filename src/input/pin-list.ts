@@ -1,6 +1,6 @@
 /**
  * Parses a list of pins: CIDs in text, a table, or the export of a pinning service. Every CID in the input is either
- * accepted as a pin, ignored for a stated reason, or reported as unexplained. docs/pins.md describes the rules.
+ * accepted as a pin, ignored for a stated reason, or reported as unexplained. docs/files.md describes the rules.
  */
 import type { PinRequest } from '../pin/pin.ts'
 import type { FoundCid } from './list/cids.ts'

@@ -1,4 +1,4 @@
-/** Tests a peer behind real reverse proxies, configured as in docs/reverse-proxy.md. */
+/** Tests a peer behind real reverse proxies, configured as in docs/network.md. */
 import type { ChildProcess } from 'node:child_process'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -50,14 +50,14 @@ afterAll(async () => {
 })
 
 /**
- * Returns the code block for `language` from docs/reverse-proxy.md, with this test's peer address and file paths
+ * Returns the code block for `language` from docs/network.md, with this test's peer address and file paths
  * substituted.
  */
 async function documented (
   language: string,
   changes: ReadonlyArray<readonly [from: string | RegExp, to: string]>
 ): Promise<string> {
-  const page = await readFile(join(import.meta.dirname, '../../docs/reverse-proxy.md'), 'utf8')
+  const page = await readFile(join(import.meta.dirname, '../../docs/network.md'), 'utf8')
   const block = new RegExp(`^\`\`\`${language}\\n([\\s\\S]*?)^\`\`\``, 'm').exec(page)?.[1] ?? ''
   return [['127.0.0.1:9094', new URL(peer.base).host] as const, ...changes].reduce((text, [from, to]) => {
     expect(text).toMatch(from)

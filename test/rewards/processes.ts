@@ -67,7 +67,7 @@ export async function deleteBlocks ({ folder }: Pick<Member, 'folder'>, count: n
 }
 
 /**
- * Sets up and starts a paying peer and a storage peer (`owner`), using the commands in docs/rewards.md. Both peers must
+ * Sets up and starts a paying peer and a storage peer (`owner`), using the commands in the manual. Both peers must
  * be stopped before this call. Returns the storage peer's ID once that peer has applied for rewards and is waiting to
  * be admitted.
  */

@@ -1,4 +1,4 @@
-/** Decides whether a request to pin or read a CID asks for content from outside the cluster (docs/public-ipfs.md). */
+/** Decides whether a request to pin or read a CID asks for content from outside the cluster (docs/sharing.md). */
 import type { CID } from 'multiformats/cid'
 import { TimeoutError, within } from '../../../src/async/signals.ts'
 import type { Member } from '../../../src/cluster/types.ts'

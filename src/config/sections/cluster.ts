@@ -80,7 +80,7 @@ export const clusterSchema = schema({
   }),
   /**
    * Up to four earlier secrets that the peer still accepts during a [secret
-   * rotation](../server.md#change-the-cluster-secret).
+   * rotation](../security.md#change-the-cluster-secret).
    */
   previousSecrets: field(textList, [], {
     extension: true,
@@ -115,7 +115,7 @@ export const clusterSchema = schema({
   /** Whether the peer relays connections between peers that cannot reach each other directly. */
   enableRelayHop: flag(true, { whenMissing: false }),
   /**
-   * The TCP addresses of the HTTPS [join page](../dashboard.md#inviting-a-phone), such as `/ip4/0.0.0.0/tcp/9099`. Empty
+   * The TCP addresses of the HTTPS [join page](../dashboard.md#invite-a-phone), such as `/ip4/0.0.0.0/tcp/9099`. Empty
    * disables it. A running peer applies changes.
    */
   joinPageMultiaddress: field(stringsOfMultiaddrs, [], {
@@ -180,7 +180,7 @@ export const clusterSchema = schema({
   pinRecoverInterval: duration(12 * minute),
   /**
    * The default minimum number of peers for a new pin, which is rejected if fewer are available. -1 means all peers.
-   * See [Replication](../replication.md).
+   * See [Keep enough copies](../copies.md).
    */
   replicationFactorMin: integer(-1, factor),
   /**
@@ -214,15 +214,15 @@ export const clusterSchema = schema({
   disableRepinning: flag(true, { whenMissing: false }),
   replication: schema({
     /**
-     * Whether lost replicas are [replaced](../replication.md) on other peers.
+     * Whether lost replicas are [replaced](../copies.md#repair) on other peers.
      * @default the opposite of `disable_repinning`
      */
     repair: optionalFlag({ extension: true }),
-    /** Whether replicas are moved to peers that hold less than their share, such as new peers. Requires `repair`. */
+    /** Whether replicas are moved to peers that hold less than their quota, such as new peers. Requires `repair`. */
     rebalance: flag(false, { extension: true, hide: 'when zero' }),
     /**
      * How long a holder may be offline before its replicas are replaced, and how long a pin may stay
-     * [under-replicated](../safety.md#states) before an alert.
+     * [under-replicated](../copies.md#states) before an alert.
      */
     gracePeriod: duration(hour, { extension: true, hide: 'at default' }),
     /** The interval in which the peer reads and hashes all of its pinned content once. `0s` disables scrubbing. */

@@ -20,7 +20,7 @@ export const statelessSchema = schema({
   /** The number of attempts after which a recent pin loses that priority. */
   priorityPinMaxRetries: count(5, { zeroIsDefault: true }),
   /**
-   * The [storage budget](../follow.md#the-storage-budget) for pinned content; 0 means no limit. A pin that does not fit
+   * The [storage budget](../machines.md#the-storage-budget) for pinned content; 0 means no limit. A pin that does not fit
    * has the status `remote`, or `pin_error` if it is allocated to this peer.
    */
   maxStorage: field(sizeKind, 0, {
@@ -37,7 +37,7 @@ export const pubsubmonSchema = schema({
 })
 
 /**
- * The [allocator](../replication.md#allocation), which selects the peers that store a pin. Without this section, it
+ * The [allocator](../copies.md#where-copies-go), which selects the peers that store a pin. Without this section, it
  * allocates by `freespace` only.
  */
 export const balancedSchema = schema({

@@ -54,12 +54,12 @@ export const heliaSchema = schema({
    */
   serve: field(oneOf('shared', 'all'), 'shared', { extension }),
   /**
-   * With `network: "public"`, the content that is [requested from outside](../public-ipfs.md#what-is-requested) if the
+   * With `network: "public"`, the content that is [requested from outside](../sharing.md#what-is-requested) if the
    * cluster lacks it: that of `external` pins, or `all`, which includes added content.
    */
   fetch: field(oneOf('external', 'all'), 'external', publicSetting),
   /**
-   * The addresses on which the [public IPFS node](../public-ipfs.md) listens. If the default port is in use, the node
+   * The addresses on which the [public IPFS node](../sharing.md#the-public-ipfs-network) listens. If the default port is in use, the node
    * takes the next free one.
    */
   listenMultiaddress: field<readonly Multiaddr[]>(stringsOfMultiaddrs, defaultPublicListen, {
@@ -68,7 +68,7 @@ export const heliaSchema = schema({
   }),
   /** The addresses that the public IPFS node gives to other nodes. If empty, those on which it listens. */
   announceMultiaddress: field(stringsOfMultiaddrs, [], publicSetting),
-  /** Whether to [announce](../public-ipfs.md#announcing-shared-pins) the roots of shared pins in the public DHT. */
+  /** Whether to [announce](../sharing.md#announcements) the roots of shared pins in the public DHT. */
   announce: flag(false, publicSetting),
   /** The peers through which the node joins the public DHT. */
   bootstrap: field<readonly Multiaddr[]>(multiaddrList, defaultBootstrap, {

@@ -54,7 +54,7 @@ const httpApiSchema = (port: number) =>
     /** Additional response headers, as a list of values for each header name. */
     headers: field(headersMap, {}, { secret: true, check: checkHeaderNames }),
     /**
-     * The origins of the [web pages](../apis.md#web-pages) that may call the API. `*` is a wildcard, alone or once
+     * The origins of the [web pages](../security.md#web-pages) that may call the API. `*` is a wildcard, alone or once
      * within an origin. An empty list allows no other origin.
      */
     corsAllowedOrigins: field(textList, ['*'], { whenMissing: [] }),
@@ -95,7 +95,7 @@ const httpApiSchema = (port: number) =>
 
 /** The [REST API](../apis.md#the-rest-api), which `ipfs-cluster-ctl` and the dashboard use. */
 export const restApiSchema = httpApiSchema(9094)
-/** The [Pinning Service API](../apis.md#pin-from-kubo), which `ipfs pin remote` uses. */
+/** The [Pinning Service API](../apis.md#the-pinning-service-api), which `ipfs pin remote` uses. */
 export const pinsvcApiSchema = httpApiSchema(9097)
 
 export type HttpApiConfig = SchemaValues<typeof restApiSchema>

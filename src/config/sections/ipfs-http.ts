@@ -6,7 +6,7 @@ import type { SchemaValues } from '../schema/schema.ts'
 import { schema } from '../schema/schema.ts'
 import { multiaddrKind } from '../schema/value-types.ts'
 
-/** The [connection to kubo](../configuration.md#connect-to-kubo), which is used unless `helia` is configured. */
+/** The [connection to kubo](../setup.md#connect-to-kubo), which is used unless `helia` is configured. */
 export const ipfsHttpSchema = schema({
   /** The address of kubo's RPC API. */
   nodeMultiaddress: field(multiaddrKind, multiaddr('/ip4/127.0.0.1/tcp/5001'), { required: true }),

@@ -4,7 +4,7 @@
  * fresh nonces, both peer IDs and both ends of the encrypted channel. The dialer repeats its nonce until it gets a
  * response; no other frame is repeated. The dialer sends its proof before the listener does, so that an outsider cannot
  * obtain a proof by dialing. Nothing is sent after the last proof. See docs/contributors/protocol.md for the frames and
- * docs/threat-model.md for the threats.
+ * docs/security.md for the threats.
  */
 import type { PeerId } from '@libp2p/interface'
 import { hmac } from '@noble/hashes/hmac.js'

@@ -43,16 +43,16 @@ async function publicAddressOf ({ daemon }: Server): Promise<string> {
 /** Issues, prints and pays a statement as in "Pay a month", and has an owner verify it. */
 async function pay (number: number, { epoch }: EpochJson, verifier: Server): Promise<StatementJson> {
   const period = { '--month 2027-01': `--through ${epoch}` }
-  await payer.daemon.run(documented('paying', '# preview it', period))
-  await payer.daemon.run(documented('paying', '# issue it', period))
-  const csv = await payer.daemon.run(documented('paying', 'rewards payout', { '2027-01': String(number) }))
-  await payer.daemon.run(documented('paying', 'rewards paid', { '2027-01': String(number) }))
+  await payer.daemon.run(documented('community', '# preview it', period))
+  await payer.daemon.run(documented('community', '# issue it', period))
+  const csv = await payer.daemon.run(documented('community', 'rewards payout', { '2027-01': String(number) }))
+  await payer.daemon.run(documented('community', 'rewards paid', { '2027-01': String(number) }))
   const statement = await until(async () => {
     const seen = await verifier.daemon.get<StatementJson>(`/rewards/statements/${number}`)
     expect(seen).toMatchObject({ state: 'verified', payment: { reference: 'SEPA batch 4711' } })
     return seen
   })
-  await verifier.daemon.run(documented('paying', 'rewards verify'))
+  await verifier.daemon.run(documented('rewards', 'rewards verify'))
   for (const { operator, amountMicro } of statement.lines) expect(csv.includes(operator)).toBe(amountMicro !== '0')
   return statement
 }
@@ -158,7 +158,7 @@ describe.runIf(has(...prerequisites))(`a rewards community${needs(...prerequisit
     await mkdir(daemon.folder)
     for (const [name, text] of backup) await writeFile(join(daemon.folder, name), text, { mode: 0o600 })
     const member = { '/ip4/192.0.2.7/tcp/9096/p2p/12D3KooW…': await publicAddressOf(steady) }
-    await daemon.launchCommand(documented('rewards-backup', '--bootstrap', member))
+    await daemon.launchCommand(documented('community', '--bootstrap', member))
     await until(async () => {
       const overview = await daemon.get<OverviewJson>('/rewards')
       expect(overview.problems).toEqual([])
@@ -176,7 +176,7 @@ describe.runIf(has(...prerequisites))(`a rewards community${needs(...prerequisit
     const outage = open.filter(({ state }) => state === 'unaudited')
     expect(outage).not.toEqual([])
     for (const range of outage) {
-      await payer.daemon.run(documented('paying', 'rewards grant', { '12-14': `${range.first}-${range.last}` }))
+      await payer.daemon.run(documented('community', 'rewards grant', { '12-14': `${range.first}-${range.last}` }))
     }
     const second = await pay(2, last, steady)
     statements.push(second)

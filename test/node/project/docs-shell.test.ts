@@ -36,7 +36,7 @@ esac
 "$NODE" "$PROGRAMS/ipfs-cluster-ctl.js" "$@" | tee ~/"$1.txt"`,
   pinswarm: `case $1 in
 '' | -c | join) exec run-peer pinswarm "$@" ;;
---help) ;;
+service) shift; exec ipfs-cluster-service "$@" ;;
 *) [ -e ~/peers ] || pinswarm ;;
 esac
 "$NODE" "$PROGRAMS/pinswarm.js" "$@" | tee ~/"$1.txt"`,
@@ -73,7 +73,6 @@ const placeholders: ReadonlyArray<readonly [RegExp, string]> = [
 const excluded: ReadonlyArray<readonly [page: RegExp, begin: RegExp]> = [
   // These blocks are run by test/interop/go-programs/from-go.test.ts.
   [/from-go/, /^/],
-  [/README/, /^\$GO\//],
   [/README|development/, /^(?:(?:npm ci \S+ && )?npm (?:test|run (?:check|test|bench|size|fuzz))|GO_CLUSTER_BIN)/]
 ]
 
@@ -98,8 +97,11 @@ const names = [
     `docs/${name}`
   ).sort()
 ]
-const blocks = (await Promise.all(names.map(async (name) => blocksOf(name, await readFile(join(root, name), 'utf8')))))
-  .flat()
+const pages = await Promise.all(names.map(async (name) => blocksOf(name, await readFile(join(root, name), 'utf8'))))
+// Pages that create a special cluster, such as one with Raft, run last. The others expect the default one.
+const createsCluster = (page: readonly Block[]): boolean =>
+  page.some(({ commands, reason }) => reason === undefined && commands.includes('service init'))
+const blocks = [...pages.filter((page) => !createsCluster(page)), ...pages.filter(createsCluster)].flat()
 
 test('every test file that is named in a "not run" comment in the docs exists', () => {
   const named = blocks.flatMap(({ reason }) => /\btest\/\S+\.test\.ts/.exec(reason ?? '') ?? [])

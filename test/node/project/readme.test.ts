@@ -58,7 +58,7 @@ test('every npm script in the docs exists', () => {
 
 test('every ipfs-cluster-service command in the docs exists', async () => {
   const lines = commands.flatMap((command) =>
-    /^(?:ipfs-cluster-service|npm run -s service --) (.+)$/.exec(command)?.[1] ?? []
+    /^(?:ipfs-cluster-service|pinswarm service|npm run -s service --) (.+)$/.exec(command)?.[1] ?? []
   )
   const named = new Set(
     lines.map((line) => line.split(' ').filter((word) => /^[a-z][a-z-]+$/.test(word) && word !== 'helia').join(' '))
@@ -80,12 +80,15 @@ test('the configuration reference marks every key that is accepted but has no ef
   for (const key of keys) expect(pages.get('docs/reference/configuration.md')).toMatch(new RegExp(`${key}.*No effect`))
 })
 
-test('every link in the docs points to an existing file and heading', () => {
+test('every link in the docs points to an existing file and heading', async () => {
+  const others = await Promise.all(
+    ['CHANGELOG.md', 'SECURITY.md'].map(async (name) => [name, await readFile(join(root, name), 'utf8')] as const)
+  )
   const anchors = (page: string): readonly string[] =>
     [...page.matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) =>
-      heading.toLowerCase().replaceAll(/[^\p{L}\p{N} -]/gu, '').replaceAll(' ', '-')
+      heading.toLowerCase().replaceAll(/[^\p{L}\p{N} _-]/gu, '').replaceAll(' ', '-')
     )
-  const broken = [...pages].flatMap(([name, page]) =>
+  const broken = [...pages, ...others].flatMap(([name, page]) =>
     [...page.matchAll(/\]\(([^)\s]+)\)/g)].map(([, link = '']) => link).filter((link) => {
       if (/^https?:/.test(link)) return false
       const [path = '', anchor] = link.split('#')

@@ -1,6 +1,6 @@
 /**
  * Checks over real connections that two honest peers keep pinning while a third peer, which has the cluster secret,
- * misbehaves (see docs/hostile-members.md).
+ * misbehaves (see docs/security.md).
  */
 import { RPC } from '@libp2p/gossipsub/message'
 import type { Connection, PeerId } from '@libp2p/interface'
