@@ -5,29 +5,30 @@
 import type { IncomingMessage } from 'node:http'
 import { Agent, request as httpRequest } from 'node:http'
 import { Agent as SecureAgent, request as httpsRequest } from 'node:https'
-import type { KuboPost, KuboPostAll, KuboRequest } from '../../src/ipfs/kubo/http.ts'
+import type { KuboPost, KuboRequest } from '../../src/ipfs/kubo/http.ts'
 import { headersOf, unixProtocol } from '../../src/ipfs/kubo/http.ts'
-import { nodeKuboPipeline } from './kubo-pipeline.ts'
 
 export interface KuboPoster {
   readonly post: KuboPost
-  readonly ask: KuboPostAll
-  /** Closes idle connections. */
+  /** Closes the connections and fails pending requests. */
   readonly close: () => void
 }
 
-export function nodeKuboPost (): KuboPoster {
-  const settings = { keepAlive: true, timeout: 0 }
+/** An unused connection is closed after `idleTimeout` ms, before a firewall or proxy would drop it. */
+export function nodeKuboPost (idleTimeout = 4000): KuboPoster {
+  // The timeout of an agent does not end a running request.
+  const settings = { keepAlive: true, timeout: idleTimeout }
   const agent = new Agent(settings)
   const secureAgent = new SecureAgent(settings)
-  const pipeline = nodeKuboPipeline()
-  const attempt = async (url: string, init: KuboRequest, retry: boolean): Promise<IncomingMessage> => {
+  let isClosed = false
+  const attempt = async (url: string, init: KuboRequest, mayRetry: boolean): Promise<IncomingMessage> => {
+    if (isClosed) throw new Error('the connections to IPFS are closed')
     const { body = [], signal } = init
     const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>()
     const target = new URL(url)
     const { protocol, host, pathname, search } = target
     const secure = protocol === 'https:'
-    const send = secure ? httpsRequest : httpRequest
+    const [send, pool] = secure ? [httpsRequest, secureAgent] : [httpRequest, agent]
     // Over a Unix socket, send `localhost` as the host, because kubo accepts only local host names.
     const where = protocol === unixProtocol
       ? { socketPath: decodeURIComponent(host), path: pathname + search, host: 'localhost' }
@@ -36,12 +37,17 @@ export function nodeKuboPost (): KuboPoster {
       ...where,
       method: 'POST',
       signal,
-      agent: secure ? secureAgent : agent,
+      agent: pool,
       headers: { 'Content-Length': body.reduce((length, part) => length + part.length, 0), ...headersOf(init) }
-    }, resolve)
+    }, (response) => {
+      mayRetry = false
+      resolve(response)
+    })
     request.on('error', (error: NodeJS.ErrnoException) => {
       // The keep-alive connection was stale, for example because kubo restarted. Retry once: kubo may be up again.
-      if (retry && request.reusedSocket && (error.code === 'ECONNRESET' || error.code === 'EPIPE')) {
+      if (mayRetry && request.reusedSocket && (error.code === 'ECONNRESET' || error.code === 'EPIPE')) {
+        // The other idle connections are probably stale too.
+        for (const socket of Object.values(pool.freeSockets).flat()) socket?.destroy()
         resolve(attempt(url, init, false))
       } else reject(error)
     })
@@ -62,11 +68,10 @@ export function nodeKuboPost (): KuboPoster {
         streamError: () => response.trailers['x-stream-error']
       }
     },
-    ask: pipeline.ask,
     close: () => {
+      isClosed = true
       agent.destroy()
       secureAgent.destroy()
-      pipeline.close()
     }
   }
 }

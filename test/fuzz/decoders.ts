@@ -6,7 +6,6 @@ import { UnixFS } from 'ipfs-unixfs'
 import { fromHex } from 'multiformats/bytes'
 import { CID } from 'multiformats/cid'
 import { readInvitation } from '../../node/commands/service/join/invitation-text.ts'
-import { parseReply } from '../../node/ipfs/kubo-reply.ts'
 import { readManifest } from '../../node/store/level-manifest.ts'
 import { readTable as readLevelTable } from '../../node/store/level-table.ts'
 import { uncompress } from '../../node/store/snappy.ts'
@@ -495,15 +494,6 @@ const files: readonly Decoder[] = [
     errors: ['RangeError'],
     seeds: async () => [(await levelFiles()).manifest],
     decode: readManifest
-  },
-  {
-    name: 'kubo HTTP response',
-    errors: decodeError,
-    seeds: () =>
-      ['Content-Length: 2\r\n\r\n{}', 'Transfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n0\r\n\r\n'].map((rest) =>
-        Buffer.from(`HTTP/1.1 200 OK\r\n${rest}`)
-      ),
-    decode: (bytes) => parseReply(Buffer.from(bytes).toString('latin1'), true)
   },
   {
     name: 'snappy',

@@ -242,7 +242,9 @@ export class KuboHttp {
         return { value: text.trim() === '' ? undefined : parse(text) }
       })
     } catch (error) {
-      throw deadline.reason ?? (error instanceof DecodeError ? error : this.#unreachable(first, error))
+      // End the other requests of the batch, which would otherwise run without a timeout.
+      deadline.abort(error instanceof DecodeError ? error : this.#unreachable(first, error))
+      throw deadline.reason
     } finally {
       deadline.clear()
     }
@@ -321,6 +323,11 @@ class Deadline {
 
   get reason (): unknown {
     return this.signal.aborted ? this.signal.reason : undefined
+  }
+
+  /** Has no effect if the request is already aborted. */
+  abort (reason: Error): void {
+    this.#controller.abort(reason)
   }
 
   touch (): void {

@@ -3,14 +3,11 @@
  * trailers.
  */
 import { multiaddr } from '@multiformats/multiaddr'
-import { once } from 'node:events'
 import type { RequestListener } from 'node:http'
 import { createServer } from 'node:http'
-import { type AddressInfo, createServer as createRawServer, type Socket } from 'node:net'
+import { type Socket } from 'node:net'
 import { expect, it, onTestFinished } from 'vitest'
-import { nodeKuboPipeline } from '../../../../node/ipfs/kubo-pipeline.ts'
 import { nodeKuboPost } from '../../../../node/ipfs/kubo-post.ts'
-import { parseReply } from '../../../../node/ipfs/kubo-reply.ts'
 import { silentLogger } from '../../../../src/component.ts'
 import { KuboConnector } from '../../../../src/ipfs/kubo/kubo.ts'
 import { pinWith } from '../../../../src/pin/pin.ts'
@@ -20,15 +17,16 @@ import { collect, testCid, testPeer } from '../../../contract/values.ts'
 /** Returns a connector to a mock kubo that uses this request listener. */
 async function connectorWith (
   listener: RequestListener,
-  onConnect: (socket: Socket) => void = () => {}
+  onConnect: (socket: Socket) => void = () => {},
+  idleTimeout?: number
 ): Promise<KuboConnector> {
-  const server = createServer(listener)
+  const server = createServer({ keepAliveTimeout: 0 }, listener)
   const listening = Promise.withResolvers<void>()
   server.listen(0, '127.0.0.1', listening.resolve)
   await listening.promise
   server.on('connection', onConnect)
   const address = server.address()
-  const { post, ask, close } = nodeKuboPost()
+  const { post, close } = nodeKuboPost(idleTimeout)
   onTestFinished(() => {
     close()
     server.close()
@@ -36,7 +34,7 @@ async function connectorWith (
   return new KuboConnector(
     multiaddr(`/ip4/127.0.0.1/tcp/${typeof address === 'object' ? address?.port : ''}`),
     { logger: silentLogger },
-    { post, ask }
+    { post }
   )
 }
 
@@ -128,7 +126,7 @@ function kuboOfOdds (added: string[]): RequestListener {
   }
 }
 
-it('pipelines many pin checks over a few connections, and matches each response to its request', async () => {
+it('sends many pin checks over a few connections, and matches each response to its request', async () => {
   const added: string[] = []
   let connections = 0
   const kubo = await connectorWith(kuboOfOdds(added), () => {
@@ -139,7 +137,7 @@ it('pipelines many pin checks over a few connections, and matches each response 
   expect(connections).toBeLessThan(8)
 })
 
-it('resends pipelined requests if kubo closes their connections, even in mid-batch', async () => {
+it('resends pin checks if kubo closes their connections, even in mid-batch', async () => {
   const added: string[] = []
   const sockets: Socket[] = []
   const listener = kuboOfOdds(added)
@@ -184,44 +182,65 @@ it('aborts pending pin/ls requests when the caller aborts', async () => {
   expect(added).toEqual([])
 })
 
-/** Sends three pipelined requests to a server that writes these bytes to each connection and then closes it. */
-async function askRaw (responses: string): Promise<readonly string[]> {
-  const server = createRawServer((socket) => socket.on('error', () => {}).once('data', () => socket.end(responses)))
-  await once(server.listen(0, '127.0.0.1'), 'listening')
-  const { ask, close } = nodeKuboPipeline()
-  onTestFinished(() => {
-    close()
-    server.close()
+it('resends a request if all idle connections are stale', async () => {
+  const sockets: Socket[] = []
+  let stale: readonly Socket[] = []
+  const listener = kuboOfOdds([])
+  const kubo = await connectorWith((request, response) => {
+    if (stale.includes(request.socket)) request.socket.resetAndDestroy()
+    else listener(request, response)
+  }, (socket) => sockets.push(socket))
+  await kubo.pinLocal(cids.slice(0, 8))
+  stale = [...sockets]
+  expect(stale.length).toBeGreaterThan(1)
+  await expect(kubo.pin(pinWith(testCid(1)))).resolves.toBeUndefined()
+})
+
+it('closes an idle connection, but not one that has waited longer for its response', async () => {
+  const slow = Promise.withResolvers<() => void>()
+  const closed = Promise.withResolvers<unknown>()
+  const listener = kuboOfOdds([])
+  const kubo = await connectorWith(
+    (request, response) => {
+      if (cidIn(request.url) === testCid(1).toString()) slow.resolve(() => listener(request, response))
+      else listener(request, response)
+    },
+    (socket) => socket.on('close', closed.resolve),
+    20
+  )
+  const waiting = kubo.pin(pinWith(testCid(1)))
+  const respond = await slow.promise
+  await kubo.pin(pinWith(testCid(3)))
+  await closed.promise
+  respond()
+  await expect(waiting).resolves.toBeUndefined()
+})
+
+it('ends the other requests of a batch when one fails', async () => {
+  const sockets: Socket[] = []
+  const kubo = await connectorWith(({ socket }) => {
+    if (sockets.push(socket) === 4) socket.destroy()
   })
-  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
-  const replies = await ask([url, url, url], { signal: new AbortController().signal })
-  return replies.map(({ body }) => Buffer.from(body).toString())
-}
+  await expect(kubo.pinLocal(cids)).rejects.toThrow('EOF')
+  await expect.poll(() => sockets.map(({ closed }) => closed)).toEqual([true, true, true, true])
+})
 
 it('completes a batch through a proxy that closes the connection after each response', async () => {
-  expect(await askRaw('HTTP/1.0 200 OK\r\n\r\né')).toEqual(['é', 'é', 'é'])
+  const added: string[] = []
+  const listener = kuboOfOdds(added)
+  const kubo = await connectorWith((request, response) => listener(request, response.setHeader('Connection', 'close')))
+  await kubo.pinLocal(cids.slice(0, 20))
+  expect(added).toHaveLength(10)
 })
 
 it.each([
-  ['', 'EOF'],
-  ['HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nwh', 'EOF'],
-  ['SSH-2.0\r\n\r\n', 'invalid status line'],
-  ['HTTP/1.1 200 OK\r\nContent-Length: -1\r\n\r\n', 'invalid length'],
-  ['HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\nab\r\n0\r\n\r\n', 'invalid chunk end'],
-  [`HTTP/1.1 200 OK\r\n\r\n${'a'.repeat(100_000)}`, 'exceeds the limit']
-].map(([bytes = '', message = '']) => ({ bytes, message })))(
+  ['EOF', 'HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nwh'],
+  ['Parse Error', 'SSH-2.0\r\n\r\n'],
+  ['exceeds the limit', `HTTP/1.1 200 OK\r\n\r\n${'a'.repeat(2 ** 20 + 1)}`]
+].map(([message = '', bytes = '']) => ({ message, bytes })))(
   'fails a batch with $message',
-  async ({ bytes, message }) => {
-    await expect(askRaw(bytes)).rejects.toThrow(message)
+  async ({ message, bytes }) => {
+    const kubo = await connectorWith(({ socket }) => socket.end(bytes))
+    await expect(kubo.pinLocal(cids.slice(0, 3))).rejects.toThrow(message)
   }
 )
-
-it.each([
-  'Content-Length: 6\r\n\r\na\r\n\r\nb',
-  'Transfer-Encoding: chunked\r\n\r\n3;x=y\r\na\r\n\r\n3\r\n\r\nb\r\n0\r\n\r\n',
-  'transfer-encoding: chunked\r\n\r\n6\r\na\r\n\r\nb\r\n0\r\nX-Stream-Error: \r\n\r\n'
-])('parses a response only when it is complete: %j', (rest) => {
-  const text = `HTTP/1.1 500 Internal Server Error\r\n${rest}`
-  for (let length = 0; length < text.length; length++) expect(parseReply(text.slice(0, length), true)).toBeUndefined()
-  expect(parseReply(text + text, false)).toEqual({ status: 500, body: 'a\r\n\r\nb', end: text.length })
-})
