@@ -14,10 +14,6 @@ export interface TurnsOptions {
 
 /** Maximum number of chunks per event loop turn, across all streamed responses. */
 const chunksPerTurn = 4
-/** A request that begins within this many ms after another one has ended is part of a sequence. */
-const sequenceGap = 3
-/** The longest pause that streamed responses make for a sequence of requests, in ms. */
-const maxPause = 3
 
 /** Tracks pending requests and delays streamed responses in their favor. */
 export class ResponseScheduler {
@@ -31,11 +27,6 @@ export class ResponseScheduler {
    */
   #last: { readonly reached: Promise<void>, slots: number } | undefined
   #newest = 0
-  #endedAt = -Infinity
-  /** Whether a request of a sequence has begun since streamed responses last paused. */
-  #hasSequence = false
-  #pause: Promise<void> | undefined
-  #resumedAt = -Infinity
 
   constructor ({ patience = 2, short = 25 }: TurnsOptions = {}) {
     this.#maxWait = patience
@@ -51,9 +42,7 @@ export class ResponseScheduler {
   begin (): () => void {
     this.#running++
     this.#newest = performance.now()
-    this.#hasSequence = this.#newest - this.#endedAt < sequenceGap
     return () => {
-      this.#endedAt = performance.now()
       if (--this.#running > 0) return
       for (const resume of this.#waiting) resume()
     }
@@ -80,23 +69,8 @@ export class ResponseScheduler {
     if (this.#last === last) this.#last = undefined
   }
 
-  /** Waits for as long as the streamed responses have run since their last pause. All of them share one pause. */
-  async #paused (): Promise<void> {
-    await (this.#pause ??= new Promise((resolve) => {
-      setTimeout(() => {
-        this.#pause = undefined
-        this.#hasSequence = false
-        this.#resumedAt = performance.now()
-        resolve()
-      }, Math.min(maxPause, Math.ceil(performance.now() - this.#resumedAt)))
-    }))
-  }
-
   /** Resolves when a streamed response may produce its next chunk. */
   async next (): Promise<void> {
-    // A client that waits for each response has no request running between two chunks. Without a pause, it would get
-    // only one response per chunk.
-    if (this.#hasSequence) await this.#paused()
     await this.#slot()
     if (this.#running === 0 || performance.now() - this.#newest > this.#shortRequestTime) return
     await new Promise<void>((resolve) => {

@@ -1,5 +1,5 @@
 /** Checks that short requests take priority over streamed responses, and that streamed responses still complete. */
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import type { TurnsOptions } from '../../../node/http/response-scheduler.ts'
 import { ResponseScheduler } from '../../../node/http/response-scheduler.ts'
 import type { ApiRequest } from '../../../src/api/http/response.ts'
@@ -58,45 +58,6 @@ test('a streamed response waits for short requests only up to a time limit, and 
   used.begin()
   await used.next()
 })
-
-test('a streamed response pauses once for requests that follow each other, but not for isolated ones', async () => {
-  vi.useFakeTimers({ toFake: ['performance', 'setTimeout'] })
-  onTestFinished(() => void vi.useRealTimers())
-  const turns = new ResponseScheduler()
-  turns.begin()()
-  vi.advanceTimersByTime(20)
-  turns.begin()()
-  await turns.next()
-
-  turns.begin()()
-  const resumed = vi.fn()
-  const going = turns.next().then(resumed)
-  for (let count = 0; count < 5; count++) await nextTick()
-  expect(resumed).not.toHaveBeenCalled()
-  vi.advanceTimersByTime(3)
-  await going
-  await turns.next()
-})
-
-test.for([[0.4, 1], [2, 2], [50, 3]] as const)(
-  'after a chunk that took %s ms, the pause is %s ms',
-  async ([chunk, pause]) => {
-    vi.useFakeTimers({ toFake: ['performance', 'setTimeout'] })
-    onTestFinished(() => void vi.useRealTimers())
-    const turns = new ResponseScheduler()
-    const pauseAfterSequence = async (): Promise<number> => {
-      turns.begin()()
-      turns.begin()()
-      const [begin, going] = [performance.now(), turns.next()]
-      vi.runAllTimers()
-      await going
-      return Math.round(performance.now() - begin)
-    }
-    await pauseAfterSequence()
-    vi.advanceTimersByTime(chunk)
-    expect(await pauseAfterSequence()).toBe(pause)
-  }
-)
 
 /**
  * Starts a test server. `/long` streams chunks until `mayEnd` returns true. Any other path responds once `respond`
