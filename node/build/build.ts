@@ -12,6 +12,7 @@ import { dirname, join } from 'node:path'
 import type { Plugin as VitePlugin } from 'vite'
 import { build as buildForBrowsers } from 'vite'
 import { dedupe } from './dedupe.ts'
+import { leanSourceMap } from './lean-source-map.ts'
 import { notice } from './licenses.ts'
 import { lightHelia, lightHeliaForBrowsers } from './light-helia.ts'
 import { packagesOf, readPackage } from './packages.ts'
@@ -94,25 +95,29 @@ const programs = (names: readonly string[]): Record<string, string> =>
  * are initialized on first use. The script has its own multiformats, because it shares no CIDs with an application.
  */
 async function buildDaemon (): Promise<void> {
-  const { outputFiles: [script] } = await build({
+  const { outputFiles } = await build({
     ...forNode,
+    outdir: join(dist, 'chunks'),
+    outExtension: { '.js': '.cjs' },
     entryPoints: ['node/bin/daemon.ts'],
     plugins: [lightHelia, bundled(addons)],
     format: 'cjs',
     splitting: false,
     supported: { 'dynamic-import': false },
     define: { 'import.meta': 'importMeta' },
-    banner: { js: "(function (require, importMeta) { 'use strict'; const module = {};" },
-    footer: { js: 'return module.exports })' },
+    banner: {
+      js:
+        "'use strict'; const importMeta = { dirname: __dirname, url: require('node:url').pathToFileURL(__filename).href };"
+    },
     // `keepNames` would slow down the creation of every closure.
     keepNames: false,
     // V8 keeps the source in memory. Names are not shortened, so that stack traces stay readable.
     minifyWhitespace: true,
     lineLimit: 120,
-    sourcemap: false,
     write: false
   })
-  if (script === undefined) throw new Error('the daemon bundle is missing')
+  const [script, map] = ['.cjs', '.map'].map((suffix) => outputFiles.find(({ path }) => path.endsWith(suffix)))
+  if (script === undefined || map === undefined) throw new Error('the daemon bundle is missing')
   if (/\b(?:_Sequence|Sequence\d+)\s*=\s*class\b/.test(script.text)) {
     throw new Error('the class Sequence was renamed, but @peculiar/asn1-schema recognizes it by its name')
   }
@@ -121,8 +126,9 @@ async function buildDaemon (): Promise<void> {
     /[^\0-\x7f]/g,
     (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`
   )
-  await mkdir(join(dist, 'chunks'), { recursive: true })
-  await writeFile(join(dist, 'chunks/daemon.js'), ascii)
+  await mkdir(dirname(script.path), { recursive: true })
+  await writeFile(script.path, ascii)
+  await writeFile(map.path, leanSourceMap(map.text))
 }
 
 /** Returns the output name of a browser module. Libraries go to `vendor/`, which `sideEffects` in package.json lists. */

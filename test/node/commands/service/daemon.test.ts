@@ -135,6 +135,14 @@ describe('a daemon', () => {
     for (const { log } of [daemon, second, again]) expect(log()).not.toContain(secret)
   })
 
+  test('cites the source file and line of a log message', async () => {
+    const daemon = launch(await makePeer('alpha'))
+    await waitForLog(daemon, ready)
+    const source = await readFile(join(root, 'node/commands/service/run-peer.ts'), 'utf8')
+    const line = source.split('\n').findIndex((text) => text.includes('Initializing.')) + 1
+    expect(daemon.log()).toContain(`\tservice/run-peer.ts:${line}\tInitializing.`)
+  })
+
   test('writes the peerstore on shutdown and uses it to reconnect after a restart', async () => {
     const [alpha, beta] = [await makePeer('alpha'), await makePeer('beta')]
     const first = launch(alpha)

@@ -1,0 +1,24 @@
+import type { SourceMapSegment } from '@jridgewell/sourcemap-codec'
+import { decode, encode } from '@jridgewell/sourcemap-codec'
+
+/**
+ * Reduces a source map to one mapping for each line of pinswarm's own sources, because Node.js keeps about 100 bytes in
+ * memory for each mapping. Node.js applies a mapping until the next one, even across lines of the bundle.
+ */
+export function leanSourceMap (text: string): string {
+  const map = JSON.parse(text) as { readonly sources: readonly string[], readonly mappings: string }
+  const sources = map.sources.filter((path) => !path.includes('node_modules/'))
+  const indexOf = new Map(sources.map((path, index) => [path, index]))
+  let last = ''
+  const lines = decode(map.mappings).map((segments) =>
+    segments.flatMap(([column, source = -1, line = 0, sourceColumn = 0]): SourceMapSegment[] => {
+      const index = indexOf.get(map.sources[source] ?? '')
+      const position = index === undefined ? '' : `${index}:${line}`
+      if (position === last) return []
+      last = position
+      // A mapping without a source marks the start of a dependency.
+      return [index === undefined ? [column] : [column, index, line, sourceColumn]]
+    })
+  )
+  return JSON.stringify({ version: 3, sources, names: [], mappings: encode(lines) })
+}
