@@ -123,8 +123,8 @@ class Call implements CallContext {
 /** An error raised by the RPC server itself rather than by a method handler. */
 class CallError extends RpcError {}
 const serverError = (text: string): CallError => new CallError(text, 'server')
-const unknownMethod = ({ method }: ServiceId): CallError =>
-  new CallError(`rpc: can't find method ${method}`, 'server', { errorCode: 'unknown_method' })
+/** The reply is identical to Go's, so it has no code. */
+const unknownMethod = ({ method }: ServiceId): CallError => serverError(`rpc: can't find method ${method}`)
 
 class Server {
   readonly #handlers: RpcHandlers

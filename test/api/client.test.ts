@@ -158,7 +158,9 @@ test('adds and reads back files, blobs and streams', async () => {
 
 test('throws errors with the status code and message from the API', async () => {
   const { client } = setup()
-  await expect(client.pinGet(cid)).rejects.toEqual(new ApiError(404, 'pin is not part of the pinset'))
+  await expect(client.pinGet(cid)).rejects.toEqual(
+    new ApiError(404, 'pin is not part of the pinset', { errorCode: 'pin_not_found' })
+  )
   await expect(client.pin(cid, { replicationFactorMin: 5 })).rejects.toMatchObject({
     code: 500,
     message: expect.stringContaining('not enough peers') as string

@@ -258,3 +258,15 @@ test('a daemon with JSON logging writes one object per line, notifies systemd, a
     wrongBasic: btoa(`ana:${wrong}`)
   })) expect(peer.log().includes(text), what).toBe(false)
 })
+
+test.each([
+  ['a peer with kubo', { lacking: () => ['ipfs'] }, /Start kubo/, /majority/],
+  ['a peer with the embedded store', { lacking: () => ['ipfs'], isEmbedded: true }, /embedded store in/, /kubo/],
+  ['a Raft peer that is catching up', { lacking: () => ['consensus'], isRaft: true }, /health raft/, /Recover/]
+])('the advice for a slow start fits %s', async (_, options, wanted, unwanted) => {
+  const { promise: warning, resolve: warn } = Promise.withResolvers<string>()
+  const log = { ...silentLogger.forComponent(''), warn }
+  await startedService(warning.then(() => {}), {}, log, { ipfs: 'here', patience: 1, ...options })
+  expect(await warning).toMatch(wanted)
+  expect(await warning).not.toMatch(unwanted)
+})

@@ -6,31 +6,34 @@ import { FewerCopiesError, FollowerModeError } from '../../../src/errors.ts'
 import { PathNotFoundError } from '../../../src/ipfs/dag/resolve.ts'
 import { BlockNotFoundError, PinTimeoutError, StorageFullError, UnpinDisabledError } from '../../../src/ipfs/errors.ts'
 import { lost } from '../../../src/tracker/listed.ts'
-import { explainError, isUnreachable, problemText } from '../../../web/dashboard/problem.ts'
+import { explainError, explainStatus, isUnreachable, problemText } from '../../../web/dashboard/problem.ts'
 
 const cid = CID.parse('bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky')
 
-it('translates peer errors into user-facing messages with a remedy', () => {
+it.each([
+  [new PinTimeoutError(cid, 120_000), /^no cluster peer could provide this content\. Start/],
+  [new BlockNotFoundError(cid), /^no cluster peer/],
+  [new StorageFullError(5n, 5n), /^there is not enough free space\. Unpin/],
+  [new FollowerModeError(), /is a follower and cannot change the pinset\. Use a trusted peer/],
+  [new FewerCopiesError(cid.toString(), 1, 2, ['alpha: it is off']), /^the content is pinned, but so far/],
+  [new PathNotFoundError(`/ipfs/${cid}/a`), /^no file or folder exists at this path$/],
+  [new UnpinDisabledError(), /^unpinning is disabled on this peer/]
+])('explains $name whatever its message says', (error, expected) => {
+  expect(problemText(Object.assign(error, { message: 'reworded' }))).toMatch(expected)
+})
+
+it('explains the texts of peers that send no code', () => {
   const cases: ReadonlyArray<readonly [string, RegExp]> = [
-    [new PinTimeoutError(cid, 120_000).message, /^no cluster peer could provide this content\. Start/],
     ['context canceled', /^no cluster peer/],
-    [new StorageFullError(5n, 5n).message, /^there is not enough free space\. Unpin/],
-    ['the disk of the IPFS store is full: ENOSPC: no space left on device, write', /^there is not enough free space/],
-    [new FollowerModeError().message, /is a follower and cannot change the pinset\. Use a trusted peer/],
-    [
-      new FewerCopiesError(cid.toString(), 1, 2, ['alpha: it is off']).message,
-      /^the content is pinned, but so far stored on only 1 of 2 peers/
-    ],
+    ['the IPFS store is full: 5 of 5 bytes used', /^there is not enough free space/],
+    ['write /data/blocks: no space left on device', /^there is not enough free space/],
     [
       'Post "http://127.0.0.1:5001/api/v0/pin/add?arg=x": dial tcp 127.0.0.1:5001: connect: connection refused',
       /^the peer’s IPFS daemon is not responding\. Restart kubo/
     ],
     ['context deadline exceeded', /^the request timed out/],
-    [new BlockNotFoundError(cid).message, /^no cluster peer/],
-    [new PathNotFoundError(`/ipfs/${cid}/a`).message, /^no file or folder exists at this path$/],
-    [new UnpinDisabledError().message, /^unpinning is disabled on this peer/],
-    [lost.error, /^the content is missing from this peer/],
     ['cannot write to the database pins because browser storage is full', /^there is not enough free space/],
+    ['not enough peers to allocate CID. Needed at least: 3. Available candidates: 1.', /needs 3 peers, but only 1/],
     [
       'not enough peers to allocate CID. Needed at least: 1. Available candidates: 0. Peers report not enough free space',
       /^there is not enough free space/
@@ -40,6 +43,7 @@ it('translates peer errors into user-facing messages with a remedy', () => {
   ]
   for (const [text, expected] of cases) expect(explainError(text)).toMatch(expected)
   expect(explainError('something new')).toBe('something new')
+  expect(explainStatus(lost)).toMatch(/^the content is missing from this peer/)
 })
 
 it('distinguishes proxy errors from peer errors, and an unreachable peer from a rejection', () => {
@@ -52,7 +56,7 @@ it('distinguishes proxy errors from peer errors, and an unreachable peer from a 
     [
       new ApiError(502, 'x'),
       new ApiError(0, 'x'),
-      new ApiError(500, 'the API is stopping'),
+      new ApiError(500, 'x', { errorCode: 'stopping' }),
       new ApiError(500, 'x'),
       new ApiError(413, 'x')
     ].map(isUnreachable)

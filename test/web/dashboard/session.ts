@@ -46,6 +46,7 @@ export class TestSession implements Session {
     this.live = {
       state: 'live',
       failure: undefined,
+      isIsolated: false,
       onState: () => () => {},
       retry: () => {},
       subscribe: (types, listener) => {
