@@ -18,11 +18,14 @@ export type { SentEvent } from './api/http/sse.ts'
 export type { RaftJson, RaftVoterJson } from './api/json/raft.ts'
 export type {
   Answer as OpenApiResponse,
+  Failure as OpenApiFailure,
   Headers as OpenApiHeaders,
   Media as OpenApiMedia,
-  Parameter as OpenApiParameter
+  Operation as OpenApiOperation,
+  Parameter as OpenApiParameter,
+  RequestBody as OpenApiRequestBody
 } from './api/openapi/operation.ts'
-export type { all as restOperations, Endpoint, OperationName } from './api/openapi/operations.ts'
+export type { all as restOperations, Endpoint, OperationName } from './api/definitions/operations.ts'
 export type { Schema as OpenApiSchema } from './api/openapi/schema.ts'
 export type { Invitation, RequestParts, RestRoute, Route, RouteContext } from './api/routes/route.ts'
 export type { Pages, ServiceOptions } from './api/service.ts'

@@ -6,9 +6,10 @@
  * so revoking a token or changing a password also ends its tickets.
  */
 import { createHmac, randomBytes } from 'node:crypto'
+import { downloadsApi } from '../../src/api/definitions/downloads.ts'
 import type { ApiRequest } from '../../src/api/http/response.ts'
-import { failureWith, json } from '../../src/api/http/response.ts'
-import { cidParameter } from '../../src/api/query.ts'
+import { failureWith } from '../../src/api/http/response.ts'
+import { handle } from '../../src/api/routes/handle.ts'
 import type { RestRoute } from '../../src/api/routes/route.ts'
 import type { Api } from '../../src/api/service.ts'
 import { splitUrl } from '../../src/api/service.ts'
@@ -45,15 +46,15 @@ export function contentTickets (clock: Clock = systemClock): ContentTickets {
   const key = randomBytes(32)
   const tickets = new LruMap<string, Ticket>(maxTickets)
   return {
-    route: ['GET', '/tickets/:cid', ({ request, param }) => {
+    route: handle(downloadsApi.ticket, ({ request, param }) => {
+      // The ticket is for the CID as it is written in the URL.
       const cid = param('cid')
-      cidParameter(cid)
       const authorization = request.headers.get('authorization')
       // A repeated request renews the same ticket, so that the URL of a playing video stays valid.
       const ticket = createHmac('sha256', key).update(`${cid} ${authorization}`).digest('base64url')
       tickets.set(ticket, { cid, authorization, expires: clock.now() + lifetime })
-      return json({ ticket }).with([['Cache-Control', 'no-store']])
-    }, 'ticket'],
+      return { ticket }
+    }),
     accept: (api) => ({
       close: api.close,
       fetch: async (request) => {

@@ -1,6 +1,6 @@
 /** Creates the REST API of a running peer from the `api.restapi` configuration. */
 import { createApi } from '../../src/api/api.ts'
-import { openApiOf } from '../../src/api/openapi/document.ts'
+import { openApiOf } from '../../src/api/openapi-document.ts'
 import { archiveRoutes } from '../../src/api/routes/archive.ts'
 import type { Invitation, RestRoute } from '../../src/api/routes/route.ts'
 import type { Cluster } from '../../src/cluster/cluster.ts'

@@ -17,6 +17,7 @@ import { notice } from './licenses.ts'
 import { lightHelia, lightHeliaForBrowsers } from './light-helia.ts'
 import { packagesOf, readPackage } from './packages.ts'
 import { sbom } from './sbom.ts'
+import { stripDocs } from './strip-docs.ts'
 import { isCurrent, recordBuild, wholePackage } from './up-to-date.ts'
 
 const root = join(import.meta.dirname, '../..')
@@ -144,7 +145,7 @@ async function buildBrowserEntries (): Promise<void> {
     root,
     configFile: false,
     logLevel: 'warn',
-    plugins: [lightHeliaForBrowsers, dedupe(), bundledForBrowsers],
+    plugins: [lightHeliaForBrowsers, dedupe(), stripDocs, bundledForBrowsers],
     define: { 'process.env.NODE_ENV': '"production"' },
     build: {
       lib: { entry: { ...entries, web: 'web/index.ts' }, formats: ['es'] },

@@ -1,7 +1,8 @@
 /** The REST routes that show, enable and disable the join page. */
 import { requireAdmin } from '../../src/api/auth/admin.ts'
+import { joinPageApi } from '../../src/api/definitions/join-page.ts'
 import { ApiError } from '../../src/api/errors.ts'
-import { json } from '../../src/api/http/response.ts'
+import { handle } from '../../src/api/routes/handle.ts'
 import type { RestRoute } from '../../src/api/routes/route.ts'
 import type { Config } from '../../src/config/config.ts'
 import { withSection } from '../../src/config/document.ts'
@@ -20,22 +21,20 @@ export function joinPageRoutes (page: JoinPage, file: ConfigFile, config: () => 
     )
   }
   return [
-    ['GET', '/join-page', () => json(page.state()), 'joinPage'],
-    ['POST', '/join-page', async (context) => {
-      await requireAdmin(context)
+    handle(joinPageApi.joinPage, () => page.state()),
+    handle(joinPageApi.joinPageEnable, async () => {
       const reason = whyNoBrowsers(config())
       if (reason !== undefined) throw new ApiError(409, reason)
       if (config().cluster.joinPageMultiaddress.length === 0) {
         await save([`/ip4/0.0.0.0/tcp/${await freePort(defaultPort)}`])
       }
       await page.update()
-      return json(page.state())
-    }, 'joinPageEnable'],
-    ['DELETE', '/join-page', async (context) => {
-      await requireAdmin(context)
+      return page.state()
+    }, requireAdmin),
+    handle(joinPageApi.joinPageDisable, async () => {
       await save(undefined)
       await page.update()
-      return json(page.state())
-    }, 'joinPageDisable']
+      return page.state()
+    }, requireAdmin)
   ]
 }

@@ -1,5 +1,5 @@
 /** Creates the services of a peer that announces its public pins in the DHT. */
-import type { AnnounceInfo } from '../../src/api/routes/sharing.ts'
+import type { AnnounceInfo } from '../../src/api/definitions/sharing.ts'
 import type { ClusterEvents } from '../../src/cluster/cluster.ts'
 import type { ClusterPeer } from '../../src/cluster/peer.ts'
 import type { ComponentLogger, Startable } from '../../src/component.ts'

@@ -1,5 +1,5 @@
 /** Derives from the configuration which public listeners a peer has, and what follows for its APIs. */
-import type { AnnounceInfo, SharingInfo } from '../../src/api/routes/sharing.ts'
+import type { AnnounceInfo, SharingInfo } from '../../src/api/definitions/sharing.ts'
 import type { Config } from '../../src/config/config.ts'
 import type { GatewayConfig } from '../../src/config/sections/gateway.ts'
 import type { HttpApiConfig } from '../../src/config/sections/http-api.ts'

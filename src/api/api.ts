@@ -1,17 +1,16 @@
 /** The REST API of a peer. */
 import type { Cluster } from '../cluster/cluster.ts'
 import type { JsonObject } from '../encoding/go/json.ts'
-import { restScopes } from './auth/scopes.ts'
 import { clusterOf } from './auth/token-gate.ts'
+import { allRoutes } from './definitions/all.ts'
+import type { Endpoint } from './definitions/operations.ts'
 import { failureWith } from './http/response.ts'
-import type { Endpoint } from './openapi/operations.ts'
 import { createRouter } from './router.ts'
 import { addRoutes } from './routes/add.ts'
 import { contentRoutes } from './routes/content.ts'
 import { eventRoutes } from './routes/events.ts'
 import { healthRoutes } from './routes/health.ts'
 import { inviteRoutes } from './routes/invite.ts'
-import { openApiRoutes } from './routes/openapi.ts'
 import { peerRoutes } from './routes/peers.ts'
 import { pinRoutes } from './routes/pins.ts'
 import type { Invitation, RestRoute, Route, RouteContext } from './routes/route.ts'
@@ -46,7 +45,6 @@ const restRoutes: readonly RestRoute[] = [
   ...healthRoutes,
   ...eventRoutes,
   ...inviteRoutes,
-  ...openApiRoutes,
   ...contentRoutes
 ]
 export const endpointOf = ([method, path, , operation]: RestRoute): Endpoint => [method, path, operation]
@@ -67,7 +65,7 @@ export function createApi (cluster: Cluster, { invitation, describe, routes = []
     ...options,
     routes: [...restRoutes, ...routes].map((
       [method, path, handler, operation]
-    ): Route<RouteContext> => [method, path, handler, restScopes[operation]]),
+    ): Route<RouteContext> => [method, path, handler, allRoutes[operation].scopes]),
     context: (parts) => ({
       ...parts,
       cluster: clusterOf(cluster, options.tokens, parts.grant),

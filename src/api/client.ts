@@ -4,6 +4,7 @@
  * @module pinswarm/client
  */
 import type { Added } from '../adder/adder.ts'
+import { mapped } from '../async/mapped.ts'
 import type { RemoveOptions } from '../cluster/cluster.ts'
 import type { DrainStatus } from '../cluster/durability/drain-status.ts'
 import type { VerifyOptions, VerifyStep } from '../cluster/ipfs/verify.ts'
@@ -18,7 +19,7 @@ import type {
 } from '../cluster/types.ts'
 import type { AbortOptions } from '../component.ts'
 import type { Json, JsonObject } from '../encoding/go/json.ts'
-import { asList, asObject, asText, parseJson } from '../encoding/go/json.ts'
+import { asText, parseJson } from '../encoding/go/json.ts'
 import type { RepoStat } from '../ipfs/ipfs.ts'
 import type { Alert, Metric } from '../monitor/metric.ts'
 import type { EditResult, EraseResult, PinEdit, RemovedPin, RestoreResult } from '../pin/editing.ts'
@@ -28,7 +29,6 @@ import type { Identifier, Pin, PinRequest, PinType } from '../pin/pin.ts'
 import type { StatusFilter } from '../pin/status.ts'
 import { formatStatusFilter } from '../pin/status.ts'
 import type { Inventory, InventoryFile } from '../replication/inventory/report.ts'
-import { pinReplicationFromJson, replicationFromJson } from '../replication/report-json.ts'
 import type { PinReplication, ReplicationReport, ReplicationState } from '../replication/report.ts'
 import type { PeerInfo, RepoGc } from '../rpc/methods.ts'
 import type { RetainedCopy } from '../tracker/tracker.ts'
@@ -36,26 +36,26 @@ import type { Bandwidth } from '../transport/transport.ts'
 import type { ContentOptions, RemoteNode } from './client/content.ts'
 import { nodeOf } from './client/content.ts'
 import type { EditCallOptions, RemovedRequest, RestoreCallOptions } from './client/editing.ts'
+import type { Invite } from './client/invite.ts'
 import type { AddCallOptions, ClientOptions, ScopeOptions } from './client/json-client.ts'
 import { JsonClient } from './client/json-client.ts'
 import { named } from './client/named.ts'
 import type { EventsRequest, InviteRequest, SelectionRequest } from './client/query.ts'
+import { decoded, decodedLines, requestOf } from './client/route-call.ts'
 import type { WaitOptions } from './client/wait.ts'
 import { waitForStatus } from './client/wait.ts'
+import { editingApi } from './definitions/editing.ts'
+import { healthApi, readinessConditions } from './definitions/health.ts'
+import { peersApi } from './definitions/peers.ts'
+import { replicationApi } from './definitions/replication.ts'
 import { ApiError } from './errors.ts'
 import type { ApiEvent } from './events.ts'
-import { addedFromJson, bandwidthFromJson, graphFromJson, readinessFromJson, repoGcFromJson } from './json/cluster.ts'
-import { drainFromJson } from './json/drain.ts'
-import { editResultFromJson, eraseResultFromJson, removedFromJson, restoreResultFromJson } from './json/editing.ts'
-import { eventFromJson, repoStatFromJson, storageFromJson, syncFromJson } from './json/events.ts'
-import { cidOf } from './json/ids.ts'
-import type { Invite } from './json/invite.ts'
-import { inviteFromJson } from './json/invite.ts'
-import { memberFromJson } from './json/member.ts'
+import { addedFromJson, bandwidthFromJson, graphFromJson, repoGcFromJson } from './json/cluster.ts'
+import { eventFromJson } from './json/events.ts'
+import { addressesOf, cidOf, withCid, withPeerId } from './json/ids.ts'
 import { alertFromJson, metricFromJson } from './json/metric.ts'
 import { peerInfoFromJson } from './json/peer.ts'
-import { globalPinInfoFromJson } from './json/status.ts'
-import { verifyStepFromJson } from './json/verify.ts'
+import { globalPinInfoFromJson, statusOf } from './json/status.ts'
 import type { UploadEntry } from './multipart/writer.ts'
 
 export { JsonClient } from './client/json-client.ts'
@@ -81,15 +81,17 @@ export type { PinReplication, ReplicationReport, ReplicationState } from '../rep
 export type { EditCallOptions, RemovedRequest, RestoreCallOptions } from './client/editing.ts'
 export type { ContentState, EditResult, PinEdit, RemovedPin, RestoreResult } from '../pin/editing.ts'
 export type { StatusOptions } from '../cluster/types.ts'
-export type { Invite } from './json/invite.ts'
+export type { Invite } from './client/invite.ts'
 export type { ClientRequest, ClientResponse, Transport } from './client/transport.ts'
 export type * from './client/public-types.ts'
 export type { WaitOptions } from './client/wait.ts'
 export type { Content, UploadEntry } from './multipart/writer.ts'
 
-async function* mapped<T> (items: AsyncIterable<Json>, decode: (item: Json) => T): AsyncGenerator<T> {
-  for await (const item of items) yield decode(item)
-}
+const withPin = <T extends { readonly cid: string, readonly pin?: Json | undefined }>({ cid, pin, ...rest }: T) => ({
+  ...rest,
+  cid: cidOf(cid, 'cid'),
+  pin: pin == null ? undefined : pinFromJson(pin)
+})
 
 async function tabsOf (client: Pick<ClusterClient, 'members'>, options: AbortOptions): Promise<ReadonlySet<string>> {
   try {
@@ -139,7 +141,7 @@ export class ClusterClient {
   }
   /** Lists all cluster members, including servers that have stopped sending metrics. Go peers respond with 404. */
   async members (options?: AbortOptions): Promise<readonly Member[]> {
-    return (await this.json.members(options)).map(memberFromJson)
+    return decoded(peersApi.members, await this.json.members(options)).map(withPeerId)
   }
   async peerAdd (peer: Identifier, options?: AbortOptions): Promise<PeerInfo> {
     return peerInfoFromJson(await this.json.peerAdd(peer, options))
@@ -153,7 +155,7 @@ export class ClusterClient {
   }
   /** Returns the progress of a drain. Each call scans the pinset. */
   async peerDrainStatus (peer: Identifier, options?: AbortOptions): Promise<DrainStatus> {
-    return drainFromJson(await this.json.peerDrainStatus(peer, options))
+    return decoded(peersApi.peerDrainStatus, await this.json.peerDrainStatus(peer, options))
   }
   async peerDrainCancel (peer: Identifier, options?: AbortOptions): Promise<void> {
     await this.json.peerDrainCancel(peer, options)
@@ -176,22 +178,25 @@ export class ClusterClient {
     edit: PinEdit,
     options?: EditCallOptions
   ): AsyncIterable<EditResult> {
-    return mapped(this.json.pinSet(pins, edit, options), editResultFromJson)
+    return mapped(decodedLines(editingApi.pinSet, this.json.pinSet(pins, edit, options)), withPin)
   }
   /** Lists the pins that were removed in the last 30 days, latest first. */
   removedPins (request?: RemovedRequest & AbortOptions): AsyncIterable<RemovedPin> {
-    return mapped(this.json.removedPins(request), removedFromJson)
+    return mapped(decodedLines(editingApi.removedPins, this.json.removedPins(request)), (pin) => ({
+      pin: pinFromJson(pin),
+      removedAt: pin.removed_at
+    }))
   }
   /** Adds removed pins again with their options, and yields one result per pin. Never replaces an existing pin. */
   pinRestore (
     pins: readonly Identifier[] | RemovedRequest,
     options?: RestoreCallOptions
   ): AsyncIterable<RestoreResult> {
-    return mapped(this.json.pinRestore(pins, options), restoreResultFromJson)
+    return mapped(decodedLines(editingApi.pinRestore, this.json.pinRestore(pins, options)), withPin)
   }
   /** Deletes the content of removed pins on every peer, and yields one result per pin. Requires the `admin` scope. */
   pinErase (pins: readonly Identifier[], options?: AbortOptions): AsyncIterable<EraseResult> {
-    return mapped(this.json.pinErase(pins, options), eraseResultFromJson)
+    return mapped(decodedLines(editingApi.pinErase, this.json.pinErase(pins, options)), withCid)
   }
   async pinGet (cid: Identifier, options?: AbortOptions): Promise<Pin> {
     return pinFromJson(await this.json.allocation(cid, options))
@@ -282,23 +287,29 @@ export class ClusterClient {
    * other peers. Requires the `admin` scope.
    */
   verify (options?: VerifyOptions): AsyncIterable<VerifyStep> {
-    return mapped(this.json.verify(options), verifyStepFromJson)
+    return mapped(
+      decodedLines(healthApi.verify, this.json.verify(options)),
+      ({ progress, ...pin }) =>
+        progress
+          ? { progress }
+          : { pin: { ...withCid(pin), name: pin.name ?? '', status: statusOf(pin.status), error: pin.error ?? '' } }
+    )
   }
   /** Counts the pins in each replication state. Go peers and browser tabs respond with 404. */
   async replication (options?: AbortOptions): Promise<ReplicationReport> {
-    return replicationFromJson(await this.json.replication(options))
+    return decoded(replicationApi.replication, await this.json.replication(options))
   }
   /** Lists the pins that `replication()` counts in a state. */
   replicationPins (state: ReplicationState, options?: AbortOptions): AsyncIterable<PinReplication> {
-    return mapped(this.json.replicationPins(state, options), pinReplicationFromJson)
+    return decodedLines(replicationApi.replicationPins, this.json.replicationPins(state, options))
   }
   /** Adds up the sizes and reachable copies of all files. Go peers and pinswarm 0.2.0 respond with 404. */
   async inventory (options?: AbortOptions): Promise<Inventory> {
-    return await this.json.inventory(options) as unknown as Inventory
+    return decoded(replicationApi.inventory, await this.json.inventory(options))
   }
   /** Lists the size and copies of each pin. With `since`, lists only the changes after that `Inventory.version`. */
   inventoryFiles (since?: number, options?: AbortOptions): AsyncIterable<InventoryFile> {
-    return this.json.inventoryFiles(since, options) as AsyncIterable<unknown> as AsyncIterable<InventoryFile>
+    return decodedLines(replicationApi.inventoryFiles, this.json.inventoryFiles(since, options))
   }
   /** Removes a pin in the state `reappeared`, even if it is a shard. Any other CID causes a 404 error. */
   async removeReappeared (cid: Identifier, options?: AbortOptions): Promise<Pin> {
@@ -306,16 +317,14 @@ export class ClusterClient {
   }
   /** Gives up the changes of the pinset that no peer supplies, and returns their number. Requires the `admin` scope. */
   async giveUpMissing (options?: AbortOptions): Promise<number> {
-    return Number((await this.json.giveUpMissing(options))['changes'])
+    return decoded(replicationApi.giveUpMissing, await this.json.giveUpMissing(options)).changes
   }
   /**
    * Lists the content that the peer still stores although its pin has moved to other peers. The peer keeps such a copy
    * until enough of those peers confirm that they have the content.
    */
-  async *retained (options?: AbortOptions): AsyncIterable<RetainedCopy> {
-    for await (const { cid, reason } of this.json.retained(options)) {
-      yield { cid: cidOf(cid, 'cid'), reason: asText(reason, 'reason') }
-    }
+  retained (options?: AbortOptions): AsyncIterable<RetainedCopy> {
+    return mapped(decodedLines(healthApi.retained, this.json.retained(options)), withCid)
   }
   /** Unpins a copy listed by `retained()`, even if no other peer has the content. Requires the `admin` scope. */
   async release (cid: Identifier, options?: AbortOptions): Promise<void> {
@@ -327,7 +336,8 @@ export class ClusterClient {
   }
   /** Returns the reasons why the peer is not ready, or an empty list if it is ready. Requires no authentication. */
   async lacking (options?: AbortOptions): Promise<readonly Lacking[]> {
-    return readinessFromJson(await this.json.ready(options))
+    return decoded(healthApi.ready, await this.json.ready(options)).missing
+      .filter((condition) => readinessConditions.includes(condition))
   }
   /** The OpenAPI 3.1 description of the peer's API. */
   async openApi (options?: AbortOptions): Promise<JsonObject> {
@@ -350,28 +360,24 @@ export class ClusterClient {
   }
   /** Returns the sync progress of the peer's pinset. */
   async sync (options?: AbortOptions): Promise<SyncState> {
-    return syncFromJson(await this.json.sync(options))
+    return decoded(healthApi.sync, await this.json.sync(options))
   }
   /** Returns the peer's storage backend, usage and capacity. */
   async storage (options?: AbortOptions): Promise<StorageState> {
-    return storageFromJson(await this.json.storage(options))
+    return decoded(healthApi.storage, await this.json.storage(options))
   }
   /** Returns the storage of each server that responds within 5 s, by peer ID. pinswarm 0.2.0 returns none. */
   async peerStorage (options?: AbortOptions): Promise<ReadonlyMap<string, RepoStat>> {
-    const { peers = [] } = asObject(await this.json.request('GET', '/storage?peers=true', options), 'storage')
-    return new Map(
-      asList(peers, 'peers').map((item) => {
-        const stat = asObject(item, 'peers')
-        return [asText(stat['peer'], 'peer'), repoStatFromJson(stat)]
-      })
-    )
+    const storage = await this.json.request(...requestOf(healthApi.storage, { peers: true }), options)
+    return new Map(decoded(healthApi.storage, storage).peers?.map(({ peer, ...stat }) => [peer, stat]))
   }
   /**
    * Creates a join link for a browser. The link contains the cluster secret only if this client is authorized to have
    * it.
    */
   async invite (request?: InviteRequest & AbortOptions): Promise<Invite> {
-    return inviteFromJson(await this.json.invite(request))
+    const invite = decoded(peersApi.invite, await this.json.invite(request))
+    return { ...invite, addresses: addressesOf(invite.addresses, 'addresses') }
   }
   /**
    * Streams the peer's live events, optionally filtered. The stream ends when the connection closes. The caller should

@@ -20,3 +20,18 @@ export type ApiEvent =
   | { readonly type: 'sync:progressed', readonly data: SyncState }
   /** Events were dropped because the client reads too slowly. The client should reload the state. */
   | { readonly type: 'events:dropped', readonly data: number }
+
+export const eventTypes = [
+  'pin:added',
+  'pin:removed',
+  'status:changed',
+  'pin:progressed',
+  'peer:connected',
+  'peer:disconnected',
+  'alert:raised',
+  'member:changed',
+  'sync:progressed',
+  'events:dropped'
+] as const satisfies ReadonlyArray<ApiEvent['type']>
+
+export const isEventType = (text: string): text is ApiEvent['type'] => eventTypes.some((type) => type === text)

@@ -1,4 +1,6 @@
 /** The history, the daily storage use and the active alerts of a peer, as the REST API presents and the peer stores them. */
+import type { Infer } from '../encoding/json-codec.ts'
+import { choice, cid, integer, object, optional, text, timeText } from '../encoding/json-codec.ts'
 
 export const historyKinds = [
   'pins:added',
@@ -42,42 +44,33 @@ export const alertNames = [
 ] as const
 export type AlertName = typeof alertNames[number]
 
-export type HistoryEntry = {
-  /** Increases with each entry. */
-  readonly id: number,
-  /** RFC 3339. */
-  readonly time: string,
-  readonly kind: HistoryKind,
-  /** One sentence, with the names of pins and peers. */
-  readonly text: string,
-  /** The number of pins. Changes in quick succession share one entry, which grows. */
-  readonly count?: number | undefined,
-  /** Set if the entry is about exactly one pin. */
-  readonly cid?: string | undefined,
-  /** Set if the entry is about one peer. */
-  readonly peer?: string | undefined,
-  readonly alert?: AlertName | undefined
-}
+export const historyEntryJson = object({
+  id: integer.about('increases with each entry'),
+  time: timeText,
+  kind: choice(historyKinds),
+  text: text.about('one sentence'),
+  count: optional(integer).about('the number of pins; changes in quick succession share one entry, which grows'),
+  cid: optional(cid).about('set if the entry is about exactly one pin'),
+  peer: optional(text).about('a peer ID'),
+  alert: optional(choice(alertNames))
+})
+export type HistoryEntry = Infer<typeof historyEntryJson>
 
-/** The last measurement of a day. Sizes are in bytes. */
-export type StorageDay = {
-  /** The date in UTC, such as `2026-12-26`. */
-  readonly date: string,
-  /** Without the bin and the garbage of the embedded store. */
-  readonly used: number,
-  /** The storage limit, or less if the disk is smaller. */
-  readonly capacity: number,
-  readonly pins: number,
-  /** The day's highest total of all peers that responded, with every copy counted. A tab does not measure it. */
-  readonly cluster_used?: number | undefined
-}
+/** The last measurement of a day. */
+export const storageDayJson = object({
+  date: text.about({ description: 'in UTC', format: 'date' }),
+  used: integer.about('in bytes, without the bin and garbage'),
+  capacity: integer.about('the storage limit in bytes, or less if the disk is smaller'),
+  pins: integer,
+  cluster_used: optional(integer).about("the day's highest total of all peers that responded, in bytes")
+})
+export type StorageDay = Infer<typeof storageDayJson>
 
 /** A problem that exists now. */
-export type ActiveAlert = {
-  readonly name: AlertName,
-  /** Absent if the alert is about pins or repair. */
-  readonly peer?: string | undefined,
-  /** When the problem was first seen, in RFC 3339. */
-  readonly since: string,
-  readonly text: string
-}
+export const activeAlertJson = object({
+  name: choice(alertNames),
+  peer: optional(text).about('a peer ID; absent if the alert is about pins or repair'),
+  since: timeText,
+  text
+})
+export type ActiveAlert = Infer<typeof activeAlertJson>

@@ -1,28 +1,23 @@
 /** The join page: an HTTPS listener that serves only the dashboard's files and the cluster's WebSocket, for phones. */
 import { multiaddr } from '@multiformats/multiaddr'
+import type { Infer } from '../encoding/json-codec.ts'
+import { boolean, listOf, object, optional, text } from '../encoding/json-codec.ts'
 import type { JoinLink } from './join-link.ts'
 import { encodeJoinFragment } from './join-link.ts'
 
+export const joinPageJson = object({
+  enabled: boolean,
+  sites: listOf(object({
+    url: text.about('the URL of the page'),
+    address: text.about('the multiaddr of the WebSocket on the same port'),
+    is_private: boolean.about('whether only the local network can reach the host')
+  })).about('the most promising first; empty if the page is disabled, or if there is a `problem`'),
+  problem: optional(text).about('why no other device can open the page'),
+  fingerprint: optional(text).about('the SHA-256 fingerprint of the certificate, if the peer generated it')
+})
+export type JoinPageState = Infer<typeof joinPageJson>
 /** One address at which other devices may reach the join page. */
-export type JoinSite = {
-  /** The URL of the page. */
-  readonly url: string,
-  /** The multiaddr of the WebSocket on the same host and port. */
-  readonly address: string,
-  /** Whether only devices on the same network can reach the host. */
-  readonly is_private: boolean
-}
-
-/** The response of `GET /join-page`. */
-export type JoinPageState = {
-  readonly enabled: boolean,
-  /** The most promising first. Empty if the page is disabled, or if there is a `problem`. */
-  readonly sites: readonly JoinSite[],
-  /** Why no other device can open the enabled page, and the remedy. */
-  readonly problem?: string | undefined,
-  /** The SHA-256 fingerprint of the certificate, if it is a generated one that browsers warn about. */
-  readonly fingerprint?: string | undefined
-}
+export type JoinSite = JoinPageState['sites'][number]
 
 /**
  * Returns a link to the join page. A browser accepts a generated certificate only for the host on which the user did, so

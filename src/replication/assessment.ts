@@ -91,3 +91,7 @@ export function assessShards (shards: readonly Assessment[]): Assessment {
     soleHolders: [...new Set(worstFirst.flatMap(({ soleHolders }) => soleHolders))]
   }
 }
+
+/** `data` is any DAG that is not UnixFS. A `part` is a shard or a cluster DAG, and is left out of all totals. */
+export const fileKinds = ['file', 'folder', 'data', 'part'] as const
+export type FileKind = typeof fileKinds[number]

@@ -6,10 +6,7 @@ import type { AbortOptions } from '../component.ts'
 import { dagSize } from '../ipfs/dag/dag-size.ts'
 import { unixFsNode } from '../ipfs/dag/unixfs-node.ts'
 import { prefixRange, type Store } from '../store/store.ts'
-
-/** `data` is any DAG that is not UnixFS. A `part` is a shard or a cluster DAG, and is left out of all totals. */
-export const fileKinds = ['file', 'folder', 'data', 'part'] as const
-export type FileKind = typeof fileKinds[number]
+import type { FileKind } from './assessment.ts'
 
 export type Measurement = { readonly kind: FileKind | null, readonly size: number | null }
 

@@ -1,97 +1,77 @@
-/** JSON codecs for the replication report. */
-import { formatTime, timeOf } from '../encoding/go/json-time.ts'
-import type { Json, JsonObject } from '../encoding/go/json.ts'
-import { asInteger, asList, asNumber, asObject, asText } from '../encoding/go/json.ts'
+/** JSON schemas of the replication report, for the REST API and for RPC. */
+import { asNumber } from '../encoding/go/json.ts'
+import type { Codec } from '../encoding/json-codec.ts'
+import {
+  boolean,
+  choice,
+  cid,
+  codec,
+  fieldsOf,
+  integer,
+  listOf,
+  mark,
+  maybe,
+  object,
+  optional,
+  peerId,
+  struct,
+  text,
+  time
+} from '../encoding/json-codec.ts'
 import { fileStates } from './assessment.ts'
-import type {
-  BlockedReason,
-  NamedPeer,
-  PeerPins,
-  PinReplication,
-  ReplicationCaveat,
-  ReplicationReport
-} from './report.ts'
-import { blockedReasons, replicationStates } from './report.ts'
+import type { PinReplication, ReplicationReport } from './report.ts'
+import { blockedReasons, replicationCaveats } from './report.ts'
 
-const peerToJson = ({ id, name }: NamedPeer): JsonObject => ({ id, peername: name })
-const peerPinsToJson = (peer: PeerPins): JsonObject => ({ ...peerToJson(peer), pins: peer.pins })
+const peer = { id: peerId, name: text }
+const names = { name: 'peername' }
+const seconds = codec((value, at) => asNumber(value, at) * 1000, (ms) => ms / 1000).about({ type: 'number' })
 
-export const replicationToJson = (report: ReplicationReport): JsonObject => ({
-  scanned_at: formatTime(report.scannedAt),
-  reconciler: report.reconciler === undefined ? null : peerToJson(report.reconciler),
-  basis: report.basis,
-  pins: report.pins,
-  counts: report.counts,
-  ...report.states && { states: report.states },
-  blocked: report.blocked,
-  overdue: report.overdue,
-  grace_period_seconds: report.gracePeriod / 1000,
-  repair: report.repair,
-  caveats: report.caveats,
-  ...report.missingChanges !== undefined && { missing_changes: report.missingChanges },
-  offline: report.offline.map((peer) => ({
-    ...peerPinsToJson(peer),
-    last_seen: peer.lastSeen === undefined ? null : formatTime(peer.lastSeen),
-    ...peer.storageFailed === true && { storage_failed: true }
-  })),
-  transfers: report.transfers.map(peerPinsToJson),
-  queued: report.queued,
-  draining: report.draining.map(peerPinsToJson)
-})
+export const replicationJson: Codec<ReplicationReport> = struct(
+  {
+    scannedAt: time,
+    reconciler: maybe(struct(peer, names)),
+    basis: choice(['statuses', 'pings'])
+      .about(
+        'statuses: the holders were asked. pings: they refuse this peer, and a replica counts if its holder is online'
+      ),
+    pins: integer.about('number of pins, without expired pins and the roots of intact sharded content'),
+    counts: struct({
+      under_replicated: integer.about('number of pins with fewer healthy replicas than their minimum'),
+      unavailable: integer.about('number of pins without a healthy replica'),
+      blocked: integer.about('number of pins that need a replica that the reconciler cannot add'),
+      unverified: integer.about('number of pins with a holder that refuses status requests'),
+      reappeared: integer.about('number of pins that were probably removed while a reconciler changed them')
+    }),
+    states: optional(struct(fieldsOf(fileStates, integer.about('number of pins in this state')))),
+    blocked: struct(fieldsOf(blockedReasons, integer.about('number of blocked pins'))),
+    overdue: integer.about('number of pins that have been under-replicated for the grace period'),
+    gracePeriod: seconds,
+    repair: choice(['on', 'off', 'follower']).about('whether repair is enabled on the peer that made the report'),
+    caveats: listOf(
+      choice(replicationCaveats).about('a condition of the reporting peer that may make the report wrong')
+    ),
+    missingChanges: optional(integer).about('number of pinset changes that no peer has supplied for the grace period'),
+    outOfSpace: optional(integer).about('number of under-replicated pins for which a holder has no space'),
+    removalsPaused: optional(boolean).about('true if the reconciler is new, and removes no replicas yet'),
+    offline: listOf(struct({
+      ...peer,
+      pins: integer.about('number of pins allocated to it'),
+      lastSeen: maybe(time),
+      storageFailed: mark.about('true if it is online, but its storage does not work')
+    }, names)),
+    transfers: listOf(struct({ ...peer, pins: integer.about('number of added replicas that it is fetching') }, names)),
+    queued: integer.about('number of pins whose allocations the reconciler is about to change'),
+    draining: listOf(struct({ ...peer, pins: integer.about('number of pins still allocated to it') }, names))
+  },
+  { gracePeriod: 'grace_period_seconds' }
+).about({ title: 'ReplicationReport' })
 
-export const pinReplicationToJson = ({ reason, ...pin }: PinReplication): JsonObject =>
-  reason === undefined ? pin : { ...pin, reason }
-
-const integer = (object: JsonObject, key: string): number => asInteger(object[key], key)
-const text = (object: JsonObject, key: string): string => asText(object[key], key)
-const texts = (object: JsonObject, key: string): string[] => asList(object[key], key).map((item) => asText(item, key))
-
-const objects = (object: JsonObject, key: string): JsonObject[] =>
-  asList(object[key], key).map((item) => asObject(item, key))
-const peerOf = (peer: JsonObject): NamedPeer => ({ id: text(peer, 'id'), name: text(peer, 'peername') })
-const peerPinsOf = (peer: JsonObject): PeerPins => ({ ...peerOf(peer), pins: integer(peer, 'pins') })
-
-function countsOf<Key extends string> (object: JsonObject, key: string, names: readonly Key[]): Record<Key, number> {
-  const counts = asObject(object[key], key)
-  return Object.fromEntries(names.map((name) => [name, integer(counts, name)])) as Record<Key, number>
-}
-
-/** Passes unknown values of `basis`, `repair` and `caveats` through, so that a newer peer's report stays readable. */
-export function replicationFromJson (report: JsonObject): ReplicationReport {
-  const reconciler = report['reconciler'] ?? undefined
-  return {
-    scannedAt: timeOf(report['scanned_at'], 'scanned_at') ?? 0,
-    reconciler: reconciler === undefined ? undefined : peerOf(asObject(reconciler, 'reconciler')),
-    basis: text(report, 'basis') as ReplicationReport['basis'],
-    pins: integer(report, 'pins'),
-    counts: countsOf(report, 'counts', replicationStates),
-    states: report['states'] === undefined ? undefined : countsOf(report, 'states', fileStates),
-    missingChanges: report['missing_changes'] === undefined ? undefined : integer(report, 'missing_changes'),
-    blocked: countsOf(report, 'blocked', blockedReasons),
-    overdue: integer(report, 'overdue'),
-    gracePeriod: asNumber(report['grace_period_seconds'], 'grace_period_seconds') * 1000,
-    repair: text(report, 'repair') as ReplicationReport['repair'],
-    caveats: texts(report, 'caveats') as ReplicationCaveat[],
-    offline: objects(report, 'offline').map((peer) => ({
-      ...peerPinsOf(peer),
-      lastSeen: timeOf(peer['last_seen'], 'last_seen'),
-      storageFailed: peer['storage_failed'] === true || undefined
-    })),
-    transfers: objects(report, 'transfers').map(peerPinsOf),
-    queued: integer(report, 'queued'),
-    draining: objects(report, 'draining').map(peerPinsOf)
-  }
-}
-
-export function pinReplicationFromJson (value: Json): PinReplication {
-  const pin = asObject(value, 'pin')
-  return {
-    cid: text(pin, 'cid'),
-    name: text(pin, 'name'),
-    healthy: integer(pin, 'healthy'),
-    minimum: integer(pin, 'minimum'),
-    allocations: texts(pin, 'allocations'),
-    offline: texts(pin, 'offline'),
-    ...pin['reason'] === undefined ? {} : { reason: text(pin, 'reason') as BlockedReason }
-  }
-}
+export const pinReplicationJson: Codec<PinReplication> = object({
+  cid,
+  name: text,
+  healthy: integer.about('number of healthy replicas'),
+  minimum: integer,
+  allocations: listOf(peerId),
+  offline: listOf(peerId),
+  reason: optional(choice(blockedReasons)).about('why the pin is blocked')
+}).about({ title: 'PinReplication' })

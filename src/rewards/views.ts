@@ -1,4 +1,19 @@
-/** JSON types of the rewards API, and display text shared by `ctl` and the dashboard. Times are Unix milliseconds. */
+/** JSON schemas of the rewards API, and display text shared by `ctl` and the dashboard. Times are Unix milliseconds. */
+import type { Infer, Shape } from '../encoding/json-codec.ts'
+import {
+  bigint,
+  boolean,
+  choice,
+  fieldsOf,
+  integer,
+  listOf,
+  nullable,
+  object,
+  optional,
+  peerId,
+  text,
+  time
+} from '../encoding/json-codec.ts'
 import { amountText } from './amounts.ts'
 import { type DemandJson, estimateOf, payFor } from './estimate.ts'
 
@@ -10,7 +25,7 @@ import { type DemandJson, estimateOf, payFor } from './estimate.ts'
  * - `incomplete`: some records are missing locally.
  * - `wrong`: the payer's result (Close record) does not match the records that it references.
  */
-export type EpochState = 'agreed' | 'unsigned' | 'incomplete' | 'wrong'
+export type EpochState = EpochHeadJson['state']
 
 /**
  * The possible results of an audit. `open` means that the challenge failed and will be retried. `empty` means that the
@@ -18,50 +33,52 @@ export type EpochState = 'agreed' | 'unsigned' | 'incomplete' | 'wrong'
  */
 export const verdicts = ['pass', 'late', 'missed', 'absent', 'open', 'empty'] as const
 
-export type AuditJson = {
-  readonly auditor: string,
-  readonly at: number,
-  readonly verdict: typeof verdicts[number],
-  /** The number of bytes that the peer was being paid to store at the time of the audit. */
-  readonly bytes: number,
-  /** The full size of the pins that the peer held. Present only if it is more than `bytes`. */
-  readonly heldBytes?: number,
-  /** The part of `heldBytes` that is credited to another peer of the same operator. */
-  readonly duplicateBytes?: number,
-  readonly question: string,
-  readonly reason: string
-}
+export const adapterNames = ['csv', 'json-signed', 'merkle'] as const
+export const fileFormats = ['payout', ...adapterNames, 'report', 'peers'] as const
 
-export type LineJson = {
-  readonly peer: string,
-  readonly operator: string,
-  /** The bytes credited for each passed audit, on average. */
-  readonly bytes: number,
-  /** The full size of the paid pins that the peer held, on average. Null with version 1 of the ledger rules. */
-  readonly heldBytes: number | null,
-  /** The bytes that the amount pays for at the full rate. `why` explains a difference from `heldBytes`. */
-  readonly paidBytes: number,
-  readonly passed: number,
-  readonly missed: number,
-  readonly late: number,
-  readonly absent: number,
-  readonly amountMicro: string,
-  readonly why: string
-}
+export const operator = text.about('a payout address: scheme:address')
+export const unixMs = integer.about('Unix time in ms')
+const amountMicro = text.about('amount in millionths of the payout unit')
 
-export type TermsJson = {
-  readonly fromEpoch: number,
-  readonly unit: string,
-  readonly rateMicroPerTiB: number,
-  readonly poolMicro: number,
-  readonly slots: number,
-  readonly slotSeconds: number,
-  readonly deadlineMs: number,
-  readonly missFactor: number,
-  readonly copies: number,
-  readonly operatorMaxBytes: number,
-  readonly auditors: readonly string[]
+export const auditJson = object({
+  auditor: peerId,
+  at: unixMs,
+  verdict: choice(verdicts),
+  bytes: integer.about('the bytes that the peer was being paid to store at the time of the audit'),
+  heldBytes: optional(integer).about('the full size of the pins that the peer held, if it is more than `bytes`'),
+  duplicateBytes: optional(integer).about('the part of `heldBytes` that is credited to another peer of the operator'),
+  question: text,
+  reason: text
+})
+export type AuditJson = Infer<typeof auditJson>
+
+const line = {
+  peer: peerId,
+  operator,
+  bytes: integer.about('the bytes credited for each passed audit, on average'),
+  heldBytes: nullable(
+    integer.about('the full size of the paid pins that the peer held; null with version 1 of the rules')
+  ),
+  paidBytes: integer.about('the bytes that the amount pays for at the full rate'),
+  ...fieldsOf(['passed', 'missed', 'late', 'absent'], integer),
+  amountMicro,
+  why: text.about('explains a difference between `paidBytes` and `heldBytes`')
 }
+export type LineJson = Shape<typeof line>
+
+const termsJson = object({
+  unit: text,
+  auditors: listOf(peerId),
+  ...fieldsOf(['fromEpoch', 'rateMicroPerTiB', 'poolMicro', 'slots', 'slotSeconds', 'deadlineMs'], integer),
+  ...fieldsOf(['missFactor', 'copies', 'operatorMaxBytes', 'version', 'start', 'auditorsPerOperator'], integer),
+  ...fieldsOf(['closes', 'minAgeSeconds', 'sliceMinBytes', 'closeAfterMs'], integer),
+  adapter: choice(adapterNames),
+  unpaid: listOf(text.about('a CID or a peer ID')),
+  retryAfterMs: listOf(integer),
+  rules: optional(integer).about('the version of the ledger rules; absent for version 1'),
+  statements: optional(object({ minimumMicro: integer, decimals: integer }))
+})
+export type TermsJson = Infer<typeof termsJson>
 
 /**
  * The states of an owner's peer. `leaving` is still admitted. `left` means that the peer asked to leave, and that the
@@ -70,109 +87,78 @@ export type TermsJson = {
 export const ownerStates = ['applicant', 'rejected', 'admitted', 'leaving', 'left', 'removed'] as const
 export type OwnerState = typeof ownerStates[number]
 
-export type RemovedJson = {
-  readonly peer: string,
-  /** The first epoch in which the peer earns nothing. */
-  readonly fromEpoch: number,
-  readonly draining: boolean,
-  /** The reason why the drain could not start, or an empty string. */
-  readonly drainError: string
-}
+export const removedJson = object({
+  peer: peerId,
+  fromEpoch: integer.about('the first epoch in which the peer earns nothing'),
+  draining: boolean,
+  drainError: text.about('the reason why the drain could not start, or an empty string')
+})
+export type RemovedJson = Infer<typeof removedJson>
 
-export type OwnerJson = {
-  readonly peer: string,
-  readonly name: string,
-  /**
-   * `operator` is the payout address that the payer has approved. `claimed` is an address that still awaits approval.
-   * Each is an empty string if there is no such address.
-   */
-  readonly operator: string,
-  readonly claimed: string,
-  readonly state: OwnerState,
-  readonly standing: string
-}
+const head = { epoch: integer, begin: unixMs, state: choice(['agreed', 'unsigned', 'incomplete', 'wrong']), unit: text }
+export type EpochHeadJson = Shape<typeof head>
 
-export type EpochHeadJson = {
-  readonly epoch: number,
-  readonly begin: number,
-  readonly state: EpochState,
-  readonly unit: string
-}
-
-export type OverviewJson = {
-  readonly self: string,
-  readonly payer: string,
-  /** Bytes of storage that this peer offers, if it claims rewards. */
-  readonly offered: number,
-  readonly problems: readonly string[],
-  /** The current epoch and terms. Null until the policy has arrived. */
-  readonly now: {
-    readonly epoch: number,
-    readonly ends: number,
-    readonly terms: TermsJson,
-    readonly next: TermsJson | null
-  } | null,
-  readonly owners: readonly OwnerJson[],
-  /** Null if no recent epoch is agreed. */
-  readonly demand: DemandJson | null,
-  /** Closed epochs, newest first. */
-  readonly epochs: ReadonlyArray<EpochHeadJson & { readonly bytes: number, readonly amountMicro: string }>
-}
+export const overviewJson = object({
+  self: peerId,
+  payer: peerId,
+  offered: integer.about('storage that this peer offers, in bytes'),
+  problems: listOf(text),
+  now: nullable(object({ epoch: integer, ends: unixMs, terms: termsJson, next: nullable(termsJson) })),
+  owners: listOf(object({
+    peer: peerId,
+    name: text,
+    operator: text.about('the payout address that the payer has approved, or empty'),
+    claimed: text.about('a payout address that awaits approval, or empty'),
+    state: choice(ownerStates),
+    standing: text
+  })),
+  demand: nullable(object({ bytes: integer, otherPeers: integer, ownBytes: integer }))
+    .about('null if no recent epoch is agreed'),
+  epochs: listOf(object({ ...head, bytes: integer, amountMicro })).about('the closed epochs, newest first')
+})
+export type OverviewJson = Infer<typeof overviewJson>
+export type OwnerJson = OverviewJson['owners'][number]
 
 export const terabyte = 10n ** 12n
 
-/** The figures that a community can publish. */
-export type SummaryJson = {
-  readonly clusterName: string,
-  readonly payer: string,
-  readonly at: number,
-  /** The newest terms, which may take effect only in the next epoch. */
-  readonly terms: TermsJson,
-  /** The minimum payout of a statement. Null if the community pays by daily payout files. */
-  readonly minimumMicro: number | null,
-  /** The number of admitted peers. */
-  readonly peers: number,
-  /** The bytes that the admitted peers held in the last agreed epoch. */
-  readonly storedBytes: number,
-  /** The part of `storedBytes` that shared the pool, before deductions. */
-  readonly creditedBytes: number,
-  /** `storedBytes`, plus the free space that the admitted peers report. */
-  readonly offeredBytes: number,
-  /** What one stored TB earned in the last calendar month (UTC) or, if nothing was stored then, in this one. */
-  readonly earned: {
-    readonly begin: number,
-    readonly end: number,
-    readonly epochs: number,
-    readonly microPerTB: string
-  } | null
-}
+export const summaryJson = object({
+  clusterName: text,
+  payer: peerId,
+  at: unixMs,
+  terms: termsJson.about('the newest terms, which may take effect only in the next epoch'),
+  minimumMicro: nullable(integer.about('the minimum payout; null without statements')),
+  peers: integer.about('the number of admitted peers'),
+  storedBytes: integer.about('the bytes that the admitted peers held in the last agreed epoch'),
+  creditedBytes: integer.about('the part of `storedBytes` that shared the pool, before deductions'),
+  offeredBytes: integer.about('`storedBytes`, plus the free space that the admitted peers report'),
+  earned: nullable(object({ begin: unixMs, end: unixMs, epochs: integer, microPerTB: amountMicro }))
+    .about('the pay for one TB in the last calendar month (UTC) or, if nothing was stored then, in this one')
+})
+export type SummaryJson = Infer<typeof summaryJson>
 
-export type PeerRewardsJson = {
-  readonly epochs: ReadonlyArray<EpochHeadJson & LineJson>,
-  readonly audits: readonly AuditJson[]
-}
+export const peerRewardsJson = object({ epochs: listOf(object({ ...head, ...line })), audits: listOf(auditJson) })
+export type PeerRewardsJson = Infer<typeof peerRewardsJson>
 
-export type EpochJson = EpochHeadJson & {
-  /** An epoch that is paid by a statement has no payout file. */
-  readonly paidBy: 'file' | 'statement',
-  readonly reportSha256: string,
-  readonly signers: readonly string[],
-  readonly remarks: readonly string[],
-  readonly lines: readonly LineJson[]
-}
+export const epochJson = object({
+  ...head,
+  paidBy: choice(['file', 'statement']).about('an epoch that is paid by a statement has no payout file'),
+  reportSha256: text,
+  signers: listOf(peerId),
+  remarks: listOf(text),
+  lines: listOf(object(line))
+})
+export type EpochJson = Infer<typeof epochJson>
 
-/** The signed records of an epoch, each in base64. */
-export type RecordsJson = {
-  readonly clusterName: string,
-  readonly payer: string,
-  readonly epoch: number,
-  readonly records: readonly string[]
-}
+export const recordsJson = object({
+  clusterName: text,
+  payer: peerId,
+  epoch: integer,
+  records: listOf(text.about('base64'))
+})
+export type RecordsJson = Infer<typeof recordsJson>
 
-export const adapterNames = ['csv', 'json-signed', 'merkle'] as const
-export const fileFormats = ['payout', ...adapterNames, 'report', 'peers'] as const
-
-export type FileJson = { readonly name: string, readonly text: string }
+export const fileJson = object({ name: text, text })
+export type FileJson = Infer<typeof fileJson>
 
 export const whatAnAuditShows =
   'An audit proves that a peer could return randomly chosen bytes at a random time, within a deadline. It does not prove that the peer stores its own copy.'

@@ -8,7 +8,8 @@ import { loginWith } from '../../src/api/auth/auth.ts'
 import type { TokenGate } from '../../src/api/auth/token-gate.ts'
 import type { Grant } from '../../src/api/auth/tokens.ts'
 import { ClusterClient, localTransport, webTransport } from '../../src/api/client.ts'
-import { inviteFromJson } from '../../src/api/json/invite.ts'
+import { decoded } from '../../src/api/client/route-call.ts'
+import { peersApi } from '../../src/api/definitions/peers.ts'
 import type { Json } from '../../src/encoding/go/json.ts'
 import { browserAddresses } from '../../src/join/browser-addresses.ts'
 import { decodeJoinLink } from '../../src/join/join-link.ts'
@@ -88,12 +89,12 @@ describe('join links', () => {
   })
 
   test('throws a decoding error for a malformed invite response', () => {
-    for (const value of [null, {}, { fragment: 'x', role: 'member' }, { fragment: 'join=x', role: 'king' }] as const) {
-      expect(() => inviteFromJson(value)).toThrow()
+    for (const value of [null, {}, { fragment: 'x', role: 'member' }, { fragment: 'join=x', role: 1 }] as const) {
+      expect(() => decoded(peersApi.invite, value)).toThrow()
     }
     fc.assert(fc.property(fc.jsonValue(), (value) => {
       try {
-        inviteFromJson(value as Json)
+        decoded(peersApi.invite, value as Json)
       } catch (error) {
         expect(['DecodeError', 'InvalidValueError']).toContain((error as Error).name)
       }

@@ -7,8 +7,8 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import type { Api, ApiOptions } from '../../src/api/api.ts'
 import { createApi, endpoints } from '../../src/api/api.ts'
 import { loginWith } from '../../src/api/auth/auth.ts'
-import { openApiOf } from '../../src/api/openapi/document.ts'
-import { operations } from '../../src/api/openapi/operations.ts'
+import { all as operations } from '../../src/api/definitions/operations.ts'
+import { openApiOf } from '../../src/api/openapi-document.ts'
 import { encodeJson } from '../../src/encoding/go/json.ts'
 import { MemoryCluster } from '../api/memory-cluster.ts'
 import type { OpenApi, TestResponse } from './response-validator.ts'
@@ -34,7 +34,7 @@ const sample = (pattern: string): string =>
     'ping'
   ).replace(':peer', 'x')
 const samples = endpoints.map(([method, pattern, operation]) => ({
-  isOpen: operations[operation].isOpen === true,
+  isOpen: operations[operation].scopes.length === 0,
   request: { method, path: sample(pattern), isEndless: pattern === '/events' }
 }))
 

@@ -12,16 +12,11 @@ import { uncompress } from '../../node/store/snappy.ts'
 import { decodeProposal, encodeProposal } from '../../node/transport/data-connections/proposal.ts'
 import { readCar } from '../../src/adder/car.ts'
 import { decodeTokens, encodeTokens } from '../../src/api/auth/tokens.ts'
+import { editingApi } from '../../src/api/definitions/editing.ts'
 import { carRequest } from '../../src/api/gateway/car.ts'
 import { applyRedirects, parseRedirects } from '../../src/api/gateway/redirects.ts'
 import { parseRange } from '../../src/api/http/range.ts'
 import { encodeSentEvent, sentEvents } from '../../src/api/http/sse.ts'
-import {
-  editFromJson,
-  eraseResultFromJson,
-  removedFromJson,
-  restoreResultFromJson
-} from '../../src/api/json/editing.ts'
 import { entryOf } from '../../src/api/multipart/entries.ts'
 import { parseMultipart } from '../../src/api/multipart/parser.ts'
 import { multipartChunks } from '../../src/api/multipart/writer.ts'
@@ -48,7 +43,7 @@ import { concat } from '../../src/encoding/bytes.ts'
 import { decodeCid, readContentName } from '../../src/encoding/content-name.ts'
 import { framesOf } from '../../src/encoding/frames.ts'
 import { parseDuration } from '../../src/encoding/go/duration.ts'
-import { asObject, parseJson } from '../../src/encoding/go/json.ts'
+import { parseJson } from '../../src/encoding/go/json.ts'
 import { formatGoTime, parseGoTime } from '../../src/encoding/go/time.ts'
 import type { Schema } from '../../src/encoding/msgpack/msgpack.ts'
 import { decode, encode } from '../../src/encoding/msgpack/msgpack.ts'
@@ -73,7 +68,7 @@ import { decodePin, encodePin } from '../../src/pin/pin-proto.ts'
 import { hasSameOptions, isMarked, withMark } from '../../src/pin/reconciled.ts'
 import { decodeRecord, encodeRecord } from '../../src/records/record.ts'
 import { measurementOf } from '../../src/replication/file-sizes.ts'
-import { pinReplicationFromJson, replicationFromJson } from '../../src/replication/report-json.ts'
+import { pinReplicationJson, replicationJson } from '../../src/replication/report-json.ts'
 import { readReport } from '../../src/rpc/gc-report.ts'
 import { methodSchemas } from '../../src/rpc/method-schemas.ts'
 import { decodeProofFrame, encodeProofFrame } from '../../src/transport/webrtc/member-proof.ts'
@@ -620,38 +615,38 @@ const texts: readonly Decoder[] = [
     'replication-report',
     [...decodeError, ...invalidValue],
     ['{"scanned_at":"2026-11-25T12:00:00Z","pins":2,"counts":{"under_replicated":1,"unavailable":0,"blocked":1,"unverified":0,"reappeared":0},"blocked":{"no source":1,"no eligible peer":0,"too many failed replicas":0},"reconciler":{"id":"a","peername":"b"},"basis":"statuses","transfers":[{"id":"a","peername":"","pins":1}],"queued":0,"draining":[],"overdue":1,"grace_period_seconds":0.5,"repair":"on","caveats":["syncing"],"offline":[{"id":"a","peername":"b","last_seen":null,"pins":1}]}'],
-    (text) => replicationFromJson(asObject(parseJson(text), 'report'))
+    (text) => replicationJson.decode(parseJson(text), 'report')
   ),
   ofText('file-size', [], ['file 1024', 'folder 99', 'data'], measurementOf),
   ofText(
     'replication-pin',
     [...decodeError, ...invalidValue],
     ['{"cid":"a","name":"b","healthy":1,"minimum":2,"allocations":["c"],"offline":["c"],"reason":"no source"}'],
-    (text) => pinReplicationFromJson(parseJson(text))
+    (text) => pinReplicationJson.decode(parseJson(text), 'pin')
   ),
   ofText(
     'pin-edit',
     [...decodeError, ...invalidValue],
     ['{"name":"a","replication_factor_min":2,"expire_at":"2030-01-01T00:00:00Z","metadata":{"a":"b","c":null}}'],
-    (text) => editFromJson(parseJson(text))
+    (text) => editingApi.pinSet.body.decode({ set: parseJson(text) }, 'body', true)
   ),
   ofText(
     'restore-result',
     [...decodeError, ...invalidValue],
     pins.map(({ pin }) => JSON.stringify({ cid: cid.toString(), outcome: 'restored', pin, expiry_cleared: true })),
-    (text) => restoreResultFromJson(parseJson(text))
+    (text) => editingApi.pinRestore.lines.decode(parseJson(text), 'line')
   ),
   ofText(
     'erase-result',
     [...decodeError, ...invalidValue],
     [JSON.stringify({ cid: cid.toString(), outcome: 'incomplete', remaining: [{ name: 'a', reason: 'kubo' }] })],
-    (text) => eraseResultFromJson(parseJson(text))
+    (text) => editingApi.pinErase.lines.decode(parseJson(text), 'line')
   ),
   ofText(
     'removed-pin',
     [...decodeError, ...invalidValue],
     pins.map(({ pin }) => JSON.stringify({ ...pin, removed_at: '2030-01-01T00:00:00Z' })),
-    (text) => removedFromJson(parseJson(text))
+    (text) => editingApi.removedPins.lines.decode(parseJson(text), 'line')
   ),
   {
     name: 'removal-record',

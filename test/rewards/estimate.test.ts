@@ -7,6 +7,9 @@ import { termsText } from '../../src/rewards/views.ts'
 const tib = 2 ** 40
 const terms = {
   ...defaultTerms,
+  version: 1,
+  start: 0,
+  closes: 1,
   fromEpoch: 0,
   unit: 'EUR',
   rateMicroPerTiB: 80_000,

@@ -4,15 +4,16 @@ import { readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { writeAtomic } from '../../node/system/files.ts'
+import { clientOf } from '../../src/api/client/client-of.ts'
 import { JsonClient } from '../../src/api/client/json-client.ts'
-import { rewardsCalls } from '../../src/api/client/rewards-calls.ts'
+import { rewardsApi } from '../../src/api/definitions/rewards.ts'
 import type { Terms } from '../../src/rewards/policy.ts'
 import type { EpochJson } from '../../src/rewards/views.ts'
 import { type Member, type MemberSettings, type MixedCluster, output, startMixed } from '../interop/members.ts'
 import type { PeerProcess } from '../processes.ts'
 import { eventually } from '../raft/processes.ts'
 
-export const rewardsAt = ({ base }: { readonly base: string }) => rewardsCalls(new JsonClient({ url: base }))
+export const rewardsAt = ({ base }: { readonly base: string }) => clientOf(rewardsApi, new JsonClient({ url: base }))
 
 const blockSize = 16_384
 /** Terms with short epochs. One byte earns one millionth of a unit per epoch. */
@@ -92,7 +93,7 @@ export async function foundPair (payer: PeerProcess, owner: PeerProcess, payTo: 
   await owner.start()
   // Also wait until the payer knows the storage peer's name. The name is sent in a ping metric, which may arrive after
   // the peer's claim for rewards.
-  return await eventually(async () => (await rewardsAt(payer).overview()).owners.find(({ name }) => name !== '')?.peer)
+  return await eventually(async () => (await rewardsAt(payer).rewards()).owners.find(({ name }) => name !== '')?.peer)
 }
 
 export const auditors = ['payer', 'second', 'third']
@@ -130,9 +131,11 @@ export async function startCommunity (
     }
     await writeAtomic(join(payer.folder, 'rewards.json'), JSON.stringify(file), 0o644)
     // Without `rewards init`, the payer would first wait for a peer that has a ledger.
-    await rewardsAt(payer).resume()
+    await rewardsAt(payer).rewardsResume()
     for (const [index, { name }] of owners.entries()) {
-      await eventually(async () => await rewardsAt(payer).admit(cluster.member(name).id, `test:${index}`))
+      await eventually(async () =>
+        await rewardsAt(payer).rewardsAdmit({ peer: cluster.member(name).id, 'pay-to': `test:${index}` })
+      )
     }
     const ids = owners.map(({ name }) => cluster.member(name).id)
     // A peer without metrics would be replaced by another one.
@@ -155,11 +158,11 @@ export async function startCommunity (
 
 /** Waits until the next full epoch has ended and its result has enough signatures. */
 export async function nextEpoch (at: Member): Promise<EpochJson> {
-  const { now } = await rewardsAt(at).overview()
+  const { now } = await rewardsAt(at).rewards()
   if (now === null) throw new Error('the payer has not published a policy')
   await sleep(now.ends + now.terms.slots * now.terms.slotSeconds * 1000 - Date.now())
   return await eventually(async () => {
-    const closed = await rewardsAt(at).epoch(now.epoch + 1)
+    const closed = await rewardsAt(at).rewardsEpoch({ epoch: now.epoch + 1 })
     return closed.state === 'agreed' && closed
   })
 }

@@ -5,7 +5,7 @@
 import type { Libp2p, PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
-import type { ReachabilityInfo } from '../../../src/api/routes/sharing.ts'
+import type { ReachabilityInfo } from '../../../src/api/definitions/sharing.ts'
 import { backoffTime } from '../../../src/async/backoff.ts'
 import { mapConcurrently } from '../../../src/async/concurrently.ts'
 import { pauseFor } from '../../../src/async/signals.ts'

@@ -1,11 +1,13 @@
 /** Builds the requests that edit and restore pins. */
 import type { AbortOptions } from '../../component.ts'
-import type { JsonObject } from '../../encoding/go/json.ts'
+import type { Json } from '../../encoding/go/json.ts'
 import { formatGoTime } from '../../encoding/go/time.ts'
 import type { PinEdit } from '../../pin/editing.ts'
 import type { Identifier } from '../../pin/pin.ts'
+import type { editingApi } from '../definitions/editing.ts'
 import type { SelectionRequest } from './query.ts'
 import { selectionQuery } from './query.ts'
+import { requestOf } from './route-call.ts'
 
 export interface RemovedRequest extends Omit<SelectionRequest, 'after'> {
   /** Match the pins removed since this time in Unix ms, or within this duration, such as `1h`, by the peer's clock. */
@@ -24,36 +26,22 @@ export interface RestoreCallOptions extends EditCallOptions {
 
 const cidsPerRequest = 10_000
 
-export function removedQuery ({ since, ...selection }: SelectionRequest & RemovedRequest): URLSearchParams {
-  const query = selectionQuery(selection)
-  if (since !== undefined) query.set('since', typeof since === 'string' ? since : formatGoTime(since))
-  return query
-}
-
-export const editToJson = (edit: PinEdit): JsonObject => ({
-  name: edit.name,
-  replication_factor_min: edit.replicationFactorMin,
-  replication_factor_max: edit.replicationFactorMax,
-  expire_at: edit.expireAt == null ? edit.expireAt : formatGoTime(edit.expireAt),
-  metadata: edit.metadata
-})
+export const sinceOf = ({ since }: RemovedRequest): string | undefined =>
+  typeof since === 'number' ? formatGoTime(since) : since
 
 /** Yields one request for a selection, or as many as a list of CIDs needs. */
 export function* editingCalls (
+  route: typeof editingApi['pinSet' | 'pinRestore' | 'pinErase'],
   pins: readonly Identifier[] | (SelectionRequest & RemovedRequest),
-  set: JsonObject | undefined,
-  { dryRun = false, includeExpired = false, signal }: RestoreCallOptions
-): Generator<AbortOptions & { query: URLSearchParams, headers: Record<string, string>, body: string }> {
-  const query = Symbol.iterator in pins ? new URLSearchParams() : removedQuery(pins)
-  if (!(Symbol.iterator in pins) && query.size === 0) query.set('all', 'true')
-  if (dryRun) query.set('dry-run', 'true')
-  if (includeExpired) query.set('include-expired', 'true')
-  const call = (cids?: readonly Identifier[]) => ({
-    signal,
-    query,
-    headers: { 'Content-Type': 'application/json' },
-    body: JSON.stringify({ cids: cids?.map(String), set })
-  })
+  { dryRun, includeExpired, signal }: RestoreCallOptions,
+  set: PinEdit = {}
+): Generator<readonly [method: 'POST', path: string, options: AbortOptions & { readonly json: Json }]> {
+  const selection = Symbol.iterator in pins ? {} : pins
+  const [query, since] = [selectionQuery(selection), sinceOf(selection)]
+  const all = selection === pins && query.size === 0 && since === undefined
+  const request = requestOf(route, { since, all, 'dry-run': dryRun, 'include-expired': includeExpired }, query)
+  const call = (cids?: readonly Identifier[]) =>
+    [...request, { signal, json: route.body.encode({ cids: cids?.map(String) as string[], set }) }] as const
   if (!(Symbol.iterator in pins)) yield call()
   else for (let at = 0; at < pins.length; at += cidsPerRequest) yield call(pins.slice(at, at + cidsPerRequest))
 }

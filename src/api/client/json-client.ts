@@ -14,6 +14,11 @@ import type { Json, JsonObject } from '../../encoding/go/json.ts'
 import { asList, asObject, asText } from '../../encoding/go/json.ts'
 import type { OrphanOptions, PinEdit } from '../../pin/editing.ts'
 import type { Identifier, PinRequest } from '../../pin/pin.ts'
+import { editingApi } from '../definitions/editing.ts'
+import { healthApi } from '../definitions/health.ts'
+import { peersApi } from '../definitions/peers.ts'
+import { raftApi } from '../definitions/raft.ts'
+import { replicationApi } from '../definitions/replication.ts'
 import { ApiError } from '../errors.ts'
 import type { SentEvent } from '../http/sse.ts'
 import { sentEvents } from '../http/sse.ts'
@@ -23,11 +28,12 @@ import type { UploadEntry } from '../multipart/writer.ts'
 import { contentTypeOf, multipartBlob, multipartChunks, newBoundary } from '../multipart/writer.ts'
 import type { ContentOptions } from './content.ts'
 import type { EditCallOptions, RemovedRequest, RestoreCallOptions } from './editing.ts'
-import { editingCalls, editToJson, removedQuery } from './editing.ts'
+import { editingCalls, sinceOf } from './editing.ts'
 import { named } from './named.ts'
 import type { AddRequest, EventsRequest, InviteRequest, SelectionRequest } from './query.ts'
 import { addQuery, eventsQuery, pinQuery, selectionQuery } from './query.ts'
 import { checked, linesOf, valueOf } from './responses.ts'
+import { decoded, requestOf } from './route-call.ts'
 import { selectLines } from './select.ts'
 import type { ClientRequest, ClientResponse, Transport } from './transport.ts'
 import { failingAs, webTransport } from './transport.ts'
@@ -44,7 +50,6 @@ export interface ClientOptions {
   readonly transport?: Transport | undefined
 }
 
-const drainPath = (peer: Identifier): string => `/peers/${encodeURIComponent(peer.toString())}/drain`
 const gcQuery = (local = false, force = false): URLSearchParams =>
   new URLSearchParams({ local: String(local), ...force ? { force: 'true' } : {} })
 
@@ -66,6 +71,8 @@ interface Call extends AbortOptions {
   readonly query?: URLSearchParams | undefined
   readonly headers?: Readonly<Record<string, string>> | undefined
   readonly body?: ClientRequest['body']
+  /** A JSON body. */
+  readonly json?: Json | undefined
 }
 /** A list request with an optional filter and page selection. */
 interface ListingCall extends Call {
@@ -131,7 +138,13 @@ export class JsonClient {
   async #send (
     method: Method,
     path: string,
-    { query, headers = {}, body, signal = new AbortController().signal }: Call
+    {
+      query,
+      headers,
+      json,
+      body = json === undefined ? undefined : JSON.stringify(json),
+      signal = new AbortController().signal
+    }: Call
   ): Promise<ClientResponse> {
     signal.throwIfAborted()
     const url = `${this.#url}${path}${query === undefined || query.size === 0 ? '' : `?${query.toString()}`}`
@@ -142,7 +155,13 @@ export class JsonClient {
         : new ApiError(0, `${method} ${JSON.stringify(url)}: ${errorText(cause)}${inner}`, { cause })
     }
     try {
-      const response = await this.#transport({ method, url, headers: { ...this.#headers, ...headers }, body, signal })
+      const response = await this.#transport({
+        method,
+        url,
+        headers: { ...this.#headers, ...json !== undefined && { 'Content-Type': 'application/json' }, ...headers },
+        body,
+        signal
+      })
       return {
         status: response.status,
         header: (name) => response.header(name),
@@ -196,51 +215,47 @@ export class JsonClient {
   }
   /** Lists the members. Go peers do not support this route. */
   async members (options: AbortOptions = {}): Promise<readonly Json[]> {
-    return await this.#list('GET', '/members', options)
+    return await this.#list(...requestOf(peersApi.members), options)
   }
   async replication (options: AbortOptions = {}): Promise<JsonObject> {
-    return await this.#value('GET', '/health/replication', options)
+    return await this.#value(...requestOf(replicationApi.replication), options)
   }
   replicationPins (state: string, options: AbortOptions = {}): AsyncGenerator<JsonObject> {
-    return this.#stream('GET', '/health/replication/pins', { ...options, query: new URLSearchParams({ state }) })
+    return this.#stream(...requestOf(replicationApi.replicationPins, { state }), options)
   }
   async inventory (options: AbortOptions = {}): Promise<JsonObject> {
-    return await this.#value('GET', '/health/inventory', options)
+    return await this.#value(...requestOf(replicationApi.inventory), options)
   }
   inventoryFiles (since = 0, options: AbortOptions = {}): AsyncGenerator<JsonObject> {
-    return this.#stream('GET', `/health/inventory/files?since=${since}`, options)
+    return this.#stream(...requestOf(replicationApi.inventoryFiles, { since }), options)
   }
   async removeReappeared (cid: Identifier, options: AbortOptions = {}): Promise<JsonObject> {
-    return await this.#value('DELETE', `/health/replication/reappeared/${encodeURIComponent(cid.toString())}`, options)
+    return await this.#value(...requestOf(replicationApi.removeReappeared, { cid }), options)
   }
   async giveUpMissing (options: AbortOptions = {}): Promise<JsonObject> {
-    return await this.#value('DELETE', '/sync/missing', options)
+    return await this.#value(...requestOf(replicationApi.giveUpMissing), options)
   }
   retained (options: AbortOptions = {}): AsyncGenerator<JsonObject> {
-    return this.#stream('GET', '/health/retained', options)
+    return this.#stream(...requestOf(healthApi.retained), options)
   }
   async release (cid: Identifier, options: AbortOptions = {}): Promise<void> {
-    await valueOf(await this.#send('DELETE', `/health/retained/${encodeURIComponent(cid.toString())}`, options))
+    await this.request(...requestOf(healthApi.release, { cid }), options)
   }
   async peerAdd (peer: Identifier, options: AbortOptions = {}): Promise<JsonObject> {
-    return await this.#value('POST', '/peers', {
-      ...options,
-      headers: { 'Content-Type': 'application/json' },
-      body: JSON.stringify({ peer_id: peer.toString() })
-    })
+    return await this.#value('POST', '/peers', { ...options, json: { peer_id: peer.toString() } })
   }
   async peerRemove (peer: Identifier, { force, ...abort }: RemoveOptions = {}): Promise<void> {
     const options = { ...abort, query: new URLSearchParams(force === true ? { force: 'true' } : {}) }
     await valueOf(await this.#send('DELETE', `/peers/${encodeURIComponent(peer.toString())}`, options))
   }
   async peerDrain (peer: Identifier, options: AbortOptions = {}): Promise<void> {
-    await valueOf(await this.#send('POST', drainPath(peer), options))
+    await this.request(...requestOf(peersApi.peerDrain, { peer }), options)
   }
   async peerDrainStatus (peer: Identifier, options: AbortOptions = {}): Promise<JsonObject> {
-    return await this.#value('GET', drainPath(peer), options)
+    return await this.#value(...requestOf(peersApi.peerDrainStatus, { peer }), options)
   }
   async peerDrainCancel (peer: Identifier, options: AbortOptions = {}): Promise<void> {
-    await valueOf(await this.#send('DELETE', drainPath(peer), options))
+    await this.request(...requestOf(peersApi.peerDrainCancel, { peer }), options)
   }
 
   async pin (target: Identifier, pin: PinRequest = {}, options: AbortOptions = {}): Promise<JsonObject> {
@@ -254,22 +269,23 @@ export class JsonClient {
     edit: PinEdit,
     options: EditCallOptions = {}
   ): AsyncGenerator<JsonObject> {
-    for (const call of editingCalls(pins, editToJson(edit), options)) yield* this.#stream('POST', '/pinset/edit', call)
+    for (const call of editingCalls(editingApi.pinSet, pins, options, edit)) yield* this.#stream(...call)
   }
   removedPins ({ signal, ...selection }: RemovedRequest & AbortOptions = {}): AsyncGenerator<JsonObject> {
-    return this.#stream('GET', '/pinset/removed', { signal, query: removedQuery(selection) })
+    const request = requestOf(editingApi.removedPins, { since: sinceOf(selection) }, selectionQuery(selection))
+    return this.#stream(...request, { signal })
   }
   async *pinRestore (
     pins: readonly Identifier[] | RemovedRequest,
     options: RestoreCallOptions = {}
   ): AsyncGenerator<JsonObject> {
-    for (const call of editingCalls(pins, undefined, options)) yield* this.#stream('POST', '/pinset/restore', call)
+    for (const call of editingCalls(editingApi.pinRestore, pins, options)) yield* this.#stream(...call)
   }
   async *pinErase (pins: readonly Identifier[], options: AbortOptions = {}): AsyncGenerator<JsonObject> {
-    for (const call of editingCalls(pins, undefined, options)) yield* this.#stream('POST', '/pinset/erase', call)
+    for (const call of editingCalls(editingApi.pinErase, pins, options)) yield* this.#stream(...call)
   }
   orphanedPins ({ drop = false, signal }: OrphanOptions = {}): AsyncGenerator<JsonObject> {
-    return this.#stream('POST', '/pinset/orphans', { signal, query: new URLSearchParams({ drop: String(drop) }) })
+    return this.#stream(...requestOf(editingApi.orphans, { drop }), { signal })
   }
   async allocation (cid: Identifier, options: AbortOptions = {}): Promise<JsonObject> {
     return await this.#value('GET', `/allocations/${encodeURIComponent(cid.toString())}`, options)
@@ -328,10 +344,7 @@ export class JsonClient {
 
   /** Yields the pins that fail verification, and a `progress` line once a second. */
   verify ({ full = false, repair = false, signal }: VerifyOptions = {}): AsyncGenerator<JsonObject> {
-    return this.#stream('POST', '/ipfs/verify', {
-      signal,
-      query: new URLSearchParams({ full: String(full), repair: String(repair) })
-    })
+    return this.#stream(...requestOf(healthApi.verify, { full, repair }), { signal })
   }
 
   async health (options: AbortOptions = {}): Promise<void> {
@@ -339,11 +352,11 @@ export class JsonClient {
   }
   /** Returns the readiness report. A 503 response (not ready) is a result, not an error. */
   async ready (options: AbortOptions = {}): Promise<JsonObject> {
-    return asObject(await valueOf(await this.#send('GET', '/health/ready', options), 503), '/health/ready')
+    return asObject(await valueOf(await this.#send(...requestOf(healthApi.ready), options), 503), 'response')
   }
 
   async openApi (options: AbortOptions = {}): Promise<JsonObject> {
-    return await this.#value('GET', '/openapi.json', options)
+    return await this.#value(...requestOf(healthApi.openApi), options)
   }
   async graph (options: AbortOptions = {}): Promise<JsonObject> {
     return await this.#value('GET', '/health/graph', options)
@@ -361,10 +374,10 @@ export class JsonClient {
     return await this.#list('GET', `/monitor/metrics/${encodeURIComponent(name)}`, options)
   }
   async sync (options: AbortOptions = {}): Promise<JsonObject> {
-    return await this.#value('GET', '/sync', options)
+    return await this.#value(...requestOf(healthApi.sync), options)
   }
   async raft (options: AbortOptions = {}): Promise<RaftJson> {
-    return await this.#value('GET', '/raft', options) as RaftJson
+    return decoded(raftApi.raft, await this.#value(...requestOf(raftApi.raft), options))
   }
   /** Calls any route that responds with one JSON value or none. `json` is the request body. */
   async request (
@@ -372,31 +385,33 @@ export class JsonClient {
     path: string,
     { json, signal }: AbortOptions & { readonly json?: Json | undefined } = {}
   ): Promise<Json | undefined> {
-    const content = json === undefined
-      ? {}
-      : { headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(json) }
-    return await valueOf(await this.#send(method, path, { signal, ...content }))
+    return await valueOf(await this.#send(method, path, { signal, json }))
+  }
+  /** Calls any route that responds with one JSON object per line. */
+  requestLines (
+    method: Method,
+    path: string,
+    options: AbortOptions & { readonly json?: Json | undefined } = {}
+  ): AsyncGenerator<JsonObject> {
+    return this.#stream(method, path, options)
   }
   /** Calls a route under `/rewards`. */
   async rewards (method: Method, path: string, options: AbortOptions = {}): Promise<JsonObject> {
     return await this.#value(method, `/rewards${path}`, options)
   }
   async storage (options: AbortOptions = {}): Promise<JsonObject> {
-    return await this.#value('GET', '/storage', options)
+    return await this.#value(...requestOf(healthApi.storage), options)
   }
   /** Creates a join link. `secret: false` omits the cluster secret. */
   async invite (
     { role, secret = true, ...options }: InviteRequest & AbortOptions = {}
   ): Promise<JsonObject> {
-    return await this.#value('GET', '/invite', {
-      ...options,
-      query: new URLSearchParams({ ...role && { role }, secret: String(secret) })
-    })
+    return await this.#value(...requestOf(peersApi.invite, { role, secret: `${secret}` }), options)
   }
   /** Yields server-sent events until the peer closes the stream. */
   async *events ({ signal, ...wanted }: AbortOptions & EventsRequest = {}): AsyncGenerator<SentEvent> {
     const response = await checked(
-      await this.#send('GET', '/events', {
+      await this.#send(...requestOf(healthApi.events), {
         signal,
         query: eventsQuery(wanted),
         headers: { Accept: 'text/event-stream' }

@@ -1,11 +1,5 @@
 /** Share links, and the notes about them that the command line and the dashboard show. */
-import type { AbortOptions } from '../../component.ts'
-import type { AnnounceInfo, SharingInfo } from '../routes/sharing.ts'
-import type { JsonClient } from './json-client.ts'
-
-/** Calls `GET /sharing`. Go peers and browser tabs respond with 404. */
-export const sharingInfo = async (client: JsonClient, options: AbortOptions = {}): Promise<SharingInfo> =>
-  await client.request('GET', '/sharing', options) as SharingInfo
+import type { AnnounceInfo, SharingInfo } from '../definitions/sharing.ts'
 
 /** Returns true if sharing a pin on this peer gives the public a way to get it. */
 export const canShare = ({ url, public_network }: SharingInfo): boolean => url !== '' || public_network

@@ -1,7 +1,7 @@
 /** JSON codecs for ConnectGraph, Bandwidth, GlobalRepoGC and AddedOutput. */
 import type { PeerId } from '@libp2p/interface'
 import type { Added } from '../../adder/adder.ts'
-import type { ConnectGraph, Lacking } from '../../cluster/types.ts'
+import type { ConnectGraph } from '../../cluster/types.ts'
 import type { Json, JsonObject } from '../../encoding/go/json.ts'
 import {
   asBigInt,
@@ -80,14 +80,6 @@ export const repoGcFromJson = (value: Json): ReadonlyMap<string, RepoGc> =>
       error: asText(gc['error'], `${at}.error`)
     }
   })
-
-const readinessConditions: readonly Lacking[] = ['consensus', 'ipfs', 'sync']
-
-/** Decodes the reasons why a peer is not ready. Ignores unknown reasons, which newer versions may send. */
-export const readinessFromJson = (value: Json): readonly Lacking[] =>
-  asList(asObject(value, 'readiness')['missing'], 'missing').flatMap((word) =>
-    readinessConditions.filter((known) => known === word)
-  )
 
 /** Encodes an added entry, omitting zero sizes and empty allocations. */
 export const addedToJson = (added: Added): JsonObject => ({

@@ -55,6 +55,19 @@ export function cidOf (value: Json | undefined, at: string): CID {
 export const optionalCidOf = (value: Json | undefined, at: string): CID | undefined =>
   value == null ? undefined : cidOf(value, at)
 
+/** Parses the `id` of a decoded response, in which identifiers are strings. */
+export const withPeerId = <T extends { readonly id: string }>({ id, ...rest }: T) => ({
+  id: peerIdOf(id, 'id'),
+  ...rest
+})
+/** Parses the `cid` of a decoded response. */
+export const withCid = <T extends { readonly cid?: string | undefined }>({ cid, ...rest }: T) => ({
+  cid: cidOf(cid, 'cid'),
+  ...rest
+})
+/** Converts the `cid` of a result to a string. */
+export const withCidText = <T extends { readonly cid: CID }>({ cid, ...rest }: T) => ({ cid: cid.toString(), ...rest })
+
 /** Returns the entries of an object used as a map. Null counts as empty. */
 export const entriesOf = (value: Json | undefined, at: string): ReadonlyArray<readonly [string, Json]> =>
   value == null ? [] : Object.entries(asObject(value, at) as Readonly<Record<string, Json>>)

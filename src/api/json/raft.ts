@@ -1,5 +1,7 @@
 /** JSON form of the `GET /raft` response. */
 import type { RaftStatus } from '../../consensus/consensus.ts'
+import type { Infer } from '../../encoding/json-codec.ts'
+import type { raftApi } from '../definitions/raft.ts'
 
 export type RaftVoterJson = {
   readonly id: string,
@@ -31,7 +33,10 @@ export type RaftJson = {
   readonly voters: readonly RaftVoterJson[]
 }
 
-export function raftToJson (status: RaftStatus, names: ReadonlyMap<string, string>): RaftJson {
+export function raftToJson (
+  status: RaftStatus,
+  names: ReadonlyMap<string, string>
+): Infer<typeof raftApi.raft.response> {
   const { role, leader = '', term, voters } = status
   const ends = voters.map(({ id, position }) => ({
     id,

@@ -1,4 +1,5 @@
 /** Types and helpers for describing a route concisely in OpenAPI 3.1 terms. */
+import type { Scope } from '../auth/scopes.ts'
 import { statusLineType } from '../http/stream.ts'
 import type { Schema } from './schema.ts'
 import type { ValueName } from './values.ts'
@@ -25,6 +26,8 @@ export interface Parameter {
   readonly in: 'query' | 'path' | 'header'
   readonly description: string
   readonly schema: Schema
+  /** @default true in the path, and false elsewhere */
+  readonly required?: boolean | undefined
   /** How an object is serialized in the query. If omitted, the parameter is a single value. */
   readonly style?: 'form' | undefined
   readonly explode?: boolean | undefined
@@ -36,9 +39,11 @@ export interface RequestBody {
 }
 
 /** The HTTP error statuses that a route can document. The body of each such response follows the `Error` schema. */
-type Failure = 400 | 401 | 403 | 404 | 406 | 409 | 500 | 503 | 504
+export type Failure = 400 | 401 | 403 | 404 | 406 | 409 | 500 | 503 | 504
 
 export interface Operation {
+  /** A scoped token must have all of them. A route without scopes never requires authentication. */
+  readonly scopes: readonly Scope[]
   readonly summary: string
   readonly description?: string | undefined
   /** Query and header parameters. @default none */
@@ -51,8 +56,6 @@ export interface Operation {
   readonly answers: Readonly<Record<number, Answer>>
   /** Maps each HTTP error status to a description of what causes it. */
   readonly failures: Readonly<Partial<Record<Failure, string>>>
-  /** The route never requires authentication. @default false */
-  readonly isOpen?: boolean | undefined
 }
 
 export const jsonOf = (schema: Schema): Readonly<Record<string, Media>> => ({ 'application/json': { schema } })
@@ -65,20 +68,20 @@ export const emptyResponse = (description: string): Readonly<Record<number, Answ
   204: { description, content: undefined }
 })
 
-const lines = (name: ValueName, headers: Headers = {}): Pick<Answer, 'content' | 'headers'> => ({
-  content: { 'application/json': { 'x-item-schema': ref(name) }, [statusLineType]: { 'x-item-schema': ref(name) } },
+const lines = (item: Schema, headers: Headers = {}): Pick<Answer, 'content' | 'headers'> => ({
+  content: { 'application/json': { 'x-item-schema': item }, [statusLineType]: { 'x-item-schema': item } },
   headers: {
     Trailer: 'X-Stream-Error: the error that ended the stream, or empty on success.',
     ...headers
   }
 })
-export const streamOf = (name: ValueName, description: string, headers?: Headers): Answer => ({
+export const streamOf = (item: Schema, description: string, headers?: Headers): Answer => ({
   description: `${description}, one JSON value per line`,
-  ...lines(name, headers)
+  ...lines(item, headers)
 })
 /** Describes the responses of a list route: 200 with JSON Lines, or 204 if there are no items. */
-export const listing = (name: ValueName, description: string): Readonly<Record<number, Answer>> => ({
-  200: streamOf(name, description),
+export const listing = (item: Schema, description: string): Readonly<Record<number, Answer>> => ({
+  200: streamOf(item, description),
   204: { description: 'the list is empty', headers: { Trailer: 'X-Stream-Error' } }
 })
 

@@ -18,12 +18,6 @@ const factor = (which: string): Parameter['schema'] =>
 
 export const local: Parameter = inQuery('local', '`true`: apply only to the peer that receives the request', text())
 
-export const optional: Parameter = inQuery(
-  'optional',
-  '`true`: respond with 204 instead of 404 if the feature is off',
-  text()
-)
-
 const metadata = (description: string): Parameter => ({
   ...inQuery('metadata', description, {
     type: 'object',

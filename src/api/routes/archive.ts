@@ -3,13 +3,14 @@ import { withTimeout } from '../../async/signals.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { AbortOptions } from '../../component.ts'
 import { bytesOfName } from '../../encoding/file-names.ts'
+import { downloadsApi } from '../definitions/downloads.ts'
 import { ApiError, badRequest } from '../errors.ts'
 import { disposition } from '../http/disposition.ts'
 import { ApiResponse } from '../http/response.ts'
-import { cidParameter } from '../query.ts'
 import type { ZipSource } from '../zip.ts'
 import { zipOf } from '../zip.ts'
-import type { Handler, RestRoute } from './route.ts'
+import { handle } from './handle.ts'
+import type { RestRoute } from './route.ts'
 
 const sourceOf = (cluster: Cluster, options: AbortOptions): ZipSource => ({
   async *list (cid) {
@@ -30,9 +31,9 @@ const sourceOf = (cluster: Cluster, options: AbortOptions): ZipSource => ({
 /** How long the peer searches for the directory before it responds with 504, in ms. */
 const rootTimeout = 20_000
 
-const archive: Handler = async ({ cluster, request: { signal }, param, query, clock }) => {
-  const cid = cidParameter(param('cid')).toString()
-  const name = (query.get('name') ?? '') || cid
+const archive = handle(downloadsApi.archive, async ({ cluster, request: { signal }, clock }, input) => {
+  const cid = input.cid.toString()
+  const name = input.name || cid
   await withTimeout(clock, rootTimeout, { signal }, async (limited) => {
     await cluster.content(`/ipfs/${cid}`, limited).catch((error: unknown) => {
       throw limited.signal.aborted
@@ -51,6 +52,6 @@ const archive: Handler = async ({ cluster, request: { signal }, param, query, cl
     ],
     body: content
   })
-}
+})
 
-export const archiveRoutes: readonly RestRoute[] = [['GET', '/archive/:cid', archive, 'archive']]
+export const archiveRoutes: readonly RestRoute[] = [archive]

@@ -19,6 +19,7 @@ import { parseDuration } from '../../encoding/go/duration.ts'
 import type { ContentNode } from '../../ipfs/dag/content-reader.ts'
 import type { BlockGet } from '../../ipfs/dag/resolve.ts'
 import { parsePath, resolvePath } from '../../ipfs/dag/resolve.ts'
+import { contentApi } from '../definitions/content.ts'
 import { ApiError, badRequest } from '../errors.ts'
 import { disposition } from '../http/disposition.ts'
 import { carType, contentTypeOf, directoryType, rawType, symlinkType } from '../http/media-types.ts'
@@ -28,6 +29,7 @@ import { ApiResponse, isStream } from '../http/response.ts'
 import { hasStatusLine, linesOf, streamed } from '../http/stream.ts'
 import type { Format } from './content-formats.ts'
 import { carOf, formatOf } from './content-formats.ts'
+import { handle } from './handle.ts'
 import type { Handler, RestRoute, RouteContext } from './route.ts'
 
 /**
@@ -168,6 +170,6 @@ const content: Handler = async (context) => {
 }
 
 export const contentRoutes: readonly RestRoute[] = [
-  ['GET', '/ipfs/:path{.+}', content, 'content'],
-  ['HEAD', '/ipfs/:path{.+}', content, 'contentHead']
+  handle(contentApi.content, content),
+  handle(contentApi.contentHead, content)
 ]

@@ -8,11 +8,14 @@ import { every } from '../../component.ts'
 import { decodeCid } from '../../encoding/content-name.ts'
 import { encodeJson } from '../../encoding/go/json.ts'
 import { peerIdOfText } from '../../encoding/parse-address.ts'
+import { healthApi } from '../definitions/health.ts'
 import { badRequest, orBadRequest } from '../errors.ts'
 import type { ApiEvent } from '../events.ts'
+import { eventTypes, isEventType } from '../events.ts'
 import { ApiResponse } from '../http/response.ts'
 import { encodeComment, encodeSentEvent } from '../http/sse.ts'
-import { eventDataToJson, eventTypes, isEventType } from '../json/events.ts'
+import { eventDataToJson } from '../json/events.ts'
+import { handle } from './handle.ts'
 import type { RestRoute, RouteContext } from './route.ts'
 
 /**
@@ -201,7 +204,7 @@ function listed (
 }
 
 export const eventRoutes: readonly RestRoute[] = [
-  ['GET', '/events', (context) => new ApiResponse({
+  handle(healthApi.events, (context) => new ApiResponse({
     status: 200,
     // X-Accel-Buffering stops proxies from buffering the events.
     headers: [['Content-Type', 'text/event-stream'], ['Cache-Control', 'no-cache'], ['X-Accel-Buffering', 'no']],
@@ -210,5 +213,5 @@ export const eventRoutes: readonly RestRoute[] = [
       cids: listed(context.query, 'cids', decodeCid),
       peers: listed(context.query, 'peers', peerIdOfText)
     }, [context.request.signal, context.closing])
-  }), 'events']
+  }))
 ]

@@ -1,15 +1,16 @@
 /** Routes for health, metrics and garbage collection. */
+import { mapped } from '../../async/mapped.ts'
+import { healthApi } from '../definitions/health.ts'
 import { ApiError } from '../errors.ts'
 import { gcPartsOf } from '../gc-parts.ts'
 import { withKeepAlive } from '../http/keep-alive.ts'
 import { ApiResponse, json, jsonType, noContent } from '../http/response.ts'
-import { linesOf, listing } from '../http/stream.ts'
 import { bandwidthToJson, graphToJson } from '../json/cluster.ts'
-import { repoStatToJson, storageToJson, syncToJson } from '../json/events.ts'
+import { withCidText } from '../json/ids.ts'
 import { alertToJson, metricToJson } from '../json/metric.ts'
 import { gcPartsToJson, repoGcText } from '../json/repo-gc.ts'
-import { verifyStepToJson } from '../json/verify.ts'
-import { cidParameter, flag, isLocal } from '../query.ts'
+import { flag, isLocal } from '../query.ts'
+import { handle } from './handle.ts'
 import type { Handler, RestRoute } from './route.ts'
 
 /**
@@ -25,49 +26,11 @@ const collect: Handler = ({ cluster, clock, request, query }) => {
   })
 }
 
-/**
- * Handles `POST /ipfs/verify`. The response starts once the verification has produced its first result or error. That
- * takes at most one second.
- */
-const verify: Handler = async ({ cluster, request, query }) => {
-  const options = { signal: request.signal, full: flag(query, 'full'), repair: flag(query, 'repair') }
-  if (cluster.verify === undefined) throw new ApiError(404, 'this peer does not support pin verification')
-  return await listing(request, linesOf(cluster.verify(options), verifyStepToJson))
-}
-
-const retained: Handler = async ({ cluster, request }) =>
-  await listing(request, linesOf(cluster.retained?.() ?? [], ({ cid, reason }) => ({ cid: cid.toString(), reason })))
-
-const release: Handler = async ({ cluster, request, param }) => {
-  const cid = cidParameter(param('cid'))
-  if (await cluster.release?.(cid, request) !== true) {
-    throw new ApiError(404, `this peer does not retain ${cid.toString()}`)
-  }
-  return noContent()
-}
-
-const storage: Handler = async ({ cluster, request, query }) => {
-  const [own, stats] = await Promise.all([
-    cluster.storage(request),
-    query.get('peers') === 'true' ? cluster.peerStorage?.(request) : undefined
-  ])
-  const peers = stats && [...stats].map(([peer, stat]) => ({ peer, ...repoStatToJson(stat) }))
-  return json({ ...storageToJson(own), peers })
-}
-
 export const healthRoutes: readonly RestRoute[] = [
   ['GET', '/health', () => noContent(), 'health'],
-  ['GET', '/health/ready', ({ cluster }) => {
-    const missing = cluster.lacking()
-    return json({ ready: missing.length === 0, missing }, missing.length === 0 ? 200 : 503)
-  }, 'ready'],
   ['GET', '/health/graph', async ({ cluster, request }) => json(graphToJson(await cluster.graph(request))), 'graph'],
   ['GET', '/health/alerts', ({ cluster }) => json(cluster.alerts().map(alertToJson)), 'alerts'],
   ['GET', '/health/bandwidth', ({ cluster }) => json(bandwidthToJson(cluster.bandwidth())), 'bandwidth'],
-  ['GET', '/health/retained', retained, 'retained'],
-  ['DELETE', '/health/retained/:cid', release, 'release'],
-  ['GET', '/sync', ({ cluster }) => json(syncToJson(cluster.sync())), 'sync'],
-  ['GET', '/storage', storage, 'storage'],
   ['GET', '/monitor/metrics', ({ cluster }) => json(cluster.metricNames()), 'metricNames'],
   [
     'GET',
@@ -76,5 +39,37 @@ export const healthRoutes: readonly RestRoute[] = [
     'metrics'
   ],
   ['POST', '/ipfs/gc', collect, 'repoGc'],
-  ['POST', '/ipfs/verify', verify, 'verify']
+  handle(healthApi.ready, ({ cluster }) => {
+    const missing = cluster.lacking()
+    return json(
+      healthApi.ready.response.encode({ ready: missing.length === 0, missing }),
+      missing.length === 0 ? 200 : 503
+    )
+  }),
+  handle(healthApi.retained, ({ cluster }) => mapped(cluster.retained?.() ?? [], withCidText)),
+  handle(healthApi.release, async ({ cluster, request }, { cid }) => {
+    if (await cluster.release?.(cid, request) !== true) {
+      throw new ApiError(404, `this peer does not retain ${cid.toString()}`)
+    }
+  }),
+  handle(healthApi.sync, ({ cluster }) => cluster.sync()),
+  handle(healthApi.storage, async ({ cluster, request }, { peers }) => {
+    const [own, stats] = await Promise.all([
+      cluster.storage(request),
+      peers ? cluster.peerStorage?.(request) : undefined
+    ])
+    return { ...own, peers: stats && [...stats].map(([peer, stat]) => ({ peer, ...stat })) }
+  }),
+  // The response starts with the first result or error, which takes at most one second.
+  handle(healthApi.verify, ({ cluster, request: { signal } }, options) => {
+    if (cluster.verify === undefined) throw new ApiError(404, 'this peer does not support pin verification')
+    return mapped(
+      cluster.verify({ ...options, signal }),
+      (step) => 'progress' in step ? step : { ...withCidText(step.pin), error: step.pin.error || undefined }
+    )
+  }),
+  handle(healthApi.openApi, ({ openApi }) => {
+    if (openApi === undefined) throw new ApiError(404, 'this peer does not serve an OpenAPI document')
+    return openApi()
+  })
 ]

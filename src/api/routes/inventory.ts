@@ -1,9 +1,8 @@
 /** Routes for the inventory. Servers and browser tabs both have them. */
 import type { AbortOptions } from '../../component.ts'
 import type { Inventory, InventoryFile } from '../../replication/inventory/report.ts'
-import { ApiError } from '../errors.ts'
-import { jsonText } from '../http/response.ts'
-import { linesOf, listing } from '../http/stream.ts'
+import { replicationApi } from '../definitions/replication.ts'
+import { handle } from './handle.ts'
 import type { RestRoute } from './route.ts'
 
 export interface InventorySource {
@@ -12,15 +11,6 @@ export interface InventorySource {
 }
 
 export const inventoryRoutes = (inventory: InventorySource): readonly RestRoute[] => [
-  [
-    'GET',
-    '/health/inventory',
-    async ({ request }) => jsonText(JSON.stringify(await inventory.summary(request))),
-    'inventory'
-  ],
-  ['GET', '/health/inventory/files', async ({ request, query }) => {
-    const since = Number(query.get('since'))
-    if (!Number.isSafeInteger(since)) throw new ApiError(400, 'since must be the version of an inventory')
-    return await listing(request, linesOf(inventory.files(since, request), (file) => ({ ...file })))
-  }, 'inventoryFiles']
+  handle(replicationApi.inventory, async ({ request }) => await inventory.summary(request)),
+  handle(replicationApi.inventoryFiles, ({ request }, { since = 0 }) => inventory.files(since, request))
 ]

@@ -1,13 +1,14 @@
 /** Routes for peer identity and the peerset. */
 import { asObject, parseJson } from '../../encoding/go/json.ts'
+import { peersApi } from '../definitions/peers.ts'
 import { ApiError, orBadRequest } from '../errors.ts'
 import { bodyText } from '../http/body.ts'
 import { json, noContent } from '../http/response.ts'
 import { linesOf, listing } from '../http/stream.ts'
 import { peerIdOf } from '../json/ids.ts'
-import { memberToJson } from '../json/member.ts'
 import { peerInfoToJson } from '../json/peer.ts'
 import { flag, peerParameter } from '../query.ts'
+import { handle } from './handle.ts'
 import type { Handler, RestRoute } from './route.ts'
 
 const maxBody = 65_536
@@ -40,10 +41,10 @@ export const peerRoutes: readonly RestRoute[] = [
   ['GET', '/id', async ({ cluster, request }) => json(peerInfoToJson(await cluster.id(request))), 'id'],
   ['GET', '/version', ({ cluster }) => json({ version: cluster.version() }), 'version'],
   ['GET', '/peers', list, 'peers'],
-  ['GET', '/members', ({ cluster }) => {
+  handle(peersApi.members, ({ cluster }) => {
     if (cluster.members === undefined) throw new ApiError(404, 'this peer does not support listing members')
-    return json(cluster.members().map(memberToJson))
-  }, 'members'],
+    return cluster.members().map((member) => ({ ...member, id: member.id.toString() }))
+  }),
   ['POST', '/peers', add, 'peerAdd'],
   ['DELETE', '/peers/:peer', remove, 'peerRemove']
 ]

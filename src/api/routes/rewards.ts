@@ -1,29 +1,18 @@
 /** Routes for the rewards feature. They are not bundled for browser tabs. */
-import type { Json } from '../../encoding/go/json.ts'
-import { readPeerId } from '../../input/peer-id.ts'
-import { RewardsError } from '../../rewards/errors.ts'
+import type { AbortOptions } from '../../component.ts'
 import { summaryOf } from '../../rewards/owners/summary.ts'
 import type { Rewards } from '../../rewards/rewards.ts'
-import { asSentence } from '../../rewards/schemas.ts'
-import { fileFormats } from '../../rewards/views.ts'
-import { ApiError, badRequest, orBadRequest } from '../errors.ts'
-import { json, noContent } from '../http/response.ts'
-import type { Handler, RestRoute, RouteContext } from './route.ts'
-import { statementRoutes } from './statements.ts'
+import type { Period } from '../../rewards/statements/views.ts'
+import { rewardsApi } from '../definitions/rewards.ts'
+import { statementsApi } from '../definitions/statements.ts'
+import { ApiError, badRequest } from '../errors.ts'
+import { noContent } from '../http/response.ts'
+import type { Input, Registered, Result } from './handle.ts'
+import { handle } from './handle.ts'
+import type { RestRoute } from './route.ts'
 
 const notEnabled =
   'rewards are not enabled on this peer. Set them up for the cluster with `ipfs-cluster-service rewards init`, or enroll a peer with `join --pay-to`'
-
-const peerOf = ({ param }: RouteContext): string =>
-  orBadRequest(() => readPeerId(param('peer')), (reason) => `error decoding Peer ID: ${reason}`)
-
-function reasonOf ({ query }: RouteContext): string {
-  const reason = query.get('reason') ?? ''
-  if (reason !== '' && asSentence(reason) !== reason) {
-    throw badRequest('the reason must be one line of at most 500 characters')
-  }
-  return reason
-}
 
 async function epochOf ({ reader }: Rewards, text: string): Promise<number> {
   if (text === 'last') return await reader.lastEpoch()
@@ -31,65 +20,95 @@ async function epochOf ({ reader }: Rewards, text: string): Promise<number> {
   return Number(text)
 }
 
+function periodOf ({ month, through }: Input<typeof statementsApi.rewardsPreview>): Period {
+  if (month === undefined && through !== undefined) return { through }
+  if (month !== undefined && through === undefined) return { month }
+  throw badRequest('give either a month or the last epoch (through)')
+}
+
+function rangeOf (epochs: string): readonly [first: number, last: number] {
+  const [, first, last = first] = /^(\d{1,9})(?:-(\d{1,9}))?$/.exec(epochs) ?? []
+  if (first !== undefined && Number(first) <= Number(last)) return [Number(first), Number(last)]
+  throw badRequest('the epochs must be a number such as 12, or a range such as 12-14')
+}
+
 export function rewardsRoutes (running: Rewards | undefined): readonly RestRoute[] {
-  const route = (respond: (rewards: Rewards, context: RouteContext) => Promise<Json>): Handler => async (context) => {
+  const enabled = (): Rewards => {
     if (running === undefined) throw new ApiError(404, notEnabled)
-    try {
-      return json(await respond(running, context))
-    } catch (error) {
-      throw error instanceof RewardsError ? new ApiError(409, error.message) : error
-    }
+    return running
   }
-  const overview = route(async (rewards, { cluster, request }) =>
-    await rewards.overview(new Map(cluster.members?.().map(({ id, name }) => [id.toString(), name])), request)
-  )
-  const peer = route(async (rewards, context) => {
-    const epoch = context.query.get('epoch')
-    return await rewards.reader.peer(
-      peerOf(context),
-      epoch === null ? undefined : await epochOf(rewards, epoch),
-      context.request
-    )
-  })
-  const admit = route(async (rewards, context) =>
-    await rewards.admit(peerOf(context), context.query.get('pay-to') ?? undefined)
-  )
-  const summary = route(async ({ context, reader }) => await summaryOf(context, await reader.policy()))
-  const reject = route(async ({ membership }, context) => await membership.reject(peerOf(context), reasonOf(context)))
-  const remove = route(async ({ membership }, context) =>
-    await membership.remove(peerOf(context), reasonOf(context), context.request)
-  )
-  const leave = route(async ({ membership }, { request }) => await membership.leave(request))
-  const vouch = route(async (rewards, context) => await rewards.vouch(peerOf(context), context.request))
-  const audit = route(async (rewards, context) => await rewards.auditNow(peerOf(context), context.request))
-  const epoch = route(async (rewards, { param }) => await rewards.reader.epoch(await epochOf(rewards, param('epoch'))))
-  const records = route(async (rewards, { param }) =>
-    await rewards.reader.records(await epochOf(rewards, param('epoch')))
-  )
-  const file = route(async (rewards, { param, query }) => {
-    const format = fileFormats.find((each) => each === (query.get('format') ?? 'payout'))
-    if (format === undefined) throw badRequest(`the format must be one of ${fileFormats.join(', ')}`)
-    return await rewards.reader.file(await epochOf(rewards, param('epoch')), format)
-  })
+  const route = <D extends Registered>(
+    definition: D,
+    respond: (rewards: Rewards, input: Input<D>, options: AbortOptions) => Promise<NoInfer<Result<D>>>
+  ): RestRoute => handle(definition, ({ request }, input, rewards) => respond(rewards, input, request), enabled)
   return [
-    [
-      'GET',
-      '/rewards',
-      (context) => running === undefined && context.query.get('optional') === 'true' ? noContent() : overview(context),
-      'rewards'
-    ],
-    ['POST', '/rewards/resume', route(async (rewards) => rewards.resume()), 'rewardsResume'],
-    ['GET', '/rewards/summary', summary, 'rewardsSummary'],
-    ['GET', '/rewards/peers/:peer', peer, 'rewardsPeer'],
-    ['POST', '/rewards/peers/:peer/admit', admit, 'rewardsAdmit'],
-    ['POST', '/rewards/peers/:peer/reject', reject, 'rewardsReject'],
-    ['POST', '/rewards/peers/:peer/remove', remove, 'rewardsRemove'],
-    ['POST', '/rewards/leave', leave, 'rewardsLeave'],
-    ['POST', '/rewards/peers/:peer/vouch', vouch, 'rewardsVouch'],
-    ['POST', '/rewards/peers/:peer/audit', audit, 'rewardsAudit'],
-    ['GET', '/rewards/epochs/:epoch', epoch, 'rewardsEpoch'],
-    ['GET', '/rewards/epochs/:epoch/records', records, 'rewardsRecords'],
-    ['GET', '/rewards/epochs/:epoch/file', file, 'rewardsFile'],
-    ...statementRoutes(route, peerOf)
+    handle(rewardsApi.rewards, async ({ cluster, request }, { optional }) => {
+      if (running === undefined && optional) return noContent()
+      const names = new Map(cluster.members?.().map(({ id, name }) => [id.toString(), name]))
+      return await enabled().overview(names, request)
+    }),
+    route(rewardsApi.rewardsResume, async (rewards) => rewards.resume()),
+    route(rewardsApi.rewardsSummary, async ({ context, reader }) => await summaryOf(context, await reader.policy())),
+    route(
+      rewardsApi.rewardsPeer,
+      async (rewards, { peer, epoch }, options) =>
+        await rewards.reader.peer(
+          String(peer),
+          epoch === undefined ? undefined : await epochOf(rewards, epoch),
+          options
+        )
+    ),
+    route(rewardsApi.rewardsAdmit, async (rewards, input) => await rewards.admit(String(input.peer), input['pay-to'])),
+    route(
+      rewardsApi.rewardsReject,
+      async ({ membership }, { peer, reason = '' }) => await membership.reject(String(peer), reason)
+    ),
+    route(
+      rewardsApi.rewardsRemove,
+      async ({ membership }, { peer, reason = '' }, options) => await membership.remove(String(peer), reason, options)
+    ),
+    route(rewardsApi.rewardsLeave, async ({ membership }, _, options) => await membership.leave(options)),
+    route(rewardsApi.rewardsVouch, async (rewards, { peer }, options) => await rewards.vouch(String(peer), options)),
+    route(rewardsApi.rewardsAudit, async (rewards, { peer }, options) => await rewards.auditNow(String(peer), options)),
+    route(
+      rewardsApi.rewardsEpoch,
+      async (rewards, { epoch }) => await rewards.reader.epoch(await epochOf(rewards, epoch))
+    ),
+    route(
+      rewardsApi.rewardsRecords,
+      async (rewards, { epoch }) => await rewards.reader.records(await epochOf(rewards, epoch))
+    ),
+    route(
+      rewardsApi.rewardsFile,
+      async (rewards, { epoch, format = 'payout' }) => await rewards.reader.file(await epochOf(rewards, epoch), format)
+    ),
+    route(statementsApi.rewardsBalance, async ({ statements }, { peer }) => await statements.balance(String(peer))),
+    route(statementsApi.rewardsStatements, async ({ statements }) => await statements.list()),
+    route(
+      statementsApi.rewardsIssue,
+      async ({ statements, issuer }, input) =>
+        await statements.statement(String(await issuer.issue(periodOf(input), input['skip-open'] === true)))
+    ),
+    route(statementsApi.rewardsPreview, async ({ statements }, input) => await statements.preview(periodOf(input))),
+    route(statementsApi.rewardsStatement, async ({ statements }, input) => await statements.statement(input.statement)),
+    route(
+      statementsApi.rewardsStatementFile,
+      async ({ statements }, { statement, format = 'payout' }) => await statements.file(statement, format)
+    ),
+    route(
+      statementsApi.rewardsPaid,
+      async ({ statements, issuer }, { statement, reference, date }) =>
+        await statements.statement(
+          String(await issuer.markPaid(statement, reference, date ? Date.parse(date) : undefined))
+        )
+    ),
+    route(
+      statementsApi.rewardsWithhold,
+      async ({ issuer }, { address, reason }) => await issuer.withhold(address, reason)
+    ),
+    route(statementsApi.rewardsRelease, async ({ issuer }, { address }) => await issuer.withhold(address, '')),
+    route(statementsApi.rewardsGrant, async ({ issuer }, { epochs, reason, like }) => ({
+      grants: await issuer.grant(...rangeOf(epochs), reason, like)
+    }))
   ]
 }

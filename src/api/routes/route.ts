@@ -7,8 +7,8 @@ import type { JoinLink } from '../../join/join-link.ts'
 import type { Scope } from '../auth/scopes.ts'
 import type { TokenGate } from '../auth/token-gate.ts'
 import type { Grant } from '../auth/tokens.ts'
+import type { OperationName } from '../definitions/operations.ts'
 import type { ApiRequest, ApiResponse } from '../http/response.ts'
-import type { OperationName } from '../openapi/operations.ts'
 
 /**
  * The data for a join link, including the peer's current addresses. The secret is empty if the cluster has no secret.

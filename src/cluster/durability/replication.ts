@@ -6,13 +6,13 @@ import { TaskGroup } from '../../async/task-group.ts'
 import type { AbortOptions, Startable } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import { plural } from '../../encoding/counts.ts'
-import { asObject, parseJson } from '../../encoding/go/json.ts'
+import { parseJson } from '../../encoding/go/json.ts'
 import { peerIdFromText } from '../../encoding/peer-ids.ts'
 import { FollowerModeError, InvalidValueError } from '../../errors.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { conflictOf } from '../../replication/conflicts.ts'
 import type { Reconciler } from '../../replication/reconciler.ts'
-import { pinReplicationFromJson, replicationFromJson, replicationToJson } from '../../replication/report-json.ts'
+import { pinReplicationJson, replicationJson } from '../../replication/report-json.ts'
 import type {
   NamedPeer,
   PeerPins,
@@ -142,7 +142,7 @@ export class Replication implements Startable {
       'Replication.Heads': async () => await currentHeads(this.#components),
       'Replication.Gaps': async () => this.gaps.givenUp,
       'PinTracker.Check': async (request, call) => await this.copies.check(request, call),
-      'Replication.Report': async (isFresh) => JSON.stringify(replicationToJson(await this.#ownReport(isFresh))),
+      'Replication.Report': async (isFresh) => JSON.stringify(replicationJson.encode(await this.#ownReport(isFresh))),
       'Replication.Pins': async function* (states, { signal }) {
         for await (const wanted of states) {
           const state = replicationStates.find((each) => each === wanted)
@@ -183,7 +183,7 @@ export class Replication implements Startable {
       return yield* this.#ownList(state, { signal })
     }
     const lines = this.#components.rpc.stream(peerIdFromText(from), 'Replication.Pins', [state], { signal })
-    for await (const line of lines) yield pinReplicationFromJson(parseJson(line))
+    for await (const line of lines) yield pinReplicationJson.decode(parseJson(line), 'pin')
   }
 
   /** Makes this peer scan soon, if it is the active reconciler. */
@@ -258,7 +258,7 @@ export class Replication implements Startable {
     let report: ReplicationReport | undefined
     try {
       const text = await timedCall(this.#components, peerIdFromText(from), 'Replication.Report', isFresh, { signal })
-      report = replicationFromJson(asObject(parseJson(text), 'report'))
+      report = replicationJson.decode(parseJson(text), 'report')
       // A server that the holders refuse may know less than this peer can find out.
       if (report.basis === 'pings') report = undefined
     } catch (error) {

@@ -1,10 +1,15 @@
 /** The inventory: the size and the reachable copies of every file, with totals. These types are also its JSON form. */
-import type { FileState, MissingReason } from '../assessment.ts'
-import type { FileKind } from '../file-sizes.ts'
+import type { FileKind, FileState, MissingReason } from '../assessment.ts'
 import type { ReplicationCaveat } from '../report.ts'
 
-export { type FileState, fileStates, type MissingReason, missingReasons } from '../assessment.ts'
-export { type FileKind, fileKinds } from '../file-sizes.ts'
+export {
+  type FileKind,
+  fileKinds,
+  type FileState,
+  fileStates,
+  type MissingReason,
+  missingReasons
+} from '../assessment.ts'
 
 /** A sharded file has the state and the copies of its worst shard. */
 export interface InventoryFile {

@@ -1,4 +1,7 @@
-/** JSON types of the statements API, and display text shared by `ctl` and the dashboard. Times are Unix milliseconds. */
+/** JSON schemas of the statements API, and display text shared by `ctl` and the dashboard. Times are Unix milliseconds. */
+import type { Infer, Shape } from '../../encoding/json-codec.ts'
+import { choice, fieldsOf, integer, listOf, nullable, object, text } from '../../encoding/json-codec.ts'
+import { operator, unixMs } from '../views.ts'
 
 /**
  * The state of a statement:
@@ -10,115 +13,96 @@
  */
 export const statementStates = ['draft', 'verified', 'incomplete', 'wrong'] as const
 
-export type StatementHeadJson = {
-  readonly number: number,
-  /** Such as `2027-01`. Empty if the payer chose the last epoch instead of a month. */
-  readonly month: string,
-  /** The last epoch of the period. */
-  readonly through: number,
-  readonly begin: number,
-  readonly end: number,
-  readonly issuedAt: number,
-  readonly unit: string,
-  /** The total to pay. */
-  readonly totalMicro: string,
-  /** Null until the payer marks the statement as paid. */
-  readonly payment: { readonly at: number, readonly reference: string } | null
+const micro = (description: string) => text.about(`${description}, in millionths of the payout unit`)
+const why = text.about('the reason why nothing is paid, or empty')
+const balanceMicro = micro('the amount that is earned, but not yet payable by a statement')
+
+const head = {
+  number: integer,
+  month: text.about('such as 2027-01; empty if the payer chose the last epoch instead'),
+  through: integer.about('the last epoch of the period'),
+  ...fieldsOf(['begin', 'end', 'issuedAt'], unixMs),
+  unit: text,
+  totalMicro: micro('the total to pay'),
+  payment: nullable(object({ at: unixMs, reference: text })).about('null until the statement is marked as paid')
 }
+export type StatementHeadJson = Shape<typeof head>
 
 /** One address in a statement. `broughtMicro + earnedMicro = amountMicro + carriedMicro`. */
-export type StatementLineJson = {
-  readonly operator: string,
-  /** Brought forward from the previous statement. */
-  readonly broughtMicro: string,
-  readonly earnedMicro: string,
-  /** The amount to pay. */
-  readonly amountMicro: string,
-  /** Carried forward to the next statement. */
-  readonly carriedMicro: string,
-  /** The reason why nothing is paid. Otherwise empty. */
-  readonly why: string
+const line = {
+  operator,
+  broughtMicro: micro('the amount brought forward'),
+  earnedMicro: micro('the sum of the epochs'),
+  amountMicro: micro('the amount to pay'),
+  carriedMicro: micro('the amount carried forward'),
+  why
 }
+export type StatementLineJson = Shape<typeof line>
 
-/** Consecutive finished epochs that cannot be paid yet. */
-export type OpenEpochsJson = {
-  readonly first: number,
-  readonly last: number,
-  readonly begin: number,
-  readonly end: number,
-  /** `unaudited` epochs are paid only if the payer grants them. */
-  readonly state: 'unaudited' | 'closing' | 'unsigned' | 'incomplete' | 'wrong'
+const openEpochsJson = object({
+  first: integer,
+  last: integer,
+  begin: unixMs,
+  end: unixMs,
+  state: choice(['unaudited', 'closing', 'unsigned', 'incomplete', 'wrong'])
+}).about('consecutive finished epochs that cannot be paid yet; `unaudited` ones are paid only if the payer grants them')
+export type OpenEpochsJson = Infer<typeof openEpochsJson>
+
+export const grantJson = object({
+  epoch: integer,
+  begin: unixMs,
+  like: integer.about('the agreed epoch whose audit results are used'),
+  reason: text
+})
+export type GrantJson = Infer<typeof grantJson>
+
+export const withholdingJson = object({ operator, reason: text })
+export type WithholdingJson = Infer<typeof withholdingJson>
+
+export const statementJson = object({
+  ...head,
+  state: choice(statementStates),
+  root: nullable(text.about('the Merkle root of the payments')),
+  epochs: listOf(integer),
+  grants: listOf(grantJson),
+  open: listOf(openEpochsJson),
+  lines: listOf(object(line)),
+  remarks: listOf(text)
+})
+export type StatementJson = Infer<typeof statementJson>
+
+const next = {
+  month: text.about('a month in UTC, such as 2027-01'),
+  at: integer.about('the Unix time in ms from which the payer can issue the statement'),
+  amountMicro: micro('the amount that the next statement would pay so far')
 }
+export type NextStatementJson = Shape<typeof next>
 
-export type GrantJson = {
-  readonly epoch: number,
-  readonly begin: number,
-  /** The agreed epoch whose audit results are used. */
-  readonly like: number,
-  readonly reason: string
-}
+export const statementsJson = object({
+  terms: nullable(object({ fromEpoch: integer, begin: unixMs, unit: text, decimals: integer, minimumMicro: integer })),
+  next: nullable(object(next)),
+  balanceMicro,
+  statements: listOf(object(head)),
+  open: listOf(openEpochsJson),
+  withheld: listOf(withholdingJson),
+  problems: listOf(text)
+})
+export type StatementsJson = Infer<typeof statementsJson>
 
-export type WithholdingJson = { readonly operator: string, readonly reason: string }
-
-export type StatementJson = StatementHeadJson & {
-  readonly state: typeof statementStates[number],
-  /** The Merkle root of the payments. Null with another adapter, or if there are none. */
-  readonly root: string | null,
-  readonly epochs: readonly number[],
-  readonly grants: readonly GrantJson[],
-  /** Epochs of the period that are in no statement, and cannot be paid yet. */
-  readonly open: readonly OpenEpochsJson[],
-  readonly lines: readonly StatementLineJson[],
-  readonly remarks: readonly string[]
-}
-
-export type NextStatementJson = {
-  readonly month: string,
-  /** The time from which the payer can issue it. */
-  readonly at: number,
-  /** The amount that it would pay, counting the epochs that are closed so far. */
-  readonly amountMicro: string
-}
-
-export type StatementsJson = {
-  /** Null if the community pays by daily payout files. */
-  readonly terms: {
-    readonly fromEpoch: number,
-    readonly begin: number,
-    readonly unit: string,
-    readonly decimals: number,
-    readonly minimumMicro: number
-  } | null,
-  readonly next: NextStatementJson | null,
-  /** The sum of all balances: earned, but not yet payable by a statement. */
-  readonly balanceMicro: string,
-  /** Newest first. */
-  readonly statements: readonly StatementHeadJson[],
-  readonly open: readonly OpenEpochsJson[],
-  readonly withheld: readonly WithholdingJson[],
-  readonly problems: readonly string[]
-}
-
-/** The account of one payout address. */
-export type AccountJson = {
-  readonly operator: string,
-  readonly unit: string,
-  /** Earned, but not yet payable by a statement. */
-  readonly balanceMicro: string,
-  /** Payable by statements that the payer has not marked as paid. */
-  readonly dueMicro: string,
-  readonly paidMicro: string,
-  /** `why` explains a zero amount. Otherwise it is empty. */
-  readonly next: NextStatementJson & { readonly why: string },
-  /** Newest first. */
-  readonly statements: ReadonlyArray<StatementHeadJson & StatementLineJson>
-}
-
-export type BalanceJson = {
-  /** The peer's current address first, then its earlier ones. Empty if the community pays by daily payout files. */
-  readonly accounts: readonly AccountJson[],
-  readonly problems: readonly string[]
-}
+export const balanceJson = object({
+  accounts: listOf(object({
+    operator,
+    unit: text,
+    balanceMicro,
+    dueMicro: micro('the amount in statements that are not marked as paid'),
+    paidMicro: micro('the amount in statements that are marked as paid'),
+    next: object({ ...next, why }),
+    statements: listOf(object({ ...head, ...line })).about('newest first')
+  })).about('empty if the community pays by daily payout files'),
+  problems: listOf(text)
+})
+export type BalanceJson = Infer<typeof balanceJson>
+export type AccountJson = BalanceJson['accounts'][number]
 
 /** Selects the period of a new statement. */
 export type Period = { readonly month: string } | { readonly through: number }

@@ -4,10 +4,11 @@ import { CID } from 'multiformats/cid'
 import { expect, test } from 'vitest'
 import { createApi, endpoints } from '../../../src/api/api.ts'
 import { loginWith } from '../../../src/api/auth/auth.ts'
-import { restScopes, scopes } from '../../../src/api/auth/scopes.ts'
+import { scopes } from '../../../src/api/auth/scopes.ts'
 import { tokenGate } from '../../../src/api/auth/token-gate.ts'
 import type { Grant, TokenRecord } from '../../../src/api/auth/tokens.ts'
 import { checkToken, decodeTokens, encodeTokens, newToken } from '../../../src/api/auth/tokens.ts'
+import { allRoutes } from '../../../src/api/definitions/all.ts'
 import { createPinsvcApi } from '../../../src/api/pinsvc/pinsvc.ts'
 import type { Api } from '../../../src/api/service.ts'
 import { systemClock } from '../../../src/component.ts'
@@ -78,7 +79,7 @@ async function setup (grant: Partial<Grant> = {}, expiresAt?: number) {
 test('responds to a token without scopes with a 403 naming the missing scope, except on health checks', async () => {
   const { rest, cluster, token } = await setup({ scopes: [] })
   for (const [method, pattern, operation] of endpoints) {
-    const needed = restScopes[operation]
+    const needed = allRoutes[operation].scopes
     const path = pattern.replace(/:namespace\{[^}]*\}/, 'ipfs').replace(/:cid|:path(\{.*\})?/, cids[0]).replace(
       /:\w+/,
       'x'

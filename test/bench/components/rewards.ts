@@ -92,7 +92,7 @@ async function* auditing (owner: MemberSettings): AsyncGenerator<string> {
     await sleep(2000)
     const [audits, before] = [200, await used()]
     for (let round = 0; round < audits; round++) {
-      const { verdict, reason } = await rewardsAt(member('payer')).audit(member(owner.name).id)
+      const { verdict, reason } = await rewardsAt(member('payer')).rewardsAudit({ peer: member(owner.name).id })
       if (verdict !== 'pass') throw new Error(`${verdict}: ${reason}`)
     }
     const each = (await used() - before) / audits

@@ -2,8 +2,9 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { writeAtomic } from '../../../node/system/files.ts'
+import { clientOf } from '../../../src/api/client/client-of.ts'
 import { JsonClient } from '../../../src/api/client/json-client.ts'
-import { statementCalls } from '../../../src/api/client/statement-calls.ts'
+import { statementsApi } from '../../../src/api/definitions/statements.ts'
 import { createPeerProcess } from '../../processes.ts'
 import { eventually } from '../../raft/processes.ts'
 import { addFor, foundPair, rewardsAt } from '../../rewards/processes.ts'
@@ -27,7 +28,7 @@ test("the paying peer admits a storage peer, and that peer's owner can see and v
     await expect(page.getByRole('row', { name: /attic.*admitted/ })).toBeVisible()
 
     const { epoch } = await eventually(async () =>
-      (await rewardsAt(owner).peer(id)).epochs.find(({ why }) => why === 'paid in full') ?? false
+      (await rewardsAt(owner).rewardsPeer({ peer: id })).epochs.find(({ why }) => why === 'paid in full') ?? false
     )
     await page.setViewportSize({ width: 390, height: 800 })
     await page.goto(`${owner.base}/webui/#/rewards`)
@@ -46,7 +47,7 @@ test("the paying peer admits a storage peer, and that peer's owner can see and v
     await page.getByRole('button', { name: 'Export payouts' }).click()
     expect(await readFile(await (await download).path(), 'utf8')).toContain(`,EUR,${size}\n`)
 
-    const shown = await rewardsAt(owner).epoch(epoch)
+    const shown = await rewardsAt(owner).rewardsEpoch({ epoch })
     const json = { ...shown, lines: shown.lines.map((line) => ({ ...line, amountMicro: '1' })) }
     await page.route(`${owner.base}/rewards/epochs/${epoch}`, async (route) => await route.fulfill({ json }))
     await page.reload()
@@ -56,7 +57,9 @@ test("the paying peer admits a storage peer, and that peer's owner can see and v
     const file = join(payer.folder, 'rewards.json')
     const terms = JSON.parse(await readFile(file, 'utf8')) as object
     await writeAtomic(file, JSON.stringify({ ...terms, rules: 2, statements: { minimumMicro: 5e6 } }), 0o644)
-    await eventually(async () => (await statementCalls(new JsonClient({ url: owner.base })).list()).terms ?? false)
+    await eventually(async () =>
+      (await clientOf(statementsApi, new JsonClient({ url: owner.base })).rewardsStatements()).terms ?? false
+    )
     await page.goto(`${owner.base}/webui/#/rewards`)
     await expect(panels.first()).toHaveText('Payments')
     await expect(page.getByText(/With the statement for \d{4}-\d\d/)).toBeVisible()

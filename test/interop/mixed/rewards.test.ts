@@ -34,7 +34,7 @@ it.runIf(has('go', 'kubo'))(
     for (const each of members) {
       expect(await pinnedAt(each)).toHaveLength(1)
       if (each.side === 'go') continue
-      await expect.poll(async () => await rewardsAt(each).epoch(epoch), wait).toMatchObject({
+      await expect.poll(async () => await rewardsAt(each).rewardsEpoch({ epoch }), wait).toMatchObject({
         state: 'agreed',
         reportSha256
       })

@@ -42,7 +42,7 @@ it(
     )
 
     const { epoch } = await eventually(async () =>
-      (await rewardsAt(owner).peer(id)).epochs.find(({ why }) => why === 'paid in full') ?? false
+      (await rewardsAt(owner).rewardsPeer({ peer: id })).epochs.find(({ why }) => why === 'paid in full') ?? false
     )
     const csv = `epoch,operator,amount,unit,amount_micro\n${epoch},eth:${account},${
       (size / 1e6).toFixed(6)

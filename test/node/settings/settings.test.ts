@@ -13,9 +13,10 @@ import { localToken } from '../../../node/folder/local-tokens.ts'
 import { setUpFolder } from '../../../node/folder/setup.ts'
 import { changeTokens } from '../../../node/folder/tokens.ts'
 import { createNodePeer } from '../../../node/peer.ts'
-import { historyCalls } from '../../../src/api/client/history-calls.ts'
+import { clientOf } from '../../../src/api/client/client-of.ts'
 import { type ClientOptions, JsonClient } from '../../../src/api/client/json-client.ts'
-import { settingsCalls } from '../../../src/api/client/settings-calls.ts'
+import { historyApi } from '../../../src/api/definitions/history.ts'
+import { settingsApi } from '../../../src/api/definitions/settings.ts'
 import type { Environment } from '../../../src/config/config.ts'
 import { withSection } from '../../../src/config/document.ts'
 import type { JsonObject } from '../../../src/config/json.ts'
@@ -43,7 +44,7 @@ async function started (extra: Environment = {}, blocks?: string) {
   await peer.start()
   await peer.ready()
   const url = urlOf(peer.restAddresses()[0] ?? '')
-  const as = (credentials?: ClientOptions['credentials']) => settingsCalls(new JsonClient({ url, credentials }))
+  const as = (credentials?: ClientOptions['credentials']) => clientOf(settingsApi, new JsonClient({ url, credentials }))
   const pinswarm = async (...args: readonly string[]): Promise<string> => {
     let output = ''
     const print = (part: string): void => void (output += part)
@@ -58,7 +59,7 @@ async function started (extra: Environment = {}, blocks?: string) {
 
 it('changes take effect without a restart, and the file keeps its other keys, its mode and its link', async () => {
   const { folder, peer, url, admin, pinswarm, document } = await started({ CLUSTER_REPLICATION_GRACEPERIOD: '1m' })
-  await admin.change({ repair: false })
+  await admin.settingsChange({ body: { repair: false } })
   const before = withSection({ ...await document(), note: 'mine' }, ['cluster'], { state_sync_interval: '9m' })
   await writeFile(folder.at('real.json'), JSON.stringify(before))
   await chmod(folder.at('real.json'), 0o640)
@@ -79,8 +80,10 @@ it('changes take effect without a restart, and the file keeps its other keys, it
   expect(JSON.stringify(await document())).not.toContain('"grace_period":"1m')
   expect([(await lstat(folder.config)).isSymbolicLink(), (await stat(folder.config)).mode & 0o777])
     .toEqual([true, 0o640])
-  expect((await historyCalls(client).entries()).map(({ text }) => text)).toContain('The storage limit is now 5MB')
-  await admin.change({ repair: false })
+  expect((await clientOf(historyApi, client).history()).map(({ text }) => text)).toContain(
+    'The storage limit is now 5MB'
+  )
+  await admin.settingsChange({ body: { repair: false } })
   await vi.waitFor(async () => expect(await reconciler()).toBeNull(), 30_000)
 })
 
@@ -96,25 +99,36 @@ it('an invalid or read-only value changes nothing, and the error says why', asyn
     [{ secret: '' }, 400, 'unknown setting']
   ] as const
   for (const [changes, code, reason] of refused) {
-    const change = admin.change({ peername: 'attic', ...changes })
+    const change = admin.settingsChange({ body: { peername: 'attic', ...changes } })
     await expect(change).rejects.toMatchObject({ code })
     await expect(change).rejects.toThrow(reason)
   }
   expect([await document(), peer.name]).toEqual([before, name])
-  expect(Object.keys((await admin.get()).read_only)).toEqual(['storage_max'])
+  expect(Object.keys((await admin.settings()).read_only)).toEqual(['storage_max'])
 
   await writeFile(folder.config, JSON.stringify({ source: 'https://config.invalid/service.json' }))
-  expect((await admin.get()).read_only.peername).toContain('remote source')
-  await expect(admin.change({ peername: 'attic' })).rejects.toMatchObject({ code: 409 })
+  expect((await admin.settings()).read_only.peername).toContain('remote source')
+  await expect(admin.settingsChange({ body: { peername: 'attic' } })).rejects.toMatchObject({ code: 409 })
 })
 
 it('an API without authentication needs an admin token, and only an admin sees the host of the webhook', async () => {
   const { folder, as, admin, pinswarm, url } = await started()
-  const { token: reader } = await admin.createToken({ owner: 'app', scopes: ['read', 'pin', 'unpin', 'invite'] })
+  const { token: reader } = await admin.tokenCreate({
+    body: { owner: 'app', scopes: ['read', 'pin', 'unpin', 'invite'] }
+  })
   for (const token of [undefined, 'guess', reader, await localToken(folder, 'invite')]) {
     const calls = as(token === undefined ? undefined : { token })
-    const attempts = [calls.change({}), calls.testWebhook(), calls.emptyBin(), calls.tokens(), calls.revokeToken('0')]
-    const results = await Promise.allSettled([...attempts, calls.createToken({ owner: 'x', scopes: ['admin'] })])
+    const attempts = [
+      calls.settingsChange({ body: {} }),
+      calls.webhookTest(),
+      calls.binEmpty(),
+      calls.tokens(),
+      calls.tokenRevoke({ id: '0' })
+    ]
+    const results = await Promise.allSettled([
+      ...attempts,
+      calls.tokenCreate({ body: { owner: 'x', scopes: ['admin'] } })
+    ])
     expect(results).toMatchObject(results.map(() => ({ reason: { code: 403 } })))
   }
   expect(await pinswarm('settings', 'link')).toBe(`0 ${url}/webui/#admin=${await localToken(folder, 'admin')}\n`)
@@ -126,8 +140,9 @@ it('an API without authentication needs an admin token, and only an admin sees t
   onTestFinished(() => receiver.close().closeAllConnections())
   await once(receiver, 'listening')
   const origin = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}`
-  expect((await admin.change({ alert_webhook_url: `${origin}/secret` })).values.alert_webhook_url).toBe(`${origin}/…`)
-  expect(await as().get()).toMatchObject({ is_admin: false, values: { alert_webhook_url: '…' } })
+  expect((await admin.settingsChange({ body: { alert_webhook_url: `${origin}/secret` } })).values.alert_webhook_url)
+    .toBe(`${origin}/…`)
+  expect(await as().settings()).toMatchObject({ is_admin: false, values: { alert_webhook_url: '…' } })
   expect(await pinswarm('settings', 'test-webhook')).toMatch(/^0 /)
   expect(await pinswarm('settings', 'test-webhook')).toMatch(/^2 [^]*HTTP status 307/)
   expect(bodies.map((body) => JSON.parse(body) as unknown)).toMatchObject([{ events: [{ status: 'test' }] }, {}])
@@ -139,8 +154,10 @@ it('passwords and unlimited admin tokens count as admin, but a password does not
     CLUSTER_RESTAPI_CORSALLOWEDMETHODS: 'GET,POST'
   })
   const ana = as({ user: 'ana', password: 'password' })
-  const { token, id, expires_at: expiry } = await ana.createToken({ owner: 'ops', scopes: ['admin'], expires: '1h' })
-  expect((await as({ token }).createToken({ owner: 'next', scopes: ['read'] })).expires_at).toBe(expiry)
+  const { token, id, expires_at: expiry } = await ana.tokenCreate({
+    body: { owner: 'ops', scopes: ['admin'], expires: '1h' }
+  })
+  expect((await as({ token }).tokenCreate({ body: { owner: 'next', scopes: ['read'] } })).expires_at).toBe(expiry)
 
   const fromOtherOrigin = async (authorization: string): Promise<number> => {
     const headers = { authorization, origin: 'https://pages.invalid' }
@@ -150,9 +167,9 @@ it('passwords and unlimited admin tokens count as admin, but a password does not
   expect(await fromOtherOrigin(`Bearer ${token}`)).toBe(200)
 
   await changeTokens(folder, (tokens) => tokens.map((each) => ({ ...each, namePrefix: 'ops/' })))
-  await expect(as({ token }).change({})).rejects.toMatchObject({ code: 403 })
-  await ana.revokeToken(id)
-  await expect(as({ token }).get()).rejects.toMatchObject({ code: 401 })
+  await expect(as({ token }).settingsChange({ body: {} })).rejects.toMatchObject({ code: 403 })
+  await ana.tokenRevoke({ id })
+  await expect(as({ token }).settings()).rejects.toMatchObject({ code: 401 })
   expect((await ana.tokens()).map(({ owner }) => owner)).toEqual(['next'])
 })
 
@@ -160,9 +177,9 @@ it('the storage reports an error while its block folder is missing, and the sett
   const { folder, peer, admin } = await started()
   await rename(folder.at('helia/blocks'), folder.at('unmounted'))
   await expect(peer.cluster.storage()).rejects.toThrow(/blocks has no store ID/)
-  expect(await admin.get()).not.toHaveProperty('storage_used')
+  expect(await admin.settings()).not.toHaveProperty('storage_used')
   await rename(folder.at('unmounted'), folder.at('helia/blocks'))
-  await expect.poll(async () => await admin.get(), { timeout: 20_000 }).toHaveProperty('storage_used')
+  await expect.poll(async () => await admin.settings(), { timeout: 20_000 }).toHaveProperty('storage_used')
 })
 
 it.runIf(process.platform === 'linux')('reports the disk that a linked block folder is on', async () => {
@@ -170,7 +187,7 @@ it.runIf(process.platform === 'linux')('reports the disk that a linked block fol
   onTestFinished(async () => await rm(blocks, { recursive: true }))
   const { admin, pinswarm } = await started({ CLUSTER_HELIA_STORAGEMAX: '900TB' }, blocks)
   const stats = await statfs(blocks)
-  expect((await admin.get()).disk?.size).toBe(stats.blocks * stats.bsize)
+  expect((await admin.settings()).disk?.size).toBe(stats.blocks * stats.bsize)
   expect(await pinswarm('settings', 'show')).toContain('900 TB, but the disk allows only')
 })
 
@@ -183,8 +200,8 @@ it('shows the bin, empties it, and reports a failure to do so', async () => {
   await shows('9.0 MB, of which 2.0 MB used, 0 B in the bin, 7.0 MB free\n')
   await pinswarm('pin', 'rm', cid)
   await shows('0 B used, 2.0 MB in the bin, 7.0 MB free')
-  await admin.emptyBin()
+  expect(await admin.binEmpty()).toEqual({ error: null })
   await shows('0 B used, 0 B in the bin, 9.0 MB free')
   await rename(folder.at('helia/blocks'), folder.at('unmounted'))
-  await vi.waitFor(async () => await expect(admin.emptyBin()).rejects.toThrow('blocks'), 30_000)
+  await vi.waitFor(async () => expect((await admin.binEmpty()).error).toContain('blocks'), 30_000)
 })

@@ -31,17 +31,17 @@ try {
   for (const [index, owner] of owners.entries()) {
     service(owner, `join ${invitation} --yes --max-storage 500MB --pay-to eth:0x${String(index + 1).repeat(40)}`)
     await owner.start()
-    const { self } = await rewardsAt(owner).overview()
-    await eventually(async () => await rewardsAt(payer).admit(self))
+    const { self } = await rewardsAt(owner).rewards()
+    await eventually(async () => await rewardsAt(payer).rewardsAdmit({ peer: self }))
   }
   await addFor(payer, [])
   const { epoch } = await eventually(async () => {
-    const last = await rewardsAt(payer).epoch('last')
+    const last = await rewardsAt(payer).rewardsEpoch({ epoch: 'last' })
     return last.lines.filter(({ passed }) => passed > 0).length === owners.length && last
   })
   await mkdir(join(payer.folder, 'served'))
   for (const format of fileFormats) {
-    await writeFile(join(payer.folder, 'served', format), (await rewardsAt(payer).file(epoch, format)).text)
+    await writeFile(join(payer.folder, 'served', format), (await rewardsAt(payer).rewardsFile({ epoch, format })).text)
   }
   await payer.stop()
   const archive = join(import.meta.dirname, `rewards-${version}.tar.gz`)

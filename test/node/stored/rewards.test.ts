@@ -34,13 +34,13 @@ it.for(['0.2.0', '0.3.0'])(
 
     const { epoch } = JSON.parse(await read('served', 'report')) as { epoch: number }
     for (const format of fileFormats) {
-      expect((await rewards.file(epoch, format)).text).toBe(await read('served', format))
+      expect((await rewards.rewardsFile({ epoch, format })).text).toBe(await read('served', format))
     }
     expect(await verifyPayout(JSON.parse(await read('served', 'json-signed')))).toContain('match the signed records')
     expect(await verifyPayout(JSON.parse(await read('served', 'merkle')))).toContain('All 2 proofs')
 
     // The unchanged terms file must not lead to a new policy, which the members might be unable to read.
-    const { now, payer } = await rewards.overview()
+    const { now, payer } = await rewards.rewards()
     expect(now?.terms).toMatchObject(readTerms(JSON.parse(await read('rewards.json')), payer))
     expect(now?.terms).not.toHaveProperty('rules')
   }

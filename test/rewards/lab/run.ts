@@ -58,7 +58,9 @@ async function real (): Promise<void> {
     for (const [name, level] of levels) lost.set(name, await deleteBlocks(member(name), level) / size)
     await member('is-killed').stop('SIGKILL')
     const { epoch, lines } = await nextEpoch(member('payer'))
-    const { days } = JSON.parse((await rewardsAt(member('payer')).file(epoch, 'report')).text) as Report
+    const { days } = JSON.parse(
+      (await rewardsAt(member('payer')).rewardsFile({ epoch, format: 'report' })).text
+    ) as Report
     for (const name of names) {
       const [{ id }, share] = [member(name), lost.get(name) ?? 1]
       const rows = days.flatMap((day) => day.rows[id] ?? [])

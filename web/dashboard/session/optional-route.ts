@@ -1,4 +1,6 @@
 import { ApiError } from '../../../src/api/client.ts'
+import { decoded } from '../../../src/api/client/route-call.ts'
+import type { Codec } from '../../../src/encoding/json-codec.ts'
 import type { Session } from './session.ts'
 
 /** Resolves to undefined on a 404, which means that the feature is not configured or the peer is too old. */
@@ -9,11 +11,12 @@ export const unlessNotFound = async <T>(call: Promise<T>): Promise<T | undefined
   })
 
 /** Gets the state of a server's optional feature, or undefined if it is off. Avoids a 404, which browsers log as an error. */
-export const optionalFeature = async <T>(
+export async function optionalFeature<T> (
   { mode, client }: Session,
-  path: '/raft' | '/rewards',
+  route: { readonly method: 'GET', readonly path: string, readonly response: Codec<T> },
   signal: AbortSignal
-): Promise<T | undefined> =>
-  mode === 'tab'
-    ? undefined
-    : await unlessNotFound(client.json.request('GET', `${path}?optional=true`, { signal })) as T | undefined
+): Promise<T | undefined> {
+  if (mode === 'tab') return undefined
+  const value = await unlessNotFound(client.json.request(route.method, `${route.path}?optional=true`, { signal }))
+  return value === undefined ? undefined : decoded(route, value)
+}

@@ -2,7 +2,8 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { ClusterClient } from '../../../src/api/client.ts'
-import { settingsCalls } from '../../../src/api/client/settings-calls.ts'
+import { clientOf } from '../../../src/api/client/client-of.ts'
+import { settingsApi } from '../../../src/api/definitions/settings.ts'
 import type { AbortOptions } from '../../../src/component.ts'
 import type { Settings } from '../../../src/settings/types.ts'
 import { httpStatus, problemText } from '../problem.ts'
@@ -23,7 +24,7 @@ export interface SettingsAccess {
 async function withToken (url: string, token: string, options?: AbortOptions): Promise<SettingsAccess | undefined> {
   const client = tokenClient(url, token)
   try {
-    const settings = await settingsCalls(client.json, options).get()
+    const settings = await clientOf(settingsApi, client.json, options).settings()
     return settings.is_admin ? { client, settings } : undefined
   } catch (error) {
     if (isUnauthorized(error) || httpStatus(error) === 403) return undefined
@@ -35,7 +36,7 @@ async function withToken (url: string, token: string, options?: AbortOptions): P
 export async function loadSettings ({ url, client }: Session, options?: AbortOptions): Promise<SettingsAccess> {
   const token = url === undefined ? undefined : rememberedAdminToken(url)
   const access = url === undefined || token === undefined ? undefined : await withToken(url, token, options)
-  return access ?? { client, settings: await settingsCalls(client.json, options).get() }
+  return access ?? { client, settings: await clientOf(settingsApi, client.json, options).settings() }
 }
 
 function TokenDialog (

@@ -1,8 +1,9 @@
 /** The Invite dialog: shows a join link that works, or the one step that is needed to get one. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
+import { clientOf } from '../../../src/api/client/client-of.ts'
+import { joinPageApi } from '../../../src/api/definitions/join-page.ts'
 import '../styles/invite.css'
-import { joinPageCalls } from '../../../src/api/client/join-page-calls.ts'
 import type { JoinLink, JoinRole } from '../../../src/join/join-link.ts'
 import { decodeJoinLink } from '../../../src/join/join-link.ts'
 import type { JoinPageState } from '../../../src/join/join-page.ts'
@@ -46,7 +47,7 @@ async function createInvitation (
     return { link: { ...joined, role: role ?? joined.role, secret: undefined }, joinPage: undefined }
   }
   const client = session.inviter?.() ?? session.client
-  const joinPage = await joinPageCalls(client.json, { signal }).get().catch(() => undefined)
+  const joinPage = await clientOf(joinPageApi, client.json, { signal }).joinPage().catch(() => undefined)
   try {
     return { link: decodeJoinLink((await client.invite({ role, secret, signal })).fragment), joinPage }
   } catch (error) {
@@ -118,10 +119,10 @@ function JoinPageSwitch (
 ): JSX.Element {
   const [isBusy, setBusy] = useState(false)
   const [error, setError] = useState<unknown>()
-  const change = (action: 'enable' | 'disable'): void => {
+  const change = (action: 'joinPageEnable' | 'joinPageDisable'): void => {
     setBusy(true)
     setError(undefined)
-    asAdmin(session, async (client) => await joinPageCalls(client.json)[action]()).then(onChange, setError)
+    asAdmin(session, async (client) => await clientOf(joinPageApi, client.json)[action]()).then(onChange, setError)
       .finally(() => setBusy(false))
   }
   return (
@@ -131,7 +132,7 @@ function JoinPageSwitch (
         ? (
           <div class="invite-switch">
             <p class="muted">Phones connect through the join page, so leave it on while they are members.</p>
-            <Button busy={isBusy} onClick={() => change('disable')}>Turn off</Button>
+            <Button busy={isBusy} onClick={() => change('joinPageDisable')}>Turn off</Button>
           </div>
         )
         : (
@@ -141,7 +142,7 @@ function JoinPageSwitch (
               This opens one HTTPS port to your network, with only the join page and the cluster’s private connection.
               The API stays closed.
             </p>
-            <Button tone="primary" busy={isBusy} onClick={() => change('enable')}>Turn on the join page</Button>
+            <Button tone="primary" busy={isBusy} onClick={() => change('joinPageEnable')}>Turn on the join page</Button>
           </div>
         )}
       {error !== undefined && <Failure what="Could not change the join page" error={error} />}

@@ -1,8 +1,9 @@
 /** The start page: whether the files are safe, what needs a person, the machines and the history. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
+import { clientOf } from '../../../src/api/client/client-of.ts'
+import { historyApi } from '../../../src/api/definitions/history.ts'
 import '../styles/overview.css'
-import { historyCalls } from '../../../src/api/client/history-calls.ts'
 import { raftSummary } from '../../../src/api/client/raft-summary.ts'
 import { setQuery } from '../route.ts'
 import { unlessNotFound } from '../session/optional-route.ts'
@@ -30,7 +31,7 @@ async function loadServerState ({ mode, client }: Session, signal: AbortSignal) 
   if (mode === 'tab') return undefined
   const [report, alerts = []] = await Promise.all([
     unlessNotFound(client.replication({ signal })),
-    unlessNotFound(historyCalls(client.json, { signal }).activeAlerts())
+    unlessNotFound(clientOf(historyApi, client.json, { signal }).activeAlerts())
   ])
   return { report, alerts }
 }

@@ -1,5 +1,6 @@
 /** The Rewards view: payments and applicants, this peer's earnings, the community totals and the terms. */
 import type { JSX } from 'preact'
+import { rewardsApi } from '../../../src/api/definitions/rewards.ts'
 import '../styles/rewards.css'
 import { type OverviewJson, termsText, whatAnAuditShows } from '../../../src/rewards/views.ts'
 import type { Route } from '../route.ts'
@@ -14,7 +15,7 @@ import { nameIn, Pending, type RewardsProps, Sentences, usePolled } from './rewa
 import { Balance, NextStatement } from './rewards/payments.tsx'
 
 const overviewOf = async (session: Session, signal: AbortSignal): Promise<OverviewJson | undefined> =>
-  await optionalFeature<OverviewJson>(session, '/rewards', signal)
+  await optionalFeature(session, rewardsApi.rewards, signal)
 
 export function useHasRewards (session: Session): boolean {
   const [loaded] = useLoaded(session, 'rewards', async (signal) => await overviewOf(session, signal))

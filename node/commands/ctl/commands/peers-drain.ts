@@ -1,6 +1,6 @@
 /** `ipfs-cluster-ctl peers drain`. */
+import { drainJson } from '../../../../src/api/definitions/peers.ts'
 import { ApiError } from '../../../../src/api/errors.ts'
-import { drainFromJson } from '../../../../src/api/json/drain.ts'
 import { backoffTime } from '../../../../src/async/backoff.ts'
 import { systemClock } from '../../../../src/component.ts'
 import type { JsonObject } from '../../../../src/encoding/go/json.ts'
@@ -29,7 +29,7 @@ async function waitForDrain (
   let [json, took, tookBefore, shown, listed] = [first, 0, 0, '', '']
   try {
     for (let polls = 1;; polls++) {
-      const status = drainFromJson(printableJson(json))
+      const status = drainJson.decode(printableJson(json), 'drain')
       if (status.complete || !status.draining || performance.now() >= deadline) return json
       const progress = drainProgress(status)
       // List the blocked pins when their reasons change, and not each time that one of them moves on.
@@ -83,12 +83,12 @@ A drain is complete when no pin is allocated to the peer, and another server has
     if (flags.cancel) return await client.peerDrainCancel(peer, { signal }).catch(explainMissingRoute)
     if (!flags.status) await client.peerDrain(peer, { signal }).catch(explainMissingRoute)
     const first = await client.peerDrainStatus(peer, { signal }).catch(explainMissingRoute)
-    const before = drainFromJson(first)
+    const before = drainJson.decode(first, 'drain')
     if (before.draining && before.unprotected > 0) err(unprotectedWarning(before))
     const last = flags.wait ? await waitForDrain(context, first, flags.waitTimeout) : first
-    await out.value(last, (value) => formatDrain(drainFromJson(value), program))
-    const { complete, draining } = drainFromJson(last)
-    if (complete) err(statusOnlyNote(drainFromJson(last)))
+    await out.value(last, (value) => formatDrain(drainJson.decode(value, 'drain'), program))
+    const { complete, draining } = drainJson.decode(last, 'drain')
+    if (complete) err(statusOnlyNote(drainJson.decode(last, 'drain')))
     if (!flags.wait || complete) return
     if (!draining) throw new Error('the drain was cancelled, or has not been started')
     throw new WaitTimeoutError(`the drain is not complete after ${flags.waitTimeout / 1000} seconds, and continues`)

@@ -1,6 +1,6 @@
 /** `ipfs-cluster-ctl peers rm`. */
-import { drainFromJson } from '../../../../src/api/json/drain.ts'
-import { memberFromJson } from '../../../../src/api/json/member.ts'
+import { decoded } from '../../../../src/api/client/route-call.ts'
+import { drainJson, peersApi } from '../../../../src/api/definitions/peers.ts'
 import type { DrainStatus } from '../../../../src/cluster/durability/drain-status.ts'
 import { every, systemClock } from '../../../../src/component.ts'
 import { asObject, asText } from '../../../../src/encoding/go/json.ts'
@@ -59,7 +59,7 @@ A running peer is refused if it holds the last replica of a pin or, with repair,
     const { client, args, flags, signal, err } = context
     const peer = parsePeer(args[0] ?? '', 'parsing peer ID')
     const status = async (abort: AbortSignal | undefined): Promise<DrainStatus> =>
-      drainFromJson(await client.peerDrainStatus(peer, { signal: abort }))
+      drainJson.decode(await client.peerDrainStatus(peer, { signal: abort }), 'drain')
     await withProgress(context, status, client.peerRemove(peer, { signal, force: flags.force }))
     // The status costs a request for each pin, so skip it if there can be no note.
     if (!flags.force && await hasStatusOnlyServers(context).catch(() => true)) {
@@ -68,7 +68,7 @@ A running peer is refused if it holds the last replica of a pin or, with repair,
     // Only a CRDT peer, which lacks the Raft route, keeps running. Failures of these requests do not affect the result.
     const members = await client.raft({ signal }).then(() => [], async () => await client.members({ signal }))
       .catch(() => [])
-    if (members.map(memberFromJson).some(({ id, state }) => id.equals(peer) && state === 'present')) {
+    if (decoded(peersApi.members, members).some(({ id, state }) => id === peer.toString() && state === 'present')) {
       err('The peer is still running. It gets no new pins, and leaves the cluster when you stop it.\n')
     }
   }

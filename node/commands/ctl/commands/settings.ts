@@ -1,5 +1,6 @@
 /** `ipfs-cluster-ctl settings show | set | test-webhook | link`. */
-import { settingsCalls } from '../../../../src/api/client/settings-calls.ts'
+import { clientOf } from '../../../../src/api/client/client-of.ts'
+import { settingsApi } from '../../../../src/api/definitions/settings.ts'
 import type { Json } from '../../../../src/encoding/go/json.ts'
 import type { SettingChanges, SettingName, Settings } from '../../../../src/settings/types.ts'
 import { command, UsageError } from '../command.ts'
@@ -81,7 +82,7 @@ export const show = command({
   description: 'Shows the settings of the contacted peer, and which of them are read-only.',
   examples: [['settings show', 'compare the storage limit with the disk']],
   run: async ({ client, out, signal }) => {
-    await out.value<Json>(await settingsCalls(client, { signal }).get(), formatSettings)
+    await out.value<Json>(await clientOf(settingsApi, client, { signal }).settings(), formatSettings)
   }
 })
 
@@ -108,7 +109,10 @@ export const set = command({
       if (row !== undefined) return { ...all, ...row.parse(text) }
       throw new UsageError(`error : expected NAME=VALUE, where NAME is one of ${[...rows.keys()].join(', ')}`)
     }, {})
-    await out.value<Json>(await settingsCalls(client, { signal }).change(changes), formatSettings)
+    await out.value<Json>(
+      await clientOf(settingsApi, client, { signal }).settingsChange({ body: changes }),
+      formatSettings
+    )
     if (changes.repair === true) {
       err(
         'Turn repair on for every trusted server. Go peers and pinswarm 0.2.0 need cluster.disable_repinning: true.\n'
@@ -123,7 +127,7 @@ export const testWebhook = command({
   notes: rights,
   examples: [['settings test-webhook', 'check that alerts arrive']],
   run: async ({ client, signal, err }) => {
-    await settingsCalls(client, { signal }).testWebhook()
+    await clientOf(settingsApi, client, { signal }).webhookTest()
     err('The webhook accepted the test message.\n')
   }
 })

@@ -1,13 +1,8 @@
 /** `ipfs-cluster-ctl share` and `unshare`. */
-import {
-  canShare,
-  exposureNotes,
-  linkNotes,
-  networkNotes,
-  shareLink,
-  sharingInfo
-} from '../../../../src/api/client/share-links.ts'
-import type { SharingInfo } from '../../../../src/api/routes/sharing.ts'
+import { clientOf } from '../../../../src/api/client/client-of.ts'
+import { canShare, exposureNotes, linkNotes, networkNotes, shareLink } from '../../../../src/api/client/share-links.ts'
+import type { SharingInfo } from '../../../../src/api/definitions/sharing.ts'
+import { sharingApi } from '../../../../src/api/definitions/sharing.ts'
 import { plural } from '../../../../src/encoding/counts.ts'
 import type { JsonObject } from '../../../../src/encoding/go/json.ts'
 import { asObject, asText } from '../../../../src/encoding/go/json.ts'
@@ -20,7 +15,7 @@ import { failOn } from '../lists/lists.ts'
 
 async function infoOf ({ client, signal }: CtlContext): Promise<SharingInfo> {
   try {
-    return await sharingInfo(client, { signal })
+    return await clientOf(sharingApi, client, { signal }).sharing()
   } catch (cause) {
     if (!(cause instanceof Error && 'code' in cause && cause.code === 404)) throw cause
     throw new UsageError(

@@ -2,7 +2,7 @@
 import { formatCount, plural } from '../../../../src/encoding/counts.ts'
 import { formatDuration } from '../../../../src/encoding/go/duration.ts'
 import type { JsonObject } from '../../../../src/encoding/go/json.ts'
-import { pinReplicationFromJson } from '../../../../src/replication/report-json.ts'
+import { pinReplicationJson } from '../../../../src/replication/report-json.ts'
 import type {
   BlockedReason,
   NamedPeer,
@@ -171,7 +171,7 @@ export function formatReplication (report: ReplicationReport, program: string, n
 }
 
 export function formatPinReplication (json: JsonObject): string {
-  const { cid, name, healthy, minimum, offline, reason } = pinReplicationFromJson(json)
+  const { cid, name, healthy, minimum, offline, reason } = pinReplicationJson.decode(json, 'pin')
   const columns = [
     cid,
     ...name === '' ? [] : [name],

@@ -1,7 +1,8 @@
 /** `ipfs-cluster-ctl rewards report | payout | verify`. */
 import { readFile } from 'node:fs/promises'
-import { rewardsCalls } from '../../../../src/api/client/rewards-calls.ts'
-import { statementCalls } from '../../../../src/api/client/statement-calls.ts'
+import { clientOf } from '../../../../src/api/client/client-of.ts'
+import { rewardsApi } from '../../../../src/api/definitions/rewards.ts'
+import { statementsApi } from '../../../../src/api/definitions/statements.ts'
 import { errorText } from '../../../../src/component.ts'
 import { decodeText, parseJsonText } from '../../../../src/input/text.ts'
 import { paymentText } from '../../../../src/rewards/statements/views.ts'
@@ -19,7 +20,7 @@ export const report = command({
   description: 'Shows the earnings of each peer in an epoch, and how they were determined.',
   examples: [['rewards report', 'show the last closed epoch'], ['rewards report 12', 'show epoch 12']],
   run: async ({ client, args: [epoch = 'last'], out, signal }) => {
-    await out.value(await rewardsCalls(client, { signal }).epoch(epoch), epochText)
+    await out.value(await clientOf(rewardsApi, client, { signal }).rewardsEpoch({ epoch }), epochText)
   }
 })
 
@@ -42,11 +43,15 @@ export const payout = command({
   run: async ({ client, args, flags: { format, statement }, out, err, signal }) => {
     checkOneSubject(args, statement)
     if (statement === '') {
-      return await out.bytes(Buffer.from((await rewardsCalls(client, { signal }).file(args[0] ?? 'last', format)).text))
+      return await out.bytes(
+        Buffer.from(
+          (await clientOf(rewardsApi, client, { signal }).rewardsFile({ epoch: args[0] ?? 'last', format })).text
+        )
+      )
     }
-    const calls = statementCalls(client, { signal })
-    const shown = await calls.statement(statement)
-    await out.bytes(Buffer.from((await calls.file(shown.number, format)).text))
+    const calls = clientOf(statementsApi, client, { signal })
+    const shown = await calls.rewardsStatement({ statement })
+    await out.bytes(Buffer.from((await calls.rewardsStatementFile({ statement: shown.number, format })).text))
     if (shown.payment !== null) err(`warning: statement ${shown.number} was already ${paymentText(shown)}\n`)
     for (const remark of shown.remarks) err(`warning: ${remark}\n`)
   }
@@ -76,17 +81,20 @@ export const verify = command({
     const checkFile = async (read: () => string | Promise<string>): Promise<void> =>
       await check(async () => await verifyFile(parseJsonText(await read(), what)))
     if (statement !== '') {
-      const file = await statementCalls(client, { signal }).file(statement, 'json-signed')
+      const file = await clientOf(statementsApi, client, { signal }).rewardsStatementFile({
+        statement,
+        format: 'json-signed'
+      })
       return await checkFile(() => file.text)
     }
     if (!/^(?:\d+|last)$/.test(what)) return await checkFile(async () => decodeText(await readFile(what), what))
-    const calls = rewardsCalls(client, { signal })
-    const { epoch, paidBy } = await calls.epoch(what)
+    const calls = clientOf(rewardsApi, client, { signal })
+    const { epoch, paidBy } = await calls.rewardsEpoch({ epoch: what })
     if (paidBy === 'statement') {
-      const records = await calls.records(epoch)
+      const records = await calls.rewardsRecords({ epoch })
       return await check(async () => await verifyEpoch(records))
     }
-    const file = await calls.file(epoch, 'json-signed')
+    const file = await calls.rewardsFile({ epoch, format: 'json-signed' })
     await checkFile(() => file.text)
   }
 })

@@ -1,7 +1,8 @@
 /** `ipfs-cluster-ctl rewards admit | reject | remove | leave`. */
-import { rewardsCalls } from '../../../../src/api/client/rewards-calls.ts'
+import { clientOf } from '../../../../src/api/client/client-of.ts'
+import { drainJson } from '../../../../src/api/definitions/peers.ts'
+import { rewardsApi } from '../../../../src/api/definitions/rewards.ts'
 import { ApiError } from '../../../../src/api/errors.ts'
-import { drainFromJson } from '../../../../src/api/json/drain.ts'
 import { backoffTime } from '../../../../src/async/backoff.ts'
 import { systemClock } from '../../../../src/component.ts'
 import type { Json } from '../../../../src/encoding/go/json.ts'
@@ -51,7 +52,7 @@ export const admit = command({
     await forEachPeer(
       context,
       args,
-      async (peer) => await rewardsCalls(client, { signal }).admit(peer, flags.payTo),
+      async (peer) => await clientOf(rewardsApi, client, { signal }).rewardsAdmit({ peer, 'pay-to': flags.payTo }),
       ({ peer, operator, fromEpoch }) =>
         `${peer} is admitted with payout address ${operator}, starting with epoch ${fromEpoch}.\n`
     )
@@ -70,7 +71,7 @@ export const reject = command({
     await forEachPeer(
       context,
       args,
-      async (peer) => await rewardsCalls(client, { signal }).reject(peer, flags.reason),
+      async (peer) => await clientOf(rewardsApi, client, { signal }).rewardsReject({ peer, reason: flags.reason }),
       ({ peer, operator }) => `The claim of ${peer} with payout address ${operator} is rejected.\n`
     )
   }
@@ -83,7 +84,10 @@ export const remove = command({
   examples: [['rewards remove --reason "offline since March" 12D3KooW…', 'remove a peer']],
   flags: { reason },
   run: async ({ client, args, flags, out, signal, program }) => {
-    const removed = await rewardsCalls(client, { signal }).remove(peerOf(args[0]), flags.reason)
+    const removed = await clientOf(rewardsApi, client, { signal }).rewardsRemove({
+      peer: peerOf(args[0]),
+      reason: flags.reason
+    })
     await out.value(
       removed,
       ({ peer, fromEpoch, draining }) =>
@@ -104,14 +108,14 @@ async function waitUntilLeft ({ client, err, signal }: CtlContext, peer: string,
   let [shown, wasLeaving] = [-1, false]
   for (let polls = 1;; polls++) {
     const started = performance.now()
-    const own = (await rewardsCalls(client, { signal }).overview()).owners.find((owner) => owner.peer === peer)
+    const own = (await clientOf(rewardsApi, client, { signal }).rewards()).owners.find((owner) => owner.peer === peer)
     if (own?.state === 'left') return
     // The request takes a moment to reach the local ledger.
     if (own?.state !== 'leaving' && (wasLeaving || own?.state !== 'admitted')) {
       throw new UsageError(`the payer has ended the exit. This peer's status: ${printable(own?.standing ?? 'unknown')}`)
     }
     wasLeaving = own.state === 'leaving'
-    const { allocated } = drainFromJson(await client.peerDrainStatus(peer, { signal }))
+    const { allocated } = drainJson.decode(await client.peerDrainStatus(peer, { signal }), 'drain')
     if (allocated !== shown) {
       err(allocated === 0 ? 'Waiting for the payer to confirm.\n' : `Pins still allocated to this peer: ${allocated}\n`)
     }
@@ -137,7 +141,7 @@ The pins can move only if enough other peers have free space. With --wait, the e
   },
   run: async (context) => {
     const { client, flags, out, signal, program } = context
-    const { peer, left } = await rewardsCalls(client, { signal }).leave()
+    const { peer, left } = await clientOf(rewardsApi, client, { signal }).rewardsLeave()
     if (flags.wait && !left) await waitUntilLeft(context, peer, flags.waitTimeout)
     await out.value({ peer, left: left || flags.wait }, (result) =>
       result.left

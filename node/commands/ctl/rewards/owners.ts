@@ -1,6 +1,7 @@
 /** `ipfs-cluster-ctl rewards status | vouch | audit`. */
-import { rewardsCalls } from '../../../../src/api/client/rewards-calls.ts'
-import { statementCalls } from '../../../../src/api/client/statement-calls.ts'
+import { clientOf } from '../../../../src/api/client/client-of.ts'
+import { rewardsApi } from '../../../../src/api/definitions/rewards.ts'
+import { statementsApi } from '../../../../src/api/definitions/statements.ts'
 import { auditText } from '../../../../src/rewards/views.ts'
 import { command, text, UsageError } from '../command.ts'
 import { parsePeer } from '../ids.ts'
@@ -20,16 +21,18 @@ export const status = command({
   ],
   flags: { epoch: text('number|last', 'list every audit of this epoch') },
   run: async ({ client, args: [given], flags, out, signal }) => {
-    const calls = rewardsCalls(client, { signal })
-    const overview = await calls.overview()
+    const calls = clientOf(rewardsApi, client, { signal })
+    const overview = await calls.rewards()
     const id = peerOf(given ?? overview.self)
-    const peer = overview.owners.some((owner) => owner.peer === id) ? await calls.peer(id, flags.epoch) : null
+    const peer = overview.owners.some((owner) => owner.peer === id)
+      ? await calls.rewardsPeer({ peer: id, epoch: flags.epoch })
+      : null
     const hasCommunity = given === undefined && (peer === null || id === overview.payer)
     const paying = overview.now !== null && 'statements' in (overview.now.next ?? overview.now.terms)
-      ? statementCalls(client, { signal })
+      ? clientOf(statementsApi, client, { signal })
       : undefined
-    const balance = peer === null ? undefined : await paying?.balance(id)
-    const statements = hasCommunity ? await paying?.list() : undefined
+    const balance = peer === null ? undefined : await paying?.rewardsBalance({ peer: id })
+    const statements = hasCommunity ? await paying?.rewardsStatements() : undefined
     await out.value(
       { ...overview, peer, ...balance && { balance }, ...statements && { statements } },
       () =>
@@ -47,7 +50,7 @@ export const vouch = command({
   examples: [['rewards vouch 12D3KooW…', 'run this on your first peer, passing the ID of your second peer']],
   run: async ({ client, args, out, signal }) => {
     await out.value(
-      await rewardsCalls(client, { signal }).vouch(peerOf(args[0])),
+      await clientOf(rewardsApi, client, { signal }).rewardsVouch({ peer: peerOf(args[0]) }),
       ({ peer, operator }) => `The payer can now admit ${peer} with payout address ${operator}.\n`
     )
   }
@@ -62,8 +65,8 @@ export const audit = command({
     ['rewards audit 12D3KooW…', 'audit another peer, from the payer or an auditor']
   ],
   run: async ({ client, args, out, signal }) => {
-    const calls = rewardsCalls(client, { signal })
-    const done = await calls.audit(peerOf(args[0] ?? (await calls.overview()).self))
+    const calls = clientOf(rewardsApi, client, { signal })
+    const done = await calls.rewardsAudit({ peer: peerOf(args[0] ?? (await calls.rewards()).self) })
     await out.value(done, () => `${auditText(done)}\n`)
     if (done.verdict === 'empty') throw new UsageError('there is nothing to audit yet')
     if (done.verdict !== 'pass') throw new UsageError('the peer did not pass the audit')

@@ -1,5 +1,6 @@
 /** `ipfs-cluster-ctl rewards resume`. */
-import { rewardsCalls } from '../../../../src/api/client/rewards-calls.ts'
+import { clientOf } from '../../../../src/api/client/client-of.ts'
+import { rewardsApi } from '../../../../src/api/definitions/rewards.ts'
 import { command } from '../command.ts'
 
 export const resume = command({
@@ -11,7 +12,7 @@ ledger. Otherwise the payer may close an epoch that was already paid, or sign ou
   examples: [['rewards resume', 'run this on the payer, when `rewards` reports that it is waiting']],
   run: async ({ client, out, signal }) => {
     await out.value(
-      await rewardsCalls(client, { signal }).resume(),
+      await clientOf(rewardsApi, client, { signal }).rewardsResume(),
       ({ wasWaiting }) =>
         wasWaiting ? 'The payer continues with its own copy of the ledger.\n' : 'The payer was not waiting.\n'
     )

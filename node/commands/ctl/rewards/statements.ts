@@ -1,6 +1,7 @@
 /** `ipfs-cluster-ctl rewards statement | statements | paid | withhold | release | grant | balance`. */
-import { rewardsCalls } from '../../../../src/api/client/rewards-calls.ts'
-import { statementCalls } from '../../../../src/api/client/statement-calls.ts'
+import { clientOf } from '../../../../src/api/client/client-of.ts'
+import { rewardsApi } from '../../../../src/api/definitions/rewards.ts'
+import { statementsApi } from '../../../../src/api/definitions/statements.ts'
 import { paymentText } from '../../../../src/rewards/statements/views.ts'
 import { command, required, text, toggle, UsageError } from '../command.ts'
 import { parsePeer } from '../ids.ts'
@@ -29,9 +30,13 @@ export const statement = command({
     if (period === undefined && (dryRun || skipOpen)) {
       throw new UsageError('--dry-run and --skip-open need --month or --through')
     }
-    const calls = statementCalls(client, { signal })
-    let shown = period === undefined ? await calls.statement(args[0] ?? 'last') : await calls.preview(period)
-    if (period !== undefined && shown.state === 'draft' && !dryRun) shown = await calls.issue(period, skipOpen)
+    const calls = clientOf(statementsApi, client, { signal })
+    let shown = period === undefined
+      ? await calls.rewardsStatement({ statement: args[0] ?? 'last' })
+      : await calls.rewardsPreview(period)
+    if (period !== undefined && shown.state === 'draft' && !dryRun) {
+      shown = await calls.rewardsIssue({ ...period, 'skip-open': skipOpen })
+    }
     await out.value(shown, statementText)
     if (shown.state === 'wrong' || shown.state === 'incomplete') throw new UsageError('the statement is not verified')
   }
@@ -41,7 +46,7 @@ export const statements = command({
   description: 'Lists the statements, the withheld addresses and the epochs that cannot be paid yet.',
   examples: [['rewards statements', 'show which statements are paid, and when the next one is due']],
   run: async ({ client, out, signal }) => {
-    await out.value(await statementCalls(client, { signal }).list(), statementsText)
+    await out.value(await clientOf(statementsApi, client, { signal }).rewardsStatements(), statementsText)
   }
 })
 
@@ -56,7 +61,11 @@ export const paid = command({
   },
   run: async ({ client, args: [name = ''], flags, out, signal }) => {
     await out.value(
-      await statementCalls(client, { signal }).markPaid(name, flags.reference, flags.date),
+      await clientOf(statementsApi, client, { signal }).rewardsPaid({
+        statement: name,
+        reference: flags.reference,
+        date: flags.date
+      }),
       (marked) => `Statement ${marked.number} is marked as ${paymentText(marked)}.\n`
     )
   }
@@ -71,7 +80,7 @@ export const withhold = command({
   flags: { reason: required('text', 'the reason, which every member can read') },
   run: async ({ client, args: [address = ''], flags, out, signal }) => {
     await out.value(
-      await statementCalls(client, { signal }).withhold(address, flags.reason),
+      await clientOf(statementsApi, client, { signal }).rewardsWithhold({ address, reason: flags.reason }),
       ({ operator }) => `Future statements pay nothing to ${operator} until you run \`rewards release ${operator}\`.\n`
     )
   }
@@ -84,7 +93,7 @@ export const release = command({
   examples: [['rewards release iban:DE…', 'pay its balance with the next statement']],
   run: async ({ client, args: [address = ''], out, signal }) => {
     await out.value(
-      await statementCalls(client, { signal }).release(address),
+      await clientOf(statementsApi, client, { signal }).rewardsRelease({ address }),
       ({ operator }) => `${operator} is no longer withheld. The next statement includes its balance.\n`
     )
   }
@@ -102,7 +111,11 @@ export const grant = command({
   },
   run: async ({ client, args: [epochs = ''], flags, out, signal }) => {
     await out.value(
-      await statementCalls(client, { signal }).grant(epochs, flags.reason, flags.like),
+      await clientOf(statementsApi, client, { signal }).rewardsGrant({
+        epochs,
+        reason: flags.reason,
+        like: flags.like
+      }),
       ({ grants }) => grants.map((each) => `Granted ${grantText(each)}\n`).join('')
     )
   }
@@ -113,10 +126,10 @@ export const balance = command({
   description: "Shows the balance of a peer's payout address, the next payment, and what was paid and when.",
   examples: [['rewards balance', 'show the balance of the contacted peer']],
   run: async ({ client, args: [given], out, signal }) => {
-    const peer = parsePeer(given ?? (await rewardsCalls(client, { signal }).overview()).self, 'parsing peer ID')
-    const calls = statementCalls(client, { signal })
-    const shown = await calls.balance(peer)
-    const none = shown.accounts.length > 0 ? '' : (await calls.list()).terms === null
+    const peer = parsePeer(given ?? (await clientOf(rewardsApi, client, { signal }).rewards()).self, 'parsing peer ID')
+    const calls = clientOf(statementsApi, client, { signal })
+    const shown = await calls.rewardsBalance({ peer })
+    const none = shown.accounts.length > 0 ? '' : (await calls.rewardsStatements()).terms === null
       ? 'This community pays by daily payout files, so there are no balances.\n'
       : `${peer} has never been admitted, so it has no balance.\n`
     await out.value(shown, () => none + balanceText(shown))

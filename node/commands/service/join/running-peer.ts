@@ -2,7 +2,8 @@
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { ClusterClient } from '../../../../src/api/client.ts'
-import { joinPageCalls } from '../../../../src/api/client/join-page-calls.ts'
+import { clientOf } from '../../../../src/api/client/client-of.ts'
+import { joinPageApi } from '../../../../src/api/definitions/join-page.ts'
 import { errorText } from '../../../../src/component.ts'
 import type { Config } from '../../../../src/config/config.ts'
 import type { JoinPageState } from '../../../../src/join/join-page.ts'
@@ -54,7 +55,7 @@ export async function queryRunningPeer (
     const { addresses } = await client.invite({ secret: false })
     if (!addresses.every((address) => address.toString().endsWith(`/p2p/${self.toString()}`))) return undefined
     // A peer of an earlier release has no join page.
-    return { addresses, joinPage: await joinPageCalls(client.json).get().catch(() => undefined) }
+    return { addresses, joinPage: await clientOf(joinPageApi, client.json).joinPage().catch(() => undefined) }
   } catch (error) {
     context.logger.forComponent('service').debug('failed to get the addresses of the running peer:', error)
     return undefined
@@ -66,7 +67,7 @@ export async function enableJoinPage (context: ServiceContext, config: Config): 
   const failure = (reason: string): CommandError => new CommandError('enabling the join page', reason)
   const client = await localClient(context, config, enableTimeout, await readLocalToken(context.folder, 'admin'))
   if (client === undefined) throw failure('this peer is not running, or has no REST API. Start it first')
-  const state = await joinPageCalls(client.json).enable().catch((error: unknown) => {
+  const state = await clientOf(joinPageApi, client.json).joinPageEnable().catch((error: unknown) => {
     throw failure(errorText(error))
   })
   if (state.problem !== undefined) throw failure(state.problem)

@@ -10,6 +10,7 @@ import {
   statusParameter
 } from '../parameters.ts'
 import { text } from '../schema.ts'
+import { ref } from '../values.ts'
 
 const path = { cid: cidInPath }
 const pathOf = {
@@ -30,33 +31,38 @@ const noSource = 'the existing pin named in `pin-update` is not in the pinset'
 
 export const pinOperations = {
   pins: {
+    scopes: ['read'],
     summary: 'List the pinset',
     parameters: [pinTypesParameter, ...selectionParameters],
-    answers: listing('Pin', 'the pins'),
+    answers: listing(ref('Pin'), 'the pins'),
     failures: { 400: 'invalid filter or other parameter', 500: 'failed to read the pinset' }
   },
   pinGet: {
+    scopes: ['read'],
     summary: 'Get a pin',
     path,
     answers: value('Pin', 'the pin'),
     failures: { 400: notACid, 404: absent, 500: 'failed to read the pinset' }
   },
   statusAll: {
+    scopes: ['read'],
     summary: 'List the status of all pins, or of the given CIDs',
     parameters: [statusParameter, local, cidsParameter, ...selectionParameters],
-    answers: listing('GlobalPinInfo', 'the statuses'),
+    answers: listing(ref('GlobalPinInfo'), 'the statuses'),
     failures: {
       400: 'invalid filter or other parameter, or `cids` is combined with name, metadata, owner or paging parameters',
       500: 'failed to get the pin statuses; none were sent'
     }
   },
   recoverAll: {
+    scopes: ['pin'],
     summary: 'Retry all failed pins',
     parameters: [local],
-    answers: listing('GlobalPinInfo', 'the statuses of the retried pins'),
+    answers: listing(ref('GlobalPinInfo'), 'the statuses of the retried pins'),
     failures: { 500: 'failed to get the statuses of the retried pins; none were sent' }
   },
   recover: {
+    scopes: ['pin'],
     summary: 'Retry a failed pin',
     path,
     parameters: [local],
@@ -64,6 +70,7 @@ export const pinOperations = {
     failures: { 400: notACid, 404: '`local` is set and the CID is not in the pinset', 500: statusFailed }
   },
   status: {
+    scopes: ['read'],
     summary: 'Get the status of a CID',
     path,
     parameters: [
@@ -78,6 +85,7 @@ export const pinOperations = {
     failures: { 400: 'invalid CID or timeout', 500: statusFailed }
   },
   pin: {
+    scopes: ['pin'],
     summary: 'Pin a CID',
     path,
     parameters: pinOptionParameters,
@@ -85,12 +93,14 @@ export const pinOperations = {
     failures: { 400: 'invalid CID or option; nothing is pinned', 404: noSource, 500: cannotPin }
   },
   unpin: {
+    scopes: ['unpin'],
     summary: 'Unpin a CID',
     path,
     answers: value('Pin', 'the pin that was removed'),
     failures: { 400: notACid, 404: absent, 500: cannotUnpin }
   },
   pinPath: {
+    scopes: ['pin'],
     summary: 'Pin the CID that a path resolves to',
     path: pathOf,
     parameters: pinOptionParameters,
@@ -103,6 +113,7 @@ export const pinOperations = {
     }
   },
   unpinPath: {
+    scopes: ['unpin'],
     summary: 'Unpin the CID that a path resolves to',
     path: pathOf,
     answers: value('Pin', 'the pin that was removed'),

@@ -1,7 +1,8 @@
 /** Shows what needs a person, with the button that fixes it. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { settingsCalls } from '../../../../src/api/client/settings-calls.ts'
+import { clientOf } from '../../../../src/api/client/client-of.ts'
+import { settingsApi } from '../../../../src/api/definitions/settings.ts'
 import { hrefOf, hrefWith } from '../../route.ts'
 import { inventoryOf } from '../../session/inventory.ts'
 import { mayChange } from '../../session/permissions.ts'
@@ -29,7 +30,10 @@ async function retry (session: Session): Promise<void> {
 
 async function enableRepair (session: Session): Promise<void> {
   try {
-    const settings = await asAdmin(session, async (client) => await settingsCalls(client.json).change({ repair: true }))
+    const settings = await asAdmin(
+      session,
+      async (client) => await clientOf(settingsApi, client.json).settingsChange({ body: { repair: true } })
+    )
     if (settings === undefined) return
     toast({ text: settings.values.repair ? 'Automatic repair is on' : 'Restart this peer to start automatic repair' })
   } catch (error) {

@@ -1,7 +1,8 @@
 /** Shows the peer's history, and its storage use per day. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { historyCalls } from '../../../../src/api/client/history-calls.ts'
+import { clientOf } from '../../../../src/api/client/client-of.ts'
+import { historyApi } from '../../../../src/api/definitions/history.ts'
 import type { HistoryEntry, HistoryKind, StorageDay } from '../../../../src/history/types.ts'
 import { problemText } from '../../problem.ts'
 import { hrefOf } from '../../route.ts'
@@ -42,7 +43,8 @@ export function History ({ session }: { readonly session: Session }): JSX.Elemen
   const [loaded, reload] = useLoaded(
     session,
     'history',
-    async (signal) => await unlessNotFound(historyCalls(session.client.json, { signal }).entries(limit + 1))
+    async (signal) =>
+      await unlessNotFound(clientOf(historyApi, session.client.json, { signal }).history({ limit: limit + 1 }))
   )
   useInterval(reload, 5_000)
   const entries = valueOf(loaded) ?? []
@@ -120,7 +122,7 @@ export function StoragePerDay (
   const [loaded, reload] = useLoaded(
     session,
     'storage per day',
-    async (signal) => await unlessNotFound(historyCalls(session.client.json, { signal }).storage())
+    async (signal) => await unlessNotFound(clientOf(historyApi, session.client.json, { signal }).storageHistory())
   )
   useInterval(reload, 60_000)
   const days = valueOf(loaded) ?? []

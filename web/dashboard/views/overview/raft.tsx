@@ -1,6 +1,7 @@
 /** Shows the Raft leader, the term and each voter's log position. Not shown if the cluster does not use Raft. */
 import type { JSX } from 'preact'
 import { raftSummary } from '../../../../src/api/client/raft-summary.ts'
+import { raftApi } from '../../../../src/api/definitions/raft.ts'
 import type { RaftJson, RaftVoterJson } from '../../../../src/api/json/raft.ts'
 import { optionalFeature } from '../../session/optional-route.ts'
 import type { Session } from '../../session/session.ts'
@@ -26,7 +27,7 @@ export function useRaft (session: Session): RaftJson | undefined {
   const [loaded, reload] = useLoaded(
     session,
     'raft',
-    async (signal) => await optionalFeature<RaftJson>(session, '/raft', signal)
+    async (signal) => await optionalFeature(session, raftApi.raft, signal)
   )
   const raft = valueOf(loaded)
   useInterval(reload, raft !== undefined || loaded.kind === 'failed' ? interval : undefined)

@@ -1,15 +1,16 @@
 /** The Share button of a pin's page, and the dialog that creates, shows and ends its link. */
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
+import { clientOf } from '../../../../src/api/client/client-of.ts'
 import {
   announceSummary,
   canShare,
   exposureNotes,
   linkNotes,
-  shareLink,
-  sharingInfo
+  shareLink
 } from '../../../../src/api/client/share-links.ts'
-import type { SharingInfo } from '../../../../src/api/routes/sharing.ts'
+import type { SharingInfo } from '../../../../src/api/definitions/sharing.ts'
+import { sharingApi } from '../../../../src/api/definitions/sharing.ts'
 import type { Pin } from '../../../../src/pin/pin.ts'
 import { isShared, shareKey } from '../../../../src/pin/sharing.ts'
 import { unlessNotFound } from '../../session/optional-route.ts'
@@ -63,7 +64,7 @@ function ShareDialog ({ session, pin, onChange, onClose }: ShareProps & { readon
   const [loaded, reload] = useLoaded(
     session,
     'sharing',
-    async (signal) => await unlessNotFound(sharingInfo(client.json, { signal }))
+    async (signal) => await unlessNotFound(clientOf(sharingApi, client.json, { signal }).sharing())
   )
   const [busy, setBusy] = useState(false)
   const [failure, setFailure] = useState<unknown>()

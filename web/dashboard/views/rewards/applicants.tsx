@@ -1,7 +1,8 @@
 /** Lets the payer admit or reject the peers that have applied for rewards. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { rewardsCalls } from '../../../../src/api/client/rewards-calls.ts'
+import { clientOf } from '../../../../src/api/client/client-of.ts'
+import { rewardsApi } from '../../../../src/api/definitions/rewards.ts'
 import type { OwnerJson } from '../../../../src/rewards/views.ts'
 import { Checkbox, confirm, Panel, plural, toastError } from '../../ui/index.ts'
 import { Action, nameIn, type RewardsProps } from './parts.tsx'
@@ -29,7 +30,9 @@ export function Applicants ({ session, overview, reload }: RewardsProps): JSX.El
     const run = async (): Promise<void> => {
       if (!await confirm({ title: `${action} ${plural(chosen.length, 'peer')}?`, text, action })) return
       for (const { peer } of chosen) {
-        await rewardsCalls(session.client.json)[decision](peer)
+        await clientOf(rewardsApi, session.client.json)[decision === 'admit' ? 'rewardsAdmit' : 'rewardsReject']({
+          peer
+        })
           .catch((error: unknown) => toastError(`Could not ${decision} ${nameOf(peer)}`, error))
       }
       select([])

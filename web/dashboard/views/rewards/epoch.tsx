@@ -4,7 +4,8 @@
  */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { rewardsCalls } from '../../../../src/api/client/rewards-calls.ts'
+import { clientOf } from '../../../../src/api/client/client-of.ts'
+import { rewardsApi } from '../../../../src/api/definitions/rewards.ts'
 import { errorText } from '../../../../src/component.ts'
 import type { FileJson, LineJson } from '../../../../src/rewards/views.ts'
 import { hrefOf } from '../../route.ts'
@@ -22,7 +23,7 @@ export function EpochPage ({ session, overview, epoch }: RewardsProps & { readon
   const [loaded, reload] = usePolled(
     session,
     epoch,
-    async (signal) => await rewardsCalls(json, { signal }).epoch(epoch)
+    async (signal) => await clientOf(rewardsApi, json, { signal }).rewardsEpoch({ epoch })
   )
   const [verdict, setVerdict] = useState<JSX.Element>()
   if (loaded.kind !== 'loaded') return <Pending loaded={loaded} reload={reload} />
@@ -30,7 +31,7 @@ export function EpochPage ({ session, overview, epoch }: RewardsProps & { readon
   const nameOf = nameIn(overview)
   const recompute = async (): Promise<void> => {
     const { recomputeShown } = await import('../../../../src/rewards/settle/recompute.ts')
-    const records = await rewardsCalls(json).records(shown.epoch)
+    const records = await clientOf(rewardsApi, json).rewardsRecords({ epoch: shown.epoch })
     try {
       await recomputeShown(shown, { ...records, payer: overview.payer })
       setVerdict(
@@ -52,7 +53,7 @@ export function EpochPage ({ session, overview, epoch }: RewardsProps & { readon
         {shown.state === 'agreed' && shown.paidBy === 'file' && (
           <Action
             title="Export payouts"
-            run={async () => save(await rewardsCalls(json).file(shown.epoch), shown.epoch)}
+            run={async () => save(await clientOf(rewardsApi, json).rewardsFile({ epoch: shown.epoch }), shown.epoch)}
           />
         )}
       </ViewHead>

@@ -1,7 +1,8 @@
 /** Shows one peer's earnings, the reasons for them, and its audits. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { rewardsCalls } from '../../../../src/api/client/rewards-calls.ts'
+import { clientOf } from '../../../../src/api/client/client-of.ts'
+import { rewardsApi } from '../../../../src/api/definitions/rewards.ts'
 import { dateText } from '../../../../src/rewards/statements/views.ts'
 import { type AuditJson, auditText, type PeerRewardsJson } from '../../../../src/rewards/views.ts'
 import { type Column, Facts, formatTime, Notice, Panel, plural, Table } from '../../ui/index.ts'
@@ -60,14 +61,21 @@ export function Owner (
   { session, overview: { self, payer, now, owners }, peer }: RewardsProps & { readonly peer: string }
 ): JSX.Element {
   const { json } = session.client
-  const [loaded, reload] = usePolled(session, peer, async (signal) => await rewardsCalls(json, { signal }).peer(peer))
+  const [loaded, reload] = usePolled(
+    session,
+    peer,
+    async (signal) => await clientOf(rewardsApi, json, { signal }).rewardsPeer({ peer })
+  )
   const [audit, setAudit] = useState<AuditJson>()
   const { state, standing = 'no payment requested', operator = '', claimed = '' } =
     owners.find((owner) => owner.peer === peer) ?? {}
   const mayAudit = [payer, ...now?.terms.auditors ?? []].includes(self)
     || (peer === self && (state === 'admitted' || state === 'leaving'))
   const aside = mayAudit && (
-    <Action title="Audit this peer now" run={async () => setAudit(await rewardsCalls(json).audit(peer))} />
+    <Action
+      title="Audit this peer now"
+      run={async () => setAudit(await clientOf(rewardsApi, json).rewardsAudit({ peer }))}
+    />
   )
   return (
     <Panel title={peer === self ? 'This peer' : 'Earnings'} aside={aside}>

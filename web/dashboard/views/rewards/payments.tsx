@@ -1,6 +1,7 @@
 /** Shows an owner's balance and next payment, and the payer's next statement. */
 import type { JSX } from 'preact'
-import { statementCalls } from '../../../../src/api/client/statement-calls.ts'
+import { clientOf } from '../../../../src/api/client/client-of.ts'
+import { statementsApi } from '../../../../src/api/definitions/statements.ts'
 import type { AccountJson, StatementHeadJson } from '../../../../src/rewards/statements/views.ts'
 import { dateText, openText, paymentText, spanText } from '../../../../src/rewards/statements/views.ts'
 import { money } from '../../../../src/rewards/views.ts'
@@ -75,7 +76,7 @@ export function Balance ({ session, peer }: RewardsProps & { readonly peer: stri
   const [loaded, reload] = usePolled(
     session,
     `balance ${peer}`,
-    async (signal) => await statementCalls(session.client.json, { signal }).balance(peer)
+    async (signal) => await clientOf(statementsApi, session.client.json, { signal }).rewardsBalance({ peer })
   )
   if (loaded.kind !== 'loaded') return <Pending loaded={loaded} reload={reload} />
   const { accounts, problems } = loaded.value
@@ -91,7 +92,7 @@ export function NextStatement ({ session }: RewardsProps): JSX.Element | null {
   const [loaded, reload] = usePolled(
     session,
     'statements',
-    async (signal) => await statementCalls(session.client.json, { signal }).list()
+    async (signal) => await clientOf(statementsApi, session.client.json, { signal }).rewardsStatements()
   )
   if (loaded.kind !== 'loaded') return <Pending loaded={loaded} reload={reload} />
   const { terms, next, balanceMicro, statements, open, withheld, problems } = loaded.value

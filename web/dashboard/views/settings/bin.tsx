@@ -1,6 +1,8 @@
 /** The button that empties the bin of the connected server. */
 import type { JSX } from 'preact'
-import { settingsCalls } from '../../../../src/api/client/settings-calls.ts'
+import { clientOf } from '../../../../src/api/client/client-of.ts'
+import { settingsApi } from '../../../../src/api/definitions/settings.ts'
+import { ApiError } from '../../../../src/api/errors.ts'
 import type { Settings } from '../../../../src/settings/types.ts'
 import { hrefWith } from '../../route.ts'
 import type { Session } from '../../session/session.ts'
@@ -32,7 +34,8 @@ export function Bin ({ session, settings: { values, storage }, onChanged }: BinP
     if (!isConfirmed) return
     run(async () =>
       await asAdmin(session, async ({ json }) => {
-        await settingsCalls(json).emptyBin()
+        const outcome = await clientOf(settingsApi, json).binEmpty()
+        if (outcome.error !== null) throw new ApiError(500, outcome.error)
         toast({ text: `Emptied the bin of ${name}` })
       }).finally(onChanged)
     )

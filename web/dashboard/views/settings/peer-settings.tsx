@@ -1,6 +1,7 @@
 /** The settings of the server that the dashboard is connected to. */
 import type { JSX } from 'preact'
-import { settingsCalls } from '../../../../src/api/client/settings-calls.ts'
+import { clientOf } from '../../../../src/api/client/client-of.ts'
+import { settingsApi } from '../../../../src/api/definitions/settings.ts'
 import type { SettingChanges } from '../../../../src/settings/types.ts'
 import { unlessNotFound } from '../../session/optional-route.ts'
 import type { Session } from '../../session/session.ts'
@@ -40,7 +41,10 @@ export function PeerSettings (
   const { settings } = access
   const { values, disk, needs_restart: waiting } = settings
   const save = async (changes: SettingChanges): Promise<boolean> => {
-    const saved = await asAdmin(session, async ({ json }) => await settingsCalls(json).change(changes)).finally(reload)
+    const saved = await asAdmin(
+      session,
+      async ({ json }) => await clientOf(settingsApi, json).settingsChange({ body: changes })
+    ).finally(reload)
     if (saved !== undefined) toast({ text: 'Saved and in effect' })
     if (changes.peername !== undefined) onRenamed()
     if (changes.storage_max !== undefined) refreshSpaces()

@@ -1,15 +1,18 @@
 /** Lists, creates and revokes the scoped API tokens of a server. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { settingsCalls } from '../../../../src/api/client/settings-calls.ts'
-import type { TokenInfo } from '../../../../src/settings/types.ts'
+import { isScope } from '../../../../src/api/auth/scopes.ts'
+import type { ClientOf } from '../../../../src/api/client/client-of.ts'
+import { clientOf } from '../../../../src/api/client/client-of.ts'
+import type { TokenInfo } from '../../../../src/api/definitions/settings.ts'
+import { settingsApi } from '../../../../src/api/definitions/settings.ts'
 import type { Session } from '../../session/session.ts'
 import type { SettingsAccess } from '../../ui/admin.tsx'
 import { Select } from '../../ui/field.tsx'
 import { Button, confirm, CopyText, Dialog, Failure, Field, formatTime, Notice, useLoaded } from '../../ui/index.ts'
 import { useAction } from './section.tsx'
 
-type Calls = ReturnType<typeof settingsCalls>
+type Calls = ClientOf<typeof settingsApi>
 
 /** Lists of scopes, with their labels. */
 const rights = [
@@ -39,8 +42,8 @@ function CreateDialog ({ calls, onClose }: { readonly calls: Calls, readonly onC
   const [isBusy, error, run] = useAction()
   const submit = (event: Event): void => {
     event.preventDefault()
-    const request = { owner, scopes: scopes.split(','), expires: expires || undefined }
-    run(async () => setToken((await calls.createToken(request)).token))
+    const request = { owner, scopes: scopes.split(',').filter(isScope), expires: expires || undefined }
+    run(async () => setToken((await calls.tokenCreate({ body: request })).token))
   }
   return (
     <Dialog title="New API token" onClose={onClose}>
@@ -81,18 +84,18 @@ function CreateDialog ({ calls, onClose }: { readonly calls: Calls, readonly onC
 export function Tokens (
   { session, access: { client, settings } }: { readonly session: Session, readonly access: SettingsAccess }
 ): JSX.Element {
-  const calls = settingsCalls(client.json)
+  const calls = clientOf(settingsApi, client.json)
   const [loaded, reload] = useLoaded(
     session,
     'tokens',
-    async (signal) => await settingsCalls(client.json, { signal }).tokens()
+    async (signal) => await clientOf(settingsApi, client.json, { signal }).tokens()
   )
   const [isCreating, setCreating] = useState(false)
   const [, error, run] = useAction()
   const revoke = async ({ id, owner }: TokenInfo): Promise<void> => {
     const text = 'Programs that use this token lose access at once. Their files are kept.'
     if (!await confirm({ title: `Revoke “${owner}”?`, text, action: 'Revoke', danger: true })) return
-    await calls.revokeToken(id).finally(reload)
+    await calls.tokenRevoke({ id }).finally(reload)
   }
   const close = (): void => {
     setCreating(false)

@@ -1,7 +1,8 @@
 /** The form for the alert webhook, with a test button. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { settingsCalls } from '../../../../src/api/client/settings-calls.ts'
+import { clientOf } from '../../../../src/api/client/client-of.ts'
+import { settingsApi } from '../../../../src/api/definitions/settings.ts'
 import type { Session } from '../../session/session.ts'
 import { asAdmin } from '../../ui/admin.tsx'
 import { Button, Failure, Field, Notice, plural, toast } from '../../ui/index.ts'
@@ -14,7 +15,7 @@ export function WebhookForm ({ session, settings, save }: SectionProps & { reado
   const [isBusy, error, run] = useAction()
   const test = async (): Promise<void> => {
     await asAdmin(session, async ({ json }) => {
-      await settingsCalls(json).testWebhook()
+      await clientOf(settingsApi, json).webhookTest()
       toast({ text: 'The webhook accepted the test message' })
     })
   }

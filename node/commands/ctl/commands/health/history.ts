@@ -1,5 +1,6 @@
 /** `ipfs-cluster-ctl health history` and `health problems`. */
-import { historyCalls } from '../../../../../src/api/client/history-calls.ts'
+import { clientOf } from '../../../../../src/api/client/client-of.ts'
+import { historyApi } from '../../../../../src/api/definitions/history.ts'
 import { command, DamageError, integer } from '../../command.ts'
 
 const timeText = (time: string): string => `${time.slice(0, 19)}Z`
@@ -10,7 +11,7 @@ export const healthHistory = command({
   examples: [['health history --limit 20', 'show the last 20 events']],
   flags: { limit: integer('the most events to show (default: 100)') },
   run: async ({ client, flags, out, signal }) => {
-    const entries = (await historyCalls(client, { signal }).entries(flags.limit || 100)).toReversed()
+    const entries = (await clientOf(historyApi, client, { signal }).history({ limit: flags.limit || 100 })).toReversed()
     await out.value(
       entries,
       (list) => list.map(({ time, kind, text }) => `${timeText(time)}  ${kind.padEnd(16)}  ${text}\n`).join('')
@@ -23,7 +24,7 @@ export const healthProblems = command({
     'Lists the alerts whose problem still exists, such as an offline server, a full disk or pins without a reachable copy. Exits with 4 if there are any.',
   examples: [['health problems', 'check whether anything needs attention']],
   run: async ({ client, out, signal }) => {
-    const alerts = await historyCalls(client, { signal }).activeAlerts()
+    const alerts = await clientOf(historyApi, client, { signal }).activeAlerts()
     await out.value(
       alerts,
       (list) => list.map(({ since, text }) => `since ${timeText(since)}  ${text}\n`).join('') || 'No active alerts.\n'

@@ -1,6 +1,6 @@
 /** `ipfs-cluster-ctl health replication`. */
 import { plural } from '../../../../../src/encoding/counts.ts'
-import { replicationFromJson } from '../../../../../src/replication/report-json.ts'
+import { replicationJson } from '../../../../../src/replication/report-json.ts'
 import { replicationStates } from '../../../../../src/replication/report.ts'
 import { command, DamageError, optional, UsageError } from '../../command.ts'
 import { formatPinReplication, formatReplication } from '../../format/replication.ts'
@@ -28,8 +28,8 @@ The exit code is 4 if any pin is under-replicated, or 1 if the peer has just sta
       return await out.values(client.replicationPins(list, { signal }), formatPinReplication)
     }
     const json = await client.replication({ signal })
-    await out.value(json, (value) => formatReplication(replicationFromJson(value), program, Date.now()))
-    const { counts: { under_replicated: short }, caveats } = replicationFromJson(json)
+    await out.value(json, (value) => formatReplication(replicationJson.decode(value, 'report'), program, Date.now()))
+    const { counts: { under_replicated: short }, caveats } = replicationJson.decode(json, 'report')
     if (short === 0) return
     if (caveats.includes('starting')) throw new Error('the peer has just started. Run the command again in a minute')
     throw new DamageError(`${plural(short, 'pin')} under-replicated`)

@@ -1,7 +1,7 @@
 /** `ipfs-cluster-ctl pin rm`. */
 import { absent } from '../../../../../src/api/client/many.ts'
 import { plural } from '../../../../../src/encoding/counts.ts'
-import { pinReplicationFromJson } from '../../../../../src/replication/report-json.ts'
+import { pinReplicationJson } from '../../../../../src/replication/report-json.ts'
 import type { PinReplication } from '../../../../../src/replication/report.ts'
 import { command, type CtlContext, toggle, UsageError } from '../../command.ts'
 import { parseTargets } from '../../ids.ts'
@@ -19,7 +19,9 @@ import { printChanges, waitFlags } from '../../wait.ts'
 async function removeReappeared (context: CtlContext, isConfirmed: boolean): Promise<void> {
   const { client, err, signal } = context
   const pins: PinReplication[] = []
-  for await (const pin of client.replicationPins('reappeared', { signal })) pins.push(pinReplicationFromJson(pin))
+  for await (const pin of client.replicationPins('reappeared', { signal })) {
+    pins.push(pinReplicationJson.decode(pin, 'pin'))
+  }
   if (pins.length === 0) return err('No pins have reappeared.\n')
   if (!isConfirmed) {
     for (const { cid, name } of pins) err(name === '' ? `${cid}\n` : `${cid} | ${JSON.stringify(name)}\n`)

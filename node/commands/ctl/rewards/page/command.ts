@@ -1,7 +1,8 @@
 /** `ipfs-cluster-ctl rewards page`. */
 import { readFile } from 'node:fs/promises'
 import { text as readAll } from 'node:stream/consumers'
-import { rewardsCalls } from '../../../../../src/api/client/rewards-calls.ts'
+import { clientOf } from '../../../../../src/api/client/client-of.ts'
+import { rewardsApi } from '../../../../../src/api/definitions/rewards.ts'
 import { errorText } from '../../../../../src/component.ts'
 import { decodeJoinLink, encodeJoinFragment, type JoinLink } from '../../../../../src/join/join-link.ts'
 import { isLocal } from '../../../../../src/transport/addresses.ts'
@@ -44,7 +45,7 @@ The page contains the invitation only with --invitation. The invitation is the c
   run: async ({ client, flags, out, err, signal }) => {
     if (!/^(?:https?:\/\/\S+)?$/.test(flags.packageUrl)) throw new UsageError('--package-url must be an HTTP(S) URL')
     const link = flags.invitation === '' ? undefined : await invitationIn(flags.invitation)
-    const summary = await rewardsCalls(client, { signal }).summary()
+    const summary = await clientOf(rewardsApi, client, { signal }).rewardsSummary()
     if (link !== undefined && (link.payer !== summary.payer || link.clusterName !== summary.clusterName)) {
       throw new UsageError('the invitation is not for this community. Create one with `ipfs-cluster-service invite`')
     }

@@ -1,0 +1,34 @@
+/** Derives typed client methods from route definitions. A program bundles only the groups that it uses. */
+import type { AbortOptions } from '../../component.ts'
+import type { Infer } from '../../encoding/json-codec.ts'
+import type { BodyOf, Definition } from '../definitions/definition.ts'
+import { ApiError } from '../errors.ts'
+import type { JsonClient, Method } from './json-client.ts'
+import type { RouteParameters } from './route-call.ts'
+import { decoded, decodedLines, requestOf } from './route-call.ts'
+
+type Group = Readonly<Record<string, Definition & { readonly method: Method }>>
+type Arguments<Input> = Record<never, never> extends Input ? [input?: Input] : [input: Input]
+type Result<D> = D extends { readonly response: infer C } ? Promise<Infer<C>>
+  : D extends { readonly lines: infer C } ? AsyncIterable<Infer<C>>
+  : Promise<void>
+
+export type ClientOf<G extends Group> = {
+  readonly [Name in keyof G]: (...input: Arguments<RouteParameters<G[Name]> & BodyOf<G[Name]>>) => Result<G[Name]>
+}
+
+/** Returns a method for each route. Its argument holds the path parameters, the query parameters and the `body`. */
+export function clientOf<G extends Group> (group: G, client: JsonClient, { signal }: AbortOptions = {}): ClientOf<G> {
+  const methodOf = (route: Group[string]) => (input: { readonly body?: unknown } = {}): unknown => {
+    const { body, response, lines } = route
+    const request = [...requestOf(route, input), { signal, json: body?.encode(input.body as never) }] as const
+    if (lines !== undefined) return decodedLines({ lines }, client.requestLines(...request))
+    return client.request(...request).then((value) => {
+      if (response === undefined) return undefined
+      if (value == null) throw new ApiError(0, `${route.path}: the response is empty`)
+      return decoded({ response }, value)
+    })
+  }
+  const methods: unknown = Object.fromEntries(Object.entries(group).map(([name, route]) => [name, methodOf(route)]))
+  return methods as ClientOf<G>
+}

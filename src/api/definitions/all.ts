@@ -1,0 +1,39 @@
+/** Lists every route by its operation name. It is not bundled for browser tabs. */
+import { contentOperations } from '../openapi/operations/content.ts'
+import { healthOperations } from '../openapi/operations/health.ts'
+import { peerOperations } from '../openapi/operations/peers.ts'
+import { pinOperations } from '../openapi/operations/pins.ts'
+import { contentApi } from './content.ts'
+import { downloadsApi } from './downloads.ts'
+import { editingApi } from './editing.ts'
+import { healthApi } from './health.ts'
+import { historyApi } from './history.ts'
+import { joinPageApi } from './join-page.ts'
+import { peersApi } from './peers.ts'
+import { raftApi } from './raft.ts'
+import { replicationApi } from './replication.ts'
+import { rewardsApi } from './rewards.ts'
+import { settingsApi } from './settings.ts'
+import { sharingApi } from './sharing.ts'
+import { statementsApi } from './statements.ts'
+
+/** Go's routes have a hand-written OpenAPI operation, and all others a definition. */
+export const allRoutes = {
+  ...peerOperations,
+  ...pinOperations,
+  ...healthOperations,
+  ...contentOperations,
+  ...contentApi,
+  ...downloadsApi,
+  ...editingApi,
+  ...healthApi,
+  ...historyApi,
+  ...joinPageApi,
+  ...peersApi,
+  ...raftApi,
+  ...replicationApi,
+  ...rewardsApi,
+  ...settingsApi,
+  ...sharingApi,
+  ...statementsApi
+}

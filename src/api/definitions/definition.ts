@@ -1,0 +1,75 @@
+/**
+ * The definition of a REST route that the Go implementation lacks. `handle` derives the request validation and the
+ * response encoding from it, `clientOf` the client method, and operations.ts the OpenAPI operation.
+ */
+import { parseBool } from '../../encoding/go/bool.ts'
+import { asText } from '../../encoding/go/json.ts'
+import type { AnyCodec, Codec, Infer, Shape } from '../../encoding/json-codec.ts'
+import { codec, optional } from '../../encoding/json-codec.ts'
+import { DecodeError } from '../../errors.ts'
+import type { Scope } from '../auth/scopes.ts'
+import type { Operation } from '../openapi/operation.ts'
+import { goBoolean } from '../openapi/parameters.ts'
+
+/** `answers` and `parameters` add to those that are derived from the schemas. */
+export interface RouteDoc extends Partial<Omit<Operation, 'body' | 'scopes'>> {
+  readonly summary: string
+  /** Describes the successful response. Omitted if `answers` does, as for a binary response. */
+  readonly returns?: string
+  readonly body?: string
+}
+
+export interface Definition {
+  readonly method: 'GET' | 'HEAD' | 'POST' | 'DELETE'
+  /** `:name` is a parameter. `:cid` must be a CID, and `:peer` a peer ID. */
+  readonly path: string
+  /** A scoped token must have all of them. */
+  readonly scopes: readonly Scope[]
+  /** Each codec decodes a string. Other parameters are ignored. */
+  readonly query?: Readonly<Record<string, AnyCodec>>
+  readonly body?: AnyCodec
+  /** In characters. @default 16_384 */
+  readonly maxBody?: number
+  /** The response, if it is one JSON value. With neither this nor `lines`, the response is 204. */
+  readonly response?: AnyCodec
+  /** Each item, if the response is a list with one JSON value per line. */
+  readonly lines?: AnyCodec
+  /** Sends `Cache-Control: no-store`. */
+  readonly noStore?: true
+  /** For `/openapi.json`. Browser builds omit it. */
+  readonly doc: RouteDoc
+}
+
+/** Defines a group of routes. Each key becomes the name of the client method and of the OpenAPI operation. */
+export const define = <const T extends Readonly<Record<string, Definition>>>(routes: T) =>
+  Object.fromEntries(Object.entries(routes).map(([name, route]) => [name, { ...route, name }])) as {
+    readonly [Name in keyof T]: T[Name] & { readonly name: Name }
+  }
+
+/** The names of the parameters in a path. */
+export type ParameterName<Path> = Path extends `${infer Head}/${infer Tail}` ? ParameterName<Head> | ParameterName<Tail>
+  : Path extends `:${infer Name}{${string}` ? Name
+  : Path extends `:${infer Name}` ? Name
+  : never
+
+export type QueryOf<D> = D extends { readonly query: infer Query } ? Shape<Query> : unknown
+export type BodyOf<D> = D extends { readonly body: infer Body } ? { readonly body: Infer<Body> } : unknown
+
+/** A boolean query parameter, in any spelling that Go accepts. */
+export const flag = optional(codec((value, at) => {
+  const parsed = value !== '' && parseBool(asText(value, at))
+  if (parsed === undefined) throw new DecodeError(`parameter ${at} invalid`)
+  return parsed
+})).about(goBoolean)
+
+/** A query parameter that is false unless it is `true`. */
+export const isTrue = optional(codec((value) => value === 'true')).about({ type: 'string' })
+
+/** Describes a query parameter that is a whole number. */
+export const whole = (expected = 'a whole number', pattern = /^\d+$/): Codec<number> =>
+  codec((value, at) => {
+    if (!pattern.test(asText(value, at))) throw new DecodeError(`${at} must be ${expected}`)
+    return Number(value)
+  }).about({ type: 'integer' })
+
+export const optionalFeature = isTrue.about('`true`: respond with 204 instead of 404 if the feature is off')

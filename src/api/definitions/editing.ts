@@ -1,0 +1,174 @@
+/** Routes that edit pins, and that list, restore and erase removed pins. Only servers have them. */
+import { timeOf } from '../../encoding/go/json-time.ts'
+import type { Codec } from '../../encoding/json-codec.ts'
+import {
+  anyObject,
+  boolean,
+  checked,
+  choice,
+  cid,
+  integer,
+  listOf,
+  mapOf,
+  maybe,
+  nullable,
+  object,
+  optional,
+  peerId,
+  struct,
+  text,
+  time
+} from '../../encoding/json-codec.ts'
+import { contentStates, editOutcomes, eraseOutcomes, remainingReasons, restoreOutcomes } from '../../pin/editing.ts'
+import { selectionParameters } from '../openapi/parameters.ts'
+import { pinProperties, ref } from '../openapi/values.ts'
+import { define, flag } from './definition.ts'
+
+/** A pin in Go's format, which `pinToJson` and `pinFromJson` convert. */
+export const pinJson = anyObject.about({ type: undefined, ...ref('Pin') })
+
+const factor = optional(maybe(
+  checked(integer, (value) => value >= -1 && value === (value | 0), 'replication factor out of range')
+)).about("0 = the cluster's default, -1 = everywhere").about({ minimum: -1, maximum: 2 ** 31 - 1 })
+
+/** Go's zero time also means no expiry. */
+const expiry: Codec<number | null> = { ...nullable(time), decode: (value, at) => timeOf(value, at) ?? null }
+
+const set = struct({
+  name: optional(maybe(text)).about('an empty string removes the name'),
+  replicationFactorMin: factor,
+  replicationFactorMax: factor,
+  expireAt: optional(expiry).about('null removes the expiry'),
+  metadata: optional(maybe(mapOf(nullable(text))))
+    .about('the entries to set; null removes an entry, and other entries are kept')
+}).about({ additionalProperties: false, minProperties: 1 })
+
+const cids = optional(maybe(listOf(cid)))
+const maxBody = 4 * 2 ** 20
+const pin = optional(pinJson)
+const error = optional(text)
+
+const since = optional(text).about('only pins removed within this Go duration, or since this RFC 3339 time')
+const write = {
+  all: flag.about('`true`: select every pin. Required if there are neither `cids` nor a filter'),
+  'dry-run': flag.about('`true`: report the results without changing the pinset')
+}
+
+const removedFilters = () => selectionParameters.filter(({ name }) => name !== 'after')
+const unsupported = 'this peer has no pin editor'
+const failures = {
+  400: 'invalid body or parameter, or not exactly one of `cids` and a filter',
+  404: unsupported,
+  500: 'this peer is a follower, or the pinset is unavailable'
+}
+
+export const editingApi = define({
+  pinSet: {
+    method: 'POST',
+    path: '/pinset/edit',
+    scopes: ['read', 'pin'],
+    query: write,
+    body: struct({ cids, set }),
+    maxBody,
+    lines: struct({
+      cid,
+      outcome: choice(editOutcomes).about('`unchanged`: the pin already had the values'),
+      pin,
+      error
+    }).about({ title: 'EditResult' }),
+    doc: {
+      summary: 'Change some options of pins, and keep the others',
+      description:
+        'Each pin succeeds or fails on its own. A pin that is changed or removed concurrently is left alone, and fails. If a lower replication factor removes holders, those that report `pinned` are kept; without one, the pin fails.',
+      returns: 'the result for each pin',
+      parameters: selectionParameters,
+      body: 'the options to change, and the CIDs',
+      failures
+    }
+  },
+  removedPins: {
+    method: 'GET',
+    path: '/pinset/removed',
+    scopes: ['read'],
+    query: { since },
+    lines: object({ removed_at: time }).about({
+      title: 'RemovedPin',
+      properties: { ...pinProperties, removed_at: time.doc },
+      required: [...Object.keys(pinProperties), 'removed_at']
+    }),
+    doc: {
+      summary: 'List the pins that were removed in the last 30 days, latest first',
+      returns: 'the pins, without the parts of sharded content',
+      parameters: removedFilters(),
+      failures: { 400: 'invalid parameter', 404: unsupported, 500: 'failed to read the records' }
+    }
+  },
+  pinRestore: {
+    method: 'POST',
+    path: '/pinset/restore',
+    scopes: ['read', 'pin'],
+    query: {
+      since,
+      ...write,
+      'include-expired': flag.about('`true`: also restore selected pins whose expiry has passed, without it')
+    },
+    body: struct({ cids }),
+    maxBody,
+    lines: struct({
+      cid,
+      outcome: choice(restoreOutcomes).about('`exists` and `expired`: the pin was skipped'),
+      pin,
+      content: optional(choice(contentStates)).about('whether a former holder still stores all blocks'),
+      expiryCleared: optional(boolean).about('the expiry had passed, and was removed'),
+      error
+    }).about({ title: 'RestoreResult' }),
+    doc: {
+      summary: 'Add removed pins again, with their options',
+      description: 'Each pin succeeds or fails on its own. An existing pin is never replaced.',
+      returns: 'the result for each pin',
+      parameters: removedFilters(),
+      body: 'the CIDs, or an empty object',
+      failures
+    }
+  },
+  pinErase: {
+    method: 'POST',
+    path: '/pinset/erase',
+    scopes: ['admin'],
+    body: struct({ cids: listOf(cid).about({ minItems: 1 }) }),
+    maxBody,
+    lines: object({
+      cid,
+      outcome: choice(eraseOutcomes)
+        .about('`absent`: no peer had the content. `incomplete`: it may remain on some peers'),
+      remaining: listOf(object({
+        peer: peerId,
+        name: text,
+        reason: choice(remainingReasons),
+        message: text.about('the cause and the remedy')
+      })),
+      error
+    }).about({ title: 'EraseResult' }),
+    doc: {
+      summary: 'Delete the content of removed pins on every peer',
+      description:
+        'A CID that is in the pinset fails. The response starts at once, and has empty lines while it waits.',
+      returns: 'the result for each pin',
+      body: 'the CIDs',
+      failures: { 400: 'invalid body, or a query parameter', 404: unsupported }
+    }
+  },
+  orphans: {
+    method: 'POST',
+    path: '/pinset/orphans',
+    scopes: ['admin'],
+    query: { drop: flag.about('`true`: move them to the bin. Fails while the pinset is not synchronized') },
+    lines: struct({ cid }).about({ title: 'Orphan' }),
+    doc: {
+      summary: "List or drop the pins of this peer's embedded store that are not in the pinset",
+      description: 'The response starts at once, and has empty lines while it waits.',
+      returns: 'the pins',
+      failures: { 400: 'invalid parameter', 404: unsupported }
+    }
+  }
+})

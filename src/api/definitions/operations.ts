@@ -1,0 +1,45 @@
+/** Derives the OpenAPI operation of each route from its definition. */
+import type { Operation } from '../openapi/operation.ts'
+import { cidInPath, emptyResponse, inQuery, jsonOf, jsonResponse, listing } from '../openapi/operation.ts'
+import { ref } from '../openapi/values.ts'
+import { allRoutes } from './all.ts'
+import type { Definition } from './definition.ts'
+
+function successOf ({ response, lines, noStore, doc: { returns } }: Definition): Operation['answers'] {
+  if (returns === undefined) return {}
+  if (lines !== undefined) return listing(lines.doc, returns)
+  if (response === undefined) return emptyResponse(returns)
+  return { 200: { ...jsonResponse(returns, response.doc), headers: noStore && { 'Cache-Control': 'no-store' } } }
+}
+
+function operationOf (route: Definition): Operation {
+  const { scopes, query = {}, body, doc } = route
+  const parameters = Object.entries(query).map(([name, { doc: { description, ...schema }, isOptional }]) => ({
+    ...inQuery(name, typeof description === 'string' ? description : name, schema),
+    required: isOptional !== true
+  }))
+  const hasInput = /:(?:cid|peer)\b/.test(route.path) || body !== undefined
+  return {
+    ...doc,
+    scopes,
+    path: { cid: cidInPath, peer: { description: 'the ID of the peer', schema: ref('PeerId') }, ...doc.path },
+    parameters: [...doc.parameters ?? [], ...parameters],
+    body: body && { description: doc.body ?? 'the request', content: jsonOf(body.doc) },
+    answers: { ...successOf(route), ...doc.answers },
+    failures: { ...hasInput && { 400: 'invalid request' }, ...doc.failures }
+  }
+}
+
+const operationsOf = <Name extends string>(routes: Record<Name, Definition | Operation>) =>
+  Object.fromEntries(
+    Object.entries<Definition | Operation>(routes).map((
+      [name, route]
+    ) => [name, 'doc' in route ? operationOf(route) : route])
+  ) as { [Key in Name]: Operation }
+
+/** The OpenAPI operations, by name. */
+export const all = operationsOf(allRoutes)
+export type OperationName = keyof typeof all
+
+/** An HTTP method, a router path pattern, and the name of the OpenAPI operation that describes them. */
+export type Endpoint = readonly [method: string, pattern: string, operation: OperationName]

@@ -1,0 +1,135 @@
+/** Routes for the replication report and the inventory. */
+import type { Codec } from '../../encoding/json-codec.ts'
+import {
+  boolean,
+  choice,
+  cid,
+  fieldsOf,
+  int64,
+  integer,
+  listOf,
+  mapOf,
+  nullable,
+  object,
+  optional,
+  peerId,
+  text,
+  timeText
+} from '../../encoding/json-codec.ts'
+import { fileKinds, fileStates, missingReasons } from '../../replication/assessment.ts'
+import type { Inventory, InventoryFile } from '../../replication/inventory/report.ts'
+import { pinReplicationJson, replicationJson } from '../../replication/report-json.ts'
+import { replicationCaveats, replicationStates } from '../../replication/report.ts'
+import { define, whole } from './definition.ts'
+import { pinJson } from './editing.ts'
+
+const total = { files: integer, bytes: int64.about('the sum of the known sizes') }
+
+const inventory: Codec<Inventory> = object({
+  source: peerId,
+  version: int64.about('increases when an entry changes; valid only for this source'),
+  scanned_at: timeText,
+  caveats: listOf(choice(replicationCaveats).about('a condition of the source that may make the inventory wrong')),
+  ...total,
+  unsized: integer.about('number of files whose size is unknown'),
+  measuring: boolean.about('true while sizes are being read'),
+  states: object(fieldsOf(fileStates, object(total))),
+  single_copy: integer.about('number of safe files that have only one copy'),
+  peers: listOf(object({
+    id: peerId,
+    peername: text,
+    problem: nullable(choice(['offline', 'unresponsive', 'unverified']).about('why none of its copies count')),
+    last_seen: nullable(timeText),
+    ...total,
+    ...fieldsOf(['only_copy', 'unavailable', 'at_risk'], object(total)),
+    fetching: integer.about('number of files that it is fetching'),
+    failed: integer.about('number of files that it failed to pin'),
+    full: optional(integer).about('number of the failed files that do not fit on it'),
+    held: optional(object(total))
+  }))
+}).about({ title: 'Inventory' })
+
+const inventoryFile: Codec<InventoryFile> = object({
+  cid,
+  kind: nullable(choice(fileKinds)),
+  size: nullable(int64.about('bytes, as declared by the root block')),
+  state: choice(fileStates),
+  copies: integer.about('number of reachable copies'),
+  minimum: integer,
+  missing: mapOf(choice(missingReasons)).about('the holders whose copies do not count')
+}).about({ title: 'InventoryFile' })
+
+export const replicationApi = define({
+  replication: {
+    method: 'GET',
+    path: '/health/replication',
+    scopes: ['read'],
+    response: replicationJson,
+    doc: {
+      summary: 'Count the pins in each replication state',
+      returns: 'the report of the active reconciler, or else of this peer',
+      failures: { 500: 'failed to read the pinset' }
+    }
+  },
+  replicationPins: {
+    method: 'GET',
+    path: '/health/replication/pins',
+    scopes: ['read'],
+    query: { state: optional(choice(replicationStates)).about('the default is under_replicated') },
+    lines: pinReplicationJson,
+    doc: {
+      summary: 'List the pins in a replication state',
+      returns: 'the pins',
+      failures: { 400: 'unknown state', 500: 'failed to read the pinset' }
+    }
+  },
+  inventory: {
+    method: 'GET',
+    path: '/health/inventory',
+    scopes: ['read'],
+    response: inventory,
+    doc: {
+      summary: 'Add up the sizes and reachable copies of all files, for the cluster and for each peer',
+      returns: 'the totals',
+      failures: { 500: 'failed to read the pinset', 503: 'this browser tab gets no inventory from any server' }
+    }
+  },
+  inventoryFiles: {
+    method: 'GET',
+    path: '/health/inventory/files',
+    scopes: ['read'],
+    query: {
+      since: optional(whole('the version of an inventory', /^(?:-?\d+)?$/))
+        .about('lists only the entries that have changed after this version')
+    },
+    lines: inventoryFile,
+    doc: {
+      summary: 'List the size and reachable copies of each pin, as of the last inventory',
+      returns: 'the entries',
+      failures: { 400: 'invalid version', 500: 'failed to read the pinset', 503: 'this browser tab has no inventory' }
+    }
+  },
+  removeReappeared: {
+    method: 'DELETE',
+    path: '/health/replication/reappeared/:cid',
+    scopes: ['admin'],
+    response: pinJson,
+    doc: {
+      summary: 'Remove a reappeared pin, even if it is a shard',
+      returns: 'the removed pin',
+      failures: { 400: 'invalid CID', 404: 'the CID is not a reappeared pin', 500: 'failed to change the pinset' }
+    }
+  },
+  giveUpMissing: {
+    method: 'DELETE',
+    path: '/sync/missing',
+    scopes: ['admin'],
+    response: object({ changes: integer.about('number of missing changes that were given up') })
+      .about({ title: 'GivenUp' }),
+    doc: {
+      summary: 'Give up the changes of the pinset that no peer supplies, so that repair and drains can complete',
+      returns: 'the number of changes',
+      failures: { 500: 'failed to store the decision' }
+    }
+  }
+})

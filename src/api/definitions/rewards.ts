@@ -1,0 +1,190 @@
+/** Routes for rewards. Only servers have them. */
+import { boolean, checked, choice, integer, object, optional, peerId, text } from '../../encoding/json-codec.ts'
+import {
+  auditJson,
+  epochJson,
+  fileFormats,
+  fileJson,
+  operator,
+  overviewJson,
+  peerRewardsJson,
+  recordsJson,
+  removedJson,
+  summaryJson
+} from '../../rewards/views.ts'
+import { emptyResponse } from '../openapi/operation.ts'
+import { define, optionalFeature } from './definition.ts'
+
+export const off = { 404: 'rewards are not enabled on this peer' }
+export const failures = {
+  ...off,
+  400: 'invalid parameter',
+  409: 'the operation is not possible; the message gives the reason'
+}
+const ofEpoch = {
+  failures,
+  path: { epoch: { description: 'the epoch number, or `last`', schema: { type: 'string' } } }
+}
+
+const reason = optional(
+  checked(
+    text,
+    (line) => line.length <= 500 && !/\p{Cc}/u.test(line),
+    'the reason must be one line of at most 500 characters'
+  )
+).about('the reason, which every member can read; at most 500 characters')
+
+export const rewardsApi = define({
+  rewards: {
+    method: 'GET',
+    path: '/rewards',
+    scopes: ['read'],
+    query: { optional: optionalFeature },
+    response: overviewJson,
+    doc: {
+      summary: 'Get the reward terms, the peer owners and the last 30 epochs',
+      returns: 'the rewards overview; the `now` field is null until this peer has received the reward policy',
+      answers: emptyResponse('rewards are not enabled, and `optional` is set'),
+      failures: off
+    }
+  },
+  rewardsSummary: {
+    method: 'GET',
+    path: '/rewards/summary',
+    scopes: ['read'],
+    response: summaryJson,
+    doc: {
+      ...off,
+      summary: 'Get the figures that a community can publish, without any payout address',
+      returns:
+        'the newest terms, the capacity of the admitted peers, and what one TB earned last month or else this month',
+      failures: { ...off, 409: failures[409] }
+    }
+  },
+  rewardsPeer: {
+    method: 'GET',
+    path: '/rewards/peers/:peer',
+    scopes: ['read'],
+    query: { epoch: optional(text).about('return the audits of this epoch instead of the last two epochs') },
+    response: peerRewardsJson,
+    doc: { failures, summary: 'Get the earnings and audits of a peer', returns: 'the epochs and audits, newest first' }
+  },
+  rewardsAdmit: {
+    method: 'POST',
+    path: '/rewards/peers/:peer/admit',
+    scopes: ['admin'],
+    query: {
+      'pay-to': optional(text).about('the payout address (scheme:address), for a peer that has not announced its own')
+    },
+    response: object({ peer: peerId, operator, seq: integer, fromEpoch: integer }),
+    doc: {
+      failures,
+      summary:
+        'Approve a peer to earn rewards, starting with the next epoch. Only the peer that pays rewards can do this',
+      returns: 'the peer was admitted'
+    }
+  },
+  rewardsResume: {
+    method: 'POST',
+    path: '/rewards/resume',
+    scopes: ['admin'],
+    response: object({ wasWaiting: boolean }),
+    doc: {
+      ...off,
+      summary: 'Let the payer sign without waiting for a member to confirm its ledger',
+      returns: 'the payer is signing',
+      failures: { ...off, 409: 'this peer is not the payer' }
+    }
+  },
+  rewardsReject: {
+    method: 'POST',
+    path: '/rewards/peers/:peer/reject',
+    scopes: ['admin'],
+    query: { reason },
+    response: object({ peer: peerId, operator }),
+    doc: {
+      failures,
+      summary: 'Decline the pending claim of a peer. Only the peer that pays rewards can do this',
+      returns: 'the claim was rejected'
+    }
+  },
+  rewardsRemove: {
+    method: 'POST',
+    path: '/rewards/peers/:peer/remove',
+    scopes: ['admin'],
+    query: { reason },
+    response: removedJson,
+    doc: {
+      failures,
+      summary:
+        'End the pay of a peer with the current epoch, and drain it. Only the peer that pays rewards can do this',
+      returns: 'the peer was removed'
+    }
+  },
+  rewardsLeave: {
+    method: 'POST',
+    path: '/rewards/leave',
+    scopes: ['admin'],
+    response: object({
+      peer: peerId,
+      left: boolean.about('true if the payer has confirmed that other peers hold the pins')
+    }),
+    doc: {
+      ...off,
+      summary: 'Ask the payer to drain this peer, and then to end its pay',
+      returns: 'the request is in the ledger',
+      failures: { ...off, 409: failures[409] }
+    }
+  },
+  rewardsVouch: {
+    method: 'POST',
+    path: '/rewards/peers/:peer/vouch',
+    scopes: ['admin'],
+    response: object({ peer: peerId, operator }),
+    doc: {
+      failures,
+      summary: 'Confirm that a peer has the same owner as this peer',
+      returns: 'the ownership was confirmed, so the payer can now admit the peer to rewards'
+    }
+  },
+  rewardsAudit: {
+    method: 'POST',
+    path: '/rewards/peers/:peer/audit',
+    scopes: ['admin'],
+    response: auditJson,
+    doc: { failures, summary: 'Audit a peer now, without affecting its rewards', returns: 'the audit result' }
+  },
+  rewardsEpoch: {
+    method: 'GET',
+    path: '/rewards/epochs/:epoch',
+    scopes: ['read'],
+    response: epochJson,
+    doc: {
+      ...ofEpoch,
+      summary: 'Get the report of a closed epoch, recomputed by this peer',
+      returns: 'the report, with one line per peer'
+    }
+  },
+  rewardsRecords: {
+    method: 'GET',
+    path: '/rewards/epochs/:epoch/records',
+    scopes: ['read'],
+    response: recordsJson,
+    doc: {
+      ...ofEpoch,
+      summary: 'Get the signed records that an epoch is computed from',
+      returns: 'all records of the epoch'
+    }
+  },
+  rewardsFile: {
+    method: 'GET',
+    path: '/rewards/epochs/:epoch/file',
+    scopes: ['read'],
+    query: {
+      format: optional(choice(fileFormats))
+        .about('the file format; `payout` selects the format set in the reward policy')
+    },
+    response: fileJson,
+    doc: { ...ofEpoch, summary: 'Get the payout file or the report of an epoch', returns: 'the file name and content' }
+  }
+})

@@ -1,0 +1,38 @@
+/** The route that describes how a server serves shared pins. */
+import type { Infer } from '../../encoding/json-codec.ts'
+import { boolean, choice, integer, listOf, object, optional, text } from '../../encoding/json-codec.ts'
+import { define } from './definition.ts'
+
+const announce = object({
+  reachability: choice(['reachable', 'unreachable', 'unknown'])
+    .about('whether DHT servers could connect in the last check'),
+  addresses: listOf(text.about('an address in the provider records')),
+  advice: text.about('unless the peer is reachable, the reason or the remedy'),
+  roots: integer.about('the number of public pins that this peer holds'),
+  announced: integer.about('the number of them whose provider records were confirmed, and have not expired'),
+  error: text.about('the reason why the last attempt to announce failed; empty if it succeeded')
+})
+export type AnnounceInfo = Infer<typeof announce>
+/** Whether other nodes can connect to the public IPFS node. */
+export type ReachabilityInfo = Pick<AnnounceInfo, 'reachability' | 'addresses' | 'advice'>
+export type SharingInfo = Infer<typeof sharingApi.sharing.response>
+
+export const sharingApi = define({
+  sharing: {
+    method: 'GET',
+    path: '/sharing',
+    scopes: ['read'],
+    response: object({
+      url: text.about('the address with which share links begin; empty if the peer knows no gateway'),
+      serves_all: boolean.about('a listener of this peer also serves pins that are not shared'),
+      public_network: boolean.about('the embedded store is on the public IPFS network'),
+      kubo: boolean.about('the peer uses kubo, which publishes its content by itself'),
+      announce: optional(announce)
+    }),
+    doc: {
+      summary: 'Get the address of share links, and what this peer makes public',
+      description: 'To share a pin, set its metadata entry `pinswarm.share` to its own CID with `POST /pinset/edit`.',
+      returns: 'the settings of this peer, with `announce` if it announces its public pins in the DHT'
+    }
+  }
+})
