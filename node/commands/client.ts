@@ -53,7 +53,7 @@ async function findApi (path: string, environment: Environment): Promise<LocalAp
     return { ...api, adminToken: await readLocalToken(folder, 'admin').catch(() => undefined) }
   }
   throw new UsageError(
-    `error : no peer with a REST API is running in ${folder.path}. Start it with \`${invocation.start}\`, or select another peer with --config or --host`
+    `no peer with a REST API is running in ${folder.path}. Start it with \`${invocation.start}\`, or select another peer with --config or --host`
   )
 }
 

@@ -67,7 +67,7 @@ export type { AddCallOptions, ClientOptions, ScopeOptions } from './client/json-
 export type { ContentOptions, DirectoryEntry, RemoteNode } from './client/content.ts'
 export type { AddRequest, EventsRequest, InviteRequest, SelectionRequest } from './client/query.ts'
 export type { Identifier, PinRequest } from '../pin/pin.ts'
-export type { BlockedPin, DrainStatus, Verification } from '../cluster/durability/drain-status.ts'
+export type { BlockedPin, BlockedPinCode, DrainStatus, Verification } from '../cluster/durability/drain-status.ts'
 export type {
   FileKind,
   FileState,

@@ -185,7 +185,11 @@ export function restApiContract (name: string, openTransport: OpenApiTransport):
             request.method,
             request.path,
             403,
-            { code: 403, message: expect.stringMatching(/^forbidden: cors_allowed_origins/) as string }
+            {
+              code: 403,
+              error_code: 'forbidden',
+              message: expect.stringMatching(/^forbidden: cors_allowed_origins/) as string
+            }
           ])
         }
         expect(pinset()).toBe(before)

@@ -1,9 +1,17 @@
 /** Types and helpers for defining command-line flags. */
+import { errorText } from '../../../src/component.ts'
 import { parseBool } from '../../../src/encoding/go/bool.ts'
 
 /** Invalid use of the program. Printed to stderr, with exit code 1. */
 export class UsageError extends Error {
   override name = 'UsageError'
+}
+
+/** A usage error that names the step that failed, as in Go. It is printed without the usual `error : ` prefix. */
+export class StepError extends UsageError {
+  constructor (doing: string, reason: unknown) {
+    super(`error ${doing}: ${errorText(reason)}`, { cause: reason })
+  }
 }
 
 export interface Flag<T> {

@@ -149,7 +149,7 @@ export async function download (
   }
   const root = await nodeAt(target, options.timeout)
   if (await lstat(path).then((found) => found.isDirectory(), () => false) && root.kind !== 'directory') {
-    throw new UsageError(`error : cannot save the file as ${path}: a directory with that name exists`)
+    throw new UsageError(`cannot save the file as ${path}: a directory with that name exists`)
   }
   // Yields the entries to download. On an error, it aborts the `failed` signal instead of throwing, so that the running
   // downloads remove their partial files before `download` throws.

@@ -17,7 +17,7 @@ export async function* supported (
   } catch (cause) {
     if (!(cause instanceof Error && 'code' in cause && cause.code === 404)) throw cause
     throw new UsageError(
-      `error : this peer cannot ${action}, because it runs Go IPFS Cluster or an older pinswarm. Use --host to contact another peer`,
+      `this peer cannot ${action}, because it runs Go IPFS Cluster or an older pinswarm. Use --host to contact another peer`,
       { cause }
     )
   }

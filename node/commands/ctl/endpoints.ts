@@ -6,6 +6,7 @@ import type { Environment } from '../../../src/config/config.ts'
 import type { Endpoint } from '../../http/client-transport.ts'
 import type { Libp2pHttpClient } from '../../http/libp2p-http.ts'
 import { socketPath } from '../../system/unix-socket.ts'
+import { StepError } from '../cli/flags.ts'
 import { UsageError } from './command.ts'
 
 /** Options for reaching the API over libp2p, used for hosts that end in /p2p/<peer ID>. */
@@ -17,7 +18,7 @@ export interface Libp2pOptions {
 }
 
 const invalid = (text: string, reason: string): UsageError =>
-  new UsageError(`error parsing host multiaddress: failed to parse multiaddr ${JSON.stringify(text)}: ${reason}`)
+  new StepError('parsing host multiaddress', `failed to parse multiaddr ${JSON.stringify(text)}: ${reason}`)
 
 /** Default API port for a host given as a plain name or IP address. */
 const defaultPort = 9094
@@ -92,7 +93,7 @@ async function endpointsAt (
   const protocol = https ? 'https' : 'http'
   if (text.startsWith('/unix/')) return [{ protocol, socketPath: socketPath(text) }]
   const { kind, host, port, rest } = partsOf(text, https)
-  if (kind === 'p2p' || kind === 'ipfs') throw new UsageError('error : APIAddr only includes a Peer ID')
+  if (kind === 'p2p' || kind === 'ipfs') throw new UsageError('APIAddr only includes a Peer ID')
   if (libp2p !== undefined && (rest.includes('p2p') || rest.includes('ipfs') || kind === 'dnsaddr')) {
     return [overLibp2p(text.replace('/ipfs/', '/p2p/'), libp2p)]
   }

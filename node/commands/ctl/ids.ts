@@ -2,6 +2,7 @@
 import { errorText } from '../../../src/component.ts'
 import { contentPathOf, decodeCid, readContentName } from '../../../src/encoding/content-name.ts'
 import { readPeerId } from '../../../src/input/peer-id.ts'
+import { StepError } from '../cli/flags.ts'
 import { UsageError } from './command.ts'
 
 /** Validates a CID and returns it as a string. */
@@ -9,7 +10,7 @@ export function parseCid (text: string, what = 'cid'): string {
   try {
     return decodeCid(text).toString()
   } catch (cause) {
-    throw new UsageError(`error parsing ${what}: ${errorText(cause)}`, { cause })
+    throw new StepError(`parsing ${what}`, cause)
   }
 }
 
@@ -18,7 +19,7 @@ export function parseTarget (text: string): string {
   try {
     return contentPathOf(readContentName(text))
   } catch (cause) {
-    throw new UsageError(`error : ${errorText(cause)}`, { cause })
+    throw new UsageError(errorText(cause), { cause })
   }
 }
 
@@ -31,7 +32,7 @@ export function parsePeer (text: string, doing: string): string {
   try {
     return readPeerId(text)
   } catch (cause) {
-    throw new UsageError(`error ${doing}: failed to parse peer ID: ${errorText(cause)}`, { cause })
+    throw new StepError(doing, `failed to parse peer ID: ${errorText(cause)}`)
   }
 }
 
@@ -40,7 +41,7 @@ export const parsePeers = (list: string): readonly string[] =>
   list.split(',').map((each) => each.trim()).filter((each) => each !== '').map((each) => {
     try {
       return parsePeer(each, 'decoding allocations')
-    } catch (cause) {
-      throw new UsageError('error decoding allocations: some peer IDs could not be decoded', { cause })
+    } catch {
+      throw new StepError('decoding allocations', 'some peer IDs could not be decoded')
     }
   })

@@ -2,6 +2,7 @@
 import { errorText } from '../../../src/component.ts'
 import { parseDuration } from '../../../src/encoding/go/duration.ts'
 import type { PinRequest } from '../../../src/pin/pin.ts'
+import { StepError } from '../cli/flags.ts'
 import type { Flag, Values } from './command.ts'
 import { integer, repeated, text, UsageError } from './command.ts'
 import { parsePeers } from './ids.ts'
@@ -40,7 +41,7 @@ export const pinFlags = {
 export function metadataOf (pairs: readonly string[]): Readonly<Record<string, string>> {
   return Object.fromEntries(pairs.map((pair) => {
     const at = pair.indexOf('=')
-    if (at <= 0) throw new UsageError('error parsing metadata: metadata were not in the format key=value')
+    if (at <= 0) throw new StepError('parsing metadata', 'metadata were not in the format key=value')
     return [pair.slice(0, at), pair.slice(at + 1)] as const
   }))
 }
@@ -50,7 +51,7 @@ function expiryOf (duration: string, now: number): number | undefined {
   try {
     return now + parseDuration(duration)
   } catch (cause) {
-    throw new UsageError(`error parsing expire-in: ${errorText(cause)}`, { cause })
+    throw new StepError('parsing expire-in', cause)
   }
 }
 

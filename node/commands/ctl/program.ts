@@ -8,6 +8,7 @@ import { printable } from '../../../src/encoding/printable.ts'
 import type { Candidates } from '../../../src/errors.ts'
 import type { LocalApi } from '../../apis/local-api.ts'
 import { allCommands } from '../cli/command.ts'
+import { StepError } from '../cli/flags.ts'
 import { helpText } from '../cli/help.ts'
 import type { Invocation } from '../cli/run.ts'
 import { runProgram } from '../cli/run.ts'
@@ -60,9 +61,9 @@ async function clientOf (
     import('./endpoints.ts')
   ])
   if (flags.secret !== '' && !/^[0-9a-fA-F]{64}$/.test(flags.secret)) {
-    throw new UsageError('error : --secret must be 64 hexadecimal characters')
+    throw new UsageError('--secret must be 64 hexadecimal characters')
   }
-  if (flags.timeout < 0) throw new UsageError('error : --timeout must not be negative')
+  if (flags.timeout < 0) throw new UsageError('--timeout must not be negative')
   const given = flags.basicAuth === '' ? streams.environment['CLUSTER_CREDENTIALS'] ?? '' : flags.basicAuth
   const https = flags.https || (given !== '' && !flags.forceHttp)
   const endpoints = local === undefined
@@ -92,7 +93,7 @@ async function clientOf (
 function encodingOf (flags: Globals): Encoding {
   if (flags.encoding === '' || flags.encoding === 'text') return 'text'
   if (flags.encoding === 'json') return 'json'
-  throw new UsageError('error : unsupported encoding')
+  throw new UsageError('unsupported encoding')
 }
 
 /**
@@ -145,7 +146,7 @@ async function reportError (error: unknown, encoding: Encoding, streams: Program
   }
   if (named(error, 'WaitFailedError')) {
     streams.err(`error waiting for pin status: ${reason}\n${formatPeerErrors(error as WaitFailedError)}`)
-  } else streams.err(reason.startsWith('error ') ? `${reason}\n` : `error : ${reason}\n`)
+  } else streams.err(error instanceof StepError ? `${reason}\n` : `error : ${reason}\n`)
   return exitCodes.local
 }
 

@@ -25,7 +25,7 @@ export function rejectSelection (flags: Values<typeof selectionFlags>): void {
   const given = Object.keys(selectionFlags).find((key) =>
     !['', '0'].includes(String(flags[key as keyof typeof selectionFlags]))
   )
-  if (given !== undefined) throw new UsageError(`error : --${dashed(given)} cannot be used with a CID`)
+  if (given !== undefined) throw new UsageError(`--${dashed(given)} cannot be used with a CID`)
 }
 
 /** Returns the filter that the flags describe, or undefined if none is set. */
@@ -37,7 +37,7 @@ export const filterOf = (
     : { name, namePrefix, owner, metadata: metadataOf(metadata) }
 
 function requestOf ({ after, limit, ...filter }: Values<typeof selectionFlags>): SelectionRequest {
-  if (limit < 0) throw new UsageError('error : --limit must be at least 1')
+  if (limit < 0) throw new UsageError('--limit must be at least 1')
   return {
     ...filterOf(filter),
     after: after === '' ? undefined : parseCid(after, 'after'),

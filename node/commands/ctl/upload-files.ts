@@ -39,7 +39,7 @@ export const onDisk = (path: string): string | Buffer => path.isWellFormed() ? p
 /** Converts a file system error to a UsageError that names the file. */
 function failed (call: string, path: string, cause: unknown): UsageError {
   const code = codeOf(cause) ?? errorText(cause)
-  return new UsageError(`error : ${call} ${path.toWellFormed()}: ${reasons[code] ?? code}`, { cause })
+  return new UsageError(`${call} ${path.toWellFormed()}: ${reasons[code] ?? code}`, { cause })
 }
 
 export function statOf (path: string): Stats {
@@ -148,7 +148,7 @@ export async function* entriesAt (
     else if (found.kind === 'symlink') {
       yield { kind: 'symlink', path: found.name, target: nameOfBytes(readlinkSync(onDisk(found.path), 'buffer')) }
     } else if (found.kind === 'other') {
-      throw new UsageError(`error : ${found.path.toWellFormed()} is neither a file nor a directory`)
+      throw new UsageError(`${found.path.toWellFormed()} is neither a file nor a directory`)
     } else {
       const content = contentOf(found.path, found.path === path, onModified)
       if (content !== undefined) yield { kind: 'file', path: found.name, content }

@@ -30,7 +30,7 @@ function nameOfUrl (url: string): string {
 async function fromUrl (url: string, name: string, signal: AbortSignal): Promise<UploadEntry> {
   const { address, headers } = splitCredentials(url)
   const response = await proxiedFetch(address, { headers, signal })
-  if (!response.ok) throw new UsageError(`error : ${address} returned HTTP ${response.status}`)
+  if (!response.ok) throw new UsageError(`${address} returned HTTP ${response.status}`)
   return { kind: 'file', path: name, content: bytesOf(response.body), source: url }
 }
 
@@ -46,7 +46,7 @@ function recoverPath (path: string): string {
   )
   if (alike.length > 1) {
     throw new UsageError(
-      `error : ${alike.length} files in ${folder.toWellFormed()} have non-UTF-8 names that all display as ${
+      `${alike.length} files in ${folder.toWellFormed()} have non-UTF-8 names that all display as ${
         basename(path)
       }. Rename the files, or add the whole folder`
     )
@@ -84,7 +84,7 @@ function sourceOf (given: string, stdinName: string, { recursive }: WalkOptions)
   const path = recoverPath(given)
   const stats = statOf(path)
   if (stats.isDirectory() && !recursive) {
-    throw new UsageError(`error : ${given} is a directory, but Recursive option is not set`)
+    throw new UsageError(`${given} is a directory, but Recursive option is not set`)
   }
   return { path, name: basename(resolve(path)), identity: `${stats.dev} ${stats.ino}` }
 }
@@ -106,7 +106,7 @@ export async function sourcesOf (
     if (other === undefined) sources.set(source.name, source)
     else if (!await isSame(other, source)) {
       throw new UsageError(
-        `error : ${shown(other)} and ${
+        `${shown(other)} and ${
           shown(source)
         } are both named ${source.name.toWellFormed()}, so they cannot share a directory. Rename one, or add them separately`
       )

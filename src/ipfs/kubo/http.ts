@@ -5,9 +5,11 @@
 import { forEachConcurrently } from '../../async/concurrently.ts'
 import { abortWith } from '../../async/signals.ts'
 import type { AbortOptions, Clock } from '../../component.ts'
-import { systemClock } from '../../component.ts'
+import { errorText, systemClock } from '../../component.ts'
 import { concat } from '../../encoding/bytes.ts'
+import { CodedError, type ErrorCode } from '../../error-codes.ts'
 import { DecodeError } from '../../errors.ts'
+import { codeOfText } from '../../foreign-errors.ts'
 
 export interface KuboRequest {
   /** The request body, in parts. */
@@ -56,13 +58,13 @@ export type KuboResult = { readonly value: unknown, readonly refused?: undefined
 }
 
 /** kubo responded with an error. */
-export class IpfsError extends Error {
+export class IpfsError extends CodedError {
   override name = 'IpfsError'
   /** kubo's error message. */
   readonly reason: string
   readonly code: number
   constructor (path: string, code: number, reason: string) {
-    super(`IPFS error (${path}). Code: ${code}. Message: ${reason}`)
+    super(`IPFS error (${path}). Code: ${code}. Message: ${reason}`, { errorCode: codeOfText(reason) })
     this.reason = reason
     this.code = code
   }
@@ -71,11 +73,13 @@ export class IpfsError extends Error {
 /** Kubo could not be reached, or the connection broke. */
 export class IpfsUnreachableError extends Error {
   override name = 'IpfsUnreachableError'
+  readonly errorCode?: ErrorCode = 'ipfs_unreachable'
 }
 
 /** kubo did not respond, or its response stalled, for longer than the timeout. */
 export class IpfsTimeoutError extends Error {
   override name = 'IpfsTimeoutError'
+  readonly errorCode?: ErrorCode = 'timeout'
   /** @param timeout in milliseconds */
   constructor (path: string, timeout: number) {
     super(`IPFS request (${path}) timed out: no response within ${timeout / 1000} s`)
@@ -355,7 +359,7 @@ function dialText ({ protocol, host }: URL, error: unknown): string {
   if (code === 'ENOENT') return `${dial}: connect: no such file or directory`
   if (code === 'EACCES') return `${dial}: connect: permission denied`
   if (code === 'ECONNRESET' || code === 'UND_ERR_SOCKET') return 'EOF'
-  return cause instanceof Error && cause.message !== '' ? cause.message : String(code ?? cause)
+  return cause instanceof Error && cause.message !== '' ? cause.message : errorText(code ?? cause)
 }
 
 async function collect (source: AsyncIterable<Uint8Array>, limit: number): Promise<Uint8Array> {

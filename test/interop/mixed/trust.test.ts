@@ -98,7 +98,7 @@ describe.runIf(has('go'))(`partially trusted writers${needed}`, () => {
         const cid = freshCid()
         const { status, body } = await call(base, 'POST', `/pins/${cid}?name=${encodeURIComponent(`${name} ${round}`)}`)
         // A pinswarm peer that nobody trusts refuses the change.
-        if (name === 'our alone') expect(body).toContain('no trusted peer accepts changes')
+        if (name === 'our alone') expect(JSON.parse(body)).toMatchObject({ code: 409, error_code: 'untrusted_peer' })
         else expect(status).toBe(200)
         if (status === 200) byWriter.set(`${name} ${round}`, cid)
       }

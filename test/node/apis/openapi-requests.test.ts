@@ -28,7 +28,6 @@ const expectedErrors = [
   /^not enough peers to allocate CID\./,
   /^cannot repin /,
   /^crdt consensus component cannot remove peers$/,
-  /^\S+ is not a member of the cluster\./,
   /^could not dial \S+: /,
   /^\/ip(?:fs|ld)\/[^]* was not found$/
 ]

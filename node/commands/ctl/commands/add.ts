@@ -47,12 +47,12 @@ type AddFlags = Values<typeof flags>
 function requestOf (given: AddFlags, paths: readonly string[]): AddRequest {
   const isCar = given.format === 'car'
   if (isCar && (paths.length > 1 || given.wrapWithDirectory)) {
-    throw new UsageError('error : only a single CAR file can be added and wrap-with-directory is not supported')
+    throw new UsageError('only a single CAR file can be added and wrap-with-directory is not supported')
   }
-  if (given.nocopy && !paths.every(isUrl)) throw new UsageError('error : nocopy option is only valid for URLs')
+  if (given.nocopy && !paths.every(isUrl)) throw new UsageError('nocopy option is only valid for URLs')
   const cidVersion = given.cidVersion === 0 && given.hash !== '' && given.hash !== 'sha2-256' ? 1 : given.cidVersion
   if (cidVersion !== 0 && cidVersion !== 1) {
-    throw new UsageError(`error : bad CID Version: unknown CID version: ${cidVersion}`)
+    throw new UsageError(`bad CID Version: unknown CID version: ${cidVersion}`)
   }
   return {
     ...pinRequest(given, Date.now()),
@@ -102,7 +102,7 @@ Without --name, \`pinswarm add\` names the pin after the path. The \`ctl\` progr
   flags,
   run: async (context) => {
     const { client, args, flags: given, out, signal, err } = context
-    if (args.length === 0) throw new UsageError('error : need at least one path')
+    if (args.length === 0) throw new UsageError('need at least one path')
     const request = requestOf(given, args)
     const sources = await sourcesOf(args, given.name === '' ? 'stdin' : given.name, given)
     // `ipfs-cluster-ctl` leaves the pin without a name, as the Go program does.

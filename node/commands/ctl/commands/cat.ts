@@ -21,7 +21,7 @@ export const cat = command({
     for (const target of parseTargets(args)) {
       const node = await nodeOf(await client.content(target, { signal, timeout: timeoutOf(flags) }))
       if (node.kind !== 'file') {
-        throw new UsageError(`error : ${target} is a ${node.kind}, not a file. Use the get command`)
+        throw new UsageError(`${target} is a ${node.kind}, not a file. Use the get command`)
       }
       for await (const chunk of node.content) await out.bytes(chunk)
     }

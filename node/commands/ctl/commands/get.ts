@@ -31,7 +31,7 @@ restored. If the file system treats two names as equal, one entry is skipped and
     searchTimeout
   },
   run: async ({ client, args, flags, signal, err }) => {
-    if (args[0] === undefined) throw new UsageError('error : get needs a CID or path, as in: get bafy… -o photos')
+    if (args[0] === undefined) throw new UsageError('get needs a CID or path, as in: get bafy… -o photos')
     const target = parseTarget(args[0])
     const wanted = flags.output === '' ? '.' : flags.output
     const path = await isFolder(wanted) ? join(wanted, nameOf(target)) : wanted

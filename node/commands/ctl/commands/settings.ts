@@ -10,12 +10,12 @@ import { humanBytes } from '../format/humanize.ts'
 function copiesOf (text: string): SettingChanges {
   const [, min, max = min] = /^(\d+)(?:-(\d+))?$/.exec(text) ?? []
   if (text === 'all') return { replication_factor_min: -1, replication_factor_max: -1 }
-  if (min === undefined) throw new UsageError('error : copies must be a number, a range such as 2-3, or "all"')
+  if (min === undefined) throw new UsageError('copies must be a number, a range such as 2-3, or "all"')
   return { replication_factor_min: Number(min), replication_factor_max: Number(max) }
 }
 
 function repairOf (text: string): SettingChanges {
-  if (text !== 'on' && text !== 'off') throw new UsageError('error : repair must be "on" or "off"')
+  if (text !== 'on' && text !== 'off') throw new UsageError('repair must be "on" or "off"')
   return { repair: text === 'on' }
 }
 
@@ -107,7 +107,7 @@ export const set = command({
       const [, name = '', text = ''] = /^([^=]*)=(.*)$/s.exec(argument) ?? []
       const row = rows.get(name)
       if (row !== undefined) return { ...all, ...row.parse(text) }
-      throw new UsageError(`error : expected NAME=VALUE, where NAME is one of ${[...rows.keys()].join(', ')}`)
+      throw new UsageError(`expected NAME=VALUE, where NAME is one of ${[...rows.keys()].join(', ')}`)
     }, {})
     await out.value<Json>(
       await clientOf(settingsApi, client, { signal }).settingsChange({ body: changes }),
@@ -141,7 +141,7 @@ If you reach the dashboard at another address, paste the link there when it asks
     const address = local?.host.split(',').find((each) => each.includes('/tcp/'))
     if (local?.adminToken === undefined || address === undefined) {
       throw new UsageError(
-        'error : found no admin.token of a running peer with a TCP listener. Run "pinswarm settings link" as the user of the peer, and name its folder with --config'
+        'found no admin.token of a running peer with a TCP listener. Run "pinswarm settings link" as the user of the peer, and name its folder with --config'
       )
     }
     const [endpoint] = await parseHosts(address, local.https)

@@ -19,7 +19,7 @@ async function infoOf ({ client, signal }: CtlContext): Promise<SharingInfo> {
   } catch (cause) {
     if (!(cause instanceof Error && 'code' in cause && cause.code === 404)) throw cause
     throw new UsageError(
-      'error : this peer cannot share pins, because it runs Go IPFS Cluster or an older pinswarm. Use --host to contact another peer',
+      'this peer cannot share pins, because it runs Go IPFS Cluster or an older pinswarm. Use --host to contact another peer',
       { cause }
     )
   }
@@ -86,7 +86,7 @@ this command.`,
   run: async (context) => {
     const { client, args, out, err, signal } = context
     const cids = args.map((each) => parseCid(each))
-    if (context.flags.status && cids.length > 0) throw new UsageError('error : --status takes no CID')
+    if (context.flags.status && cids.length > 0) throw new UsageError('--status takes no CID')
     const info = await infoOf(context)
     if (context.flags.status) return await out.value(info, () => statusText(info))
     const print = async (pin: JsonObject): Promise<void> => {
@@ -103,7 +103,7 @@ this command.`,
     }
     if (!canShare(info)) {
       throw new UsageError(
-        'error : nothing was shared, because this peer has no gateway. Add "gateway": { "listen_multiaddress": "/ip4/0.0.0.0/tcp/8090" } to its service.json, and restart it'
+        'nothing was shared, because this peer has no gateway. Add "gateway": { "listen_multiaddress": "/ip4/0.0.0.0/tcp/8090" } to its service.json, and restart it'
       )
     }
     const failed = await mark(context, cids, true, print)
@@ -122,7 +122,7 @@ that others have already made remain. Content that is also part of another share
   flags: {},
   run: async (context) => {
     const { args, out, err } = context
-    if (args.length === 0) throw new UsageError('error : give the CID of a shared pin. `share` lists them')
+    if (args.length === 0) throw new UsageError('give the CID of a shared pin. `share` lists them')
     const cids = args.map((each) => parseCid(each))
     const info = await infoOf(context)
     const failed = await mark(context, cids, false, async (pin, changed) => {

@@ -1,6 +1,7 @@
 /** `ipfs-cluster-ctl status`. */
 import { parseStatusFilter } from '../../../../src/pin/status.ts'
-import { command, text, toggle, UsageError } from '../command.ts'
+import { StepError } from '../../cli/flags.ts'
+import { command, text, toggle } from '../command.ts'
 import { formatStatus } from '../format/pin.ts'
 import { parseCid } from '../ids.ts'
 import { printSelected, rejectSelection, selectionFlags } from '../selection.ts'
@@ -27,7 +28,7 @@ pinning, queued, remote, sharded, unexpectedly_unpinned, unpin_error, unpin_queu
   run: async (context) => {
     const { client, args, flags, out, signal } = context
     if (flags.filter !== '' && parseStatusFilter(flags.filter) === 0) {
-      throw new UsageError('error parsing filter flag: invalid filter name')
+      throw new StepError('parsing filter flag', 'invalid filter name')
     }
     const cids = args.map((each) => parseCid(each))
     const [only] = cids

@@ -45,7 +45,7 @@ async function readBytes (file: string, name: string, signal: AbortSignal): Prom
     }
   } catch (cause) {
     signal.throwIfAborted()
-    throw new UsageError(`error : ${errorText(cause)}`, { cause })
+    throw new UsageError(errorText(cause), { cause })
   }
   return Buffer.concat(chunks)
 }
@@ -104,7 +104,7 @@ export async function readList (
   const [unknown] = list.unknownFields
   if (unknown !== undefined) {
     throw new UsageError(
-      `error : ${name} has no CIDs in field ${
+      `${name} has no CIDs in field ${
         JSON.stringify(unknown)
       }. Run the command without --field to see the available fields`
     )
@@ -113,7 +113,7 @@ export async function readList (
   if (list.pins.length === 0) {
     const syntax = list.syntaxError
     const none = list.unexplained.length + list.ignored.length === 0 ? 'no CID found in' : 'no usable CID found in'
-    throw new UsageError(`error : ${syntax === undefined ? `${none} ${name}` : `${name} is ${syntax}`}`)
+    throw new UsageError(syntax === undefined ? `${none} ${name}` : `${name} is ${syntax}`)
   }
   if (dryRun) {
     const rows = list.pins.slice(0, sampleRows).map((pin) => printable(`${pin.cid} | ${pin.name}`).trimEnd())
@@ -137,21 +137,21 @@ export function failOn (problems: readonly string[], done: string): void {
  */
 export function checkListFlags ({ args, flags }: Pick<CommandContext<Flags>, 'args' | 'flags'>): void {
   if (flags['from'] === '') {
-    if (flags['dryRun'] === true) throw new UsageError('error : --dry-run requires --from')
-    if (String(flags['field']) !== '') throw new UsageError('error : --field requires --from')
+    if (flags['dryRun'] === true) throw new UsageError('--dry-run requires --from')
+    if (String(flags['field']) !== '') throw new UsageError('--field requires --from')
     return
   }
   const given = ['wait', 'noStatus'].find((key) => flags[key] === true)
-  if (given !== undefined) throw new UsageError(`error : --${dashed(given)} cannot be used with --from`)
+  if (given !== undefined) throw new UsageError(`--${dashed(given)} cannot be used with --from`)
   if (args.length > 0) {
-    throw new UsageError('error : CID arguments cannot be used with --from. Add the CIDs to the --from file instead')
+    throw new UsageError('CID arguments cannot be used with --from. Add the CIDs to the --from file instead')
   }
 }
 
 /** Throws UsageError if there is no terminal on which to ask for confirmation. */
 export function requireTerminal (): void {
   if (!process.stdin.isTTY || !process.stderr.isTTY) {
-    throw new UsageError('error : confirmation required, but there is no terminal. Use --yes')
+    throw new UsageError('confirmation required, but there is no terminal. Use --yes')
   }
 }
 

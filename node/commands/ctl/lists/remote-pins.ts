@@ -150,15 +150,15 @@ async function fetchPage (
       if (isOptional && status !== 429) return undefined
       const explanation = explanationIn(body, token)
       if (status === 401 || status === 403) {
-        throw new UsageError(`error : ${url.host} rejected the access token (${status})${explanation}`)
+        throw new UsageError(`${url.host} rejected the access token (${status})${explanation}`)
       }
       if (ok || status === 404) {
         throw new UsageError(
-          `error : ${url.origin}${url.pathname} did not return a list of pins (${status}${explanation}). Use the Pinning Service API endpoint from the service's documentation`
+          `${url.origin}${url.pathname} did not return a list of pins (${status}${explanation}). Use the Pinning Service API endpoint from the service's documentation`
         )
       }
       if (status !== 429 && status < 500) {
-        throw new UsageError(`error : ${url.host} returned HTTP ${status}${explanation}`)
+        throw new UsageError(`${url.host} returned HTTP ${status}${explanation}`)
       }
       reason = `${status === 429 ? 'rate limit exceeded' : `returned HTTP ${status}`}${explanation}`
       pause = retryDelay(response.headers, pause, clock.now())
@@ -167,7 +167,7 @@ async function fetchPage (
       if (isOptional) return undefined
       reason = errorText(error instanceof Error && error.cause !== undefined ? error.cause : error)
     }
-    if (tries + 1 >= maxAttempts) throw new UsageError(`error : ${url.host}: ${reason}`)
+    if (tries + 1 >= maxAttempts) throw new UsageError(`${url.host}: ${reason}`)
     onPause(`${url.host}: ${reason}`, pause)
     await clock.sleep(pause, { signal })
   }
@@ -177,11 +177,11 @@ function endpointOf (service: string): URL {
   const url = URL.parse(`${service.replace(/\/+$/, '').replace(/\/pins$/, '')}/pins`)
   if (url === null) {
     throw new UsageError(
-      `error : invalid --service ${JSON.stringify(service)}: expected a URL such as https://host/psa`
+      `invalid --service ${JSON.stringify(service)}: expected a URL such as https://host/psa`
     )
   }
   if (url.username !== '' || url.password !== '') {
-    throw new UsageError('error : --service must not contain a user name or password. Use --token')
+    throw new UsageError('--service must not contain a user name or password. Use --token')
   }
   return url
 }

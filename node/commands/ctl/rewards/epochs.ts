@@ -3,9 +3,9 @@ import { readFile } from 'node:fs/promises'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { rewardsApi } from '../../../../src/api/definitions/rewards.ts'
 import { statementsApi } from '../../../../src/api/definitions/statements.ts'
-import { errorText } from '../../../../src/component.ts'
 import { decodeText, parseJsonText } from '../../../../src/input/text.ts'
 import { paymentText } from '../../../../src/rewards/statements/views.ts'
+import { StepError } from '../../cli/flags.ts'
 import { command, text, UsageError } from '../command.ts'
 import { epochText } from './format.ts'
 
@@ -74,7 +74,7 @@ export const verify = command({
     const what = statement === '' ? args[0] ?? 'last' : `statement ${statement}`
     const check = async (verify: () => Promise<string>): Promise<void> => {
       const shown = await verify().catch((cause: unknown) => {
-        throw new UsageError(`error verifying ${what}: ${errorText(cause)}`, { cause })
+        throw new StepError(`verifying ${what}`, cause)
       })
       await out.value({ shown }, () => `${shown}\n`)
     }

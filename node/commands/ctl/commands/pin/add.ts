@@ -38,7 +38,7 @@ flags override them. Existing pins are not changed, so you can interrupt the com
     checkListFlags(context)
     const targets = flags.from === '' ? parseTargets(args) : []
     if (!['', 'recursive', 'direct'].includes(flags.mode)) {
-      throw new UsageError(`error : invalid --mode ${JSON.stringify(flags.mode)}: expected recursive or direct`)
+      throw new UsageError(`invalid --mode ${JSON.stringify(flags.mode)}: expected recursive or direct`)
     }
     const request: PinRequest = {
       ...pinRequest(flags, Date.now()),

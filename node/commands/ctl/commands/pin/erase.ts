@@ -26,7 +26,7 @@ offline peers, kubo, Go peers, earlier releases and browser tabs, and to blocks 
   flags: {},
   run: async (context) => {
     const { client, args, err, signal } = context
-    if (args.length === 0) throw new UsageError('error : give a CID. To see the removed pins, use "pin restore --list"')
+    if (args.length === 0) throw new UsageError('give a CID. To see the removed pins, use "pin restore --list"')
     let incomplete = 0
     const format = (result: JsonObject): string => {
       const [cid, outcome] = [asText(result['cid'], 'cid'), asText(result['outcome'], 'outcome')]

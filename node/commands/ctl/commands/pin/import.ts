@@ -43,11 +43,11 @@ be fetched. Existing pins are not changed, so you can interrupt the command and 
     const { flags, err } = context
     const token = flags.token === '' ? process.env[tokenVariable] ?? '' : flags.token
     if (flags.service === '') {
-      throw new UsageError('error : --service is required: the API endpoint of the pinning service')
+      throw new UsageError('--service is required: the API endpoint of the pinning service')
     }
     if (token === '') {
       throw new UsageError(
-        `error : an access token for the service is required. Use --token or $${tokenVariable}`
+        `an access token for the service is required. Use --token or $${tokenVariable}`
       )
     }
     const { pins, invalid, warnings, received, count } = await listRemotePins(flags.service, token, context)

@@ -52,11 +52,11 @@ A pin with missing content is restored too, in case another IPFS node provides i
     const { dryRun, includeExpired } = flags
     const selection = { ...filterOf(flags), since: sinceOf(flags.since) }
     if (args.length > 0 && (flags.list || Object.values(selection).some((value) => value !== undefined))) {
-      throw new UsageError('error : --list, --since and the filters cannot be used with a CID')
+      throw new UsageError('--list, --since and the filters cannot be used with a CID')
     }
     if (flags.list) return await out.values(supported(client.removedPins({ ...selection, signal })), formatRemoved)
     if (args.length === 0 && selection.since === undefined) {
-      throw new UsageError('error : give a CID or --since. To see the removed pins, use --list')
+      throw new UsageError('give a CID or --since. To see the removed pins, use --list')
     }
     const counts = new Map<string, number>()
     const format = ({ cid, outcome, pin, content, expiry_cleared: isCleared }: JsonObject): string => {

@@ -64,7 +64,7 @@ removed while a reconciler was changing their allocations. To keep one of them, 
     checkListFlags(context)
     if (flags.reappeared) {
       if (args.length > 0 || flags.from !== '' || flags.wait) {
-        throw new UsageError('error : --reappeared cannot be used with CID arguments, --from or --wait')
+        throw new UsageError('--reappeared cannot be used with CID arguments, --from or --wait')
       }
       return await removeReappeared(context, flags.yes)
     }
@@ -79,13 +79,13 @@ removed while a reconciler was changing their allocations. To keep one of them, 
       return
     }
     if (flags.field.length > 1) {
-      throw new UsageError('error : pin rm accepts only one --field. Run it once for each field')
+      throw new UsageError('pin rm accepts only one --field. Run it once for each field')
     }
     const list = await readList('remove', context)
     const { pins, unexplained } = list
     if (unexplained.length > 0) {
       throw new UsageError(
-        `error : nothing was unpinned, because ${
+        `nothing was unpinned, because ${
           plural(unexplained.length, 'CID')
         } in the list would be skipped. Select the CID field with --field, or edit the list`
       )

@@ -34,7 +34,7 @@ const editFlags = {
 function editOf (flags: Values<typeof editFlags>): PinEdit {
   const { replication, replicationMin = replication, replicationMax = replication, expireIn, noExpiry } = flags
   const refuse = (reason: string): never => {
-    throw new UsageError(`error : ${reason}`)
+    throw new UsageError(`${reason}`)
   }
   if (replication !== undefined && (flags.replicationMin ?? flags.replicationMax) !== undefined) {
     refuse('--replication cannot be used with --replication-min or --replication-max')
@@ -92,11 +92,11 @@ The exit code is 1 if any pin could not be changed.`,
     const filter = filterOf(flags)
     if (args.length > 0 && (filter !== undefined || flags.all)) {
       throw new UsageError(
-        'error : a filter or --all cannot be used with a CID. To change the name or metadata, use --set-name or --set-metadata'
+        'a filter or --all cannot be used with a CID. To change the name or metadata, use --set-name or --set-metadata'
       )
     }
     if (args.length === 0 && (filter !== undefined) === flags.all) {
-      throw new UsageError('error : select the pins with either CIDs, a filter such as --name-prefix, or --all')
+      throw new UsageError('select the pins with either CIDs, a filter such as --name-prefix, or --all')
     }
     const edit = editOf(flags)
     let pins: string[] | SelectionRequest = args.length > 0 ? args.map((each) => parseCid(each)) : filter ?? {}
@@ -111,7 +111,7 @@ The exit code is 1 if any pin could not be changed.`,
         if (outcome !== 'unchanged') changes++
       }
       if (changes > 0 && !await askToConfirm(`Change ${plural(changes, 'pin')}?`, context)) {
-        throw new UsageError('error : not confirmed, so nothing was changed')
+        throw new UsageError('not confirmed, so nothing was changed')
       }
       // Change only the pins that were counted, even if more match by now.
       pins = cids
@@ -127,6 +127,6 @@ The exit code is 1 if any pin could not be changed.`,
       format
     }, context)
     failOn(failed === 0 ? [] : [`${plural(failed, 'pin')} failed`], dryRun ? 'would be changed' : 'was changed')
-    if (matched === 0 && filter !== undefined) throw new UsageError('error : no pin matches the filter')
+    if (matched === 0 && filter !== undefined) throw new UsageError('no pin matches the filter')
   }
 })

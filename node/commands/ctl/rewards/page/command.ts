@@ -3,9 +3,9 @@ import { readFile } from 'node:fs/promises'
 import { text as readAll } from 'node:stream/consumers'
 import { clientOf } from '../../../../../src/api/client/client-of.ts'
 import { rewardsApi } from '../../../../../src/api/definitions/rewards.ts'
-import { errorText } from '../../../../../src/component.ts'
 import { decodeJoinLink, encodeJoinFragment, type JoinLink } from '../../../../../src/join/join-link.ts'
 import { isLocal } from '../../../../../src/transport/addresses.ts'
+import { StepError } from '../../../cli/flags.ts'
 import { command, text, UsageError } from '../../command.ts'
 import { renderPage } from './render.ts'
 
@@ -23,7 +23,7 @@ async function invitationIn (file: string): Promise<JoinLink> {
     if (link === undefined || link.addresses.length === 0) throw new Error('it contains no peer address')
     return link
   } catch (cause) {
-    throw new UsageError(`error reading the invitation: ${errorText(cause)}`, { cause })
+    throw new StepError('reading the invitation', cause)
   }
 }
 
