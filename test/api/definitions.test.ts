@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { createApi } from '../../src/api/api.ts'
 import { JsonClient, localTransport, webTransport } from '../../src/api/client.ts'
 import { clientOf } from '../../src/api/client/client-of.ts'
-import { define, flag, whole } from '../../src/api/definitions/definition.ts'
+import { define, flag, route, whole } from '../../src/api/definitions/definition.ts'
 import { ApiError } from '../../src/api/errors.ts'
 import { handle } from '../../src/api/routes/handle.ts'
 import { choice, integer, listOf, object, optional, struct, text, time } from '../../src/encoding/json-codec.ts'
@@ -11,31 +11,23 @@ import { beta, MemoryCluster } from './memory-cluster.ts'
 
 // The names are those of real routes, because `handle` accepts no others.
 const api = define({
-  verify: {
-    method: 'POST',
-    path: '/things/:peer/:label',
-    scopes: ['admin'],
+  verify: route('POST', '/things/:peer/:label', ['admin'], {
     query: { count: whole(), force: flag },
     body: struct({ kind: choice(['a', 'b']), seenAt: time }),
-    lines: struct({ label: text, seenAt: time }),
-    doc: { summary: 'Repeat a label' }
-  },
-  sync: {
-    method: 'GET',
-    path: '/thing',
-    scopes: ['read'],
-    response: object({ kind: choice(['a']), count: integer, tags: listOf(text), note: optional(text) }),
-    doc: { summary: 'Get a thing' }
-  }
+    lines: struct({ label: text, seenAt: time })
+  }).about({ summary: 'Repeat a label' }),
+  sync: route('GET', '/thing', ['read'], {
+    response: object({ kind: choice(['a']), count: integer, tags: listOf(text), note: optional(text) })
+  }).about({ summary: 'Get a thing' })
 })
 
 function served (guard?: () => void): JsonClient {
-  const route = handle(
+  const handled = handle(
     api.verify,
     (_, { label, count, body }) => Array.from({ length: count }, () => ({ ...body, label })),
     guard
   )
-  return new JsonClient({ transport: localTransport(createApi(new MemoryCluster(), { routes: [route] })) })
+  return new JsonClient({ transport: localTransport(createApi(new MemoryCluster(), { routes: [handled] })) })
 }
 const path = `/things/${beta.toString()}/x`
 const json = { kind: 'a', seen_at: '2030-01-01T00:00:00Z' }

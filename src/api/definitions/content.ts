@@ -4,7 +4,7 @@ import { inHeader, inQuery } from '../openapi/operation.ts'
 import { text } from '../openapi/schema.ts'
 import { ref } from '../openapi/values.ts'
 import type { RouteDoc } from './definition.ts'
-import { define } from './definition.ts'
+import { define, route } from './definition.ts'
 
 const headers = {
   Etag: 'the CID in quotes. A raw block has the suffix `.raw`. CAR responses omit this header',
@@ -86,11 +86,9 @@ const download = (): RouteDoc => ({
 })
 
 export const contentApi = define({
-  content: { method: 'GET', path: '/ipfs/:path{.+}', scopes: ['read'], doc: download() },
-  contentHead: {
-    method: 'HEAD',
-    path: '/ipfs/:path{.+}',
-    scopes: ['read'],
-    doc: { ...download(), summary: 'Get the status code and headers of a download, without the body' }
-  }
+  content: route('GET', '/ipfs/:path{.+}', ['read']).about(download()),
+  contentHead: route('HEAD', '/ipfs/:path{.+}', ['read']).about({
+    ...download(),
+    summary: 'Get the status code and headers of a download, without the body'
+  })
 })

@@ -19,12 +19,7 @@ export interface RouteDoc extends Partial<Omit<Operation, 'body' | 'scopes'>> {
   readonly body?: string
 }
 
-export interface Definition {
-  readonly method: 'GET' | 'HEAD' | 'POST' | 'DELETE'
-  /** `:name` is a parameter. `:cid` must be a CID, and `:peer` a peer ID. */
-  readonly path: string
-  /** A scoped token must have all of them. */
-  readonly scopes: readonly Scope[]
+interface Schemas {
   /** Each codec decodes a string. Other parameters are ignored. */
   readonly query?: Readonly<Record<string, AnyCodec>>
   readonly body?: AnyCodec
@@ -36,13 +31,35 @@ export interface Definition {
   readonly lines?: AnyCodec
   /** Sends `Cache-Control: no-store`. */
   readonly noStore?: true
+}
+
+export interface Definition extends Schemas {
+  readonly method: 'GET' | 'HEAD' | 'POST' | 'DELETE'
+  /** `:name` is a parameter. `:cid` must be a CID, and `:peer` a peer ID. */
+  readonly path: string
+  /** A scoped token must have all of them. */
+  readonly scopes: readonly Scope[]
   /** For `/openapi.json`. Browser builds omit it. */
   readonly doc: RouteDoc
 }
 
+/** Starts a definition, which `about` completes with its description. */
+export const route = <Method extends Definition['method'], Path extends string, const S extends Schemas = object>(
+  method: Method,
+  path: Path,
+  scopes: readonly Scope[],
+  schemas?: S
+) => ({
+  method,
+  path,
+  scopes,
+  ...schemas as S,
+  about: (doc: RouteDoc) => ({ method, path, scopes, ...schemas as S, doc })
+})
+
 /** Defines a group of routes. Each key becomes the name of the client method and of the OpenAPI operation. */
 export const define = <const T extends Readonly<Record<string, Definition>>>(routes: T) =>
-  Object.fromEntries(Object.entries(routes).map(([name, route]) => [name, { ...route, name }])) as {
+  Object.fromEntries(Object.entries(routes).map(([name, each]) => [name, { ...each, name }])) as {
     readonly [Name in keyof T]: T[Name] & { readonly name: Name }
   }
 

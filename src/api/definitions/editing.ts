@@ -22,7 +22,7 @@ import {
 import { contentStates, editOutcomes, eraseOutcomes, remainingReasons, restoreOutcomes } from '../../pin/editing.ts'
 import { selectionParameters } from '../openapi/parameters.ts'
 import { pinProperties, ref } from '../openapi/values.ts'
-import { define, flag } from './definition.ts'
+import { define, flag, route } from './definition.ts'
 
 /** A pin in Go's format, which `pinToJson` and `pinFromJson` convert. */
 export const pinJson = anyObject.about({ type: undefined, ...ref('Pin') })
@@ -63,10 +63,7 @@ const failures = {
 }
 
 export const editingApi = define({
-  pinSet: {
-    method: 'POST',
-    path: '/pinset/edit',
-    scopes: ['read', 'pin'],
+  pinSet: route('POST', '/pinset/edit', ['read', 'pin'], {
     query: write,
     body: struct({ cids, set }),
     maxBody,
@@ -75,38 +72,30 @@ export const editingApi = define({
       outcome: choice(editOutcomes).about('`unchanged`: the pin already had the values'),
       pin,
       error
-    }).about({ title: 'EditResult' }),
-    doc: {
-      summary: 'Change some options of pins, and keep the others',
-      description:
-        'Each pin succeeds or fails on its own. A pin that is changed or removed concurrently is left alone, and fails. If a lower replication factor removes holders, those that report `pinned` are kept; without one, the pin fails.',
-      returns: 'the result for each pin',
-      parameters: selectionParameters,
-      body: 'the options to change, and the CIDs',
-      failures
-    }
-  },
-  removedPins: {
-    method: 'GET',
-    path: '/pinset/removed',
-    scopes: ['read'],
+    }).about({ title: 'EditResult' })
+  }).about({
+    summary: 'Change some options of pins, and keep the others',
+    description:
+      'Each pin succeeds or fails on its own. A pin that is changed or removed concurrently is left alone, and fails. If a lower replication factor removes holders, those that report `pinned` are kept; without one, the pin fails.',
+    returns: 'the result for each pin',
+    parameters: selectionParameters,
+    body: 'the options to change, and the CIDs',
+    failures
+  }),
+  removedPins: route('GET', '/pinset/removed', ['read'], {
     query: { since },
     lines: object({ removed_at: time }).about({
       title: 'RemovedPin',
       properties: { ...pinProperties, removed_at: time.doc },
       required: [...Object.keys(pinProperties), 'removed_at']
-    }),
-    doc: {
-      summary: 'List the pins that were removed in the last 30 days, latest first',
-      returns: 'the pins, without the parts of sharded content',
-      parameters: removedFilters(),
-      failures: { 400: 'invalid parameter', 404: unsupported, 500: 'failed to read the records' }
-    }
-  },
-  pinRestore: {
-    method: 'POST',
-    path: '/pinset/restore',
-    scopes: ['read', 'pin'],
+    })
+  }).about({
+    summary: 'List the pins that were removed in the last 30 days, latest first',
+    returns: 'the pins, without the parts of sharded content',
+    parameters: removedFilters(),
+    failures: { 400: 'invalid parameter', 404: unsupported, 500: 'failed to read the records' }
+  }),
+  pinRestore: route('POST', '/pinset/restore', ['read', 'pin'], {
     query: {
       since,
       ...write,
@@ -121,20 +110,16 @@ export const editingApi = define({
       content: optional(choice(contentStates)).about('whether a former holder still stores all blocks'),
       expiryCleared: optional(boolean).about('the expiry had passed, and was removed'),
       error
-    }).about({ title: 'RestoreResult' }),
-    doc: {
-      summary: 'Add removed pins again, with their options',
-      description: 'Each pin succeeds or fails on its own. An existing pin is never replaced.',
-      returns: 'the result for each pin',
-      parameters: removedFilters(),
-      body: 'the CIDs, or an empty object',
-      failures
-    }
-  },
-  pinErase: {
-    method: 'POST',
-    path: '/pinset/erase',
-    scopes: ['admin'],
+    }).about({ title: 'RestoreResult' })
+  }).about({
+    summary: 'Add removed pins again, with their options',
+    description: 'Each pin succeeds or fails on its own. An existing pin is never replaced.',
+    returns: 'the result for each pin',
+    parameters: removedFilters(),
+    body: 'the CIDs, or an empty object',
+    failures
+  }),
+  pinErase: route('POST', '/pinset/erase', ['admin'], {
     body: struct({ cids: listOf(cid).about({ minItems: 1 }) }),
     maxBody,
     lines: object({
@@ -148,27 +133,21 @@ export const editingApi = define({
         message: text.about('the cause and the remedy')
       })),
       error
-    }).about({ title: 'EraseResult' }),
-    doc: {
-      summary: 'Delete the content of removed pins on every peer',
-      description:
-        'A CID that is in the pinset fails. The response starts at once, and has empty lines while it waits.',
-      returns: 'the result for each pin',
-      body: 'the CIDs',
-      failures: { 400: 'invalid body, or a query parameter', 404: unsupported }
-    }
-  },
-  orphans: {
-    method: 'POST',
-    path: '/pinset/orphans',
-    scopes: ['admin'],
+    }).about({ title: 'EraseResult' })
+  }).about({
+    summary: 'Delete the content of removed pins on every peer',
+    description: 'A CID that is in the pinset fails. The response starts at once, and has empty lines while it waits.',
+    returns: 'the result for each pin',
+    body: 'the CIDs',
+    failures: { 400: 'invalid body, or a query parameter', 404: unsupported }
+  }),
+  orphans: route('POST', '/pinset/orphans', ['admin'], {
     query: { drop: flag.about('`true`: move them to the bin. Fails while the pinset is not synchronized') },
-    lines: struct({ cid }).about({ title: 'Orphan' }),
-    doc: {
-      summary: "List or drop the pins of this peer's embedded store that are not in the pinset",
-      description: 'The response starts at once, and has empty lines while it waits.',
-      returns: 'the pins',
-      failures: { 400: 'invalid parameter', 404: unsupported }
-    }
-  }
+    lines: struct({ cid }).about({ title: 'Orphan' })
+  }).about({
+    summary: "List or drop the pins of this peer's embedded store that are not in the pinset",
+    description: 'The response starts at once, and has empty lines while it waits.',
+    returns: 'the pins',
+    failures: { 400: 'invalid parameter', 404: unsupported }
+  })
 })

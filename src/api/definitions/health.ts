@@ -20,7 +20,7 @@ import {
 import { eventTypes } from '../events.ts'
 import { inQuery, jsonResponse } from '../openapi/operation.ts'
 import { ref } from '../openapi/values.ts'
-import { define, flag, isTrue } from './definition.ts'
+import { define, flag, isTrue, route } from './definition.ts'
 
 export const syncJson: Codec<SyncState> = struct({
   ...fieldsOf(['heads', 'height', 'synced', 'known', 'queue', 'wanted'], integer),
@@ -41,68 +41,43 @@ const repoStat = {
 }
 
 export const healthApi = define({
-  ready: {
-    method: 'GET',
-    path: '/health/ready',
-    scopes: [],
-    response: readiness,
-    doc: {
-      summary: 'Readiness check',
-      returns: 'the peer is ready',
-      answers: { 503: jsonResponse('the peer is not ready; lists the unmet conditions', readiness.doc) }
-    }
-  },
-  retained: {
-    method: 'GET',
-    path: '/health/retained',
-    scopes: ['read'],
+  ready: route('GET', '/health/ready', [], { response: readiness }).about({
+    summary: 'Readiness check',
+    returns: 'the peer is ready',
+    answers: { 503: jsonResponse('the peer is not ready; lists the unmet conditions', readiness.doc) }
+  }),
+  retained: route('GET', '/health/retained', ['read'], {
     lines: struct({
       cid,
       reason: text.about('why the copy is kept: the confirmed replicas, and the state of each holder')
-    }).about({ title: 'RetainedCopy' }),
-    doc: {
-      summary: 'List the copies that this peer still keeps after their pins were reallocated to other peers',
-      returns: 'the retained copies'
-    }
-  },
-  release: {
-    method: 'DELETE',
-    path: '/health/retained/:cid',
-    scopes: ['admin'],
-    doc: {
-      summary: 'Unpin the copy that this peer kept after a reallocation, even if no other peer has the content',
-      returns: 'the copy was unpinned',
-      failures: { 400: 'invalid CID', 404: 'this peer has no retained copy of the CID', 500: 'IPFS does not respond' }
-    }
-  },
-  sync: {
-    method: 'GET',
-    path: '/sync',
-    scopes: ['read'],
-    response: syncJson,
-    doc: { summary: 'Get the pinset sync progress', returns: 'the sync counters' }
-  },
-  storage: {
-    method: 'GET',
-    path: '/storage',
-    scopes: ['read'],
+    }).about({ title: 'RetainedCopy' })
+  }).about({
+    summary: 'List the copies that this peer still keeps after their pins were reallocated to other peers',
+    returns: 'the retained copies'
+  }),
+  release: route('DELETE', '/health/retained/:cid', ['admin']).about({
+    summary: 'Unpin the copy that this peer kept after a reallocation, even if no other peer has the content',
+    returns: 'the copy was unpinned',
+    failures: { 404: 'this peer has no retained copy of the CID', 500: 'IPFS does not respond' }
+  }),
+  sync: route('GET', '/sync', ['read'], { response: syncJson }).about({
+    summary: 'Get the pinset sync progress',
+    returns: 'the sync counters'
+  }),
+  storage: route('GET', '/storage', ['read'], {
     query: { peers: isTrue.about('`true`: also list every server that responds within 5 s, including full ones') },
     response: struct({
       kind: choice(['helia', 'kubo', 'tab']),
       ...repoStat,
       persisted: optional(boolean),
       peers: optional(listOf(struct({ peer: peerId, ...repoStat })))
-    }).about({ title: 'StorageState' }),
-    doc: {
-      summary: 'Get the storage backend, usage and capacity',
-      returns: 'the storage state',
-      failures: { 500: 'IPFS does not respond' }
-    }
-  },
-  verify: {
-    method: 'POST',
-    path: '/ipfs/verify',
-    scopes: ['admin'],
+    }).about({ title: 'StorageState' })
+  }).about({
+    summary: 'Get the storage backend, usage and capacity',
+    returns: 'the storage state',
+    failures: { 500: 'IPFS does not respond' }
+  }),
+  verify: route('POST', '/ipfs/verify', ['admin'], {
     query: {
       full: option.about('also read and hash every block of pinned content'),
       repair: option.about('restore lost pins, fetch missing blocks and replace corrupt ones')
@@ -119,54 +94,42 @@ export const healthApi = define({
         ...fieldsOf(['pins', 'checked', 'damaged', 'mended'], integer),
         bytes: int64.about('bytes read so far')
       }))
-    }).about({ title: 'PinCheck' }),
-    doc: {
-      summary: 'Verify that the local IPFS node holds all content allocated to this peer',
-      returns: 'the pins that failed verification, and progress updates while verification runs',
-      failures: {
-        400: 'invalid parameter',
-        404: 'this peer does not support verification',
-        500: 'IPFS does not respond'
+    }).about({ title: 'PinCheck' })
+  }).about({
+    summary: 'Verify that the local IPFS node holds all content allocated to this peer',
+    returns: 'the pins that failed verification, and progress updates while verification runs',
+    failures: {
+      400: 'invalid parameter',
+      404: 'this peer does not support verification',
+      500: 'IPFS does not respond'
+    }
+  }),
+  events: route('GET', '/events', ['read']).about({
+    summary: 'Subscribe to live events from this peer',
+    parameters: [
+      inQuery('types', `comma-separated event types: ${eventTypes.join(', ')}; empty selects all`, text.doc),
+      inQuery(
+        'cids',
+        'only send events about these comma-separated CIDs. Events without a CID (peer events, alerts and sync:progressed) are then omitted',
+        text.doc
+      ),
+      inQuery(
+        'peers',
+        'only send events about these comma-separated peer IDs. Events without a peer (pin:added and pin:removed) are then omitted. Status and progress events count as events about the peer that serves the request',
+        text.doc
+      )
+    ],
+    answers: {
+      200: {
+        description: 'server-sent events, until the client disconnects',
+        content: { 'text/event-stream': { schema: text.doc } }
       }
-    }
-  },
-  events: {
-    method: 'GET',
-    path: '/events',
-    scopes: ['read'],
-    doc: {
-      summary: 'Subscribe to live events from this peer',
-      parameters: [
-        inQuery('types', `comma-separated event types: ${eventTypes.join(', ')}; empty selects all`, text.doc),
-        inQuery(
-          'cids',
-          'only send events about these comma-separated CIDs. Events without a CID (peer events, alerts and sync:progressed) are then omitted',
-          text.doc
-        ),
-        inQuery(
-          'peers',
-          'only send events about these comma-separated peer IDs. Events without a peer (pin:added and pin:removed) are then omitted. Status and progress events count as events about the peer that serves the request',
-          text.doc
-        )
-      ],
-      answers: {
-        200: {
-          description: 'server-sent events, until the client disconnects',
-          content: { 'text/event-stream': { schema: text.doc } }
-        }
-      },
-      failures: { 400: 'unknown event type, invalid CID or invalid peer ID' }
-    }
-  },
-  openApi: {
-    method: 'GET',
-    path: '/openapi.json',
-    scopes: ['read'],
-    response: anyObject,
-    doc: {
-      summary: 'Get this OpenAPI document',
-      returns: 'an OpenAPI 3.1 document',
-      failures: { 404: 'this peer does not serve an OpenAPI document' }
-    }
-  }
+    },
+    failures: { 400: 'unknown event type, invalid CID or invalid peer ID' }
+  }),
+  openApi: route('GET', '/openapi.json', ['read'], { response: anyObject }).about({
+    summary: 'Get this OpenAPI document',
+    returns: 'an OpenAPI 3.1 document',
+    failures: { 404: 'this peer does not serve an OpenAPI document' }
+  })
 })

@@ -1,6 +1,6 @@
 /** Derives the OpenAPI operation of each route from its definition. */
 import type { Operation } from '../openapi/operation.ts'
-import { cidInPath, emptyResponse, inQuery, jsonOf, jsonResponse, listing } from '../openapi/operation.ts'
+import { cidInPath, emptyResponse, inQuery, jsonOf, jsonResponse, listing, notACid } from '../openapi/operation.ts'
 import { ref } from '../openapi/values.ts'
 import { allRoutes } from './all.ts'
 import type { Definition } from './definition.ts'
@@ -18,7 +18,7 @@ function operationOf (route: Definition): Operation {
     ...inQuery(name, typeof description === 'string' ? description : name, schema),
     required: isOptional !== true
   }))
-  const hasInput = /:(?:cid|peer)\b/.test(route.path) || body !== undefined
+  const invalid = route.path.includes(':cid') ? notACid : route.path.includes(':peer') ? 'invalid peer ID' : undefined
   return {
     ...doc,
     scopes,
@@ -26,7 +26,7 @@ function operationOf (route: Definition): Operation {
     parameters: [...doc.parameters ?? [], ...parameters],
     body: body && { description: doc.body ?? 'the request', content: jsonOf(body.doc) },
     answers: { ...successOf(route), ...doc.answers },
-    failures: { ...hasInput && { 400: 'invalid request' }, ...doc.failures }
+    failures: { ...invalid && { 400: invalid }, ...doc.failures }
   }
 }
 

@@ -17,7 +17,7 @@ import {
   struct,
   text
 } from '../../encoding/json-codec.ts'
-import { define } from './definition.ts'
+import { define, route } from './definition.ts'
 
 export const memberJson = struct({
   id: peerId,
@@ -69,57 +69,31 @@ export const drainJson: Codec<DrainStatus> = struct(
 const role = choice(['member', 'reader'])
 
 export const peersApi = define({
-  members: {
-    method: 'GET',
-    path: '/members',
-    scopes: ['read'],
-    response: listOf(memberJson),
-    doc: {
-      summary: 'List all members, including servers that stopped sending metrics',
-      returns: 'the members, starting with this peer',
-      failures: { 404: 'this peer does not support listing members' }
+  members: route('GET', '/members', ['read'], { response: listOf(memberJson) }).about({
+    summary: 'List all members, including servers that stopped sending metrics',
+    returns: 'the members, starting with this peer',
+    failures: { 404: 'this peer does not support listing members' }
+  }),
+  peerDrain: route('POST', '/peers/:peer/drain', ['admin']).about({
+    summary: 'Start to move all pins of a peer to other peers',
+    returns: 'the peer is draining',
+    failures: {
+      409: 'repair is off, the peer is not a member, or this peer is not trusted',
+      500: 'this peer is a follower'
     }
-  },
-  peerDrain: {
-    method: 'POST',
-    path: '/peers/:peer/drain',
-    scopes: ['admin'],
-    doc: {
-      summary: 'Start to move all pins of a peer to other peers',
-      returns: 'the peer is draining',
-      failures: {
-        400: 'invalid peer ID',
-        409: 'repair is off, the peer is not a member, or this peer is not trusted',
-        500: 'this peer is a follower'
-      }
-    }
-  },
-  peerDrainStatus: {
-    method: 'GET',
-    path: '/peers/:peer/drain',
-    scopes: ['read'],
-    response: drainJson,
-    doc: {
-      summary: 'Get the progress of a drain',
-      description: 'Each request scans the pinset.',
-      returns: 'the status, also for a peer that is not draining',
-      failures: { 400: 'invalid peer ID', 500: 'failed to read the pinset, or to query a peer' }
-    }
-  },
-  peerDrainCancel: {
-    method: 'DELETE',
-    path: '/peers/:peer/drain',
-    scopes: ['admin'],
-    doc: {
-      summary: 'Cancel a drain',
-      returns: 'the peer is not draining',
-      failures: { 400: 'invalid peer ID', 409: 'this peer is not trusted', 500: 'this peer is a follower' }
-    }
-  },
-  invite: {
-    method: 'GET',
-    path: '/invite',
-    scopes: ['invite'],
+  }),
+  peerDrainStatus: route('GET', '/peers/:peer/drain', ['read'], { response: drainJson }).about({
+    summary: 'Get the progress of a drain',
+    description: 'Each request scans the pinset.',
+    returns: 'the status, also for a peer that is not draining',
+    failures: { 500: 'failed to read the pinset, or to query a peer' }
+  }),
+  peerDrainCancel: route('DELETE', '/peers/:peer/drain', ['admin']).about({
+    summary: 'Cancel a drain',
+    returns: 'the peer is not draining',
+    failures: { 409: 'this peer is not trusted', 500: 'this peer is a follower' }
+  }),
+  invite: route('GET', '/invite', ['invite'], {
     query: {
       role: optional(role).about('the role of the joining peer. The default is `member`, or `reader` with rewards'),
       secret: optional(choice(['true', 'false'])).about('`false` omits the cluster secret')
@@ -132,17 +106,16 @@ export const peersApi = define({
       clusterName: text,
       addresses: listOf(multiaddr)
     }).about({ title: 'Invite' }),
-    noStore: true,
-    doc: {
-      summary: 'Create a join link for a browser',
-      description:
-        'The link includes the cluster secret only for authorized requests. A request is authorized if it is authenticated, carries a token with the `invite` scope, or carries the token from the `invite.token` file of the peer.',
-      returns: 'the join link',
-      failures: {
-        400: 'unknown role',
-        404: 'this peer does not create join links',
-        409: 'browsers cannot join: the cluster has no secret, or this peer has no address that browsers can reach'
-      }
+    noStore: true
+  }).about({
+    summary: 'Create a join link for a browser',
+    description:
+      'The link includes the cluster secret only for authorized requests. A request is authorized if it is authenticated, carries a token with the `invite` scope, or carries the token from the `invite.token` file of the peer.',
+    returns: 'the join link',
+    failures: {
+      400: 'unknown role',
+      404: 'this peer does not create join links',
+      409: 'browsers cannot join: the cluster has no secret, or this peer has no address that browsers can reach'
     }
-  }
+  })
 })

@@ -20,7 +20,7 @@ import { fileKinds, fileStates, missingReasons } from '../../replication/assessm
 import type { Inventory, InventoryFile } from '../../replication/inventory/report.ts'
 import { pinReplicationJson, replicationJson } from '../../replication/report-json.ts'
 import { replicationCaveats, replicationStates } from '../../replication/report.ts'
-import { define, whole } from './definition.ts'
+import { define, route, whole } from './definition.ts'
 import { pinJson } from './editing.ts'
 
 const total = { files: integer, bytes: int64.about('the sum of the known sizes') }
@@ -60,76 +60,46 @@ const inventoryFile: Codec<InventoryFile> = object({
 }).about({ title: 'InventoryFile' })
 
 export const replicationApi = define({
-  replication: {
-    method: 'GET',
-    path: '/health/replication',
-    scopes: ['read'],
-    response: replicationJson,
-    doc: {
-      summary: 'Count the pins in each replication state',
-      returns: 'the report of the active reconciler, or else of this peer',
-      failures: { 500: 'failed to read the pinset' }
-    }
-  },
-  replicationPins: {
-    method: 'GET',
-    path: '/health/replication/pins',
-    scopes: ['read'],
+  replication: route('GET', '/health/replication', ['read'], { response: replicationJson }).about({
+    summary: 'Count the pins in each replication state',
+    returns: 'the report of the active reconciler, or else of this peer',
+    failures: { 500: 'failed to read the pinset' }
+  }),
+  replicationPins: route('GET', '/health/replication/pins', ['read'], {
     query: { state: optional(choice(replicationStates)).about('the default is under_replicated') },
-    lines: pinReplicationJson,
-    doc: {
-      summary: 'List the pins in a replication state',
-      returns: 'the pins',
-      failures: { 400: 'unknown state', 500: 'failed to read the pinset' }
-    }
-  },
-  inventory: {
-    method: 'GET',
-    path: '/health/inventory',
-    scopes: ['read'],
-    response: inventory,
-    doc: {
-      summary: 'Add up the sizes and reachable copies of all files, for the cluster and for each peer',
-      returns: 'the totals',
-      failures: { 500: 'failed to read the pinset', 503: 'this browser tab gets no inventory from any server' }
-    }
-  },
-  inventoryFiles: {
-    method: 'GET',
-    path: '/health/inventory/files',
-    scopes: ['read'],
+    lines: pinReplicationJson
+  }).about({
+    summary: 'List the pins in a replication state',
+    returns: 'the pins',
+    failures: { 400: 'unknown state', 500: 'failed to read the pinset' }
+  }),
+  inventory: route('GET', '/health/inventory', ['read'], { response: inventory }).about({
+    summary: 'Add up the sizes and reachable copies of all files, for the cluster and for each peer',
+    returns: 'the totals',
+    failures: { 500: 'failed to read the pinset', 503: 'this browser tab gets no inventory from any server' }
+  }),
+  inventoryFiles: route('GET', '/health/inventory/files', ['read'], {
     query: {
       since: optional(whole('the version of an inventory', /^(?:-?\d+)?$/))
         .about('lists only the entries that have changed after this version')
     },
-    lines: inventoryFile,
-    doc: {
-      summary: 'List the size and reachable copies of each pin, as of the last inventory',
-      returns: 'the entries',
-      failures: { 400: 'invalid version', 500: 'failed to read the pinset', 503: 'this browser tab has no inventory' }
-    }
-  },
-  removeReappeared: {
-    method: 'DELETE',
-    path: '/health/replication/reappeared/:cid',
-    scopes: ['admin'],
-    response: pinJson,
-    doc: {
-      summary: 'Remove a reappeared pin, even if it is a shard',
-      returns: 'the removed pin',
-      failures: { 400: 'invalid CID', 404: 'the CID is not a reappeared pin', 500: 'failed to change the pinset' }
-    }
-  },
-  giveUpMissing: {
-    method: 'DELETE',
-    path: '/sync/missing',
-    scopes: ['admin'],
+    lines: inventoryFile
+  }).about({
+    summary: 'List the size and reachable copies of each pin, as of the last inventory',
+    returns: 'the entries',
+    failures: { 400: 'invalid version', 500: 'failed to read the pinset', 503: 'this browser tab has no inventory' }
+  }),
+  removeReappeared: route('DELETE', '/health/replication/reappeared/:cid', ['admin'], { response: pinJson }).about({
+    summary: 'Remove a reappeared pin, even if it is a shard',
+    returns: 'the removed pin',
+    failures: { 404: 'the CID is not a reappeared pin', 500: 'failed to change the pinset' }
+  }),
+  giveUpMissing: route('DELETE', '/sync/missing', ['admin'], {
     response: object({ changes: integer.about('number of missing changes that were given up') })
-      .about({ title: 'GivenUp' }),
-    doc: {
-      summary: 'Give up the changes of the pinset that no peer supplies, so that repair and drains can complete',
-      returns: 'the number of changes',
-      failures: { 500: 'failed to store the decision' }
-    }
-  }
+      .about({ title: 'GivenUp' })
+  }).about({
+    summary: 'Give up the changes of the pinset that no peer supplies, so that repair and drains can complete',
+    returns: 'the number of changes',
+    failures: { 500: 'failed to store the decision' }
+  })
 })

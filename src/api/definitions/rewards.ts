@@ -13,7 +13,7 @@ import {
   summaryJson
 } from '../../rewards/views.ts'
 import { emptyResponse } from '../openapi/operation.ts'
-import { define, optionalFeature } from './definition.ts'
+import { define, optionalFeature, route } from './definition.ts'
 
 export const off = { 404: 'rewards are not enabled on this peer' }
 export const failures = {
@@ -35,156 +35,99 @@ const reason = optional(
 ).about('the reason, which every member can read; at most 500 characters')
 
 export const rewardsApi = define({
-  rewards: {
-    method: 'GET',
-    path: '/rewards',
-    scopes: ['read'],
-    query: { optional: optionalFeature },
-    response: overviewJson,
-    doc: {
-      summary: 'Get the reward terms, the peer owners and the last 30 epochs',
-      returns: 'the rewards overview; the `now` field is null until this peer has received the reward policy',
-      answers: emptyResponse('rewards are not enabled, and `optional` is set'),
-      failures: off
-    }
-  },
-  rewardsSummary: {
-    method: 'GET',
-    path: '/rewards/summary',
-    scopes: ['read'],
-    response: summaryJson,
-    doc: {
-      ...off,
-      summary: 'Get the figures that a community can publish, without any payout address',
-      returns:
-        'the newest terms, the capacity of the admitted peers, and what one TB earned last month or else this month',
-      failures: { ...off, 409: failures[409] }
-    }
-  },
-  rewardsPeer: {
-    method: 'GET',
-    path: '/rewards/peers/:peer',
-    scopes: ['read'],
+  rewards: route('GET', '/rewards', ['read'], { query: { optional: optionalFeature }, response: overviewJson }).about({
+    summary: 'Get the reward terms, the peer owners and the last 30 epochs',
+    returns: 'the rewards overview; the `now` field is null until this peer has received the reward policy',
+    answers: emptyResponse('rewards are not enabled, and `optional` is set'),
+    failures: off
+  }),
+  rewardsSummary: route('GET', '/rewards/summary', ['read'], { response: summaryJson }).about({
+    summary: 'Get the figures that a community can publish, without any payout address',
+    returns:
+      'the newest terms, the capacity of the admitted peers, and what one TB earned last month or else this month',
+    failures: { ...off, 409: failures[409] }
+  }),
+  rewardsPeer: route('GET', '/rewards/peers/:peer', ['read'], {
     query: { epoch: optional(text).about('return the audits of this epoch instead of the last two epochs') },
-    response: peerRewardsJson,
-    doc: { failures, summary: 'Get the earnings and audits of a peer', returns: 'the epochs and audits, newest first' }
-  },
-  rewardsAdmit: {
-    method: 'POST',
-    path: '/rewards/peers/:peer/admit',
-    scopes: ['admin'],
+    response: peerRewardsJson
+  }).about({
+    failures,
+    summary: 'Get the earnings and audits of a peer',
+    returns: 'the epochs and audits, newest first'
+  }),
+  rewardsAdmit: route('POST', '/rewards/peers/:peer/admit', ['admin'], {
     query: {
       'pay-to': optional(text).about('the payout address (scheme:address), for a peer that has not announced its own')
     },
-    response: object({ peer: peerId, operator, seq: integer, fromEpoch: integer }),
-    doc: {
-      failures,
-      summary:
-        'Approve a peer to earn rewards, starting with the next epoch. Only the peer that pays rewards can do this',
-      returns: 'the peer was admitted'
-    }
-  },
-  rewardsResume: {
-    method: 'POST',
-    path: '/rewards/resume',
-    scopes: ['admin'],
-    response: object({ wasWaiting: boolean }),
-    doc: {
-      ...off,
-      summary: 'Let the payer sign without waiting for a member to confirm its ledger',
-      returns: 'the payer is signing',
-      failures: { ...off, 409: 'this peer is not the payer' }
-    }
-  },
-  rewardsReject: {
-    method: 'POST',
-    path: '/rewards/peers/:peer/reject',
-    scopes: ['admin'],
+    response: object({ peer: peerId, operator, seq: integer, fromEpoch: integer })
+  }).about({
+    failures,
+    summary:
+      'Approve a peer to earn rewards, starting with the next epoch. Only the peer that pays rewards can do this',
+    returns: 'the peer was admitted'
+  }),
+  rewardsResume: route('POST', '/rewards/resume', ['admin'], { response: object({ wasWaiting: boolean }) }).about({
+    summary: 'Let the payer sign without waiting for a member to confirm its ledger',
+    returns: 'the payer is signing',
+    failures: { ...off, 409: 'this peer is not the payer' }
+  }),
+  rewardsReject: route('POST', '/rewards/peers/:peer/reject', ['admin'], {
     query: { reason },
-    response: object({ peer: peerId, operator }),
-    doc: {
-      failures,
-      summary: 'Decline the pending claim of a peer. Only the peer that pays rewards can do this',
-      returns: 'the claim was rejected'
-    }
-  },
-  rewardsRemove: {
-    method: 'POST',
-    path: '/rewards/peers/:peer/remove',
-    scopes: ['admin'],
+    response: object({ peer: peerId, operator })
+  }).about({
+    failures,
+    summary: 'Decline the pending claim of a peer. Only the peer that pays rewards can do this',
+    returns: 'the claim was rejected'
+  }),
+  rewardsRemove: route('POST', '/rewards/peers/:peer/remove', ['admin'], {
     query: { reason },
-    response: removedJson,
-    doc: {
-      failures,
-      summary:
-        'End the pay of a peer with the current epoch, and drain it. Only the peer that pays rewards can do this',
-      returns: 'the peer was removed'
-    }
-  },
-  rewardsLeave: {
-    method: 'POST',
-    path: '/rewards/leave',
-    scopes: ['admin'],
+    response: removedJson
+  }).about({
+    failures,
+    summary: 'End the pay of a peer with the current epoch, and drain it. Only the peer that pays rewards can do this',
+    returns: 'the peer was removed'
+  }),
+  rewardsLeave: route('POST', '/rewards/leave', ['admin'], {
     response: object({
       peer: peerId,
       left: boolean.about('true if the payer has confirmed that other peers hold the pins')
-    }),
-    doc: {
-      ...off,
-      summary: 'Ask the payer to drain this peer, and then to end its pay',
-      returns: 'the request is in the ledger',
-      failures: { ...off, 409: failures[409] }
-    }
-  },
-  rewardsVouch: {
-    method: 'POST',
-    path: '/rewards/peers/:peer/vouch',
-    scopes: ['admin'],
-    response: object({ peer: peerId, operator }),
-    doc: {
-      failures,
-      summary: 'Confirm that a peer has the same owner as this peer',
-      returns: 'the ownership was confirmed, so the payer can now admit the peer to rewards'
-    }
-  },
-  rewardsAudit: {
-    method: 'POST',
-    path: '/rewards/peers/:peer/audit',
-    scopes: ['admin'],
-    response: auditJson,
-    doc: { failures, summary: 'Audit a peer now, without affecting its rewards', returns: 'the audit result' }
-  },
-  rewardsEpoch: {
-    method: 'GET',
-    path: '/rewards/epochs/:epoch',
-    scopes: ['read'],
-    response: epochJson,
-    doc: {
-      ...ofEpoch,
-      summary: 'Get the report of a closed epoch, recomputed by this peer',
-      returns: 'the report, with one line per peer'
-    }
-  },
-  rewardsRecords: {
-    method: 'GET',
-    path: '/rewards/epochs/:epoch/records',
-    scopes: ['read'],
-    response: recordsJson,
-    doc: {
-      ...ofEpoch,
-      summary: 'Get the signed records that an epoch is computed from',
-      returns: 'all records of the epoch'
-    }
-  },
-  rewardsFile: {
-    method: 'GET',
-    path: '/rewards/epochs/:epoch/file',
-    scopes: ['read'],
+    })
+  }).about({
+    summary: 'Ask the payer to drain this peer, and then to end its pay',
+    returns: 'the request is in the ledger',
+    failures: { ...off, 409: failures[409] }
+  }),
+  rewardsVouch: route('POST', '/rewards/peers/:peer/vouch', ['admin'], {
+    response: object({ peer: peerId, operator })
+  }).about({
+    failures,
+    summary: 'Confirm that a peer has the same owner as this peer',
+    returns: 'the ownership was confirmed, so the payer can now admit the peer to rewards'
+  }),
+  rewardsAudit: route('POST', '/rewards/peers/:peer/audit', ['admin'], { response: auditJson }).about({
+    failures,
+    summary: 'Audit a peer now, without affecting its rewards',
+    returns: 'the audit result'
+  }),
+  rewardsEpoch: route('GET', '/rewards/epochs/:epoch', ['read'], { response: epochJson }).about({
+    ...ofEpoch,
+    summary: 'Get the report of a closed epoch, recomputed by this peer',
+    returns: 'the report, with one line per peer'
+  }),
+  rewardsRecords: route('GET', '/rewards/epochs/:epoch/records', ['read'], { response: recordsJson }).about({
+    ...ofEpoch,
+    summary: 'Get the signed records that an epoch is computed from',
+    returns: 'all records of the epoch'
+  }),
+  rewardsFile: route('GET', '/rewards/epochs/:epoch/file', ['read'], {
     query: {
       format: optional(choice(fileFormats))
         .about('the file format; `payout` selects the format set in the reward policy')
     },
-    response: fileJson,
-    doc: { ...ofEpoch, summary: 'Get the payout file or the report of an epoch', returns: 'the file name and content' }
-  }
+    response: fileJson
+  }).about({
+    ...ofEpoch,
+    summary: 'Get the payout file or the report of an epoch',
+    returns: 'the file name and content'
+  })
 })

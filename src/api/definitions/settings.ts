@@ -14,7 +14,7 @@ import {
 import { settingChangesJson, settingsJson } from '../../settings/types.ts'
 import { scopes } from '../auth/scopes.ts'
 import { isOwner } from '../auth/tokens.ts'
-import { define } from './definition.ts'
+import { define, route } from './definition.ts'
 
 const token = {
   id: text,
@@ -31,73 +31,46 @@ const description = 'Needs admin rights, even if the API requires no credentials
 const forbidden = { 403: 'the caller has no admin rights' }
 
 export const settingsApi = define({
-  settings: {
-    method: 'GET',
-    path: '/settings',
-    scopes: ['read'],
-    response: settingsJson,
-    noStore: true,
-    doc: { summary: "Get this peer's settings", returns: 'the settings' }
-  },
-  settingsChange: {
-    method: 'POST',
-    path: '/settings',
-    scopes: ['admin'],
+  settings: route('GET', '/settings', ['read'], { response: settingsJson, noStore: true }).about({
+    summary: "Get this peer's settings",
+    returns: 'the settings'
+  }),
+  settingsChange: route('POST', '/settings', ['admin'], {
     body: settingChangesJson,
     response: settingsJson,
-    noStore: true,
-    doc: {
-      summary: 'Change settings in service.json, and apply them',
-      description,
-      returns: 'the new settings',
-      body: 'the settings to change',
-      failures: {
-        400: 'a value is invalid. Nothing was changed',
-        ...forbidden,
-        409: 'a setting is read-only, or service.json is invalid or cannot be written. Nothing was changed'
-      }
+    noStore: true
+  }).about({
+    summary: 'Change settings in service.json, and apply them',
+    description,
+    returns: 'the new settings',
+    body: 'the settings to change',
+    failures: {
+      400: 'a value is invalid. Nothing was changed',
+      ...forbidden,
+      409: 'a setting is read-only, or service.json is invalid or cannot be written. Nothing was changed'
     }
-  },
-  binEmpty: {
-    method: 'DELETE',
-    path: '/settings/bin',
-    scopes: ['admin'],
-    response: object({ error: nullable(text.about('why it failed')) }),
-    doc: {
-      summary: "Delete the content of all removed pins from this peer's embedded store",
-      description: `${description} The response starts at once, and ends when the content is deleted.`,
-      returns: 'the outcome',
-      failures: { ...forbidden, 409: 'the peer uses kubo, which has no bin' }
-    }
-  },
-  webhookTest: {
-    method: 'POST',
-    path: '/settings/webhook/test',
-    scopes: ['admin'],
-    doc: {
-      summary: 'Send a test message to the alert webhook',
-      description,
-      returns: 'the webhook accepted the message',
-      failures: { ...forbidden, 409: 'no webhook is set, or it did not accept the message' }
-    }
-  },
-  tokens: {
-    method: 'GET',
-    path: '/settings/tokens',
-    scopes: ['admin'],
-    response: listOf(object(token)),
-    noStore: true,
-    doc: {
-      summary: 'List the scoped API tokens',
-      description,
-      returns: 'the tokens, without their secrets',
-      failures: { ...forbidden, 500: 'failed to read tokens.json' }
-    }
-  },
-  tokenCreate: {
-    method: 'POST',
-    path: '/settings/tokens',
-    scopes: ['admin'],
+  }),
+  binEmpty: route('DELETE', '/settings/bin', ['admin'], {
+    response: object({ error: nullable(text.about('why it failed')) })
+  }).about({
+    summary: "Delete the content of all removed pins from this peer's embedded store",
+    description: `${description} The response starts at once, and ends when the content is deleted.`,
+    returns: 'the outcome',
+    failures: { ...forbidden, 409: 'the peer uses kubo, which has no bin' }
+  }),
+  webhookTest: route('POST', '/settings/webhook/test', ['admin']).about({
+    summary: 'Send a test message to the alert webhook',
+    description,
+    returns: 'the webhook accepted the message',
+    failures: { ...forbidden, 409: 'no webhook is set, or it did not accept the message' }
+  }),
+  tokens: route('GET', '/settings/tokens', ['admin'], { response: listOf(object(token)), noStore: true }).about({
+    summary: 'List the scoped API tokens',
+    description,
+    returns: 'the tokens, without their secrets',
+    failures: { ...forbidden, 500: 'failed to read tokens.json' }
+  }),
+  tokenCreate: route('POST', '/settings/tokens', ['admin'], {
     body: object({
       owner: checked(
         text,
@@ -108,24 +81,18 @@ export const settingsApi = define({
       expires: optional(text).about('a Go duration')
     }),
     response: object({ ...token, token: text }),
-    noStore: true,
-    doc: {
-      summary: 'Create a scoped API token',
-      description: `${description} The token expires no later than the caller's own.`,
-      returns: 'the token, which is shown only once',
-      body: 'the name and the rights of the token',
-      failures: { 400: 'invalid body', ...forbidden, 500: 'failed to write tokens.json' }
-    }
-  },
-  tokenRevoke: {
-    method: 'DELETE',
-    path: '/settings/tokens/:id',
-    scopes: ['admin'],
-    doc: {
-      summary: 'Revoke a scoped API token',
-      description,
-      returns: 'the token is revoked',
-      failures: { 400: 'invalid URL escape', ...forbidden, 404: 'no such token', 500: 'failed to write tokens.json' }
-    }
-  }
+    noStore: true
+  }).about({
+    summary: 'Create a scoped API token',
+    description: `${description} The token expires no later than the caller's own.`,
+    returns: 'the token, which is shown only once',
+    body: 'the name and the rights of the token',
+    failures: { 400: 'invalid body', ...forbidden, 500: 'failed to write tokens.json' }
+  }),
+  tokenRevoke: route('DELETE', '/settings/tokens/:id', ['admin']).about({
+    summary: 'Revoke a scoped API token',
+    description,
+    returns: 'the token is revoked',
+    failures: { 400: 'invalid URL escape', ...forbidden, 404: 'no such token', 500: 'failed to write tokens.json' }
+  })
 })

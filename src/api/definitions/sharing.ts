@@ -1,7 +1,7 @@
 /** The route that describes how a server serves shared pins. */
 import type { Infer } from '../../encoding/json-codec.ts'
 import { boolean, choice, integer, listOf, object, optional, text } from '../../encoding/json-codec.ts'
-import { define } from './definition.ts'
+import { define, route } from './definition.ts'
 
 const announce = object({
   reachability: choice(['reachable', 'unreachable', 'unknown'])
@@ -18,21 +18,17 @@ export type ReachabilityInfo = Pick<AnnounceInfo, 'reachability' | 'addresses' |
 export type SharingInfo = Infer<typeof sharingApi.sharing.response>
 
 export const sharingApi = define({
-  sharing: {
-    method: 'GET',
-    path: '/sharing',
-    scopes: ['read'],
+  sharing: route('GET', '/sharing', ['read'], {
     response: object({
       url: text.about('the address with which share links begin; empty if the peer knows no gateway'),
       serves_all: boolean.about('a listener of this peer also serves pins that are not shared'),
       public_network: boolean.about('the embedded store is on the public IPFS network'),
       kubo: boolean.about('the peer uses kubo, which publishes its content by itself'),
       announce: optional(announce)
-    }),
-    doc: {
-      summary: 'Get the address of share links, and what this peer makes public',
-      description: 'To share a pin, set its metadata entry `pinswarm.share` to its own CID with `POST /pinset/edit`.',
-      returns: 'the settings of this peer, with `announce` if it announces its public pins in the DHT'
-    }
-  }
+    })
+  }).about({
+    summary: 'Get the address of share links, and what this peer makes public',
+    description: 'To share a pin, set its metadata entry `pinswarm.share` to its own CID with `POST /pinset/edit`.',
+    returns: 'the settings of this peer, with `announce` if it announces its public pins in the DHT'
+  })
 })

@@ -10,7 +10,7 @@ import {
   withholdingJson
 } from '../../rewards/statements/views.ts'
 import { adapterNames, fileJson } from '../../rewards/views.ts'
-import { define, isTrue, whole } from './definition.ts'
+import { define, isTrue, route, whole } from './definition.ts'
 import { failures, off } from './rewards.ts'
 
 const ofStatement = {
@@ -39,127 +39,84 @@ const date = checked(
 )
 
 export const statementsApi = define({
-  rewardsBalance: {
-    method: 'GET',
-    path: '/rewards/peers/:peer/balance',
-    scopes: ['read'],
-    response: balanceJson,
-    doc: {
-      ...off,
-      summary: 'Get the balance, the next payment and the past payments of a peer',
-      returns: 'one account for each payout address that the peer has had, the current one first',
-      failures: { ...off, 400: 'invalid peer ID' }
-    }
-  },
-  rewardsStatements: {
-    method: 'GET',
-    path: '/rewards/statements',
-    scopes: ['read'],
-    response: statementsJson,
-    doc: {
-      summary: 'List the statements, and get the next one',
-      returns: 'the statements, newest first; `terms` and `next` are null if the community pays by daily payout files',
-      failures: off
-    }
-  },
-  rewardsIssue: {
-    method: 'POST',
-    path: '/rewards/statements',
-    scopes: ['admin'],
+  rewardsBalance: route('GET', '/rewards/peers/:peer/balance', ['read'], { response: balanceJson }).about({
+    summary: 'Get the balance, the next payment and the past payments of a peer',
+    returns: 'one account for each payout address that the peer has had, the current one first',
+    failures: { ...off }
+  }),
+  rewardsStatements: route('GET', '/rewards/statements', ['read'], { response: statementsJson }).about({
+    summary: 'List the statements, and get the next one',
+    returns: 'the statements, newest first; `terms` and `next` are null if the community pays by daily payout files',
+    failures: off
+  }),
+  rewardsIssue: route('POST', '/rewards/statements', ['admin'], {
     query: {
       ...period,
       'skip-open': isTrue.about('leave epochs that cannot be paid yet for a later statement').about(boolean.doc)
     },
-    response: statementJson,
-    doc: {
-      summary: 'Sign the statement of a period, unless it exists. Only the payer can do this',
-      returns: 'the signed statement',
-      failures
-    }
-  },
-  rewardsPreview: {
-    method: 'GET',
-    path: '/rewards/statement-preview',
-    scopes: ['read'],
+    response: statementJson
+  }).about({
+    summary: 'Sign the statement of a period, unless it exists. Only the payer can do this',
+    returns: 'the signed statement',
+    failures
+  }),
+  rewardsPreview: route('GET', '/rewards/statement-preview', ['read'], {
     query: period,
-    response: statementJson,
-    doc: {
-      summary: 'Preview the statement of a period',
-      returns: 'a draft, or the signed statement if it exists',
-      failures
-    }
-  },
-  rewardsStatement: {
-    method: 'GET',
-    path: '/rewards/statements/:statement',
-    scopes: ['read'],
-    response: statementJson,
-    doc: {
-      ...ofStatement,
-      summary: 'Get a statement, recomputed by this peer',
-      returns: 'the statement, with one line per address'
-    }
-  },
-  rewardsStatementFile: {
-    method: 'GET',
-    path: '/rewards/statements/:statement/file',
-    scopes: ['read'],
+    response: statementJson
+  }).about({
+    summary: 'Preview the statement of a period',
+    returns: 'a draft, or the signed statement if it exists',
+    failures
+  }),
+  rewardsStatement: route('GET', '/rewards/statements/:statement', ['read'], { response: statementJson }).about({
+    ...ofStatement,
+    summary: 'Get a statement, recomputed by this peer',
+    returns: 'the statement, with one line per address'
+  }),
+  rewardsStatementFile: route('GET', '/rewards/statements/:statement/file', ['read'], {
     query: {
       format: optional(choice(['payout', ...adapterNames]))
         .about('`payout` selects the format set in the reward policy')
     },
-    response: fileJson,
-    doc: { ...ofStatement, summary: 'Get the payout file of a statement', returns: 'the file name and content' }
-  },
-  rewardsPaid: {
-    method: 'POST',
-    path: '/rewards/statements/:statement/paid',
-    scopes: ['admin'],
+    response: fileJson
+  }).about({ ...ofStatement, summary: 'Get the payout file of a statement', returns: 'the file name and content' }),
+  rewardsPaid: route('POST', '/rewards/statements/:statement/paid', ['admin'], {
     query: {
       reference: note.about('the reference of the payment, which every member can read'),
       date: optional(date).about('the date of the payment, such as 2027-02-03; today by default')
     },
-    response: statementJson,
-    doc: { ...ofStatement, summary: 'Mark a statement as paid. Only the payer can do this', returns: 'the statement' }
-  },
-  rewardsWithhold: {
-    method: 'POST',
-    path: '/rewards/withheld',
-    scopes: ['admin'],
+    response: statementJson
+  }).about({
+    ...ofStatement,
+    summary: 'Mark a statement as paid. Only the payer can do this',
+    returns: 'the statement'
+  }),
+  rewardsWithhold: route('POST', '/rewards/withheld', ['admin'], {
     query: { address, reason },
-    response: withholdingJson,
-    doc: {
-      summary: 'Withhold an address from future statements. Only the payer can do this',
-      returns: 'the address is withheld',
-      failures
-    }
-  },
-  rewardsRelease: {
-    method: 'DELETE',
-    path: '/rewards/withheld',
-    scopes: ['admin'],
+    response: withholdingJson
+  }).about({
+    summary: 'Withhold an address from future statements. Only the payer can do this',
+    returns: 'the address is withheld',
+    failures
+  }),
+  rewardsRelease: route('DELETE', '/rewards/withheld', ['admin'], {
     query: { address },
-    response: withholdingJson,
-    doc: {
-      summary: 'Stop withholding an address. Only the payer can do this',
-      returns: 'the address is released; the reason is empty',
-      failures
-    }
-  },
-  rewardsGrant: {
-    method: 'POST',
-    path: '/rewards/grants',
-    scopes: ['admin'],
+    response: withholdingJson
+  }).about({
+    summary: 'Stop withholding an address. Only the payer can do this',
+    returns: 'the address is released; the reason is empty',
+    failures
+  }),
+  rewardsGrant: route('POST', '/rewards/grants', ['admin'], {
     query: {
       epochs: text.about('an epoch, or a range such as 12-14'),
       reason,
       like: epoch.about('the epoch whose audit results are used; by default, the last agreed one before')
     },
-    response: object({ grants: listOf(grantJson) }),
-    doc: {
-      summary: 'Pay epochs that were not audited, by the audit results of another epoch. Only the payer can do this',
-      returns: 'the epochs are granted',
-      failures
-    }
-  }
+    response: object({ grants: listOf(grantJson) })
+  }).about({
+    summary: 'Pay epochs that were not audited, by the audit results of another epoch. Only the payer can do this',
+    returns: 'the epochs are granted',
+    failures
+  })
 })

@@ -32,83 +32,61 @@ function rangeOf (epochs: string): readonly [first: number, last: number] {
   throw badRequest('the epochs must be a number such as 12, or a range such as 12-14')
 }
 
+const { rewards: overview, ...api } = { ...rewardsApi, ...statementsApi }
+type Respond<D extends Registered> = (rewards: Rewards, input: Input<D>, options: AbortOptions) => Promise<Result<D>>
+
+const handlers: { readonly [Name in keyof typeof api]: Respond<typeof api[Name]> } = {
+  rewardsResume: async (rewards) => rewards.resume(),
+  rewardsSummary: async ({ context, reader }) => await summaryOf(context, await reader.policy()),
+  rewardsPeer: async (rewards, { peer, epoch }, options) =>
+    await rewards.reader.peer(String(peer), epoch === undefined ? undefined : await epochOf(rewards, epoch), options),
+  rewardsAdmit: async (rewards, input) => await rewards.admit(String(input.peer), input['pay-to']),
+  rewardsReject: async ({ membership }, { peer, reason = '' }) => await membership.reject(String(peer), reason),
+  rewardsRemove: async ({ membership }, { peer, reason = '' }, options) =>
+    await membership.remove(String(peer), reason, options),
+  rewardsLeave: async ({ membership }, _, options) => await membership.leave(options),
+  rewardsVouch: async (rewards, { peer }, options) => await rewards.vouch(String(peer), options),
+  rewardsAudit: async (rewards, { peer }, options) => await rewards.auditNow(String(peer), options),
+  rewardsEpoch: async (rewards, { epoch }) => await rewards.reader.epoch(await epochOf(rewards, epoch)),
+  rewardsRecords: async (rewards, { epoch }) => await rewards.reader.records(await epochOf(rewards, epoch)),
+  rewardsFile: async (rewards, { epoch, format = 'payout' }) =>
+    await rewards.reader.file(await epochOf(rewards, epoch), format),
+  rewardsBalance: async ({ statements }, { peer }) => await statements.balance(String(peer)),
+  rewardsStatements: async ({ statements }) => await statements.list(),
+  rewardsIssue: async ({ statements, issuer }, input) =>
+    await statements.statement(String(await issuer.issue(periodOf(input), input['skip-open'] === true))),
+  rewardsPreview: async ({ statements }, input) => await statements.preview(periodOf(input)),
+  rewardsStatement: async ({ statements }, input) => await statements.statement(input.statement),
+  rewardsStatementFile: async ({ statements }, { statement, format = 'payout' }) =>
+    await statements.file(statement, format),
+  rewardsPaid: async ({ statements, issuer }, { statement, reference, date }) =>
+    await statements.statement(
+      String(await issuer.markPaid(statement, reference, date ? Date.parse(date) : undefined))
+    ),
+  rewardsWithhold: async ({ issuer }, { address, reason }) => await issuer.withhold(address, reason),
+  rewardsRelease: async ({ issuer }, { address }) => await issuer.withhold(address, ''),
+  rewardsGrant: async ({ issuer }, { epochs, reason, like }) => ({
+    grants: await issuer.grant(...rangeOf(epochs), reason, like)
+  })
+}
+
 export function rewardsRoutes (running: Rewards | undefined): readonly RestRoute[] {
   const enabled = (): Rewards => {
     if (running === undefined) throw new ApiError(404, notEnabled)
     return running
   }
-  const route = <D extends Registered>(
-    definition: D,
-    respond: (rewards: Rewards, input: Input<D>, options: AbortOptions) => Promise<NoInfer<Result<D>>>
-  ): RestRoute => handle(definition, ({ request }, input, rewards) => respond(rewards, input, request), enabled)
   return [
-    handle(rewardsApi.rewards, async ({ cluster, request }, { optional }) => {
+    handle(overview, async ({ cluster, request }, { optional }) => {
       if (running === undefined && optional) return noContent()
       const names = new Map(cluster.members?.().map(({ id, name }) => [id.toString(), name]))
       return await enabled().overview(names, request)
     }),
-    route(rewardsApi.rewardsResume, async (rewards) => rewards.resume()),
-    route(rewardsApi.rewardsSummary, async ({ context, reader }) => await summaryOf(context, await reader.policy())),
-    route(
-      rewardsApi.rewardsPeer,
-      async (rewards, { peer, epoch }, options) =>
-        await rewards.reader.peer(
-          String(peer),
-          epoch === undefined ? undefined : await epochOf(rewards, epoch),
-          options
-        )
-    ),
-    route(rewardsApi.rewardsAdmit, async (rewards, input) => await rewards.admit(String(input.peer), input['pay-to'])),
-    route(
-      rewardsApi.rewardsReject,
-      async ({ membership }, { peer, reason = '' }) => await membership.reject(String(peer), reason)
-    ),
-    route(
-      rewardsApi.rewardsRemove,
-      async ({ membership }, { peer, reason = '' }, options) => await membership.remove(String(peer), reason, options)
-    ),
-    route(rewardsApi.rewardsLeave, async ({ membership }, _, options) => await membership.leave(options)),
-    route(rewardsApi.rewardsVouch, async (rewards, { peer }, options) => await rewards.vouch(String(peer), options)),
-    route(rewardsApi.rewardsAudit, async (rewards, { peer }, options) => await rewards.auditNow(String(peer), options)),
-    route(
-      rewardsApi.rewardsEpoch,
-      async (rewards, { epoch }) => await rewards.reader.epoch(await epochOf(rewards, epoch))
-    ),
-    route(
-      rewardsApi.rewardsRecords,
-      async (rewards, { epoch }) => await rewards.reader.records(await epochOf(rewards, epoch))
-    ),
-    route(
-      rewardsApi.rewardsFile,
-      async (rewards, { epoch, format = 'payout' }) => await rewards.reader.file(await epochOf(rewards, epoch), format)
-    ),
-    route(statementsApi.rewardsBalance, async ({ statements }, { peer }) => await statements.balance(String(peer))),
-    route(statementsApi.rewardsStatements, async ({ statements }) => await statements.list()),
-    route(
-      statementsApi.rewardsIssue,
-      async ({ statements, issuer }, input) =>
-        await statements.statement(String(await issuer.issue(periodOf(input), input['skip-open'] === true)))
-    ),
-    route(statementsApi.rewardsPreview, async ({ statements }, input) => await statements.preview(periodOf(input))),
-    route(statementsApi.rewardsStatement, async ({ statements }, input) => await statements.statement(input.statement)),
-    route(
-      statementsApi.rewardsStatementFile,
-      async ({ statements }, { statement, format = 'payout' }) => await statements.file(statement, format)
-    ),
-    route(
-      statementsApi.rewardsPaid,
-      async ({ statements, issuer }, { statement, reference, date }) =>
-        await statements.statement(
-          String(await issuer.markPaid(statement, reference, date ? Date.parse(date) : undefined))
-        )
-    ),
-    route(
-      statementsApi.rewardsWithhold,
-      async ({ issuer }, { address, reason }) => await issuer.withhold(address, reason)
-    ),
-    route(statementsApi.rewardsRelease, async ({ issuer }, { address }) => await issuer.withhold(address, '')),
-    route(statementsApi.rewardsGrant, async ({ issuer }, { epochs, reason, like }) => ({
-      grants: await issuer.grant(...rangeOf(epochs), reason, like)
-    }))
+    ...Object.values(api).map((route) =>
+      handle<Registered, Rewards>(
+        route,
+        async ({ request }, input, rewards) => await handlers[route.name](rewards, input as never, request) as never,
+        enabled
+      )
+    )
   ]
 }
