@@ -67,6 +67,7 @@ export const settingsHost = (
       ),
       needs_restart: waiting,
       requires_login: config().api.restapi?.basicAuthCredentials !== null,
+      cluster_name: config().consensus.raft === undefined ? config().consensus.crdt.clusterName : undefined,
       store: config().ipfsConnector.kind === 'helia' ? 'helia' : 'kubo',
       storage_used: storage && Number(storage.repoSize),
       storage: storage && storageUseOf(storage),

@@ -6,10 +6,14 @@ export type Health = Pick<InventoryFile, 'state' | 'copies' | 'minimum' | 'missi
 const hasReason = ({ missing }: Health, ...reasons: ReadonlyArray<Health['missing'][string]>): boolean =>
   Object.values(missing).some((reason) => reasons.includes(reason))
 
+/** Returns true if a retry can help. A machine that lacks space retries by itself when it has more. */
+export const isRetryable = (health: Health | undefined): boolean => health !== undefined && hasReason(health, 'error')
+
 /** The keys are the values of `filter` in the URL. */
 export const healthFilters = {
   'at-risk': ({ state }: Health) => state === 'at_risk' || state === 'unavailable',
   unavailable: ({ state }: Health) => state === 'unavailable',
+  'one-copy': ({ state, copies }: Health) => copies === 1 && state !== 'unknown',
   errors: (health: Health) => hasReason(health, 'error', 'full'),
   pending: (health: Health) => hasReason(health, 'fetching'),
   unknown: ({ state }: Health) => state === 'unknown'

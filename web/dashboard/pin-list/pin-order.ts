@@ -27,7 +27,7 @@ export interface Listing {
   readonly counts: Readonly<Record<HealthFilter | '', number>>
 }
 
-const noCounts = { '': 0, 'at-risk': 0, unavailable: 0, errors: 0, pending: 0, unknown: 0 }
+const noCounts = { '': 0, 'at-risk': 0, unavailable: 0, 'one-copy': 0, errors: 0, pending: 0, unknown: 0 }
 export const emptyListing: Listing = { rows: new Uint32Array(0), bytes: 0, unsized: 0, files: 0, counts: noCounts }
 
 /** Shorter words are not looked up in CIDs, because they would match many by chance. */

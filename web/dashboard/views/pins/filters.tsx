@@ -12,6 +12,7 @@ const healthChoices: ReadonlyArray<readonly [Criteria['filter'], string]> = [
   ['', 'All'],
   ['at-risk', 'At risk'],
   ['unavailable', 'No copy'],
+  ['one-copy', 'One copy'],
   ['errors', 'With errors'],
   ['pending', 'In progress'],
   ['unknown', 'Unknown']
