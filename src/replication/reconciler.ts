@@ -104,9 +104,9 @@ export class Reconciler {
     return this.#active
   }
 
-  /** True while this peer is active but removes no replicas, because another reconciler may still be at work. */
+  /** True while this peer is active, but removals wait for the first scan after their pause. */
   get isPaused (): boolean {
-    return this.#active === this.#host.self && this.#host.monotonic() - this.#pausedAt < this.timing.pause
+    return this.#active === this.#host.self && this.#scannedAt - this.#pausedAt < this.timing.pause
   }
 
   /** The result of the last scan. Undefined before the first one, and unless this peer is active. */

@@ -160,7 +160,9 @@ const pinsetCases: readonly Case[] = [
     lines: [{ cid }, { stream_status: 'failed', code: 500, message: 'the listing broke' }]
   }),
   get(`/allocations/${cid}`, 200, { value: { cid, name: 'here', replication_factor_min: -1, origins: [] } }),
-  get(`/allocations/${unknown}`, 404, { text: '{"code":404,"message":"pin is not part of the pinset"}\n' }),
+  get(`/allocations/${unknown}`, 404, {
+    text: '{"code":404,"message":"pin is not part of the pinset","error_code":"pin_not_found"}\n'
+  }),
   get('/allocations/x', 400, { message: 'error decoding Cid: invalid cid: cid too short' }),
   get('/allocations/%ff', 400, { message: /^invalid URL escape/ }),
   get('/pins', 200, {

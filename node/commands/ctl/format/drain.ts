@@ -45,7 +45,7 @@ export function drainProgress (status: DrainStatus): string {
     ...blocked > 0 ? [`${formatCount(blocked)} blocked`] : [],
     ...reconciler === undefined ? ['waiting for an active reconciler'] : [],
     ...status.removalsPaused === true
-      ? ['the reconciler is new and removes no replicas yet (15 minutes by default)']
+      ? ['the reconciler is new and removes no replicas yet (up to 15 minutes by default)']
       : []
   ].join(', ')
 }
