@@ -2,9 +2,16 @@
 import { errorText } from '../../../src/component.ts'
 import { parseBool } from '../../../src/encoding/go/bool.ts'
 
-/** Invalid use of the program. Printed to stderr, with exit code 1. */
+/** Invalid use of the program. Printed to stderr, with exit code 1. The program adds the `error` prefix. */
 export class UsageError extends Error {
   override name = 'UsageError'
+  /** The step that failed, such as `parsing cid`. Printed before the message. */
+  readonly doing: string
+
+  constructor (message: string, options?: ErrorOptions & { readonly doing?: string }) {
+    super(message, options)
+    this.doing = options?.doing ?? ''
+  }
 }
 
 /** A usage error that names the step that failed, as in Go. It is printed without the usual `error : ` prefix. */

@@ -137,7 +137,7 @@ async function reportError (error: unknown, encoding: Encoding, streams: Program
   }
   const reason = printable(errorText(error))
   if (named(error, 'WaitTimeoutError')) {
-    streams.err(`${reason}\n`)
+    streams.err(`error waiting for pin status: ${reason}\n`)
     return exitCodes.waitTimeout
   }
   if (named(error, 'DamageError')) {
@@ -146,7 +146,13 @@ async function reportError (error: unknown, encoding: Encoding, streams: Program
   }
   if (named(error, 'WaitFailedError')) {
     streams.err(`error waiting for pin status: ${reason}\n${formatPeerErrors(error as WaitFailedError)}`)
-  } else streams.err(error instanceof StepError ? `${reason}\n` : `error : ${reason}\n`)
+  } else {
+    streams.err(
+      error instanceof StepError
+        ? `${reason}\n`
+        : `error ${error instanceof UsageError ? error.doing : ''}: ${reason}\n`
+    )
+  }
   return exitCodes.local
 }
 

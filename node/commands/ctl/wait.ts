@@ -78,7 +78,7 @@ export async function waitUntil (
   } catch (error) {
     if (deadline?.aborted === true && !signal.aborted) {
       throw new WaitTimeoutError(
-        `error waiting for pin status: context deadline exceeded: not ${target} after ${timeout / 1000} seconds`,
+        `context deadline exceeded: not ${target} after ${timeout / 1000} seconds`,
         { cause: error }
       )
     }

@@ -34,7 +34,7 @@ const editFlags = {
 function editOf (flags: Values<typeof editFlags>): PinEdit {
   const { replication, replicationMin = replication, replicationMax = replication, expireIn, noExpiry } = flags
   const refuse = (reason: string): never => {
-    throw new UsageError(`${reason}`)
+    throw new UsageError(reason)
   }
   if (replication !== undefined && (flags.replicationMin ?? flags.replicationMax) !== undefined) {
     refuse('--replication cannot be used with --replication-min or --replication-max')
