@@ -1,0 +1,166 @@
+/**
+ * Resolves the names of files in arguments. A file is given as `NAME`, or as `NAME@TAG` if several have that name. The
+ * tag is the end of the CID, so it keeps its meaning when other files are added or removed.
+ */
+import { readContentName } from '../../../src/encoding/content-name.ts'
+import { formatCount } from '../../../src/encoding/counts.ts'
+import { asText } from '../../../src/encoding/go/json.ts'
+import { quoted } from '../invocation.ts'
+import { type CtlContext, UsageError } from './command.ts'
+import { formatDate, table } from './format/table.ts'
+import { parseCid, parseTarget } from './ids.ts'
+
+export type NameContext = Pick<CtlContext, 'client' | 'signal' | 'err' | 'program'>
+
+export interface NamedPin {
+  readonly cid: string
+  readonly name: string
+  /** Unix time in ms. It is not positive if the pin has no date. */
+  readonly time: number
+}
+
+export interface Target {
+  /** A content path: `/ipfs/<CID>[/path]`. */
+  readonly path: string
+  /** Set if the argument was a name. */
+  readonly pin?: NamedPin | undefined
+}
+
+/** The pins that an argument can mean, and the path that follows their name. */
+export interface Match {
+  readonly pins: readonly NamedPin[]
+  readonly segments: readonly string[]
+}
+
+const tagLength = 6
+const tagged = new RegExp(`^(.*)@([a-z\\d]{${tagLength},})$`, 'is')
+/** Each query by name scans the pinset on the peer. For more names than this, one complete listing is cheaper. */
+const maxQueries = 8
+const maxCandidates = 20
+
+/** `ipfs-cluster-ctl` takes only CIDs and peer IDs, as in the Go implementation. */
+export const takesNames = ({ program }: Pick<CtlContext, 'program'>): boolean => program === 'pinswarm'
+
+/** Returns false for a CID, a content path, a gateway URL and an empty argument. */
+export function isName (text: string): boolean {
+  try {
+    readContentName(text)
+    return false
+  } catch {
+    return text !== ''
+  }
+}
+
+/** Lists the pins that users have added, without the parts of sharded files. */
+export async function* namedPins (
+  { client, signal }: NameContext,
+  filter: { readonly name?: string, readonly namePrefix?: string } = {}
+): AsyncGenerator<NamedPin> {
+  for await (const { cid, name, timestamp } of client.allocations({ ...filter, filter: 'pin,meta-pin', signal })) {
+    yield { cid: asText(cid, 'cid'), name: asText(name, 'name'), time: Date.parse(asText(timestamp, 'timestamp')) || 0 }
+  }
+}
+
+/** Returns a function that gives the shortest argument that selects one of these pins. */
+export function selectorsOf (pins: readonly NamedPin[]): (pin: NamedPin) => string {
+  const withTag = ({ name, cid }: NamedPin, length = tagLength): string => `${name}@${cid.slice(-length)}`
+  const uses = new Map<string, number>()
+  for (const pin of pins) {
+    for (const text of [pin.name.normalize(), withTag(pin).normalize()]) uses.set(text, (uses.get(text) ?? 0) + 1)
+  }
+  const isUnique = (text: string): boolean => uses.get(text.normalize()) === 1
+  return (pin) => (pin.name === '' ? [withTag(pin)] : [pin.name, withTag(pin)]).find(isUnique) ?? withTag(pin, Infinity)
+}
+
+/** Lists the ways to split an argument into a name and a path, the longest name first. */
+function readingsOf (text: string) {
+  const parts = text.split('/')
+  return parts.map((_, at) => {
+    const head = parts.slice(0, at + 1).join('/').normalize()
+    const [, name, tag = ''] = tagged.exec(head) ?? []
+    return {
+      selectors: [...head === '' ? [] : [{ name: head, tag: '' }], ...name === undefined ? [] : [{ name, tag }]],
+      segments: parts.slice(at + 1).filter((segment) => segment !== '')
+    }
+  }).reverse()
+}
+
+/** Looks up all names at once. A name may contain slashes, so the longest one that exists is used. */
+export async function matchNames (context: NameContext, texts: readonly string[]): Promise<ReadonlyMap<string, Match>> {
+  const byName = new Map<string, NamedPin[]>(
+    texts.flatMap(readingsOf).flatMap(({ selectors }) => selectors.map(({ name }) => [name, []]))
+  )
+  const filters = byName.size > maxQueries || byName.has('') ? [{}] : Array.from(byName.keys(), (name) => ({ name }))
+  for (const filter of filters) {
+    for await (const pin of namedPins(context, filter)) byName.get(pin.name.normalize())?.push(pin)
+  }
+  return new Map(texts.map((text) => {
+    const matches = readingsOf(text).map(({ selectors, segments }) => ({
+      pins: selectors.flatMap(({ name, tag }) => byName.get(name)?.filter(({ cid }) => cid.endsWith(tag)) ?? []),
+      segments
+    }))
+    return [text, matches.find(({ pins }) => pins.length > 0) ?? { pins: [], segments: [] }]
+  }))
+}
+
+/** Returns the only pin of a match. Otherwise lists the candidates on stderr, and throws UsageError. */
+export function onlyPin ({ err, program }: NameContext, text: string, { pins, segments }: Match): NamedPin {
+  const sorted = pins.toSorted((one, other) => other.time - one.time)
+  const [newest] = sorted
+  if (newest === undefined) {
+    // For a mistyped CID or content path, the reason why it is invalid helps more.
+    if (/^(?:Qm\w{30}|baf\w{30}|\/ip(?:fs|ns|ld)\/)/i.test(text)) parseTarget(text)
+    throw new UsageError(`no file is named ${JSON.stringify(text)}. To search, run: ${program} ls --search TEXT`)
+  }
+  if (pins.length === 1) return newest
+  const selectorOf = selectorsOf(pins)
+  const argumentOf = (pin: NamedPin): string => quoted([selectorOf(pin), ...segments].join('/'))
+  const rows = sorted.slice(0, maxCandidates).map((pin) => [argumentOf(pin), formatDate(pin.time, 'seconds')])
+  err([...table(['NAME', 'ADDED'], rows)].join(''))
+  if (pins.length > rows.length) err(`To list the older ones, run: ${program} ls ${quoted(newest.name)}\n`)
+  throw new UsageError(
+    `${formatCount(pins.length)} files are named ${JSON.stringify(newest.name)}. Choose one, such as ${
+      argumentOf(newest)
+    }`
+  )
+}
+
+/** Converts a match to a content path. Throws as `onlyPin` does. */
+export function targetOf (context: NameContext, text: string, match: Match): Target {
+  const pin = onlyPin(context, text, match)
+  return { path: ['/ipfs', pin.cid, ...match.segments].join('/'), pin }
+}
+
+const matchArguments = async (context: NameContext, args: readonly string[]): Promise<ReadonlyMap<string, Match>> =>
+  await matchNames(context, takesNames(context) ? args.filter(isName) : [])
+
+/** Resolves `NAME[/path]` and `CID[/path]`. Throws UsageError unless every argument has exactly one meaning. */
+export async function resolveTargets (context: NameContext, args: readonly string[]): Promise<readonly Target[]> {
+  const matches = await matchArguments(context, args)
+  return args.map((text) => {
+    const match = matches.get(text)
+    return match === undefined ? { path: parseTarget(text) } : targetOf(context, text, match)
+  })
+}
+
+/**
+ * Resolves the names of whole pins to CIDs, and passes these and all other arguments to `parse`. Throws UsageError
+ * unless every argument has exactly one meaning.
+ */
+export async function resolveCids (
+  context: NameContext,
+  args: readonly string[],
+  parse: (text: string) => string = parseCid
+): Promise<string[]> {
+  const matches = await matchArguments(context, args)
+  return args.map((text) => {
+    const match = matches.get(text)
+    if (match === undefined) return parse(text)
+    if (match.segments.length === 0) return parse(onlyPin(context, text, match).cid)
+    throw new UsageError(
+      `${JSON.stringify(text)} is a path inside ${
+        JSON.stringify(match.pins[0]?.name)
+      }. This command applies only to a whole file or folder, as \`${context.program} ls\` lists it`
+    )
+  })
+}
