@@ -14,6 +14,7 @@ import { build as buildForBrowsers } from 'vite'
 import { dedupe } from './dedupe.ts'
 import { leanSourceMap } from './lean-source-map.ts'
 import { notice } from './licenses.ts'
+import { lightGossipsub } from './light-gossipsub.ts'
 import { lightHelia, lightHeliaForBrowsers } from './light-helia.ts'
 import { packagesOf, readPackage } from './packages.ts'
 import { sbom } from './sbom.ts'
@@ -145,7 +146,7 @@ async function buildBrowserEntries (): Promise<void> {
     root,
     configFile: false,
     logLevel: 'warn',
-    plugins: [lightHeliaForBrowsers, dedupe(), stripDocs, bundledForBrowsers],
+    plugins: [lightHeliaForBrowsers, dedupe(), lightGossipsub, stripDocs, bundledForBrowsers],
     define: { 'process.env.NODE_ENV': '"production"' },
     build: {
       lib: { entry: { ...entries, web: 'web/index.ts' }, formats: ['es'] },

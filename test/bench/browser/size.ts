@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { build } from 'vite'
 import { dedupe } from '../../../node/build/dedupe.ts'
+import { lightGossipsub } from '../../../node/build/light-gossipsub.ts'
 import { stripDocs } from '../../../node/build/strip-docs.ts'
 
 const root = join(import.meta.dirname, '../../..')
@@ -36,7 +37,7 @@ export async function bundleSizes (): Promise<Sizes> {
       root,
       configFile: false,
       logLevel: 'error',
-      plugins: [dedupe(), stripDocs],
+      plugins: [dedupe(), lightGossipsub, stripDocs],
       build: {
         outDir: join(folder, 'peer'),
         emptyOutDir: true,
