@@ -3,7 +3,7 @@ import type { Plugin } from 'vite'
 import { parseSync, Visitor } from 'vite'
 
 /** Blanks `doc` and `about` properties and `.about(…)` calls. All positions are kept, so source maps stay valid. */
-export function withoutDocs (path: string, source: string): string {
+function withoutDocs (path: string, source: string): string {
   let code = source
   const blank = (start: number, end: number): void => {
     code = code.slice(0, start) + code.slice(start, end).replaceAll(/./g, ' ') + code.slice(end)

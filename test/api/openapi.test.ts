@@ -4,6 +4,7 @@ import { createApi, endpoints } from '../../src/api/api.ts'
 import { loginWith } from '../../src/api/auth/auth.ts'
 import type { Transport } from '../../src/api/client.ts'
 import { ClusterClient, localTransport } from '../../src/api/client.ts'
+import { allRoutes } from '../../src/api/definitions/all.ts'
 import { all as operations } from '../../src/api/definitions/operations.ts'
 import { empty } from '../../src/api/http/response.ts'
 import { openApiOf } from '../../src/api/openapi-document.ts'
@@ -78,7 +79,7 @@ const byPath = new Set(['POST /pins/:cid', 'DELETE /pins/:cid'])
 const matcher = (pattern: string): RegExp =>
   new RegExp(`^${pattern.replaceAll(/:\w+(?:\{(.+?)\})?(?=\/|$)/g, (_, choices?: string) => choices ?? '[^/]+')}$`)
 
-test('the client has a call for every endpoint, and every call reaches an endpoint', async () => {
+test('the client has a call for every Go endpoint, and every call reaches an endpoint', async () => {
   const requests: string[] = []
   const direct = localTransport(createApi(new MemoryCluster()))
   const recording: Transport = async (request) => {
@@ -102,11 +103,11 @@ test('the client has a call for every endpoint, and every call reaches an endpoi
     expect(found, each).toBeDefined()
     if (found !== undefined) reached.add(`${found[0]} ${found[1]}`)
   }
-  expect(
-    endpoints.map(([method, pattern]) => `${method} ${pattern}`).filter((each) =>
-      !reached.has(each.replace('HEAD', 'GET')) && !byPath.has(each)
-    )
-  ).toEqual([])
+  // `clientOf` derives the calls of the other routes from their definitions.
+  const goRoutes = endpoints.filter(([, , name]) => !('doc' in allRoutes[name])).map(([method, path]) =>
+    `${method} ${path}`
+  )
+  expect(goRoutes.filter((each) => !reached.has(each) && !byPath.has(each))).toEqual([])
 })
 
 test('gives every operation a unique name and lists each path once', () => {

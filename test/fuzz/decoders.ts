@@ -12,6 +12,8 @@ import { uncompress } from '../../node/store/snappy.ts'
 import { decodeProposal, encodeProposal } from '../../node/transport/data-connections/proposal.ts'
 import { readCar } from '../../src/adder/car.ts'
 import { decodeTokens, encodeTokens } from '../../src/api/auth/tokens.ts'
+import { allRoutes } from '../../src/api/definitions/all.ts'
+import type { Definition } from '../../src/api/definitions/definition.ts'
 import { editingApi } from '../../src/api/definitions/editing.ts'
 import { carRequest } from '../../src/api/gateway/car.ts'
 import { applyRedirects, parseRedirects } from '../../src/api/gateway/redirects.ts'
@@ -146,6 +148,13 @@ const ofText = <T>(
   decode: (bytes) => decodeIt(textDecoder.decode(bytes)),
   ...encodeIt === undefined ? {} : { encode: (value: T) => encoder.encode(encodeIt(value)) }
 })
+
+/** The schemas of all requests and responses in the route definitions. */
+const routeSchemas = new Set(
+  Object.values(allRoutes).filter((route) => 'doc' in route).flatMap((
+    { query = {}, body, response, lines }: Definition
+  ) => [...Object.values(query), body ?? [], response ?? lines ?? []].flat())
+)
 
 /** Splits one direction of an RPC stream into msgpack values. */
 function valuesIn (bytes: Uint8Array): readonly Uint8Array[] {
@@ -623,6 +632,27 @@ const texts: readonly Decoder[] = [
     [...decodeError, ...invalidValue],
     ['{"cid":"a","name":"b","healthy":1,"minimum":2,"allocations":["c"],"offline":["c"],"reason":"no source"}'],
     (text) => pinReplicationJson.decode(parseJson(text), 'pin')
+  ),
+  ofText(
+    'route-schemas',
+    [...decodeError, ...invalidValue],
+    [
+      '{"owner":"a","scopes":["read"],"peers":[{"id":"a"}],"voters":[{"term":1}]}',
+      '[{"id":1,"kind":"tab"}]',
+      '"2027-01-02"'
+    ],
+    (text) => {
+      const value = parseJson(text)
+      for (const { decode } of routeSchemas) {
+        for (const isStrict of [false, true]) {
+          try {
+            decode(value, 'value', isStrict)
+          } catch (error) {
+            if (![...decodeError, ...invalidValue].includes((error as Error).name)) throw error
+          }
+        }
+      }
+    }
   ),
   ofText(
     'pin-edit',

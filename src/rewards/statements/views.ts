@@ -76,7 +76,6 @@ const next = {
   at: integer.about('the Unix time in ms from which the payer can issue the statement'),
   amountMicro: micro('the amount that the next statement would pay so far')
 }
-export type NextStatementJson = Shape<typeof next>
 
 export const statementsJson = object({
   terms: nullable(object({ fromEpoch: integer, begin: unixMs, unit: text, decimals: integer, minimumMicro: integer })),
