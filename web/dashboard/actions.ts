@@ -1,36 +1,24 @@
 /** The dashboard's actions on pins, with undo support. */
 import type { PinRequest } from '../../src/api/client.ts'
 import { mapConcurrently } from '../../src/async/concurrently.ts'
+import type { PinEdit } from '../../src/pin/editing.ts'
 import type { Pin } from '../../src/pin/pin.ts'
 import { unshared } from '../../src/pin/sharing.ts'
-import { plural, shorten } from './format.ts'
+import { plural, titleOf } from './format.ts'
+import { editPins, requestOf } from './pin-edits.ts'
 import { pinListOf } from './pin-list/pin-list.ts'
 import { problemText } from './problem.ts'
+import { confirmRemoval } from './removal.ts'
 import type { Session } from './session/session.ts'
 import { confirm } from './ui/dialog.tsx'
-import { toast } from './ui/toast.tsx'
+import { toast, toastError } from './ui/toast.tsx'
+
+export { titleOf }
 
 const concurrency = 8
 
-/** Returns the request that recreates this pin with the same options. */
-export const requestOf = (pin: Pin): PinRequest => ({
-  name: pin.name,
-  mode: pin.mode,
-  replicationFactorMin: pin.replicationFactorMin,
-  replicationFactorMax: pin.replicationFactorMax,
-  userAllocations: pin.allocations,
-  expireAt: pin.expireAt,
-  metadata: pin.metadata,
-  origins: pin.origins
-})
-
 /** Like `requestOf`, for a removed pin. As with `pin restore`, the result is not shared. */
 export const restoreRequestOf = (pin: Pin): PinRequest => ({ ...requestOf(pin), metadata: unshared(pin.metadata) })
-
-/** Returns a pin's display name: its name, or else its shortened CID. */
-export const titleOf = (
-  { cid, name }: { readonly cid: { readonly toString: () => string }, readonly name: string }
-): string => name === '' ? shorten(cid.toString()) : `“${name}”`
 
 interface Outcome<T> {
   readonly done: readonly T[]
@@ -54,7 +42,7 @@ function reportFailures (prefix: string, { failures }: Outcome<unknown>): void {
       tone: 'error',
       text: failures.length === 1
         ? `${prefix}: ${problemText(failures[0])}`
-        : `${prefix} ${plural(failures.length, 'pin')}. First error: ${problemText(failures[0])}`
+        : `${prefix} ${plural(failures.length, 'file')}. First error: ${problemText(failures[0])}`
     })
   }
 }
@@ -65,8 +53,8 @@ const repin = async (session: Session, pins: readonly Pin[]): Promise<void> => {
   if (outcome.done.length > 0) {
     toast({
       text: pins[0] !== undefined && pins.length === 1
-        ? `Restored the pin ${titleOf(pins[0])}`
-        : `Restored ${plural(outcome.done.length, 'pin')}`
+        ? `Restored ${titleOf(pins[0])}`
+        : `Restored ${plural(outcome.done.length, 'file')}`
     })
   }
 }
@@ -75,7 +63,7 @@ const repin = async (session: Session, pins: readonly Pin[]): Promise<void> => {
 export async function restore (session: Session, pins: readonly Pin[]): Promise<void> {
   const [first] = pins
   const count = plural(pins.length, 'file')
-  const text = 'The peers will store them again, with their former options.'
+  const text = 'The cluster will store them again, with their former options.'
   if (first === undefined) return
   if (pins.length > 1 && !await confirm({ title: `Restore ${count}?`, text, action: 'Restore' })) return
   const requested = new Set(pins.map(({ cid }) => String(cid)))
@@ -96,33 +84,23 @@ export async function restore (session: Session, pins: readonly Pin[]): Promise<
   toast(
     missing === 0 ? { text: done } : {
       tone: 'error',
-      text: `${done}, but the content of ${plural(missing, 'pin')} has been deleted. Add that content again.`
+      text: `${done}, but the content of ${plural(missing, 'file')} has been deleted. Add that content again.`
     }
   )
 }
 
-/**
- * Unpins and shows a toast with an Undo button. Asks for confirmation if there are several CIDs. Returns true if
- * anything was unpinned.
- */
+/** Unpins, after confirmation where needed, and offers to undo that. Returns true if anything was unpinned. */
 export async function unpin (session: Session, cids: readonly string[]): Promise<boolean> {
-  const many = cids.length > 1
-  if (
-    many
-    && !await confirm({
-      title: `Unpin ${plural(cids.length, 'pin')}?`,
-      text:
-        'Removed content stays restorable for 30 days, unless the space is needed. kubo and browser tabs keep it only until their next garbage collection.',
-      action: 'Unpin',
-      danger: true
-    })
-  ) return false
+  const isConfirmed = await confirmRemoval(session, cids).catch((error: unknown) =>
+    toastError('Could not remove', error)
+  )
+  if (isConfirmed !== true) return false
   const outcome = await forAll(cids, async (cid) => await session.client.unpin(cid))
   const { done } = outcome
-  reportFailures('Could not unpin', outcome)
+  reportFailures('Could not remove', outcome)
   if (done[0] === undefined) return false
   toast({
-    text: many ? `Unpinned ${plural(done.length, 'pin')}` : `Unpinned ${titleOf(done[0])}`,
+    text: `Removed ${done.length > 1 ? plural(done.length, 'file') : titleOf(done[0])}`,
     undo: async () => {
       await repin(session, done)
     }
@@ -130,24 +108,22 @@ export async function unpin (session: Session, cids: readonly string[]): Promise
   return true
 }
 
-/**
- * Retries failed pins on all peers. Asks for confirmation if there are several CIDs, because recovery puts load on
- * every peer.
- */
+/** Retries failed pins on all peers. */
 export async function recover (session: Session, cids: readonly string[]): Promise<void> {
-  const many = cids.length > 1
-  if (
-    many
-    && !await confirm({
-      title: `Recover ${plural(cids.length, 'pin')}?`,
-      text: 'Every peer will retry the selected pins that have failed or are missing on it.',
-      action: 'Recover'
-    })
-  ) return
   const outcome = await forAll(cids, async (cid) => await session.client.recover(cid))
   pinListOf(session).refreshHealth()
-  reportFailures('Could not recover', outcome)
-  if (outcome.done.length > 0) {
-    toast({ text: many ? `Recovering ${plural(outcome.done.length, 'pin')}` : 'Recovery started' })
+  reportFailures('Could not retry', outcome)
+  if (outcome.done.length > 0) toast({ text: `Retrying ${plural(outcome.done.length, 'file')}` })
+}
+
+/** Sets the replication factors of pins. */
+export async function setCopies (session: Session, cids: readonly string[], factors: PinEdit): Promise<void> {
+  try {
+    const failures = await editPins(session.client, cids, factors)
+    const changed = cids.length - failures.length
+    reportFailures('Could not change', { done: [], failures })
+    if (changed > 0) toast({ text: `Changed the copies of ${plural(changed, 'file')}` })
+  } catch (error) {
+    toastError('Could not change the copies', error)
   }
 }

@@ -85,7 +85,7 @@ export function App ({ link }: { readonly link: TakenLink }): JSX.Element {
 
   switch (state.kind) {
     case 'deciding':
-      return <Loading text="Connecting to a peer…" />
+      return <Loading text="Connecting to a machine…" />
     case 'join':
       return <JoinPage link={state.link} onJoined={openTab} onCancel={showConnect} />
     case 'resume':

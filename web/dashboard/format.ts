@@ -64,3 +64,8 @@ export const shorten = (text: string, head = 8, tail = 6): string =>
 
 /** Formats a count with its noun, such as `1 pin` or `2 pins`. */
 export const plural = pluralWith(formatCount)
+
+/** Returns a pin's display name: its name, or else its shortened CID. */
+export const titleOf = (
+  { cid, name }: { readonly cid: { readonly toString: () => string }, readonly name: string }
+): string => name === '' ? shorten(cid.toString()) : `“${name}”`

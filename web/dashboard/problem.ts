@@ -18,28 +18,28 @@ export const httpStatus = (error: unknown): number =>
 export const isUnreachable = (error: unknown): boolean =>
   [0, 502, 503, 504].includes(httpStatus(error)) || errorCodeOf(error) === 'stopping'
 
-const notResponding = 'the peer is not responding. Check that it is running and that this device is online'
+const notResponding = 'the machine is not responding. Check that it is running and that this device is online'
 
 const explanations = new Map<ErrorCode | undefined, string>([
   [
     'out_of_space',
-    'there is not enough free space. Unpin unneeded files, raise the storage limit in the peer’s settings, or add a machine'
+    'there is not enough free space. Remove unneeded files, raise the storage limit in Settings, or add a machine'
   ],
-  ['fewer_copies', 'the content is pinned, but so far stored on too few peers. The cluster keeps retrying'],
-  ['follower_mode', 'this peer is a follower and cannot change the pinset. Use a trusted peer instead'],
-  ['pin_not_found', 'the CID is no longer pinned'],
-  ['unpin_disabled', 'unpinning is disabled on this peer by the unpin_disable setting'],
-  ['ipfs_unreachable', 'the peer’s IPFS daemon is not responding. Restart kubo'],
-  ['peer_unreachable', 'the peer is unreachable. Check that it is running'],
+  ['fewer_copies', 'the file was added, but so far has too few copies. The cluster keeps retrying'],
+  ['follower_mode', 'this machine is a follower and cannot change files. Use a trusted machine instead'],
+  ['pin_not_found', 'the file is no longer in the cluster'],
+  ['unpin_disabled', 'removing files is disabled on this machine by the unpin_disable setting'],
+  ['ipfs_unreachable', 'the machine’s IPFS daemon is not responding. Restart kubo'],
+  ['peer_unreachable', 'the machine is unreachable. Check that it is running'],
   ['no_leader', 'the cluster has no leader. Check that most of its machines are running'],
   ['timeout', 'the request timed out. Try again in a moment'],
   [
     'no_provider',
-    'no connected peer has this content. Start a peer that has it, add the file again, or set ipfs_connector.helia.network to "public" on a server'
+    'no connected machine has this content. Start a machine that has it, add the file again, or set ipfs_connector.helia.network to "public"'
   ],
   [
     'content_unavailable',
-    'no cluster peer could provide this content. Start a peer that has it, or add the file again'
+    'no machine could provide this content. Start a machine that has it, or add the file again'
   ],
   ['path_not_found', 'no file or folder exists at this path']
 ])
@@ -48,8 +48,8 @@ const explanations = new Map<ErrorCode | undefined, string>([
 export function explainError (text: string, code = codeOfText(text)): string {
   const counts = code === 'not_enough_peers' ? peerCountsIn(text) : undefined
   if (counts === undefined) return explanations.get(code) ?? text
-  const needed = plural(counts.needed, 'peer')
-  return `the pin needs ${needed}, but only ${counts.available} can store it. Request fewer copies or add peers`
+  const needed = plural(counts.needed, 'machine')
+  return `the file needs ${needed}, but only ${counts.available} can store it. Request fewer copies or add machines`
 }
 
 /** Returns the user-facing message for the error in a pin status. */
@@ -57,7 +57,7 @@ export const explainStatus = (
   { status, error, errorCode }: Pick<PinInfoShort, 'status' | 'error' | 'errorCode'>
 ): string =>
   status === 'unexpectedly_unpinned'
-    ? 'the content is missing from this peer. Click “Recover” to fetch it again'
+    ? 'the content is missing from this machine. Click “Retry” to fetch it again'
     : explainError(error, errorCode)
 
 /** Returns true if content did not fit, so that trying again cannot help until there is more space. */

@@ -10,6 +10,7 @@ import type { IconName, Tone } from './ui/index.ts'
 import { Badge, Button, ConfirmHost, Empty, Icon, LinkButton, Toasts, useLiveState } from './ui/index.ts'
 import { lazy, preloadViews } from './ui/lazy.tsx'
 import { Mark } from './ui/mark.tsx'
+import { type Names, useNames } from './use-names.ts'
 import { AddDrop } from './views/add/drop.tsx'
 import { Uploading, useUploads } from './views/add/uploading.tsx'
 import { OverviewView } from './views/overview.tsx'
@@ -72,7 +73,7 @@ function View (
         title="You have read-only access"
         action={<LinkButton href={hrefOf('pins')}>Browse files</LinkButton>}
       >
-        Readers cannot add content. Ask the person who invited you for a link with the Member role.
+        Readers cannot add files. Ask the person who invited you for a link with the Member role.
       </Empty>
     )
   }
@@ -88,8 +89,9 @@ function View (
 }
 
 function Head (
-  { session, state, headline }: {
+  { session, names, state, headline }: {
     readonly session: Session,
+    readonly names: Names,
     readonly state: ConnectionState,
     readonly headline: Headline | undefined
   }
@@ -100,17 +102,15 @@ function Head (
     <header class="top">
       <div class="brand">
         <Mark />
-        <span class="brand-name" title={session.title}>{session.title}</span>
+        <span class="brand-name">pinswarm</span>
+        <div class="place">
+          {names.cluster !== undefined && <bdi class="place-cluster" title="Cluster">{names.cluster}</bdi>}
+          <a href={hrefOf('connect')} title="Switch machine" aria-label={`${names.machine}: switch machine`}>
+            <Icon name={session.mode === 'tab' ? 'tab' : 'server'} />
+            <bdi>{names.machine}</bdi>
+          </a>
+        </div>
       </div>
-      <a
-        class="top-mode"
-        href={hrefOf('connect')}
-        title="Switch peer"
-        aria-label={`${session.mode === 'tab' ? 'Peer in this browser' : 'Remote peer'}: switch peer`}
-      >
-        <Icon name={session.mode === 'tab' ? 'tab' : 'server'} />
-        <span>{session.mode === 'tab' ? 'Peer in this browser' : 'Remote peer'}</span>
-      </a>
       {headline !== undefined && <ShortSummary headline={headline} />}
       <div class="top-end">
         <span role="status" aria-live="polite">
@@ -138,10 +138,10 @@ function Head (
 }
 
 function offlineText ({ mode, live: { failure, isIsolated } }: Session): string {
-  if (mode === 'remote') return 'The peer is not responding. The data shown may be out of date.'
+  if (mode === 'remote') return 'The machine is not responding. The data shown may be out of date.'
   return isIsolated
-    ? 'No cluster peer is reachable. Your changes will sync when the connection is restored.'
-    : `The peer in this browser has stopped${failure === undefined ? '' : `: ${failure}`}.`
+    ? 'No other machine is reachable. Your changes will sync when the connection is restored.'
+    : `pinswarm has stopped in this browser${failure === undefined ? '' : `: ${failure}`}.`
 }
 
 function Banner ({ session }: { readonly session: Session }): JSX.Element {
@@ -180,13 +180,16 @@ export function Shell ({ session }: { readonly session: Session }): JSX.Element 
   useEffect(() => {
     if (state === 'live') void preloadViews()
   }, [state])
+  const names = useNames(session)
   const health = useHealth(session)
   useEffect(() => {
     const moved = movedViews.get(view)
     if (moved !== undefined) redirect(moved)
   }, [view])
   useEffect(() => {
-    document.title = `${titles.get(view) ?? 'Page not found'} · ${session.title} · pinswarm`
+    document.title = `${titles.get(view) ?? 'Page not found'} · ${names.machine} · pinswarm`
+  }, [view, names.machine])
+  useEffect(() => {
     // Moves the focus to the start of a new view, unless the view has focused an element itself. The initial view keeps
     // the browser's default focus.
     if (!isFirst.current && main.current?.contains(document.activeElement) !== true) main.current?.focus()
@@ -204,7 +207,12 @@ export function Shell ({ session }: { readonly session: Session }): JSX.Element 
       >
         Skip to content
       </a>
-      <Head session={session} state={state} headline={view === 'overview' ? undefined : health.headline} />
+      <Head
+        session={session}
+        names={names}
+        state={state}
+        headline={view === 'overview' ? undefined : health.headline}
+      />
       <div class="banners">
         {state === 'blocked' && <BlockedBanner />}
         {state === 'offline' && <Banner session={session} />}

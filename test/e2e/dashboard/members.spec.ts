@@ -85,7 +85,7 @@ test('replica counts ignore guest tabs, drop when a server fails and recover whe
   }
   const healthy: Expected = {
     row: ['Safe', '2/2'],
-    holders: '2 of 2 durable copies',
+    holders: '2 of 2 copies',
     other: 'Online',
     headline: /^1 file .*is safe on 2 machines$/,
     short: /1 of 2 files safe/
@@ -99,7 +99,7 @@ test('replica counts ignore guest tabs, drop when a server fails and recover whe
 
   const degraded: Expected = {
     row: ['At risk', '1/2'],
-    holders: '1 of 2 durable copies, 1 unreachable',
+    holders: '1 of 2 copies, 1 unreachable',
     other: /Offline.*Last seen.*1 file with no other reachable copy/,
     headline: /^1 file has no reachable copy: other has been offline since /,
     short: /1 file has no reachable copy/
@@ -147,7 +147,7 @@ test('a newly joined tab shows the same replica counts as a server', async ({ br
   await isLive(phone)
   const healthy: Expected = {
     row: ['Safe', '2/2'],
-    holders: '2 of 2 durable copies',
+    holders: '2 of 2 copies',
     other: 'Online',
     headline: /^1 file .*is safe on 2 machines$/,
     short: /1 file is safe/
@@ -164,7 +164,7 @@ test('a newly joined tab shows the same replica counts as a server', async ({ br
   await expectViews(phone, cid, {
     ...atRisk,
     row: ['At risk', '1/2'],
-    holders: '1 of 2 durable copies, 1 unreachable',
+    holders: '1 of 2 copies, 1 unreachable',
     other: /Offline.*Last seen/
   })
   await phone.reload()
@@ -172,7 +172,7 @@ test('a newly joined tab shows the same replica counts as a server', async ({ br
   // it reports another peer as offline.
   await expectViews(phone, cid, {
     row: ['At risk', '1/2'],
-    holders: '1 of 2 durable copies',
+    holders: '1 of 2 copies',
     other: 'Offline',
     ...atRisk
   })

@@ -71,7 +71,7 @@ test('shows a notice for content that no peer has', async ({ page, cluster }) =>
   const absent = 'bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy'
   await ctl(node, 'pin', 'add', absent)
   await page.goto(`${node.base}/webui/#/pins/${absent}`)
-  await expect(page.getByRole('heading', { name: 'No cluster peer has this content' })).toBeVisible()
+  await expect(page.getByRole('heading', { name: 'No machine has this content' })).toBeVisible()
   await expectAccessible(page)
   await expectInside(page)
 })
@@ -114,8 +114,8 @@ test('hides the actions that a reader is not allowed to use', async ({ page, clu
   await expect(page.getByRole('button', { name: 'Drain…' })).toBeHidden()
   await goTo(page, 'Files')
   await rowOf(page, 'theirs').getByRole('link').click()
-  await expect(page.getByRole('button', { name: 'Recover' })).toBeVisible()
-  for (const name of ['Edit', 'Unpin']) await expect(page.getByRole('button', { name })).toBeHidden()
+  await expect(page.getByRole('button', { name: 'Download as ZIP' })).toBeVisible()
+  for (const name of ['Edit', 'Remove']) await expect(page.getByRole('button', { name })).toBeHidden()
   await page.evaluate(() => {
     location.hash = '#/add'
   })
@@ -123,11 +123,11 @@ test('hides the actions that a reader is not allowed to use', async ({ page, clu
   await expectAccessible(page)
 })
 
-test('shows Recover, Edit and Unpin to a tab with the member role', async ({ page, cluster }) => {
+test('shows Edit and Remove to a tab with the member role', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
   await page.goto(`${node.base}/webui/#${await cluster.link([node])}`)
   await page.getByRole('button', { name: 'Join' }).click()
   await isLive(page)
   await addFile(page, textFile('mine.txt', 'mine'))
-  for (const name of ['Recover', 'Edit', 'Unpin']) await expect(page.getByRole('button', { name })).toBeVisible()
+  for (const name of ['Edit', 'Remove']) await expect(page.getByRole('button', { name })).toBeVisible()
 })

@@ -32,7 +32,7 @@ test("the paying peer admits a storage peer, and that peer's owner can see and v
     )
     await page.setViewportSize({ width: 390, height: 800 })
     await page.goto(`${owner.base}/webui/#/rewards`)
-    await page.getByRole('button', { name: 'Audit this peer now' }).click()
+    await page.getByRole('button', { name: 'Audit this machine now' }).click()
     await expect(page.getByText(/byte \d+ of .* This audit does not affect payouts/)).toBeVisible()
     await expectInside(page)
     await expectAccessible(page)

@@ -16,7 +16,7 @@ test('a removed file moves to the bin, which an admin can empty', async ({ page,
   await page.goto(`${node.base}/webui/`)
   await addFile(page, fileOf('kept.bin', 2e6))
   await addFile(page, fileOf('removed.bin', 3e6))
-  await page.getByRole('button', { name: 'Unpin' }).click()
+  await page.getByRole('button', { name: 'Remove' }).click()
   const withBin = /2(\.0)? MB used 3(\.0)? MB in the bin 5(\.0)? MB free/
   await expect.poll(async () => await ctl(node, 'settings', 'show')).toContain('3.0 MB in the bin')
   await goTo(page, 'Overview')
@@ -59,5 +59,13 @@ test('a file that does not fit gets advice instead of a retry, and does not coun
   await expect(page.getByRole('button', { name: 'Retry' })).toBeHidden()
   await page.goto(`${node.base}/webui/#/pins/${cid}`)
   await expect(page.getByText('there is not enough free space')).toBeVisible()
-  await expect(page.getByRole('button', { name: 'Recover' })).toBeHidden()
+  await expect(page.getByRole('button', { name: 'Retry' })).toBeHidden()
+  await goTo(page, 'Files')
+  await page.getByRole('button', { name: 'With errors 1' }).click()
+  await page.getByRole('button', { name: 'Select all listed files' }).click()
+  await expect(page.getByRole('region', { name: 'Selection' }).getByRole('button')).toHaveText([
+    'Copies…',
+    'Remove',
+    'Clear'
+  ])
 })

@@ -30,7 +30,7 @@ for (const [width, height] of [[390, 844], [1440, 900]] as const) {
     await expect(uploadsOf(page).getByRole('link')).toBeVisible()
     await expectInside(page)
     await uploadsOf(page).getByRole('link').click()
-    await expect(page.getByText('1 of 1 durable copy')).toBeVisible()
+    await expect(page.getByText('1 of 1 copy')).toBeVisible()
     await expectInside(page)
     for (const view of ['Overview', 'Files', 'Settings']) {
       await goTo(page, view)
@@ -73,7 +73,7 @@ test('rejects two different files with the same name in one folder', async ({ pa
     await page.setViewportSize({ width, height })
     await expectInside(page)
   }
-  await page.getByText('One pin each').click()
+  await page.getByText('Separate files').click()
   await expect(refusal).toBeHidden()
   await page.getByRole('button', { name: 'Add 2 items' }).click()
   await expect(uploadsOf(page).getByRole('link')).toHaveCount(2)
@@ -124,7 +124,7 @@ test('pauses uploads while the peer restarts and then resumes them', async ({ pa
   await page.getByRole('button', { name: 'Add 2 items' }).click()
   await node.stop()
   await release()
-  await expect(uploadsOf(page).filter({ hasText: 'under-way.txt' })).toContainText('waiting for the peer')
+  await expect(uploadsOf(page).filter({ hasText: 'under-way.txt' })).toContainText('waiting for the machine')
   await expect(page.getByText('Uploads will resume automatically.')).toBeVisible()
   await expectInside(page)
   await node.start()

@@ -39,7 +39,7 @@ test('invites a tab by link, lists it as a peer, and lets it leave the cluster',
   await page.reload()
   await page.getByRole('button', { name: 'Invite' }).click()
   await expect(dialog.getByText('Treat it like a password')).toBeVisible()
-  await expect(dialog.getByText('only on the peer’s own machine')).toBeVisible()
+  await expect(dialog.getByText('only on the machine that runs pinswarm')).toBeVisible()
   await expectAccessible(page)
   const link = await shown.textContent() ?? ''
   expect(link).toContain(`${node.base}/webui/#join=`)
@@ -64,14 +64,14 @@ test('invites a tab by link, lists it as a peer, and lets it leave the cluster',
     await expect(each.getByRole('heading', { level: 1 })).toContainText('has only one copy')
     await expect(machineOf(each, 'A browser tab')).toBeVisible()
     await each.getByText('Technical details').click()
-    await expect(each.getByRole('img', { name: '2 peers, 1 connection' })).toBeVisible()
+    await expect(each.getByRole('img', { name: '2 machines, 1 connection' })).toBeVisible()
     await expect(each.locator('.network-node.tab rect')).toHaveCount(1)
-    await expect(definitionOf(panel(each, 'Pinset on this peer'), 'Pins')).toHaveText('1')
-    await expect(panel(each, 'Peers')).toContainText((await idOf(node)).id.slice(-8))
+    await expect(definitionOf(panel(each, 'Pinset on this machine'), 'Pins')).toHaveText('1')
+    await expect(panel(each, 'Versions and addresses')).toContainText((await idOf(node)).id.slice(-8))
     await expectAccessible(each)
   }
-  await expect(machineOf(page, 'node')).toContainText('this peer')
-  await expect(machineOf(tab, 'node')).not.toContainText('this peer')
+  await expect(machineOf(page, 'node')).toContainText('this one')
+  await expect(machineOf(tab, 'node')).not.toContainText('this one')
 
   // An invitation created in a tab contains the addresses that the tab used to join. It never contains the secret.
   await tab.getByRole('button', { name: 'Invite' }).click()
@@ -86,7 +86,7 @@ test('invites a tab by link, lists it as a peer, and lets it leave the cluster',
   await tab.keyboard.press('Escape')
 
   await goTo(tab, 'Settings')
-  await expect(definitionOf(panel(tab, 'Peer'), 'This tab')).toHaveText('the peer runs in this tab')
+  await expect(definitionOf(panel(tab, 'About this machine'), 'This tab')).toHaveText('pinswarm runs in this tab')
   await expectAccessible(tab)
   await tab.getByRole('button', { name: 'Leave the cluster' }).click()
   await expectAccessible(tab)
@@ -113,7 +113,7 @@ test('persists the theme and returns to the connect screen after logout', async 
   expect(await color()).toBe(dark)
   await page.getByText('Light', { exact: true }).click()
   await expect.poll(color).toBe(light)
-  await expect(panel(page, 'Peer')).toContainText((await idOf(node)).id.slice(-8))
+  await expect(panel(page, 'About this machine')).toContainText((await idOf(node)).id.slice(-8))
   await expect(definitionOf(panel(page, 'Storage'), 'Location')).toHaveText('embedded store')
   await page.getByRole('button', { name: 'Log out' }).click()
   await page.getByRole('dialog').getByRole('button', { name: 'Log out' }).click()

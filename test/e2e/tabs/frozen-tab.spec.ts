@@ -86,7 +86,7 @@ test('the dashboard in a second tab does not wait for a frozen tab or show a fal
     const warnings = new Set<string>()
     Object.assign(globalThis, { warnings })
     new MutationObserver(() => {
-      if (/no cluster peer is reachable/i.test(document.body?.textContent ?? '')) warnings.add('offline')
+      if (/no other machine is reachable/i.test(document.body?.textContent ?? '')) warnings.add('offline')
     }).observe(document, { subtree: true, childList: true, characterData: true })
   })
   await second.goto(`${node.base}/webui/`)

@@ -75,7 +75,7 @@ it('shows the peer counts and per-peer reasons of an allocation failure', () => 
     peers: [{ id: 'x', peername: 'alpha' }]
   }])
   expect(draw(<Failure what="Could not save" error={error} />).textContent).toBe(
-    'Could not save: the pin needs 3 peers, but only 1 can store it. Request fewer copies or add peerseligible: alpha'
+    'Could not save: the file needs 3 machines, but only 1 can store it. Request fewer copies or add machineseligible: alpha'
   )
 })
 
@@ -88,7 +88,7 @@ it('reports an unreachable peer without the details of the failed request', asyn
   })
   const error: unknown = await client.id().catch((reason: unknown) => reason)
   expect(draw(<Failure what="Could not pin" error={error} />).textContent).toBe(
-    'Could not pin: the peer is not responding. Check that it is running and that this device is online'
+    'Could not pin: the machine is not responding. Check that it is running and that this device is online'
   )
 })
 

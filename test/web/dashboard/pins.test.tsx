@@ -205,13 +205,13 @@ it('updates the pin details if the pin was removed or re-added while the event s
   await expect.poll(() => root.querySelector('h1')?.textContent).toBe('pin 0')
   await session.cluster.unpin(pin.cid)
   session.emit({ type: 'events:dropped', data: 0 })
-  await expect.poll(() => root.textContent).toContain('No longer pinned')
+  await expect.poll(() => root.textContent).toContain('This file was removed')
   await session.cluster.pin(pin.cid, { name: 'pin 0' })
   session.emit({ type: 'events:dropped', data: 0 })
-  await expect.poll(() => root.textContent).toContain('Status by peer')
+  await expect.poll(() => root.textContent).toContain('Status on each machine')
 })
 
-it('refetches failed statuses after Recover is clicked', async () => {
+it('refetches failed statuses after Retry is clicked', async () => {
   const { session, pins: [pin] } = await sessionWith(1)
   const cid = pin?.cid.toString() ?? ''
   session.cluster.statusOfPins = 'pin_error'
@@ -220,11 +220,11 @@ it('refetches failed statuses after Recover is clicked', async () => {
   const failed = (): number => list.listing.counts.errors
   await expect.poll(failed).toBe(1)
   const root = draw(<PinView session={session} cid={cid} />)
-  await expect.poll(() => root.textContent).toContain('pin error')
+  await expect.poll(() => root.textContent).toContain('failed')
   session.cluster.statusOfPins = 'pinned'
-  const button = [...root.querySelectorAll('button')].find(({ textContent }) => textContent === 'Recover')
+  const button = [...root.querySelectorAll('button')].find(({ textContent }) => textContent === 'Retry')
   button?.click()
-  await expect.poll(() => root.textContent).not.toContain('pin error')
+  await expect.poll(() => root.textContent).not.toContain('failed')
   await expect.poll(failed).toBe(0)
 })
 
@@ -238,4 +238,24 @@ it('retries a failed pinset reload after the event stream is interrupted', async
   await expect.poll(() => listPins.mock.calls.length).toBeGreaterThan(0)
   session.cluster.breakAfter = Infinity
   await expect.poll(() => list.table.size).toBe(2)
+})
+
+it('retries only the selected files that have failed', async () => {
+  const { session, pins } = await sessionWith(3)
+  const reasons = ['full', 'error', 'fetching'] as const
+  serveInventory(session, 1, 3)
+  vi.spyOn(session.client, 'inventoryFiles').mockImplementation(async function* () {
+    for (const [at, reason] of reasons.entries()) {
+      const cid = String(pins[at]?.cid)
+      yield { cid, kind: 'file', size: 1, state: 'at_risk', copies: 1, minimum: 2, missing: { other: reason } } as const
+    }
+  })
+  const recover = vi.spyOn(session.client, 'recover')
+  const root = draw(<PinsView session={session} />)
+  await expect.poll(() => root.textContent).toContain('With errors 2')
+  root.querySelector<HTMLElement>('.tick-all')?.click()
+  const retry = () => [...root.querySelectorAll('button')].find(({ textContent }) => textContent === 'Retry 1 file')
+  await expect.poll(retry).toBeDefined()
+  retry()?.click()
+  await expect.poll(() => recover.mock.calls).toEqual([[String(pins[1]?.cid)]])
 })

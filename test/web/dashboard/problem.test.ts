@@ -11,29 +11,29 @@ import { explainError, explainStatus, isUnreachable, problemText } from '../../.
 const cid = CID.parse('bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky')
 
 it.each([
-  [new PinTimeoutError(cid, 120_000), /^no cluster peer could provide this content\. Start/],
-  [new BlockNotFoundError(cid), /^no cluster peer/],
-  [new StorageFullError(5n, 5n), /^there is not enough free space\. Unpin/],
-  [new FollowerModeError(), /is a follower and cannot change the pinset\. Use a trusted peer/],
-  [new FewerCopiesError(cid.toString(), 1, 2, ['alpha: it is off']), /^the content is pinned, but so far/],
+  [new PinTimeoutError(cid, 120_000), /^no machine could provide this content\. Start/],
+  [new BlockNotFoundError(cid), /^no machine/],
+  [new StorageFullError(5n, 5n), /^there is not enough free space\. Remove/],
+  [new FollowerModeError(), /is a follower and cannot change files\. Use a trusted machine/],
+  [new FewerCopiesError(cid.toString(), 1, 2, ['alpha: it is off']), /^the file was added, but so far/],
   [new PathNotFoundError(`/ipfs/${cid}/a`), /^no file or folder exists at this path$/],
-  [new UnpinDisabledError(), /^unpinning is disabled on this peer/]
+  [new UnpinDisabledError(), /^removing files is disabled on this machine/]
 ])('explains $name whatever its message says', (error, expected) => {
   expect(problemText(Object.assign(error, { message: 'reworded' }))).toMatch(expected)
 })
 
 it('explains the texts of peers that send no code', () => {
   const cases: ReadonlyArray<readonly [string, RegExp]> = [
-    ['context canceled', /^no cluster peer/],
+    ['context canceled', /^no machine/],
     ['the IPFS store is full: 5 of 5 bytes used', /^there is not enough free space/],
     ['write /data/blocks: no space left on device', /^there is not enough free space/],
     [
       'Post "http://127.0.0.1:5001/api/v0/pin/add?arg=x": dial tcp 127.0.0.1:5001: connect: connection refused',
-      /^the peer’s IPFS daemon is not responding\. Restart kubo/
+      /^the machine’s IPFS daemon is not responding\. Restart kubo/
     ],
     ['context deadline exceeded', /^the request timed out/],
     ['cannot write to the database pins because browser storage is full', /^there is not enough free space/],
-    ['not enough peers to allocate CID. Needed at least: 3. Available candidates: 1.', /needs 3 peers, but only 1/],
+    ['not enough peers to allocate CID. Needed at least: 3. Available candidates: 1.', /needs 3 machines, but only 1/],
     [
       'not enough peers to allocate CID. Needed at least: 1. Available candidates: 0. Peers report not enough free space',
       /^there is not enough free space/
@@ -43,7 +43,7 @@ it('explains the texts of peers that send no code', () => {
   ]
   for (const [text, expected] of cases) expect(explainError(text)).toMatch(expected)
   expect(explainError('something new')).toBe('something new')
-  expect(explainStatus(lost)).toMatch(/^the content is missing from this peer/)
+  expect(explainStatus(lost)).toMatch(/^the content is missing from this machine/)
 })
 
 it('distinguishes proxy errors from peer errors, and an unreachable peer from a rejection', () => {
@@ -51,7 +51,7 @@ it('distinguishes proxy errors from peer errors, and an unreachable peer from a 
     /exceeds the reverse proxy’s size limit/
   )
   expect(problemText(new ApiError(403, '<html>no</html>'))).toBe('a reverse proxy rejected the request (HTTP 403)')
-  expect(problemText(new ApiError(502, '<html>Bad Gateway</html>'))).toMatch(/^the peer is not responding/)
+  expect(problemText(new ApiError(502, '<html>Bad Gateway</html>'))).toMatch(/^the machine is not responding/)
   expect(
     [
       new ApiError(502, 'x'),

@@ -80,7 +80,7 @@ it('resends an interrupted upload, but gives up if the peer is reachable and kee
   uploads.add(itemOf('never.txt', new Blob(['never'])), {})
   await expect.poll(() => uploads.all[1]?.state).toMatchObject({
     kind: 'failed',
-    error: expect.stringMatching(/^the peer is not responding/) as string
+    error: expect.stringMatching(/^the machine is not responding/) as string
   })
 })
 

@@ -37,7 +37,7 @@ export function itemFinder (client: ClusterClient, root: string): (path: Path, o
     for (const [depth, name] of path.entries()) {
       const folder = item.content.kind === 'directory' ? item.content : undefined
       const entry = folder?.entries.find((each) => each.name === name)
-      if (entry === undefined) throw new Error(`This pin does not contain “${path.slice(0, depth + 1).join('/')}”.`)
+      if (entry === undefined) throw new Error(`This folder does not contain “${path.slice(0, depth + 1).join('/')}”.`)
       item = await at(depth + 1, entry.cid, folder)
     }
     return item

@@ -1,5 +1,6 @@
 /** Derives the health of a pin from its statuses, with the same assessment as the peer's inventory. */
 import type { MissingReason } from '../../../src/api/client.ts'
+import { codeOfStatus } from '../../../src/foreign-errors.ts'
 import type { PinInfoShort } from '../../../src/pin/pin-info.ts'
 import type { TrackerStatus } from '../../../src/pin/status.ts'
 import { assess, everywhereMinimum } from '../../../src/replication/assessment.ts'
@@ -7,7 +8,7 @@ import type { Members } from '../session/members.ts'
 import type { Health } from './health.ts'
 import type { Layout } from './pin-table.ts'
 
-export type Statuses = ReadonlyMap<string, Pick<PinInfoShort, 'status'>>
+export type Statuses = ReadonlyMap<string, Pick<PinInfoShort, 'status'> & Partial<PinInfoShort>>
 
 const reasons: Readonly<Partial<Record<TrackerStatus, MissingReason>>> = {
   pinning: 'fetching',
@@ -26,10 +27,11 @@ export function assessStatuses ({ minimum, holders }: Layout, statuses: Statuses
     minimum < 0 ? everywhereMinimum(servers.length) : minimum,
     minimum < 0 ? servers : holders,
     (peer) => {
-      const status = statuses.get(peer)?.status ?? 'undefined'
+      const { status = 'undefined', error = '', errorCode } = statuses.get(peer) ?? {}
       if (members.isSilent(peer)) return 'offline'
       // A peer with a storage budget may skip a pin with factor -1 for good.
       if (status === 'remote' && minimum < 0) return 'unverified'
+      if (status === 'pin_error' && codeOfStatus({ error, errorCode }) === 'out_of_space') return 'full'
       return status === 'pinned' ? undefined : reasons[status] ?? 'unverified'
     }
   )

@@ -1,5 +1,6 @@
 /** Stores the pinset in columns, so that 100,000 pins take a few arrays instead of 100,000 objects. */
 import { folded } from '../../../src/pin/names.ts'
+import { shareKey } from '../../../src/pin/sharing.ts'
 import { type FileType, typeByName } from './file-types.ts'
 
 /** Where a pin should be stored. */
@@ -122,6 +123,10 @@ export class PinTable {
   }
   isSelected (row: number): boolean {
     return this.#has(row, selectedBit)
+  }
+
+  isShared (cid: string): boolean {
+    return this.searchTexts[this.row(cid) ?? -1]?.includes(folded(`\n${shareKey}=${cid}`)) === true
   }
 
   select (row: number, selected: boolean): void {

@@ -29,10 +29,10 @@ export interface LiveOptions {
 
 class IsolatedError extends Error {
   constructor () {
-    super('no cluster peer is reachable')
+    super('no other machine is reachable')
   }
 }
-const noResponse = 'the peer did not respond'
+const noResponse = 'the machine did not respond'
 
 const maxDelay = 15_000
 const probeTimeout = 5_000

@@ -37,6 +37,7 @@ export class Members {
   readonly #listeners = new Set<() => void>()
   #byId: ReadonlyMap<string, Member> = new Map()
   #fetching: Promise<void> | undefined
+  #checking: Promise<void> | undefined
   #isStale = false
   #calls = new AbortController()
   /**
@@ -106,6 +107,16 @@ export class Members {
     this.#fetching = this.#fetch().catch(() => {}).finally(() => {
       this.#fetching = undefined
       if (this.#isStale) this.refresh()
+    })
+  }
+
+  /** Refetches the list if the connected peer was renamed, which emits no event on that peer. */
+  readonly checkOwnName = (): void => {
+    // After a failure, the next check tries again.
+    this.#checking ??= this.#session.client.id({ signal: this.#calls.signal }).then(({ id, peerName }) => {
+      if (peerName !== this.nameOf(id.toString())) this.refresh()
+    }, () => {}).finally(() => {
+      this.#checking = undefined
     })
   }
 

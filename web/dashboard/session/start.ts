@@ -110,7 +110,7 @@ export async function decideStart ({ link, problem }: TakenLink, signal: AbortSi
   // served the page.
   if (saved?.mode === 'remote' && saved.url !== own) {
     return await remoteStart(saved.url, signal)
-      ?? { kind: 'connect', problem: `The peer at ${saved.url} is not responding. Check that it is running.` }
+      ?? { kind: 'connect', problem: `The machine at ${saved.url} is not responding. Check that it is running.` }
   }
   return await remoteStart(own, signal) ?? { kind: 'connect' }
 }

@@ -17,7 +17,7 @@ export function missingFeatures (): readonly string[] {
   const needs: ReadonlyArray<readonly [string, boolean]> = [
     ['a secure context (HTTPS or localhost)', scope.isSecureContext === true],
     ['the Web Crypto API, for cryptography', scope.crypto.subtle !== undefined],
-    ['the Web Locks API, to run only one peer per browser', scope.navigator.locks !== undefined],
+    ['the Web Locks API, to run pinswarm only once per browser', scope.navigator.locks !== undefined],
     ['IndexedDB, for storage', scope.indexedDB !== undefined],
     ['BroadcastChannel, for communication between tabs', scope.BroadcastChannel !== undefined]
   ]

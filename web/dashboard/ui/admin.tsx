@@ -48,7 +48,7 @@ function TokenDialog (
   const unlock = async (): Promise<void> => {
     const [token] = /pwt_[\w-]+/.exec(text) ?? []
     const access = token === undefined ? undefined : await withToken(url, token)
-    if (token === undefined || access === undefined) return setError('This is not an admin token of this peer.')
+    if (token === undefined || access === undefined) return setError('This is not an admin token of this machine.')
     rememberAdminToken(url, token)
     onEnd(access.client)
   }
@@ -62,8 +62,7 @@ function TokenDialog (
     <Dialog title="Unlock settings" onClose={() => onEnd()}>
       <form class="dialog-content" onSubmit={submit}>
         <p>
-          Changing settings needs the admin token of this peer. On its machine, run <code>pinswarm settings link</code>
-          {' '}
+          Changing settings needs the admin token of this machine. On it, run <code>pinswarm settings link</code>{' '}
           and paste the link here.
         </p>
         <Field
@@ -72,7 +71,7 @@ function TokenDialog (
           value={text}
           onInput={setText}
           error={error}
-          hint="The token is also in the file admin.token in the peer’s folder. This tab keeps it until you close it."
+          hint="The token is also in the file admin.token in pinswarm’s folder. This tab keeps it until you close it."
           autofocus
           required
         />

@@ -86,7 +86,7 @@ export function Failure ({ what, error }: { readonly what: string, readonly erro
     <Notice tone="error">
       <span ref={end}>{what}: {problemText(error)}</span>
       {candidates !== undefined && (
-        <ul class="reasons" aria-label="Peers">
+        <ul class="reasons" aria-label="Machines">
           {candidates.map((same) => <li key={same.reason}>{candidatesText([same])}</li>)}
         </ul>
       )}

@@ -7,15 +7,15 @@ export type Tone = 'good' | 'busy' | 'bad' | 'idle'
 const labels: Readonly<Record<TrackerStatus, readonly [Tone, string]>> = {
   undefined: ['idle', 'unknown'],
   cluster_error: ['bad', 'unreachable'],
-  pin_error: ['bad', 'pin error'],
-  unpin_error: ['bad', 'unpin error'],
-  pinned: ['good', 'pinned'],
-  pinning: ['busy', 'pinning'],
-  unpinning: ['busy', 'unpinning'],
-  unpinned: ['idle', 'unpinned'],
-  remote: ['idle', 'on other peers'],
+  pin_error: ['bad', 'failed'],
+  unpin_error: ['bad', 'removal failed'],
+  pinned: ['good', 'stored'],
+  pinning: ['busy', 'copying'],
+  unpinning: ['busy', 'removing'],
+  unpinned: ['idle', 'not stored'],
+  remote: ['idle', 'on other machines'],
   pin_queued: ['busy', 'queued'],
-  unpin_queued: ['busy', 'unpin queued'],
+  unpin_queued: ['busy', 'removal queued'],
   sharded: ['good', 'sharded'],
   unexpectedly_unpinned: ['bad', 'missing']
 }

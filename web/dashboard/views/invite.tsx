@@ -57,8 +57,8 @@ async function createInvitation (
 }
 
 const instructions: Readonly<Record<InviteLink['reach'], string>> = {
-  'this computer': 'This link works only on the peer’s own machine.',
-  'same network': 'Scan the code with a phone that is on the same network as the peer.',
+  'this computer': 'This link works only on the machine that runs pinswarm.',
+  'same network': 'Scan the code with a phone that is on the same network as the machine.',
   anywhere: 'Scan the code with a phone, or send the link.'
 }
 
@@ -66,13 +66,13 @@ function CertificateNote ({ fingerprint }: { readonly fingerprint: string }): JS
   return (
     <Notice>
       <p>
-        <strong>The phone will warn that the connection is not private</strong>, because this peer made its own
+        <strong>The phone will warn that the connection is not private</strong>, because this machine made its own
         certificate. Choose Advanced, then Proceed (Safari: Show Details, then visit this website).
       </p>
       <details>
         <summary>Is that safe?</summary>
         <p>
-          On a network that you trust, yes. Elsewhere, someone could pose as this peer and learn the secret, so first
+          On a network that you trust, yes. Elsewhere, someone could pose as this machine and learn the secret, so first
           check that the browser shows this SHA-256 fingerprint:{' '}
           <span class="mono invite-fingerprint">{fingerprint}</span>
         </p>
@@ -152,9 +152,9 @@ function JoinPageSwitch (
 
 function roleText (role: JoinRole, hasRewards: boolean): string {
   if (role === 'reader') {
-    return `Readers sync the pinset but cannot change it.${hasRewards ? ' Storage owners join as readers.' : ''}`
+    return `Readers can open files, but cannot change them.${hasRewards ? ' Storage owners join as readers.' : ''}`
   }
-  return 'Members can change the pinset if the other peers trust them.'
+  return 'Members can add and remove files if the other machines trust them.'
 }
 
 export function InviteDialog (
@@ -181,7 +181,7 @@ export function InviteDialog (
           <Choice label="Role" value={role} options={[['member', 'Member'], ['reader', 'Reader']]} onChange={setRole} />
           <p class="muted">
             {roleText(role, link?.payer !== undefined)}{' '}
-            Only trusted_peers in the other peers’ configuration enforces roles.
+            Only trusted_peers in the other machines’ configuration enforces roles.
           </p>
           {isSecretWithheld !== true && (
             <Checkbox label="Include the secret in the link" checked={secret} onChange={setSecret} />

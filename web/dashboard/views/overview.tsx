@@ -12,6 +12,7 @@ import type { Session } from '../session/session.ts'
 import { useInterval, useLoaded, valueOf } from '../ui/index.ts'
 import { lazy } from '../ui/lazy.tsx'
 import { Attention } from './overview/attention.tsx'
+import { FirstSteps } from './overview/first-steps.tsx'
 import { History, StoragePerDay } from './overview/history.tsx'
 import { MachineCards } from './overview/machine-cards.tsx'
 import { AddMachineDialog, MachineDialog } from './overview/machine-dialogs.tsx'
@@ -57,10 +58,14 @@ export function OverviewView (
     ? [{ tone: 'bad', title: 'Files cannot be added or removed', text: raftSummary(raft) }]
     : []
   const tasks = [...noLeader, ...tasksOf({ machines, inventory, report, alerts })]
+  const isEmpty = inventory?.files === 0
   return (
     <div class="view overview">
-      <Summary headline={headline} isEmpty={inventory?.files === 0 && mayChange(session)} />
+      <Summary headline={headline} isEmpty={isEmpty && mayChange(session)} />
       <Attention session={session} tasks={tasks} onOpen={open} onChanged={reload} />
+      {isEmpty && mayChange(session) && (
+        <FirstSteps machines={machines} hasAlerts={session.mode === 'remote'} onAddMachine={() => open()} />
+      )}
       {inventory !== undefined && <Repairs inventory={inventory} report={report} />}
       {machines.length > 0 && (
         <MachineCards
@@ -71,7 +76,7 @@ export function OverviewView (
         />
       )}
       <div class="overview-columns">
-        <StoragePerDay session={session} machines={machines} />
+        {!isEmpty && <StoragePerDay session={session} machines={machines} />}
         <History session={session} />
       </div>
       <details

@@ -105,7 +105,7 @@ export function requestFrom (
 
 const choices: ReadonlyArray<readonly [Replication, string]> = [
   ['default', 'Default'],
-  ['everywhere', 'All peers'],
+  ['everywhere', 'All machines'],
   ['copies', 'Custom']
 ]
 
@@ -118,6 +118,40 @@ interface Props {
   readonly namePlaceholder?: string | undefined
   /** Whether to show the name field. If hidden, pins are named after their files. @default true */
   readonly hasName?: boolean | undefined
+}
+
+export function CopiesFields ({ draft, onChange, error }: Pick<Props, 'draft' | 'onChange' | 'error'>): JSX.Element {
+  return (
+    <>
+      <Choice
+        label="Copies"
+        value={draft.replication}
+        options={choices}
+        onChange={(replication) => onChange({ ...draft, replication })}
+      />
+      {draft.replication === 'copies' && (
+        <div class="form-row">
+          <Field
+            label="Minimum copies"
+            type="number"
+            min={1}
+            value={draft.min}
+            onInput={(min) => onChange({ ...draft, min })}
+            error={error?.field === 'copies' ? error.text : undefined}
+            hint="If repair is on, the cluster adds copies when the count falls below this number."
+          />
+          <Field
+            label="Maximum copies"
+            type="number"
+            min={1}
+            value={draft.max}
+            onInput={(max) => onChange({ ...draft, max })}
+            hint="At most this many machines store a copy."
+          />
+        </div>
+      )}
+    </>
+  )
 }
 
 export function OptionsFields (
@@ -141,39 +175,7 @@ export function OptionsFields (
           placeholder={namePlaceholder}
         />
       )}
-      <Choice
-        label="Replication"
-        value={draft.replication}
-        options={choices}
-        onChange={(replication) => {
-          set({ replication })
-        }}
-      />
-      {draft.replication === 'copies' && (
-        <div class="form-row">
-          <Field
-            label="Minimum copies"
-            type="number"
-            min={1}
-            value={draft.min}
-            onInput={(min) => {
-              set({ min })
-            }}
-            error={errorOf('copies')}
-            hint="If repair is on, the cluster adds copies when the count falls below this number."
-          />
-          <Field
-            label="Maximum copies"
-            type="number"
-            min={1}
-            value={draft.max}
-            onInput={(max) => {
-              set({ max })
-            }}
-            hint="The pin is allocated to at most this many peers."
-          />
-        </div>
-      )}
+      <CopiesFields draft={draft} onChange={onChange} error={error} />
       <details
         class="more"
         open={open || draft.expires !== '' || draft.metadata !== '' || error?.field === 'expires'
@@ -182,14 +184,14 @@ export function OptionsFields (
         <summary>Expiry and metadata</summary>
         <div class="form">
           <Field
-            label="Unpin at"
+            label="Remove at"
             type="datetime-local"
             value={draft.expires}
             onInput={(expires) => {
               set({ expires })
             }}
             error={errorOf('expires')}
-            hint="Leave empty to keep the pin indefinitely."
+            hint="Leave empty to keep the file indefinitely."
           />
           <div class={metadataError === undefined ? 'field' : 'field invalid'}>
             <label for={id}>Metadata</label>

@@ -2,24 +2,27 @@
 import { CID } from 'multiformats/cid'
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
+import { codeOfStatus } from '../../../src/foreign-errors.ts'
 import type { Pin } from '../../../src/pin/pin.ts'
-import { recover, restoreRequestOf, titleOf, unpin } from '../actions.ts'
+import { recover, restoreRequestOf, unpin } from '../actions.ts'
 import { hrefOfPath, parsePath } from '../content/location.ts'
+import { titleOf } from '../format.ts'
+import { isRetryable } from '../pin-list/health.ts'
 import { pinListOf } from '../pin-list/pin-list.ts'
 import { httpStatus } from '../problem.ts'
 import { hrefOf, useRoute } from '../route.ts'
 import { mayChange } from '../session/permissions.ts'
 import type { Session } from '../session/session.ts'
 import { Button, CopyText, Empty, ErrorState, LinkButton, Loading, toast, toastError, useChanges } from '../ui/index.ts'
+import { toneOf } from '../ui/status.tsx'
 import { PinContent } from './pin/content.tsx'
 import type { PinDetails } from './pin/details.ts'
 import { usePinDetails } from './pin/details.ts'
-import { PinHolders } from './pin/holders.tsx'
+import { PinHolders, useCopies } from './pin/holders.tsx'
 import { usePageKeys } from './pin/navigation.tsx'
 import { EditDialog, PinFacts } from './pin/options.tsx'
 import { ShareButton } from './pin/share.tsx'
 import '../styles/pin.css'
-import { codeOfStatus } from '../../../src/foreign-errors.ts'
 
 /** Updates the size when the inventory arrives, without rendering the content again. */
 function SizedFacts ({ session, pin }: { readonly session: Session, readonly pin: Pin }): JSX.Element {
@@ -31,23 +34,23 @@ function NotPinned (
 ): JSX.Element {
   const pinAgain = (): void => {
     session.client.pin(cid, last === undefined ? {} : restoreRequestOf(last)).then((pin) => {
-      toast({ text: `Pinned ${titleOf(pin)}` })
+      toast({ text: `Added ${titleOf(pin)}` })
     }, (error: unknown) => {
-      toastError('Could not pin', error)
+      toastError('Could not add', error)
     })
   }
   return (
     <Empty
       icon="pin"
-      title={last === undefined ? 'Not in the pinset' : 'No longer pinned'}
+      title={last === undefined ? 'Not in this cluster' : 'This file was removed'}
       action={
         <>
           {mayChange(session) && (
             <Button tone="primary" icon="pin" onClick={pinAgain}>
-              {last === undefined ? 'Pin this CID' : 'Pin again'}
+              {last === undefined ? 'Pin this CID' : 'Restore'}
             </Button>
           )}
-          <LinkButton href={hrefOf('pins')}>All pins</LinkButton>
+          <LinkButton href={hrefOf('pins')}>All files</LinkButton>
         </>
       }
     >
@@ -56,11 +59,12 @@ function NotPinned (
   )
 }
 
-/** Returns true if every missing copy lacks space. A peer retries those by itself when it has more. */
-function cannotFit ({ statuses }: PinDetails): boolean {
-  const errors = statuses.kind === 'loaded' ? [...statuses.value.values()].filter(({ error }) => error !== '') : []
-  return errors.length > 0 && errors.every((info) => codeOfStatus(info) === 'out_of_space')
-}
+/** A copy that lacks space does not count, because its machine retries by itself when it has more. */
+const hasRetryableError = ({ statuses }: PinDetails): boolean =>
+  statuses.kind === 'loaded'
+  && [...statuses.value.values()].some((info) =>
+    toneOf(info.status) === 'bad' && info.status !== 'cluster_error' && codeOfStatus(info) !== 'out_of_space'
+  )
 
 function Actions (
   { session, pin, details }: { readonly session: Session, readonly pin: Pin, readonly details: PinDetails }
@@ -68,6 +72,8 @@ function Actions (
   const [editing, setEditing] = useState(false)
   const [busy, setBusy] = useState(false)
   const cid = pin.cid.toString()
+  const copies = useCopies(session, pin, details.statuses)
+  const isInFolder = parsePath(useRoute().query['path']).length > 0
   const run = (work: Promise<unknown>): void => {
     setBusy(true)
     void work.finally(() => {
@@ -76,9 +82,9 @@ function Actions (
   }
   return (
     <div class="view-actions pin-actions">
-      {!cannotFit(details) && (
+      {(pin.type === 'meta-pin' ? isRetryable(copies) : hasRetryableError(details)) && (
         <Button icon="recover" busy={busy} onClick={() => run(recover(session, [cid]).then(details.reload))}>
-          Recover
+          Retry
         </Button>
       )}
       {mayChange(session) && (
@@ -103,7 +109,7 @@ function Actions (
               )
             }}
           >
-            Unpin
+            {isInFolder ? `Remove all of ${titleOf(pin)}` : 'Remove'}
           </Button>
         </>
       )}
@@ -124,11 +130,11 @@ function Body (
   { session, cid, details }: { readonly session: Session, readonly cid: string, readonly details: PinDetails }
 ): JSX.Element {
   const { pin, statuses, progress, reload } = details
-  if (pin.kind === 'loading') return <Loading text="Loading the pin…" />
+  if (pin.kind === 'loading') return <Loading text="Loading the file…" />
   if (pin.kind === 'failed') {
     return httpStatus(pin.error) === 404
       ? <NotPinned session={session} cid={cid} last={undefined} />
-      : <ErrorState title="Could not load the pin" error={pin.error} onRetry={reload} />
+      : <ErrorState title="Could not load the file" error={pin.error} onRetry={reload} />
   }
   if (details.isGone) return <NotPinned session={session} cid={cid} last={pin.value} />
   return (
@@ -159,7 +165,7 @@ function PinPage ({ session, cid }: { readonly session: Session, readonly cid: s
             <a class="back" href={pinListOf(session).href}>Files</a>
           </nav>
           <h1 class="pin-title">
-            <bdi>{pin === undefined || pin.name === '' ? 'Pin' : pin.name}</bdi>
+            <bdi>{pin === undefined || pin.name === '' ? 'File' : pin.name}</bdi>
           </h1>
           <CopyText text={cid} label="Copy the CID" />
         </div>
@@ -180,8 +186,8 @@ export function PinView ({ session, cid }: { readonly session: Session, readonly
   if (isCid) return <PinPage session={session} cid={cid} />
   return (
     <div class="view">
-      <h1>Pin</h1>
-      <Empty icon="warning" title="Invalid CID" action={<LinkButton href={hrefOf('pins')}>All pins</LinkButton>}>
+      <h1>File</h1>
+      <Empty icon="warning" title="Invalid CID" action={<LinkButton href={hrefOf('pins')}>All files</LinkButton>}>
         The URL of this page does not contain a valid CID.
       </Empty>
     </div>

@@ -1,18 +1,17 @@
 /** The Files view: search, filters and a list that stays fast with 100,000 pins. */
 import type { JSX } from 'preact'
-import { useLayoutEffect, useState } from 'preact/hooks'
-import { recover, unpin } from '../actions.ts'
+import { useLayoutEffect } from 'preact/hooks'
 import { criteriaOf, isFiltered } from '../pin-list/criteria.ts'
 import type { PinList } from '../pin-list/pin-list.ts'
 import { pinListOf } from '../pin-list/pin-list.ts'
 import { hrefWith, parseRoute, useRoute } from '../route.ts'
-import { mayChange } from '../session/permissions.ts'
 import type { Session } from '../session/session.ts'
-import { Button, ErrorState, formatBytes, formatCount, LinkButton, Loading, plural, useChanges } from '../ui/index.ts'
+import { ErrorState, formatBytes, formatCount, LinkButton, Loading, plural, useChanges } from '../ui/index.ts'
 import { NoMatches, NoPins } from './pins/empty.tsx'
 import { PinFilters, SearchBox } from './pins/filters.tsx'
 import { PinGrid } from './pins/grid.tsx'
 import { RemovedView } from './pins/removed.tsx'
+import { SelectionBar } from './pins/selection.tsx'
 import '../styles/pins.css'
 
 /** Returns the number and the size of the listed files, such as `40 of 5,012 files, 1.2 GB`. */
@@ -25,46 +24,6 @@ function totalsText (list: PinList): string {
   if (criteria.type === 'part') return plural(rows.length, 'part')
   const count = isFiltered(criteria) ? `${formatCount(rows.length)} of ${plural(files, 'file')}` : plural(files, 'file')
   return unsized === rows.length ? count : `${count}, ${unsized > 0 ? 'at least ' : ''}${formatBytes(bytes)}`
-}
-
-function SelectionBar ({ session, list }: { readonly session: Session, readonly list: PinList }): JSX.Element {
-  const [busy, setBusy] = useState(false)
-  const clear = (): void => {
-    for (let row = 0; row < list.table.length; row++) list.table.select(row, false)
-    list.notify()
-  }
-  const run = (action: (session: Session, cids: readonly string[]) => Promise<unknown>): void => {
-    setBusy(true)
-    void action(session, list.table.selectedCids()).finally(() => {
-      setBusy(false)
-    })
-  }
-  return (
-    <div class="selection" role="region" aria-label="Selection">
-      <strong class="num" role="status">{formatCount(list.table.selected)} selected</strong>
-      <Button
-        icon="recover"
-        busy={busy}
-        onClick={() => {
-          run(recover)
-        }}
-      >
-        Recover
-      </Button>
-      {mayChange(session) && (
-        <Button
-          icon="trash"
-          busy={busy}
-          onClick={() => {
-            run(unpin)
-          }}
-        >
-          Unpin
-        </Button>
-      )}
-      <Button tone="quiet" onClick={clear}>Clear</Button>
-    </div>
-  )
 }
 
 function Body ({ session, list }: { readonly session: Session, readonly list: PinList }): JSX.Element {
@@ -112,7 +71,7 @@ function FilesView ({ session }: { readonly session: Session }): JSX.Element {
         <PinFilters list={list} />
         {list.inventory.isUnavailable && list.table.size > 0 && (
           <p class="pins-note muted">
-            No pinswarm server is reporting sizes and copies here, so only the files on screen are fully checked.
+            No machine is reporting sizes and copies here, so only the files on screen are fully checked.
           </p>
         )}
       </header>

@@ -30,7 +30,7 @@ function Overview (props: RewardsProps): JSX.Element {
       <ViewHead
         title="Rewards"
         note={now === null
-          ? 'The payer’s reward policy has not reached this peer yet.'
+          ? 'The payer’s reward policy has not reached this machine yet.'
           : `Epoch ${now.epoch + 1} begins ${formatTime(now.ends)}`}
       />
       {problems.map((problem) => <Notice key={problem} tone="warning">{problem}</Notice>)}
@@ -73,7 +73,7 @@ export function RewardsView ({ session, route }: { readonly session: Session, re
   if (loaded.kind !== 'loaded') return <Pending loaded={loaded} reload={reload} />
   if (loaded.value === undefined) {
     return (
-      <Empty icon="rewards" title="Rewards are not enabled on this peer">
+      <Empty icon="rewards" title="Rewards are not enabled on this machine">
         Open the dashboard of a server that participates in rewards.
       </Empty>
     )

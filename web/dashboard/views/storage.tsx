@@ -56,8 +56,7 @@ export function StoragePanel ({ session }: { readonly session: Session }): JSX.E
       <Facts items={[['Location', storeLabels[kind]]]} />
       {kind === 'tab' && (
         <p class="muted">
-          Browsers can delete site data when space runs low, so copies in tabs are listed separately from durable
-          copies.
+          Browsers can delete site data when space runs low, so copies in tabs are counted separately.
         </p>
       )}
       {kind === 'tab' && persisted === false && peer !== undefined && (

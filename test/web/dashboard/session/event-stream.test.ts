@@ -155,11 +155,11 @@ describe('LiveStream', () => {
     expect(probes).toBe(3)
   })
 
-  it('reports that no cluster peer is reachable at startup and keeps waiting for one', async () => {
+  it('reports that no other machine is reachable at startup and keeps waiting for one', async () => {
     const member = Promise.withResolvers<undefined>()
     const { live, until } = start({ probe: async () => await member.promise, recheckAfter: 20 })
     await until('offline')
-    expect(live.failure).toBe('no cluster peer is reachable')
+    expect(live.failure).toBe('no other machine is reachable')
     member.resolve(undefined)
     await until('live')
     expect(live.failure).toBeUndefined()
@@ -180,6 +180,6 @@ describe('LiveStream', () => {
     members = 0
     feed.push({ type: 'peer:disconnected', data: 'the last one' })
     await until('offline')
-    expect(live.failure).toBe('no cluster peer is reachable')
+    expect(live.failure).toBe('no other machine is reachable')
   })
 })

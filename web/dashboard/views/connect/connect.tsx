@@ -47,7 +47,7 @@ function JoinForm ({ onStart }: Pick<Props, 'onStart'>): JSX.Element {
   return (
     <Panel title="Join a cluster">
       <p class="muted">
-        Run a peer in this browser. It syncs the pinset and stores content while a tab is open.
+        Make this browser a member of a cluster. It keeps extra copies of files while a tab is open.
       </p>
       {missing.length > 0
         ? <MissingFeatures missing={missing} />
@@ -88,15 +88,15 @@ function RemoteForm ({ onStart }: Pick<Props, 'onStart'>): JSX.Element {
     setBusy(false)
     if (typeof result === 'object') {
       return setError(
-        `Could not connect: ${result.problem}. If this page is hosted elsewhere, add its origin to the peer’s cors_allowed_origins setting.`
+        `Could not connect: ${result.problem}. If this page is hosted elsewhere, add its origin to the machine’s cors_allowed_origins setting.`
       )
     }
     rememberPeer({ mode: 'remote', url })
     onStart(result === 'login' ? { kind: 'login', url } : { kind: 'remote', options: { url, login } })
   }
   return (
-    <Panel title="Connect to a remote peer">
-      <p class="muted">Manage a peer that runs outside this browser through its REST API.</p>
+    <Panel title="Connect to a machine">
+      <p class="muted">Manage a machine that runs pinswarm through its REST API.</p>
       <form
         class="form"
         onSubmit={(event) => {
@@ -127,7 +127,7 @@ function RemoteForm ({ onStart }: Pick<Props, 'onStart'>): JSX.Element {
 export function ConnectPage ({ onStart, problem, current }: Props): JSX.Element {
   const tab = rememberedTab()
   return (
-    <ConnectFrame title="Choose a peer" lead="The dashboard manages the cluster through one of its peers.">
+    <ConnectFrame title="Choose a machine" lead="The dashboard manages the cluster through one of its machines.">
       {problem !== undefined && <Notice tone="error">{problem}</Notice>}
       {current !== undefined && (
         <div class="form-actions">

@@ -17,11 +17,11 @@ export const isSecret = (text: string): boolean => /^[0-9a-f]{64}$/i.test(text.t
 export function MissingFeatures ({ missing }: { readonly missing: readonly string[] }): JSX.Element {
   return (
     <Notice tone="warning">
-      <p>This page cannot run a peer. It requires:</p>
+      <p>You cannot join from this page. It needs:</p>
       <ul class="bullets">{missing.map((name) => <li key={name}>{name}</li>)}</ul>
       {!isSecureContext && (
         <p>
-          Ask for a link from <code>pinswarm invite --phone</code>. On the peer’s own machine, you can use{' '}
+          Ask for a link from <code>pinswarm invite --phone</code>. On the machine that runs pinswarm, you can use{' '}
           <code>http://127.0.0.1</code>.
         </p>
       )}
@@ -29,15 +29,17 @@ export function MissingFeatures ({ missing }: { readonly missing: readonly strin
   )
 }
 
-const roles = {
-  member: 'Member: can add and remove pins, if the other peers trust this browser.',
-  reader: 'Reader: syncs the pinset and stores content, but cannot change pins.'
-} as const
+function rightsText ({ role, trustedPeers }: JoinLink): string {
+  if (role === 'reader') return 'Open and download files, but not change them.'
+  return trustedPeers === '*'
+    ? 'Open, add and remove files.'
+    : 'Open files. You can add and remove them if the cluster’s owner allows this device to.'
+}
 
 function Trusted ({ link }: { readonly link: JoinLink }): JSX.Element {
-  if (link.trustedPeers === '*') return <>All peers can change the pinset</>
+  if (link.trustedPeers === '*') return <>All machines can change files</>
   return (
-    <ul class="ids" aria-label="Trusted peers">
+    <ul class="ids" aria-label="Trusted machines">
       {link.trustedPeers.map((peer) => (
         <li key={peer.toString()}>
           <MiddleText text={peer.toString()} />
@@ -50,29 +52,42 @@ function Trusted ({ link }: { readonly link: JoinLink }): JSX.Element {
 function storageText ({ allowLightPeers }: JoinLink): string {
   const copies = `Up to ${
     formatBytes(defaultCopyMax)
-  } of the cluster’s files, plus the list of files and what you add or open`
+  } of extra copies, plus the list of files and what you add or open.`
   return allowLightPeers
-    ? `${copies}. The cluster may also assign files to this device, up to half of the space that the browser allows.`
-    : `${copies}.`
+    ? `${copies} The cluster may also rely on this device for copies, up to half of the space that the browser allows.`
+    : copies
 }
 
-function LinkFacts ({ link }: { readonly link: JoinLink }): JSX.Element {
+function Terms ({ link }: { readonly link: JoinLink }): JSX.Element {
   return (
-    <Panel title="Invitation details">
+    <Panel title="If you join">
       <Facts
         items={[
-          ['Cluster', link.clusterName],
-          ['Will store', storageText(link)],
-          ['Your role', roles[link.role]],
-          ['Trusted peers', <Trusted key="trusted" link={link} />],
+          ['You can', rightsText(link)],
+          ['Space used', storageText(link)],
+          ['To leave', 'Open Settings at any time. Leaving frees the space.']
+        ]}
+      />
+    </Panel>
+  )
+}
+
+function TechnicalDetails ({ link }: { readonly link: JoinLink }): JSX.Element {
+  return (
+    <details class="more">
+      <summary>Technical details</summary>
+      <Facts
+        items={[
+          ['Role', link.role],
+          ['Trusted machines', <Trusted key="trusted" link={link} />],
           ['Connects through', plural(link.addresses.length, 'address', 'addresses')],
-          ['Browser copies', `${link.allowLightPeers ? 'Count' : 'Do not count'} toward the replication factor`]
+          ['Browser copies', `${link.allowLightPeers ? 'Count' : 'Do not count'} toward a file’s number of copies`]
         ]}
       />
       <p class="field-note">
-        The link does not enforce your role. Only <code>trusted_peers</code> in the other peers’ configuration does.
+        The link does not enforce your role. Only <code>trusted_peers</code> on the other machines does.
       </p>
-    </Panel>
+    </details>
   )
 }
 
@@ -113,9 +128,9 @@ export function JoinPage ({ link, onJoined, onCancel }: Props): JSX.Element {
   return (
     <ConnectFrame
       title={`Join ${link.clusterName}`}
-      lead="This browser will run a cluster peer that syncs the pinset and stores content while a tab is open."
+      lead="Use this cluster’s files on this device. There is nothing to install, and it runs only while this page is open."
     >
-      <LinkFacts link={link} />
+      <Terms link={link} />
       {missing.length > 0
         ? (
           <>
@@ -157,10 +172,10 @@ export function JoinPage ({ link, onJoined, onCancel }: Props): JSX.Element {
               />
             )}
             <Checkbox
-              label="Remember the secret on this device"
+              label="Stay logged in on this device"
               checked={keepSecret}
               onChange={setKeepSecret}
-              hint="Otherwise, you must enter it after every reload."
+              hint="Otherwise, you must enter the cluster’s secret each time."
             />
             {error !== undefined && <Notice tone="error">{error}</Notice>}
             <div class="form-actions">
@@ -171,6 +186,7 @@ export function JoinPage ({ link, onJoined, onCancel }: Props): JSX.Element {
             </div>
           </form>
         )}
+      <TechnicalDetails link={link} />
     </ConnectFrame>
   )
 }

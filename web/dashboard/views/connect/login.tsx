@@ -35,7 +35,7 @@ export function LoginPage ({ url, onOpen, onCancel }: Props): JSX.Element {
       title="Log in"
       lead={
         <>
-          The peer at <span class="mono">{new URL(url).host}</span> requires authentication.
+          The machine at <span class="mono">{new URL(url).host}</span> requires authentication.
         </>
       }
     >
@@ -62,7 +62,7 @@ export function LoginPage ({ url, onOpen, onCancel }: Props): JSX.Element {
         {error !== undefined && <Notice tone="error">{error}</Notice>}
         <div class="form-actions">
           <Button type="submit" tone="primary" busy={busy}>Log in</Button>
-          <Button onClick={onCancel}>Switch peer</Button>
+          <Button onClick={onCancel}>Switch machine</Button>
         </div>
       </form>
     </ConnectFrame>

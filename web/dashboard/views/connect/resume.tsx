@@ -36,7 +36,7 @@ function SecretForm ({ onSecret }: { readonly onSecret: (secret: string) => void
           setError(undefined)
         }}
         error={error}
-        hint="The secret is not saved on this device. Enter it to start the peer."
+        hint="The secret is not saved on this device. Enter it to continue."
       />
       <div class="form-actions">
         <Button type="submit" tone="primary">Start</Button>
@@ -79,13 +79,13 @@ export function ResumePage ({ name, keepSecret, onJoined, onOther }: Props): JSX
     setRound(round + 1)
   }
   return (
-    <ConnectFrame title={name} lead="This browser has joined this cluster as a peer.">
+    <ConnectFrame title={name} lead="This browser has joined this cluster.">
       {missing.length > 0 && <MissingFeatures missing={missing} />}
       {missing.length === 0 && !isReady && error === undefined && <SecretForm onSecret={setSecret} />}
-      {isReady && error === undefined && <Loading text="Starting the peer…" />}
-      {error !== undefined && <ErrorState title="Could not start the peer" error={error} onRetry={retry} />}
+      {isReady && error === undefined && <Loading text="Starting…" />}
+      {error !== undefined && <ErrorState title="Could not start" error={error} onRetry={retry} />}
       <div class="form-actions centred">
-        <Button tone="quiet" onClick={onOther}>Switch peer</Button>
+        <Button tone="quiet" onClick={onOther}>Switch machine</Button>
       </div>
     </ConnectFrame>
   )

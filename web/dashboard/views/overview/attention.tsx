@@ -35,7 +35,9 @@ async function enableRepair (session: Session): Promise<void> {
       async (client) => await clientOf(settingsApi, client.json).settingsChange({ body: { repair: true } })
     )
     if (settings === undefined) return
-    toast({ text: settings.values.repair ? 'Automatic repair is on' : 'Restart this peer to start automatic repair' })
+    toast({
+      text: settings.values.repair ? 'Automatic repair is on' : 'Restart this machine to start automatic repair'
+    })
   } catch (error) {
     toastError('Could not enable repair', error)
   }

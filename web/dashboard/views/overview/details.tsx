@@ -54,7 +54,7 @@ function Pinset ({ session }: Props): JSX.Element {
   useInterval(reload, 2_000)
   if (loaded.kind !== 'loaded') {
     return (
-      <Panel title="Pinset on this peer">
+      <Panel title="Pinset on this machine">
         {loaded.kind === 'loading'
           ? <Loading />
           : <ErrorState title="Could not load the pinset" error={loaded.error} />}
@@ -63,7 +63,7 @@ function Pinset ({ session }: Props): JSX.Element {
   }
   const { synced, known, heads, height, pins, pinQueued, pinning, pinError } = loaded.value
   return (
-    <Panel title="Pinset on this peer" aside={!isSynchronized(loaded.value) && <Badge tone="busy">syncing</Badge>}>
+    <Panel title="Pinset on this machine" aside={!isSynchronized(loaded.value) && <Badge tone="busy">syncing</Badge>}>
       <Facts
         items={[
           ['Pins', formatCount(pins)],
@@ -90,7 +90,7 @@ const copyable = (shown: string, text: string, label: string): JSX.Element => (
 const columns = (machines: readonly Machine[]): ReadonlyArray<Column<PeerInfo>> => [
   {
     key: 'name',
-    title: 'Peer',
+    title: 'Machine',
     cell: ({ id, peerName }) =>
       machines.find((machine) => machine.id === id.toString())?.name ?? machineName(id.toString(), peerName)
   },
@@ -131,12 +131,17 @@ function Peers ({ session, machines }: Props): JSX.Element {
   useInterval(reload, pollInterval)
   const rows = infos.toSorted((one, other) => one.peerName.localeCompare(other.peerName))
   return (
-    <Panel title="Peers">
+    <Panel title="Versions and addresses">
       {loaded.kind === 'failed'
-        ? <ErrorState title="Could not load peers" error={loaded.error} onRetry={reload} />
+        ? <ErrorState title="Could not load machines" error={loaded.error} onRetry={reload} />
         : (
           <div class="peer-table">
-            <Table caption="Cluster peers" columns={columns(machines)} rows={rows} keyOf={({ id }) => id.toString()} />
+            <Table
+              caption="Cluster machines"
+              columns={columns(machines)}
+              rows={rows}
+              keyOf={({ id }) => id.toString()}
+            />
           </div>
         )}
     </Panel>

@@ -22,7 +22,7 @@ function describeNode (node: NetworkNode, { nodes, links }: Network, machines: M
     })
   const tags = [
     machines.get(node.id)?.isTab === true ? 'browser tab' : undefined,
-    machines.get(node.id)?.isSelf === true ? 'this peer' : undefined,
+    machines.get(node.id)?.isSelf === true ? 'this machine' : undefined,
     machines.get(node.id)?.state === 'offline' ? 'offline' : undefined
   ].filter((part) => part !== undefined)
   return `${labelOf(node)}${tags.length === 0 ? '' : ` (${tags.join(', ')})`}: ${
@@ -47,7 +47,7 @@ export function NetworkGraph (
       <svg
         viewBox={`0 0 ${frame.width} ${frame.height}`}
         role="img"
-        aria-label={`${plural(network.nodes.length, 'peer')}, ${plural(network.links.length, 'connection')}`}
+        aria-label={`${plural(network.nodes.length, 'machine')}, ${plural(network.links.length, 'connection')}`}
       >
         {network.links.map(({ from, to, both }) => {
           const [one, other] = [at.get(from), at.get(to)]
@@ -91,7 +91,7 @@ export function NetworkGraph (
           <i class="key tab" aria-hidden="true" />browser tab
         </span>
         <span>
-          <i class="key self" aria-hidden="true" />this peer
+          <i class="key self" aria-hidden="true" />this machine
         </span>
         <span>
           <i class="key silent" aria-hidden="true" />offline

@@ -16,7 +16,7 @@ import { moment } from './phrases.ts'
 function placeholderOf (loaded: Loaded<unknown>): string {
   if (loaded.kind === 'loading') return 'Loading…'
   if (loaded.kind === 'failed') return `Could not load this: ${problemText(loaded.error)}.`
-  return loaded.value === undefined ? 'This peer keeps no history.' : 'Nothing has been recorded yet.'
+  return loaded.value === undefined ? 'This machine keeps no history.' : 'Nothing has been recorded yet.'
 }
 
 const tones: Partial<Record<HistoryKind, Tone>> = {
@@ -99,7 +99,7 @@ function Chart (
     <figure class="chart">
       <figcaption>
         <strong class="num">{formatBytes(byTime.get(end) ?? 0)}</strong>{' '}
-        <span class="muted">{isCluster ? 'on all machines, counting every copy' : 'on this peer'}</span>
+        <span class="muted">{isCluster ? 'on all machines, counting every copy' : 'on this machine'}</span>
       </figcaption>
       <div class="bars" role="img" aria-label={measured.map(({ text }) => text).join(', ')}>
         {bars.map(({ bytes = 0, text }) => (

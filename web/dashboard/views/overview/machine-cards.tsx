@@ -27,7 +27,9 @@ function State ({ machine, isDraining }: { readonly machine: Machine, readonly i
 function Storage ({ machine: { name, isTab, state, lastSeen, space } }: { readonly machine: Machine }): JSX.Element {
   if (isTab) return <p class="muted">A browser tab can close at any time, so its copies are extra.</p>
   if (state === 'offline' || state === 'awaited') {
-    return <p class="muted">{lastSeen === undefined ? 'Never seen by this peer' : `Last seen ${moment(lastSeen)}`}</p>
+    return (
+      <p class="muted">{lastSeen === undefined ? 'Never seen by this machine' : `Last seen ${moment(lastSeen)}`}</p>
+    )
   }
   if (space === undefined) return <p class="muted">Storage not reported</p>
   if (space.use === undefined) return <p class="muted">{formatBytes(space.free)} free</p>
@@ -58,14 +60,16 @@ function Card ({ machine, draining, canDrain, onOpen }: Props & { readonly machi
       <div class="machine-head">
         <Icon name={isTab ? 'tab' : 'server'} size={20} />
         <h3 dir="auto" title={name}>{name}</h3>
-        {isSelf && <Tag>this peer</Tag>}
+        {isSelf && <Tag>this one</Tag>}
         <State machine={machine} isDraining={draining.has(id)} />
       </div>
       <Storage machine={machine} />
       <div class="machine-foot">
         <Holdings machine={machine} />
         {!isTab && isMember && (canDrain || state === 'offline') && onOpen !== undefined && (
-          <Button onClick={() => onOpen(id)}>{state === 'offline' ? 'Replace…' : 'Drain…'}</Button>
+          <Button tone={state === 'offline' ? 'plain' : 'quiet'} onClick={() => onOpen(id)}>
+            {state === 'offline' ? 'Replace…' : 'Drain…'}
+          </Button>
         )}
       </div>
     </li>

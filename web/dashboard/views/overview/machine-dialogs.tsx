@@ -22,7 +22,7 @@ import { files } from './phrases.ts'
 const JoinSteps = (): JSX.Element => (
   <ol class="steps">
     <li>
-      On a server of this cluster, run <code>pinswarm invite</code>.
+      On a machine of this cluster, run <code>pinswarm invite</code>.
     </li>
     <li>
       Install pinswarm on the new machine, and run the <code>pinswarm join</code> command that was printed.
@@ -72,7 +72,7 @@ function Replacing ({ machine: { holdings }, repairs }: Props): JSX.Element {
 
 function drainText ({ draining, complete, allocated, unconfirmed = 0, reconciler }: DrainStatus): string {
   if (complete) return 'The drain is complete. Remove the machine, and then stop it.'
-  if (reconciler === undefined) return 'Draining needs automatic repair, which no server is running. See Settings.'
+  if (reconciler === undefined) return 'Draining needs automatic repair, which no machine is running. See Settings.'
   return draining
     ? `${
       files(allocated + unconfirmed, 'has', 'have')
@@ -94,7 +94,8 @@ function Draining ({ status }: { readonly status: DrainStatus }): JSX.Element {
       )}
       {unprotected > 0 && (
         <Notice tone="warning">
-          {files(unprotected, 'is', 'are')} held only by Go or older peers. Do not add them again during the drain.
+          {files(unprotected, 'is', 'are')}{' '}
+          held only by machines with Go IPFS Cluster or an older pinswarm. Do not add them again during the drain.
         </Notice>
       )}
     </>
@@ -158,7 +159,7 @@ export function MachineDialog (props: Props): JSX.Element {
       {status !== undefined && <Draining status={status} />}
       {!isOffline && loaded.kind === 'loading' && <p role="status">Checking the files of {name}…</p>}
       {!isOffline && loaded.kind === 'loaded' && status === undefined && (
-        <p>This peer cannot drain machines. Open the dashboard of a pinswarm server.</p>
+        <p>To drain a machine, open the dashboard of one that runs a current pinswarm.</p>
       )}
       {loaded.kind === 'failed' && <Failure what="Could not check the machine" error={loaded.error} />}
       {failure !== undefined && <Failure {...failure} />}

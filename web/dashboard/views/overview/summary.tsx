@@ -33,7 +33,7 @@ export function Summary (
         {notes.length > 0 && <p>{notes.join(' ')}</p>}
       </div>
       {isEmpty
-        ? <LinkButton tone="primary" icon="add" href={hrefOf('add')}>Add content</LinkButton>
+        ? <LinkButton tone="primary" icon="add" href={hrefOf('add')}>Add files</LinkButton>
         : (
           <LinkButton tone={tone === 'bad' ? 'primary' : 'plain'} href={hrefWith(['pins'], { filter })}>
             {filter === undefined ? 'Browse files' : 'Show these files'}

@@ -21,11 +21,11 @@ const hintDelay = 5_000
 /** Explains why the content is not arriving and what the user can do. */
 function missingText ({ state, copies, tabs, unreachable }: Copies): readonly [title: string, text: string] {
   if (copies + tabs > 0 || state === 'unknown') {
-    return ['The content is loading slowly', 'The peers that have it are busy or hard to reach.']
+    return ['The content is loading slowly', 'The machines that have it are busy or hard to reach.']
   }
   return unreachable > 0
-    ? ['The peers that store this content are unreachable', 'Restart one of them, or add the file again.']
-    : ['No cluster peer has this content', 'Add the file again from a device that has it.']
+    ? ['The machines that store this content are unreachable', 'Restart one of them, or add the file again.']
+    : ['No machine has this content', 'Add the file again from a device that has it.']
 }
 
 /**
@@ -47,7 +47,7 @@ function Searching (
   }, [])
   if (!isLate || copies === undefined) return <Loading text="Looking for the content…" />
   const [title, text] = missingText(copies)
-  return <Empty icon="search" title={title}>{text} The content will appear once a peer provides it.</Empty>
+  return <Empty icon="search" title={title}>{text} The content will appear once a machine provides it.</Empty>
 }
 
 /** How often the links of the open item are renewed, in ms. They expire after an hour. */

@@ -48,7 +48,7 @@ function Status ({ info, isUnreachable, lastSeen }: Row): JSX.Element {
     return (
       <div>
         <Badge tone="busy" title={info?.error}>unreachable</Badge>
-        <p class="muted">{lastSeen === undefined ? 'no ping received' : `last seen ${formatAge(lastSeen)} ago`}</p>
+        <p class="muted">{lastSeen === undefined ? 'never seen' : `last seen ${formatAge(lastSeen)} ago`}</p>
       </div>
     )
   }
@@ -63,12 +63,12 @@ function Status ({ info, isUnreachable, lastSeen }: Row): JSX.Element {
 const columns: ReadonlyArray<Column<Row>> = [
   {
     key: 'peer',
-    title: 'Peer',
+    title: 'Machine',
     cell: ({ peer, name, isTab, isSelf }) => (
       <span class="holder">
         <strong>{name === '' ? <MiddleText text={peer} tail={6} /> : name}</strong>
         {isTab && <Tag>tab</Tag>}
-        {isSelf && <Tag>this peer</Tag>}
+        {isSelf && <Tag>this one</Tag>}
       </span>
     )
   },
@@ -130,7 +130,7 @@ function ProgressLine ({ progress }: { readonly progress: PinProgress }): JSX.El
   const { bytes, totalBytes } = progress
   return (
     <Progress
-      label="Progress on this peer"
+      label="Progress on this machine"
       value={bytes === undefined || totalBytes === undefined || totalBytes === 0 ? undefined : bytes / totalBytes}
       text={formatProgress(progress)}
     />
@@ -152,7 +152,7 @@ function Summary (counts: Copies): JSX.Element {
     <p class="num">
       <Badge tone={tone}>{label}:</Badge>{' '}
       <span role="status">
-        <strong>{copies} of {expected}</strong> durable {expected === 1 ? 'copy' : 'copies'}
+        <strong>{copies} of {expected}</strong> {expected === 1 ? 'copy' : 'copies'}
         {state === 'unknown' && ' confirmed'}
         {unreachable > 0 && <span>, {unreachable}&nbsp;unreachable</span>}
         {tabs > 0 && <span class="muted">, plus {plural(tabs, 'browser tab')}</span>}
@@ -174,14 +174,14 @@ export function PinHolders ({ session, pin, statuses, progress, onRetry }: PinHo
   const copies = useCopies(session, pin, statuses)
   if (statuses.kind === 'loading') {
     return (
-      <Panel title="Status by peer">
+      <Panel title="Copies">
         <Loading text="Loading the status…" />
       </Panel>
     )
   }
   if (statuses.kind === 'failed') {
     return (
-      <Panel title="Status by peer">
+      <Panel title="Copies">
         <ErrorState title="Could not load the status" error={statuses.error} onRetry={onRetry} />
       </Panel>
     )
@@ -191,14 +191,14 @@ export function PinHolders ({ session, pin, statuses, progress, onRetry }: PinHo
   const shown = columns.filter(({ key }) => key !== 'attempts' || hasAttempts)
   const sharing = sharingHosts(statuses.value, members)
   return (
-    <Panel title="Status by peer" aside={copies && <Summary {...copies} />}>
+    <Panel title="Copies" aside={copies && <Summary {...copies} />}>
       {progress !== undefined && <ProgressLine progress={progress} />}
-      <Table caption="Pin status on each peer" columns={shown} rows={rows} keyOf={({ peer }) => peer} />
+      <Table caption="Status on each machine" columns={shown} rows={rows} keyOf={({ peer }) => peer} />
       {sharing.map((peers) => (
         <p key={peers[0]} class="muted">
           {new Intl.ListFormat('en').format(peers.map((peer) => members.nameOf(peer) || peer.slice(-6)).toSorted())}
           {' '}
-          run on the same machine, so one failure could destroy {peers.length === 2 ? 'both' : 'all'} of their copies.
+          run on the same computer, so one failure could destroy {peers.length === 2 ? 'both' : 'all'} of their copies.
         </p>
       ))}
     </Panel>

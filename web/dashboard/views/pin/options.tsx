@@ -1,9 +1,11 @@
 /** Displays and edits a pin's options. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
+import type { PinEdit } from '../../../../src/pin/editing.ts'
 import type { Pin } from '../../../../src/pin/pin.ts'
 import { isEverywhere } from '../../../../src/pin/pin.ts'
-import { requestOf, titleOf } from '../../actions.ts'
+import { titleOf } from '../../format.ts'
+import { editBetween, editPins, requestOf } from '../../pin-edits.ts'
 import type { Session } from '../../session/session.ts'
 import {
   Button,
@@ -14,7 +16,6 @@ import {
   formatTime,
   MiddleText,
   Panel,
-  Tag,
   toast,
   useMembers
 } from '../../ui/index.ts'
@@ -22,13 +23,14 @@ import type { OptionsError } from '../pin-options.tsx'
 import { draftOf, OptionsFields, requestFrom } from '../pin-options.tsx'
 
 function replicationText (pin: Pin): string {
-  if (isEverywhere(pin)) return 'All peers'
+  if (isEverywhere(pin)) return 'On all machines'
   const { replicationFactorMin: min, replicationFactorMax: max } = pin
   return min === max ? `${min} ${min === 1 ? 'copy' : 'copies'}` : `${min} to ${max} copies`
 }
 
+/** An ordinary pin shows its type only if it is direct. */
 const names: Readonly<Record<Pin['type'], string>> = {
-  pin: 'Pin',
+  pin: 'First block only',
   'meta-pin': 'Sharded content',
   'clusterdag-pin': 'Cluster DAG',
   'shard-pin': 'Shard',
@@ -44,24 +46,13 @@ export function PinFacts (
     <Panel title="Options">
       <Facts
         items={[
-          [
-            'Type',
-            <>
-              {names[pin.type]}
-              {pin.mode === 'direct' && (
-                <>
-                  {' '}
-                  <Tag>direct</Tag>
-                </>
-              )}
-            </>
-          ],
-          ['Replication', replicationText(pin)],
+          ...pin.type === 'pin' && pin.mode !== 'direct' ? [] : [['Type', names[pin.type]] as const],
+          ['Copies', replicationText(pin)],
           ...pin.allocations.length === 0
             ? []
             : [
               [
-                'Allocated to',
+                'Assigned to',
                 <ul key="to" class="ids">
                   {pin.allocations.map((peer) => (
                     <li key={peer.toString()}>
@@ -92,31 +83,28 @@ export function PinFacts (
 export function EditDialog (
   { session, pin, onClose }: { readonly session: Session, readonly pin: Pin, readonly onClose: () => void }
 ): JSX.Element {
+  // Only the fields that the user changes are saved, so a concurrent change to the others is kept.
+  const [before] = useState(pin)
   const [draft, setDraft] = useState(() => draftOf(pin))
   const [error, setError] = useState<OptionsError>()
   const [failure, setFailure] = useState<unknown>()
   const [busy, setBusy] = useState(false)
+  const apply = async (edit: PinEdit): Promise<void> => {
+    const failures = await editPins(session.client, [pin.cid.toString()], edit)
+    if (failures.length > 0) throw failures[0]
+  }
   const save = async (): Promise<void> => {
-    const parsed = requestFrom(draft, pin)
+    const parsed = requestFrom(draft, before)
     if ('error' in parsed) return setError(parsed.error)
+    const edit = editBetween(requestOf(before), parsed.request)
+    if (Object.keys(edit).length === 0) return onClose()
     setBusy(true)
     setFailure(undefined)
     try {
-      const { request } = parsed
-      // Keeps the current allocations unless the replication factors change.
-      const isSameReplication = request.replicationFactorMin === pin.replicationFactorMin
-        && request.replicationFactorMax === pin.replicationFactorMax
-      await session.client.pin(pin.cid, {
-        ...request,
-        mode: pin.mode,
-        origins: pin.origins,
-        ...isSameReplication ? { userAllocations: pin.allocations } : {}
-      })
+      await apply(edit)
       toast({
-        text: `Updated ${titleOf(pin)}`,
-        undo: async () => {
-          await session.client.pin(pin.cid, requestOf(pin))
-        }
+        text: `Updated ${titleOf(before)}`,
+        undo: async () => await apply(editBetween(parsed.request, requestOf(before)))
       })
       onClose()
     } catch (cause) {
@@ -126,7 +114,7 @@ export function EditDialog (
   }
   return (
     <Dialog
-      title="Edit options"
+      title={`Edit ${titleOf(before)}`}
       onClose={onClose}
       actions={
         <>

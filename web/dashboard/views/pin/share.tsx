@@ -13,6 +13,7 @@ import type { SharingInfo } from '../../../../src/api/definitions/sharing.ts'
 import { sharingApi } from '../../../../src/api/definitions/sharing.ts'
 import type { Pin } from '../../../../src/pin/pin.ts'
 import { isShared, shareKey } from '../../../../src/pin/sharing.ts'
+import { titleOf } from '../../format.ts'
 import { unlessNotFound } from '../../session/optional-route.ts'
 import type { Session } from '../../session/session.ts'
 import { Button, CopyButton, Dialog, Failure, Loading, Notice, toast, useLoaded } from '../../ui/index.ts'
@@ -32,25 +33,25 @@ function Explanation ({ pin, info }: { readonly pin: Pin, readonly info: Sharing
   if (info === undefined) {
     return (
       <p>
-        Browser tabs, Go peers and older versions cannot manage share links. Use the dashboard of a pinswarm server.
+        To manage share links, open the dashboard of a machine that has a current pinswarm installed.
       </p>
     )
   }
   if (!canShare(info)) {
     return (
       <p>
-        This peer has no gateway. To create links, set <code>gateway.listen_multiaddress</code> in its{' '}
+        This machine has no gateway. To create links, set <code>gateway.listen_multiaddress</code> in its{' '}
         <code>service.json</code>, for example to <code>/ip4/0.0.0.0/tcp/8090</code>, and restart it.
       </p>
     )
   }
   if (!isShared(pin)) {
-    return <p>Anyone who has the link or the CID will be able to read this pin and all files in it.</p>
+    return <p>Anyone who has the link or the CID will be able to read all of {titleOf(pin)}.</p>
   }
   const link = shareLink(info, pin.cid.toString(), pin.name)
   return (
     <>
-      <p>Anyone who has this link can read the pin and all files in it.</p>
+      <p>Anyone who has this link can read all of {titleOf(pin)}.</p>
       <p>
         <a class="mono" href={link} target="_blank" rel="noreferrer">{link}</a>
       </p>

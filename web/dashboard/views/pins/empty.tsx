@@ -20,13 +20,13 @@ export function NoPins ({ session, list }: { readonly session: Session, readonly
     return <Loading text="Receiving the list of files from the cluster…" />
   }
   const isCertain = hasReceived || session.mode !== 'tab' || state.kind === 'loaded'
-  const add = mayChange(session) && <LinkButton tone="primary" icon="add" href={hrefOf('add')}>Add content</LinkButton>
+  const add = mayChange(session) && <LinkButton tone="primary" icon="add" href={hrefOf('add')}>Add files</LinkButton>
   return (
-    <Empty icon="pin" title={isCertain ? 'Nothing is pinned yet' : 'No files received yet'} action={add || undefined}>
+    <Empty icon="folder" title={isCertain ? 'No files yet' : 'No files received yet'} action={add || undefined}>
       {!isCertain && 'If the cluster has files, they will appear once this browser has synchronized with it. '}
       {mayChange(session)
-        ? 'Drop files or folders anywhere on this page, or pin content by its CID. Pins are visible to all cluster peers.'
-        : 'Pins added by other peers will appear here.'}
+        ? 'Drop files or folders anywhere on this page. Every member of the cluster can see them.'
+        : 'Files that others add will appear here.'}
     </Empty>
   )
 }

@@ -89,8 +89,8 @@ function Body ({ session }: { readonly session: Session }): JSX.Element {
   }
   if (removals.value === undefined) {
     return (
-      <Empty icon="trash" title="This peer keeps no record of removals">
-        Browser tabs, Go peers and older versions do not. Open the dashboard of a pinswarm server to restore files.
+      <Empty icon="trash" title="This machine keeps no record of removals">
+        To restore files, open the dashboard of a machine that has a current pinswarm installed.
       </Empty>
     )
   }

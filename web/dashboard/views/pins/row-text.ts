@@ -29,7 +29,7 @@ const labels: Readonly<Record<FileState, readonly [Tone, string]>> = {
   unavailable: ['bad', 'No copy'],
   at_risk: ['busy', 'At risk'],
   unknown: ['idle', 'Unknown'],
-  pending: ['idle', 'Pinning'],
+  pending: ['idle', 'Copying'],
   safe: ['good', 'Safe']
 }
 
@@ -49,7 +49,7 @@ const reasonTexts: Readonly<Record<MissingReason, (peers: string) => string>> = 
 /** Describes the most serious reason for missing copies. */
 function reasonOf ({ state, missing }: Health, { members }: PinList): string {
   const reason = missingReasons.find((each) => Object.values(missing).includes(each))
-  if (reason === undefined) return state === 'at_risk' || state === 'unavailable' ? 'too few holders' : ''
+  if (reason === undefined) return state === 'at_risk' || state === 'unavailable' ? 'too few machines' : ''
   const [peer = '', ...others] = Object.keys(missing).filter((id) => missing[id] === reason)
   return reasonTexts[reason](
     others.length > 0 ? `${others.length + 1} machines` : members.nameOf(peer) || shorten(peer, 0, 6)

@@ -14,9 +14,9 @@ const decisions = {
   admit: {
     action: 'Admit',
     text:
-      'Admitted peers receive pins, and are paid to the listed addresses from the next epoch. Peer names are not verified, so check the peer IDs.'
+      'Admitted machines receive files, and are paid to the listed addresses from the next epoch. Names are not verified, so check the peer IDs.'
   },
-  reject: { action: 'Reject', text: 'A rejected peer can apply again with another address.' }
+  reject: { action: 'Reject', text: 'A rejected machine can apply again with another address.' }
 } as const
 
 export function Applicants ({ session, overview, reload }: RewardsProps): JSX.Element {
@@ -28,7 +28,7 @@ export function Applicants ({ session, overview, reload }: RewardsProps): JSX.El
   const button = (decision: keyof typeof decisions): JSX.Element => {
     const { action, text } = decisions[decision]
     const run = async (): Promise<void> => {
-      if (!await confirm({ title: `${action} ${plural(chosen.length, 'peer')}?`, text, action })) return
+      if (!await confirm({ title: `${action} ${plural(chosen.length, 'machine')}?`, text, action })) return
       for (const { peer } of chosen) {
         await clientOf(rewardsApi, session.client.json)[decision === 'admit' ? 'rewardsAdmit' : 'rewardsReject']({
           peer
@@ -43,7 +43,7 @@ export function Applicants ({ session, overview, reload }: RewardsProps): JSX.El
   if (waiting.length === 0) {
     return (
       <Panel title="Applicants">
-        <p class="muted">No peer is waiting to be admitted.</p>
+        <p class="muted">No machine is waiting to be admitted.</p>
       </Panel>
     )
   }

@@ -17,7 +17,11 @@ export function Community ({ overview }: RewardsProps): JSX.Element {
   const { epochs, owners } = overview
   const nameOf = nameIn(overview)
   const ownerColumns: ReadonlyArray<Column<OwnerJson>> = [
-    { key: 'peer', title: 'Peer', cell: ({ peer }) => <a href={hrefOf('rewards', 'peers', peer)}>{nameOf(peer)}</a> },
+    {
+      key: 'peer',
+      title: 'Machine',
+      cell: ({ peer }) => <a href={hrefOf('rewards', 'peers', peer)}>{nameOf(peer)}</a>
+    },
     { key: 'address', title: 'Payout address', wideOnly: true, cell: ({ operator, claimed }) => operator || claimed },
     { key: 'standing', title: 'Status', cell: ({ standing }) => standing }
   ]

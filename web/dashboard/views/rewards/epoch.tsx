@@ -43,7 +43,7 @@ export function EpochPage ({ session, overview, epoch }: RewardsProps & { readon
   }
   const peerColumn: Column<LineJson> = {
     key: 'peer',
-    title: 'Peer',
+    title: 'Machine',
     cell: ({ peer }) => <a href={hrefOf('rewards', 'peers', peer)}>{nameOf(peer)}</a>
   }
   return (
@@ -63,7 +63,7 @@ export function EpochPage ({ session, overview, epoch }: RewardsProps & { readon
           items={[['SHA-256', shown.reportSha256], ['Payer', overview.payer], ['Signatures', shown.signers.length]]}
         />
         <Table
-          caption="Earnings by peer"
+          caption="Earnings by machine"
           columns={[peerColumn, ...lineColumns]}
           rows={shown.lines.map((line) => ({ ...line, unit: shown.unit }))}
           keyOf={({ peer }) => peer}

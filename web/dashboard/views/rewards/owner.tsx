@@ -35,7 +35,7 @@ function History ({ epochs, audits }: PeerRewardsJson): JSX.Element {
   return (
     <>
       {epochs.length === 0
-        ? <p class="muted">This peer has no closed epochs yet.</p>
+        ? <p class="muted">This machine has no closed epochs yet.</p>
         : <HeldChart epochs={epochs} />}
       {epochs.length > 0 && (
         <Table caption="Earnings by epoch" columns={earnedColumns} rows={epochs} keyOf={({ epoch }) => String(epoch)} />
@@ -73,12 +73,12 @@ export function Owner (
     || (peer === self && (state === 'admitted' || state === 'leaving'))
   const aside = mayAudit && (
     <Action
-      title="Audit this peer now"
+      title="Audit this machine now"
       run={async () => setAudit(await clientOf(rewardsApi, json).rewardsAudit({ peer }))}
     />
   )
   return (
-    <Panel title={peer === self ? 'This peer' : 'Earnings'} aside={aside}>
+    <Panel title={peer === self ? 'This machine' : 'Earnings'} aside={aside}>
       <div role="status">
         {audit !== undefined && (
           <Notice tone={audit.verdict === 'pass' ? 'note' : 'warning'}>
