@@ -26,6 +26,7 @@ export function invitationOf (
     ...raft === undefined ? {} : { isRaft: true },
     ...rewards === undefined ? {} : { payer: rewards.payer },
     replication: replicationMode(cluster),
+    copies: [cluster.replicationFactorMin, cluster.replicationFactorMax],
     allowLightPeers: cluster.allowLightPeers,
     addresses: browserAddresses(addresses, cluster.announceMultiaddress),
     trustedPeers: trustedPeers === '*' || trustedPeers.some((peer) => peer.equals(self))

@@ -20,7 +20,8 @@ if (['ctl', 'service', 'follow'].includes(name)) {
 } else {
   const { isClientCommand, runClient } = await import('../commands/client.ts')
   const isClient = isClientCommand(args)
-  if (!isClient) leanHeap()
+  // The `state` commands may process millions of pins, so limit their heap growth to 25 %.
+  if (!isClient) leanHeap(args.includes('state') ? 25 : undefined)
   enableCompileCache()
   const { runStart: run, finish, processStreams } = isClient
     ? { runStart: runClient, ...await import('./streams.ts') }

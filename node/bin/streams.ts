@@ -1,8 +1,9 @@
 /** Exposes the standard streams, environment and signals of the process to the commands. */
 import { once } from 'node:events'
-import { existsSync } from 'node:fs'
+import { existsSync, fstatSync } from 'node:fs'
 import { isatty } from 'node:tty'
 import { printableLines } from '../../src/encoding/printable.ts'
+import { defaultColumns } from '../commands/cli/wrap.ts'
 
 /**
  * Returns true if the process runs in a container. A container's output is saved to a log even if stdout is a terminal.
@@ -10,6 +11,15 @@ import { printableLines } from '../../src/encoding/printable.ts'
 const isContainer = (): boolean =>
   ['container', 'KUBERNETES_SERVICE_HOST'].some((name) => process.env[name] !== undefined)
   || ['/.dockerenv', '/run/.containerenv'].some((path) => existsSync(path))
+
+/** Returns true if stdout and stderr are the same terminal, or the same pipe or file, as after `2>&1`. */
+function outIsErr (): boolean {
+  if (isatty(1) || isatty(2)) return isatty(1) && isatty(2)
+  // Pipes have no inode numbers on Windows.
+  if (process.platform === 'win32') return false
+  const [out, err] = [fstatSync(1, { bigint: true }), fstatSync(2, { bigint: true })]
+  return out.ino !== 0n && out.ino === err.ino && out.dev === err.dev
+}
 
 const clearLine = '\r\u001b[K'
 
@@ -23,7 +33,7 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (isServing) return
   // A closed pipe (`… | head`) is not an error.
   if (error.code === 'EPIPE') process.exit(0)
-  process.stderr.write(`failed to write to stdout: ${error.message}\n`)
+  process.stderr.write(`error: failed to write to stdout: ${error.message}\n`)
   process.exit(1)
 })
 
@@ -58,6 +68,8 @@ export const processStreams = {
   },
   hasTerminal: [0, 1, 2].some((stream) => isatty(stream)),
   outIsTerminal: isatty(1),
+  outIsErr: outIsErr(),
+  columns: isatty(1) ? process.stdout.columns || defaultColumns : undefined,
   outIsPrivate: isatty(1) && !isContainer(),
   /** Exits immediately, without waiting for pending work. */
   exitNow: (code: number): void => {

@@ -7,7 +7,14 @@ import { helpFlag, text, UsageError } from './cli/flags.ts'
 import type { Parsed } from './cli/parse.ts'
 import { parseFlags } from './cli/parse.ts'
 import { ctlProgram } from './ctl/commands.ts'
+import { globalFlags } from './ctl/globals.ts'
 import type { ProgramStreams } from './ctl/program.ts'
+
+/** The common options of the client commands. They may also follow the command, where `-l` would be ambiguous. */
+export const clientFlags = {
+  host: { ...globalFlags.host, names: [], help: 'API address of another machine' },
+  encoding: globalFlags.encoding
+} as const
 
 const config = text('folder', 'configuration and data folder', 'c')
 const parse = (args: readonly string[]): Parsed =>
@@ -53,17 +60,17 @@ async function findApi (path: string, environment: Environment): Promise<LocalAp
     return { ...api, adminToken: await readLocalToken(folder, 'admin').catch(() => undefined) }
   }
   throw new UsageError(
-    `no peer with a REST API is running in ${folder.path}. Start it with \`${invocation.start}\`, or select another peer with --config or --host`
+    `pinswarm is not running in ${folder.path}, or has no REST API. Start it with \`${invocation.start}\`, or select another machine with --config or --host`
   )
 }
 
 /** Runs the command, and returns the exit code. */
 export async function runClient (args: readonly string[], streams: ProgramStreams): Promise<number> {
-  const { values, given } = parse(args)
   const { runCtl } = await import('./ctl/program.ts')
   return await runCtl(args, streams, {
     name: 'pinswarm',
     flags: { config },
-    findApi: given.has('host') ? undefined : async () => await findApi(String(values['config']), streams.environment)
+    trailingFlags: { ...clientFlags, config },
+    findApi: async (globals) => await findApi(String(globals['config']), streams.environment)
   })
 }

@@ -34,6 +34,8 @@ export interface Membership extends Offer {
   readonly allowLightPeers?: boolean | undefined
   /** What the cluster's reconciler does. If omitted, the current settings are kept. */
   readonly replication?: ReplicationMode | 'off' | undefined
+  /** The default replication factors. If omitted, the current settings are kept. */
+  readonly copies?: readonly [min: number, max: number] | undefined
 }
 
 export const withTrusted = (document: JsonObject, peers: readonly string[]): JsonObject =>
@@ -75,7 +77,7 @@ const withReplication = (document: JsonObject, mode: ReplicationMode | 'off'): J
  */
 export function joined (
   document: JsonObject,
-  { secret, clusterName, trustedPeers, addresses, isReader, isRaft, allowLightPeers, replication, ...offer }:
+  { secret, clusterName, trustedPeers, addresses, isReader, isRaft, allowLightPeers, replication, copies, ...offer }:
     Membership,
   pinset?: string
 ): JsonObject {
@@ -86,6 +88,7 @@ export function joined (
     secret,
     previous_secrets: undefined,
     peer_addresses: addresses.map(String),
+    ...copies && { replication_factor_min: copies[0], replication_factor_max: copies[1] },
     ...isReader === undefined ? {} : { follower_mode: isReader ? true : undefined },
     ...allowLightPeers === undefined ? {} : { allow_light_peers: allowLightPeers ? true : undefined }
   }))

@@ -36,6 +36,8 @@ export interface JoinLink {
   readonly payer?: string | undefined
   /** Whether the cluster repairs lost replicas, or also rebalances them. Absent if it does neither. */
   readonly replication?: 'repair' | 'rebalance' | undefined
+  /** The inviter's default replication factors, which a joining server adopts. Absent in links of 0.3.0 and earlier. */
+  readonly copies?: readonly [min: number, max: number] | undefined
 }
 
 /** Thrown for an invalid join link. The message gives the reason and never contains the secret. */
@@ -57,7 +59,7 @@ const maxTrusted = 12_000
  * Encodes the URL fragment of a link, without the `#`. Throws InvalidJoinLinkError if there are too many trusted peers.
  */
 export function encodeJoinFragment (
-  { clusterName, secret, addresses, role, trustedPeers, allowLightPeers, isRaft, payer, replication }: JoinLink
+  { clusterName, secret, addresses, role, trustedPeers, allowLightPeers, isRaft, payer, replication, copies }: JoinLink
 ): string {
   if (trustedPeers.length > maxTrusted) {
     throw new InvalidJoinLinkError(
@@ -72,8 +74,9 @@ export function encodeJoinFragment (
     a: addresses.map(String),
     r: role,
     p: payer,
-    // Releases without repair ignore this field, so it needs no new version.
+    // Earlier releases ignore these two fields, so they need no new version.
     e: replication && (replication === 'repair' ? 1 : 2),
+    c: copies,
     ...trustedPeers === '*' ? {} : { t: trustedPeers.map(String) },
     ...allowLightPeers ? { l: true } : {}
   }
@@ -95,7 +98,7 @@ export function decodeJoinLink (text: string, assumeLink = false): JoinLink | un
   }
   if (at < 0) throw new InvalidJoinLinkError(damaged)
   const fields = parse(letters.slice(at, at + maxLength))
-  const { v: version, n: clusterName, s: secret, a: addresses, r: role, t: trusted, l: light, p: payer, e } = fields
+  const { v: version, n: clusterName, s: secret, a: addresses, r: role, t: trusted, l: light, p: payer, e, c } = fields
   if (version !== 1 && version !== 2) {
     throw new InvalidJoinLinkError('unsupported join link version')
   }
@@ -114,10 +117,14 @@ export function decodeJoinLink (text: string, assumeLink = false): JoinLink | un
     ...version === 2 ? { isRaft: true } : {},
     ...payer === undefined ? {} : { payer: list([payer], 'payers', 1, peerIdOfText).join() },
     ...e === 1 || e === 2 ? { replication: e === 1 ? 'repair' : 'rebalance' } : {},
+    ...isPair(c) ? { copies: c } : {},
     addresses: list(addresses, 'addresses', maxAddresses, addressOf),
     trustedPeers: trusted === undefined ? '*' : list(trusted, 'trusted peers', maxTrusted, peerIdOfText)
   }
 }
+
+const isPair = (value: unknown): value is [number, number] =>
+  Array.isArray(value) && value.length === 2 && value.every(Number.isInteger)
 
 const damaged = 'the join link is damaged. Copy the whole link again'
 

@@ -33,6 +33,8 @@ export interface Command<C = never, F extends Flags = Flags> extends Definition<
   readonly summary: string
   /** Subcommands by name. A name in angle brackets, such as `<clusterName>`, matches any word. */
   readonly commands?: Readonly<Record<string, Command<C>>>
+  /** Headings for the help, each with the names of its subcommands. The remaining subcommands follow them. */
+  readonly sections?: Readonly<Record<string, readonly string[]>>
   /** The subcommand that runs if none is given. */
   readonly defaultCommand?: string
   readonly load?: () => Promise<Definition<C>>
@@ -50,11 +52,16 @@ export interface Program<C = never> extends Command<C> {
   readonly hasExtendedSyntax?: boolean
   /** Accepts the global flags after the command, too. */
   readonly hasFlagsAnywhere?: boolean
+  /** The global flags that are accepted after the command, if only some are. */
+  readonly trailingFlags?: Flags | undefined
   /** Ignores arguments to a command that takes none, as the Go implementation does. */
   readonly ignoresArguments?: boolean
   /** If true, a flag after the name of a command group makes the program show the help of that group. */
   readonly showsGroupHelpOnFlag?: boolean
 }
+
+/** Tells `pinswarm`, which has its own vocabulary and error style, from the programs that imitate those of Go. */
+export const isPinswarm = (program: string): boolean => program === 'pinswarm'
 
 /** Returns a function that defines a command with context `C`, inferring the flag types for `run`. */
 export const commandFactory = <C>() => <const F extends Flags>(parts: Command<C, F>): Command<C> => parts as Command<C>

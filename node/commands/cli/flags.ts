@@ -5,19 +5,16 @@ import { parseBool } from '../../../src/encoding/go/bool.ts'
 /** Invalid use of the program. Printed to stderr, with exit code 1. The program adds the `error` prefix. */
 export class UsageError extends Error {
   override name = 'UsageError'
-  /** The step that failed, such as `parsing cid`. Printed before the message. */
-  readonly doing: string
-
-  constructor (message: string, options?: ErrorOptions & { readonly doing?: string }) {
-    super(message, options)
-    this.doing = options?.doing ?? ''
-  }
 }
 
-/** A usage error that names the step that failed, as in Go. It is printed without the usual `error : ` prefix. */
+/** An error that names the step that failed, such as `parsing cid`, as in Go. */
 export class StepError extends UsageError {
+  /** Empty where Go names no step. */
+  readonly doing: string
+
   constructor (doing: string, reason: unknown) {
-    super(`error ${doing}: ${errorText(reason)}`, { cause: reason })
+    super(doing === '' ? errorText(reason) : `${doing}: ${errorText(reason)}`, { cause: reason })
+    this.doing = doing
   }
 }
 
@@ -32,6 +29,8 @@ export interface Flag<T> {
   readonly isRequired?: boolean
   /** Parses one occurrence of the flag. `before` is the flag's value so far. Throws UsageError if `text` is invalid. */
   read(text: string, name: string, before: T): T
+  /** Returns the keys of the flags that cannot be used with this one, each with the value that it gets instead, if any. */
+  replaces?(value: T): Readonly<Record<string, number | undefined>>
 }
 
 /** Defines a boolean flag. `--flag=false` turns it off. */

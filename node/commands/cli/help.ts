@@ -1,6 +1,9 @@
 /** Generates help texts from the command definitions. */
 import type { Command } from './command.ts'
+import { isPinswarm } from './command.ts'
 import { flagNames } from './flags.ts'
+import { inPlainWords } from './vocabulary.ts'
+import { defaultColumns, wrap, wrapLine } from './wrap.ts'
 
 type Row = readonly [left: string, right: string]
 
@@ -14,35 +17,24 @@ export interface Help {
   readonly notes: string
 }
 
-/** Maximum line length. Many terminals wrap longer lines. */
-const lineWidth = 120
+/** The widest left cell that shares its line with the right cell. */
+const maxLeft = 32
 
-/** Wraps text at word boundaries. */
-function wrapped (text: string, width: number): readonly string[] {
-  const lines: string[] = []
-  for (const word of text.split(' ')) {
-    const last = lines.at(-1)
-    if (last === undefined || last.length + 1 + word.length > width) lines.push(word)
-    else lines[lines.length - 1] = `${last} ${word}`
-  }
-  return lines
+/** Formats rows as two columns. If the left cell is too wide, the right cell starts on the next line. */
+function columns (rows: readonly Row[], aligned = rows): string {
+  const width = Math.max(2, ...aligned.map(([left]) => left.length).filter((length) => length <= maxLeft))
+  return rows.flatMap(([left, right]) => {
+    const fits = left.length <= width
+    return [
+      // Only examples are long enough to wrap, and a shell accepts them with the backslash.
+      ...fits ? [] : [wrapLine(`  ${left}`, defaultColumns - 2, 4).join(' \\\n')],
+      ...wrapLine(`  ${(fits ? left : '').padEnd(width)}  ${right}`, defaultColumns, width + 4)
+    ]
+  }).map((line) => `${line.trimEnd()}\n`).join('')
 }
 
-/**
- * Formats rows as two columns. The left cell is never wrapped. If it is too wide, the right cell starts on the next
- * line.
- */
-function columns (rows: readonly Row[]): string {
-  const widest = Math.max(0, ...rows.map(([left]) => left.length))
-  const width = Math.min(widest, lineWidth / 2)
-  return rows.map(([left, right]) => {
-    const lines = wrapped(right, lineWidth - width - 4).map((line) => `${' '.repeat(width + 4)}${line}`)
-    const [first = '', ...others] = lines
-    return (left.length > width
-      ? [`  ${left}`, ...lines]
-      : [`  ${left.padEnd(width)}  ${first.trimStart()}`, ...others]).map((line) => `${line.trimEnd()}\n`).join('')
-  }).join('')
-}
+/** Removes the line breaks within paragraphs. List items and indented lines keep theirs. */
+const unwrapped = (text: string): string => text.replaceAll(/(?<=^\S.*)\n(?!\s|- |\d+\. |$)/gm, ' ')
 
 /** Returns the line for a command list. The line of a group also names its subcommands. */
 export const summaryOf = ({ summary, commands }: Command): string =>
@@ -50,32 +42,44 @@ export const summaryOf = ({ summary, commands }: Command): string =>
 
 /** Returns the contents of the help for a loaded command. `words` name the command within the program. */
 export function helpOf (program: string, words: readonly string[], command: Command): Help {
+  const prose = (text: string): string => isPinswarm(program) ? inPlainWords(unwrapped(text)) : unwrapped(text)
   const options = Object.entries(command.flags ?? {}).map(([key, flag]): Row => [
     `${flagNames(key, flag).join(', ')}${flag.value === undefined ? '' : ` <${flag.value}>`}`,
-    flag.help
+    prose(flag.help)
   ])
   const usage = command.usage ?? (command.commands === undefined ? [] : '<command> [command options] [arguments]')
   return {
-    description: command.description ?? `${command.summary}.`,
+    description: prose(command.description ?? `${command.summary}.`),
     usage: [program, words, options.length > 0 ? '[options]' : [], usage].flat().join(' '),
-    commands: Object.entries(command.commands ?? {}).map(([name, inner]) => [name, summaryOf(inner)]),
+    commands: Object.entries(command.commands ?? {})
+      .map(([name, inner]) => [name, summaryOf({ ...inner, summary: prose(inner.summary) })]),
     options,
-    examples: (command.examples ?? []).map(([line, purpose]) => [`${program} ${line}`.trim(), purpose]),
-    notes: command.notes ?? ''
+    examples: (command.examples ?? []).map(([line, purpose]) => [`${program} ${line}`.trim(), prose(purpose)]),
+    notes: prose(command.notes ?? '')
   }
 }
 
-const paragraphs = (text: string): string =>
-  text === '' ? '' : `${text.split('\n').flatMap((line) => wrapped(line, lineWidth)).join('\n')}\n`
-const section = (title: string, rows: readonly Row[]): string => rows.length === 0 ? '' : `${title}:\n${columns(rows)}`
+const paragraphs = (text: string): string => text === '' ? '' : `${wrap(text, defaultColumns)}\n`
+const section = (title: string, rows: readonly Row[], aligned?: readonly Row[]): string =>
+  rows.length === 0 ? '' : `${title}:\n${columns(rows, aligned)}`
+
+function commandSections (rows: readonly Row[], { sections = {} }: Command): readonly string[] {
+  const listed = Object.values(sections).flat()
+  return [
+    ...Object.entries(sections).map(([title, names]) =>
+      section(title, names.flatMap((name) => rows.filter(([each]) => each === name)), rows)
+    ),
+    section(listed.length === 0 ? 'Commands' : 'Other commands', rows.filter(([name]) => !listed.includes(name)), rows)
+  ]
+}
 
 /** Formats the help of a loaded command for a terminal. */
 export function helpText (program: string, words: readonly string[], command: Command): string {
   const help = helpOf(program, words, command)
   return [
     paragraphs(help.description),
-    `Usage: ${help.usage}\n`,
-    section('Commands', help.commands),
+    `${wrapLine(`Usage: ${help.usage}`, defaultColumns, 'Usage: '.length).join('\n')}\n`,
+    ...commandSections(help.commands, command),
     section('Options', help.options),
     section('Examples', help.examples),
     paragraphs(help.notes),

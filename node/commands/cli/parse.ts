@@ -26,6 +26,18 @@ export interface ParseOptions {
   readonly findFlag?: ((name: string) => Flag<unknown> | undefined) | undefined
 }
 
+export class UnknownFlagError extends UsageError {
+  /** The given name and the accepted names, without leading dashes. */
+  readonly flag: string
+  readonly known: readonly string[]
+
+  constructor (flag: string, known: readonly string[]) {
+    super(`flag provided but not defined: -${flag}`)
+    this.flag = flag
+    this.known = known
+  }
+}
+
 type Known = ReadonlyMap<string, readonly [key: string, flag: Flag<unknown>]>
 
 /** Indexes flags by all their names and aliases. */
@@ -77,7 +89,7 @@ export function parseFlags (words: readonly string[], flags: Flags, options: Par
       // as `-f orce`.
       const maySplit = options.findFlag !== undefined && inProgram === undefined
       const split = maySplit ? splitShortFlags(word.slice(1), known) : undefined
-      if (split === undefined) throw new UsageError(`flag provided but not defined: -${name}`)
+      if (split === undefined) throw new UnknownFlagError(name, [...known.keys()])
       left.push(...split.toReversed())
       continue
     }
@@ -86,6 +98,12 @@ export function parseFlags (words: readonly string[], flags: Flags, options: Par
     if (value === undefined) throw new UsageError(`flag needs an argument: -${name}`)
     values[key] = flag.read(value, name, values[key])
     given.add(key)
+  }
+  for (const key of given) {
+    for (const [other, value] of Object.entries(flags[key]?.replaces?.(values[key]) ?? {})) {
+      if (given.has(other)) throw new UsageError(`--${dashed(key)} cannot be used with --${dashed(other)}`)
+      if (value !== undefined) values[other] = flags[other]?.read(String(value), dashed(key), values[other])
+    }
   }
   return { values, given, args: [...args, ...left.toReversed()] }
 }

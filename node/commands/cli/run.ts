@@ -1,7 +1,8 @@
 /** Finds the command that a command line names, and handles `--help`, `--version` and usage errors. */
 import type { Command, Program } from './command.ts'
 import { allCommands, loaded } from './command.ts'
-import type { Flag } from './flags.ts'
+import { usageText } from './errors.ts'
+import type { Flag, Flags } from './flags.ts'
 import { dashed, helpFlag, UsageError } from './flags.ts'
 import { helpText } from './help.ts'
 import type { Parsed } from './parse.ts'
@@ -19,6 +20,8 @@ export interface Invocation<C> {
   readonly args: readonly string[]
   /** The values of the global flags. */
   readonly globals: Parsed['values']
+  /** The keys of the global flags that were given. */
+  readonly givenGlobals: Parsed['given']
   /** Runs the command, and returns its exit code. */
   readonly run: (context: C) => Promise<number>
 }
@@ -54,6 +57,13 @@ function subcommandOf<C> (
     : undefined
 }
 
+const valuesOf = (flags: Flags, values: Parsed['values']): Parsed['values'] =>
+  Object.fromEntries(Object.entries(values).filter(([key]) => key in flags))
+
+/** Returns true if `word` is empty, or a flag that is not among `flags`. */
+const isOtherFlag = (word: string | undefined, flags: Flags): boolean =>
+  word !== undefined && /^(?:-|$)/.test(word) && !byName(flags).has(word.replaceAll(/^--?|=.*/gs, ''))
+
 /** Parses the command line, passes it to `execute`, and returns the exit code. */
 export async function runProgram<C> (
   program: Program<C>,
@@ -70,24 +80,27 @@ export async function runProgram<C> (
   }
   let [command, rest]: [Command<C>, readonly string[]] = [program, args]
   let globals: Parsed['values'] = {}
+  const givenGlobals = new Set<string>()
   let parsed: Parsed
   try {
     for (;;) {
       const isGroup = command.commands !== undefined
-      if (isGroup && words.length > 0 && program.showsGroupHelpOnFlag === true && /^(?:-|$)/.test(rest[0] ?? ' ')) {
+      const shared = (words.length === 0 || program.hasFlagsAnywhere === true ? program.flags : program.trailingFlags)
+        ?? {}
+      if (isGroup && words.length > 0 && program.showsGroupHelpOnFlag === true && isOtherFlag(rest[0], shared)) {
         rest = ['--help']
       }
-      const hasGlobals = words.length === 0 || program.hasFlagsAnywhere === true
       parsed = parseFlags(
         rest,
-        { ...hasGlobals ? program.flags : {}, ...command.flags, help: helpFlag },
+        { ...shared, ...command.flags, help: helpFlag },
         {
           leading: isGroup,
-          initial: hasGlobals ? globals : {},
+          initial: valuesOf(shared, globals),
           findFlag: program.hasExtendedSyntax === true ? findFlag : undefined
         }
       )
-      if (hasGlobals) globals = parsed.values
+      globals = { ...globals, ...valuesOf(shared, parsed.values) }
+      for (const key of parsed.given) if (key in shared) givenGlobals.add(key)
       if (globals['version'] === true) return print(`${program.version}\n`)
       if (parsed.values['help'] === true) return print(helpText(program.name, words, command))
       if (!isGroup) {
@@ -105,7 +118,7 @@ export async function runProgram<C> (
     }
   } catch (error) {
     if (!(error instanceof UsageError)) throw error
-    streams.err(`Incorrect Usage: ${error.message}\nSee: ${[program.name, ...words].join(' ')} --help\n`)
+    streams.err(usageText(program.name, words, error))
     return 1
   }
   const { help: _, ...flags } = parsed.values
@@ -113,5 +126,5 @@ export async function runProgram<C> (
     const code = await command.run?.({ ...context, args: parsed.args, flags })
     return typeof code === 'number' ? code : 0
   }
-  return await execute({ words, command, args: parsed.args, globals, run })
+  return await execute({ words, command, args: parsed.args, globals, givenGlobals, run })
 }

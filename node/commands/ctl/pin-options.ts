@@ -3,6 +3,7 @@ import { errorText } from '../../../src/component.ts'
 import { parseDuration } from '../../../src/encoding/go/duration.ts'
 import type { PinRequest } from '../../../src/pin/pin.ts'
 import { StepError } from '../cli/flags.ts'
+import { copiesFlag } from '../copies.ts'
 import type { Flag, Values } from './command.ts'
 import { integer, repeated, text, UsageError } from './command.ts'
 import { parsePeers } from './ids.ts'
@@ -29,6 +30,7 @@ export const duration = (help: string, ...names: readonly string[]): Flag<number
 })
 
 export const pinFlags = {
+  copies: copiesFlag('copies to keep'),
   replicationMin: integer('minimum number of replicas; -1 means all peers, 0 means the cluster default', 'rmin'),
   replicationMax: integer('maximum number of replicas; -1 means all peers, 0 means the cluster default', 'rmax'),
   allocations: text('peers', 'comma-separated IDs of the preferred peers for the pin', 'allocs'),

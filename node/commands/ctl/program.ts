@@ -1,14 +1,8 @@
 /** Main module of `ipfs-cluster-ctl`: parses the arguments, runs the command and returns the exit code. */
 import type { JsonClient } from '../../../src/api/client/json-client.ts'
-import type { WaitFailedError } from '../../../src/api/client/wait.ts'
-import type { ApiError } from '../../../src/api/errors.ts'
-import { errorText } from '../../../src/component.ts'
-import { asObject, asText } from '../../../src/encoding/go/json.ts'
-import { printable } from '../../../src/encoding/printable.ts'
-import type { Candidates } from '../../../src/errors.ts'
 import type { LocalApi } from '../../apis/local-api.ts'
-import { allCommands } from '../cli/command.ts'
-import { StepError } from '../cli/flags.ts'
+import { allCommands, isPinswarm } from '../cli/command.ts'
+import { unknownCommandText } from '../cli/errors.ts'
 import { helpText } from '../cli/help.ts'
 import type { Invocation } from '../cli/run.ts'
 import { runProgram } from '../cli/run.ts'
@@ -18,10 +12,14 @@ import { UsageError } from './command.ts'
 import { ctlProgram } from './commands.ts'
 import type { globalFlags } from './globals.ts'
 import type { Encoding } from './output.ts'
-import { Output, prettyJson } from './output.ts'
+import { Output } from './output.ts'
+import type { ErrorStreams } from './report-error.ts'
+import { exitCodes, reportError } from './report-error.ts'
 
 /** The process facilities that the program uses: environment, output streams and signals. */
-export interface ProgramStreams extends Omit<Streams, 'stdin'> {
+export interface ProgramStreams extends Omit<Streams, 'stdin'>, ErrorStreams {
+  /** The width of the terminal, if stdout is one. */
+  readonly columns?: number | undefined
   readonly environment: Readonly<Record<string, string | undefined>>
   readonly onSignal: (listener: (signal: string) => void) => () => void
   readonly exitNow: (code: number) => void
@@ -33,18 +31,16 @@ export interface Caller {
   readonly name: string
   /** Additional global flags of the program, if any. */
   readonly flags?: Flags | undefined
+  /** The global flags that may also follow the command, if any. */
+  readonly trailingFlags?: Flags | undefined
   /**
    * Finds the API address when `--host` is not given. This function is optional: without it, the default address is
    * used.
    */
-  readonly findApi?: (() => Promise<LocalApi | undefined>) | undefined
+  readonly findApi?: ((globals: Invocation<CtlContext>['globals']) => Promise<LocalApi | undefined>) | undefined
 }
 
-/** Exit codes, matching the Go implementation. */
-const exitCodes = { ok: 0, local: 1, api: 2, unknownCommand: 3, damage: 4, waitTimeout: 62, cancelled: 125 } as const
-
 type Globals = Values<typeof globalFlags>
-const named = (error: unknown, name: string): boolean => error instanceof Error && error.name === name
 
 /** Creates the API client. Its modules are imported lazily, so that help is shown quickly. */
 async function clientOf (
@@ -96,68 +92,8 @@ function encodingOf (flags: Globals): Encoding {
   throw new UsageError('unsupported encoding')
 }
 
-/**
- * Formats the peers that an API error lists as candidates for a pin, grouped by reason. Each named peer gets one line.
- * Peers that the error only counts are summarized as "N more".
- */
-const formatCandidates = (candidates: readonly Candidates[] = []): string =>
-  candidates.length === 0 ? '' : `  Peers:\n${
-    candidates.map(({ reason, count, peers }) =>
-      [
-        ...peers.map(({ id, peername }) =>
-          `    > ${printable(peername === '' ? id : peername).padEnd(20)} : ${printable(reason)}${
-            peername === '' ? '' : ` | ${id}`
-          }\n`
-        ),
-        ...count > peers.length ? [`    > ${`${count - peers.length} more`.padEnd(20)} : ${printable(reason)}\n`] : []
-      ].join('')
-    ).join('')
-  }`
-
-/** Lists the first errors that peers reported for the pin. */
-const formatPeerErrors = ({ status }: WaitFailedError): string =>
-  Object.entries(asObject(status['peer_map'] ?? {}, 'peer_map')).flatMap(([id, info]) => {
-    const { peername, error } = asObject(info, 'peer_map')
-    const [name, text] = [asText(peername, 'peername') || id, asText(error, 'error')]
-    return text === '' ? [] : `    > ${printable(name).padEnd(20)} : ${printable(text)}\n`
-  }).slice(0, 5).join('')
-
-/**
- * Prints an error and returns the exit code. As in the Go implementation, API errors go to stdout and other errors go
- * to stderr.
- */
-async function reportError (error: unknown, encoding: Encoding, streams: ProgramStreams): Promise<number> {
-  if (named(error, 'ApiError')) {
-    const { code, message, candidates } = error as ApiError
-    const shown = encoding === 'json'
-      ? prettyJson({ code, message, candidates })
-      : `An error occurred:\n  Code: ${code}\n  Message: ${printable(message)}\n${formatCandidates(candidates)}`
-    await streams.write(new TextEncoder().encode(shown))
-    return code === 0 ? exitCodes.local : exitCodes.api
-  }
-  const reason = printable(errorText(error))
-  if (named(error, 'WaitTimeoutError')) {
-    streams.err(`error waiting for pin status: ${reason}\n`)
-    return exitCodes.waitTimeout
-  }
-  if (named(error, 'DamageError')) {
-    streams.err(`${reason}\n`)
-    return exitCodes.damage
-  }
-  if (named(error, 'WaitFailedError')) {
-    streams.err(`error waiting for pin status: ${reason}\n${formatPeerErrors(error as WaitFailedError)}`)
-  } else {
-    streams.err(
-      error instanceof StepError
-        ? `${reason}\n`
-        : `error ${error instanceof UsageError ? error.doing : ''}: ${reason}\n`
-    )
-  }
-  return exitCodes.local
-}
-
 async function runCommand (
-  { globals, words, run }: Invocation<CtlContext>,
+  { globals, givenGlobals, words, run }: Invocation<CtlContext>,
   streams: ProgramStreams,
   caller: Caller
 ): Promise<number> {
@@ -171,7 +107,7 @@ async function runCommand (
   const closing: Array<() => Promise<void>> = []
   try {
     encoding = encodingOf(flags)
-    const local = await caller.findApi?.()
+    const local = givenGlobals.has('host') ? undefined : await caller.findApi?.(globals)
     return await run({
       // Other commands do not send the admin token, because pins that are created with a token record its owner.
       client: await clientOf(flags, streams, local, words[0] === 'settings', (close) => {
@@ -184,7 +120,7 @@ async function runCommand (
       local
     })
   } catch (error) {
-    if (!controller.signal.aborted) return await reportError(error, encoding, streams)
+    if (!controller.signal.aborted) return await reportError(error, { program: caller.name, words, encoding }, streams)
     streams.err('cancelled\n')
     return exitCodes.cancelled
   } finally {
@@ -199,7 +135,12 @@ export async function runCtl (
   streams: ProgramStreams,
   caller: Caller = { name: 'ipfs-cluster-ctl' }
 ): Promise<number> {
-  const program = { ...ctlProgram, name: caller.name, flags: { ...ctlProgram.flags, ...caller.flags } }
+  const program = {
+    ...ctlProgram,
+    name: caller.name,
+    flags: { ...ctlProgram.flags, ...caller.flags },
+    trailingFlags: caller.trailingFlags
+  }
   return await runProgram(program, args, streams, async (invocation) => {
     const { words, command, args: [unknown] } = invocation
     if (command.run !== undefined) return await runCommand(invocation, streams, caller)
@@ -208,7 +149,9 @@ export async function runCtl (
       const names = [...allCommands(program).slice(1).map(([each]) => each.join(' ')), 'commands', 'help']
       streams.out(names.map((name) => `${program.name} ${name}\n`).join(''))
     } else {
-      streams.err(`No help topic for '${unknown}'\n`)
+      streams.err(
+        isPinswarm(program.name) ? unknownCommandText(words, command, unknown) : `No help topic for '${unknown}'\n`
+      )
       return exitCodes.unknownCommand
     }
     return exitCodes.ok

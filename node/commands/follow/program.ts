@@ -14,7 +14,7 @@ export async function runFollow (args: readonly string[], streams: ProcessContex
     streams.out(await listClusters(base))
     return 0
   }).catch((error: unknown) => {
-    if (!(error instanceof FollowError)) return reportError(error, streams)
+    if (!(error instanceof FollowError)) return reportError(followProgram.name, error, streams)
     streams.err(`${error.message}\n`)
     return 1
   })

@@ -91,7 +91,7 @@ The command deletes nothing, and also works while the daemon runs. [folder] defa
 
 const token = command({
   summary: 'Manage API tokens with restricted permissions',
-  notes: `Clients send a token as \`Authorization: Bearer <token>\`. With ipfs-cluster-ctl, pass it in --basic-auth or
+  notes: `Clients send a token as \`Authorization: Bearer <token>\`. On the command line, pass it in --basic-auth or
 CLUSTER_CREDENTIALS. The API must have \`basic_auth_credentials\`, which keep full access. A request that the token does
 not allow gets status 403.
 
@@ -171,7 +171,7 @@ const config = command({
   summary: 'Check or export the configuration',
   commands: {
     check: command({
-      summary: 'Report the errors and warnings that `daemon` would report, without starting the peer',
+      summary: 'Report the errors and warnings of the configuration, without starting the peer',
       flags: { resync: toggle('check for `daemon --resync`') },
       examples: [['config check --resync', 'before replacing a Go peer, check that `daemon --resync` would start']],
       notes:
@@ -199,6 +199,9 @@ the embedded IPFS node (\`ipfs_connector.helia\`) is rejected, because a Go peer
     })
   }
 })
+
+/** The commands that `pinswarm` provides without the prefix `service`. */
+export const folderCommands = { secret, token, config, state: stateCommand }
 
 export const serviceProgram: Program<ServiceContext> = {
   name,

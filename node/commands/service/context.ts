@@ -1,14 +1,17 @@
 /** Context shared by the commands of `ipfs-cluster-service`. */
-import { errorText } from '../../../src/component.ts'
 import type { Environment } from '../../../src/config/config.ts'
 import type { Folder } from '../../folder/folder.ts'
 import type { NodeLogger } from '../../observations/logger.ts'
 import { commandFactory } from '../cli/command.ts'
+import { errorLine } from '../cli/errors.ts'
+import { StepError } from '../cli/flags.ts'
 import type { Streams } from '../prompt.ts'
 
 export interface ServiceContext extends Streams {
   readonly environment: Environment
   readonly folder: Folder
+  /** The program name, for use in suggested commands. @default 'ipfs-cluster-service' */
+  readonly program?: string | undefined
   readonly logger: NodeLogger
   /** Registers a listener for SIGINT, SIGTERM and SIGHUP. Returns a function that removes it. */
   readonly onSignal: (listener: (signal: string) => void) => () => void
@@ -24,6 +27,8 @@ export interface ServiceContext extends Streams {
   readonly hasTerminal?: boolean | undefined
   /** True if `out` writes to a terminal rather than a pipe or file. @default false */
   readonly outIsTerminal?: boolean | undefined
+  /** The width of the terminal, if `out` writes to one. */
+  readonly columns?: number | undefined
   /**
    * True if only the user at the terminal sees the output of `out`, because no journal or container log records it.
    * @default false
@@ -35,19 +40,19 @@ export interface ServiceContext extends Streams {
 
 export const command = commandFactory<ServiceContext>()
 
-/** An error that ends the program. It is printed to stderr as `error <doing>: <reason>`. */
-export class CommandError extends Error {
+/** An error that ends the program. */
+export class CommandError extends StepError {
   override name = 'CommandError'
   readonly exitCode: number
   constructor (doing: string, reason: unknown, exitCode = 1) {
-    super(`error ${doing}: ${errorText(reason)}`, { cause: reason })
+    super(doing, reason)
     this.exitCode = exitCode
   }
 }
 
 /** Prints an error that ends the program, and returns the exit code. */
-export function reportError (error: unknown, { err }: Pick<Streams, 'err'>): number {
-  err(error instanceof CommandError ? `${error.message}\n` : `error : ${errorText(error)}\n`)
+export function reportError (program: string, error: unknown, { err }: Pick<Streams, 'err'>): number {
+  err(`${errorLine(program, error)}\n`)
   return error instanceof CommandError ? error.exitCode : 1
 }
 

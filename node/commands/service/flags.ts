@@ -1,5 +1,6 @@
 /** Flags that several commands share. */
 import { optional, text, toggle, withDefault } from '../cli/flags.ts'
+import { copiesFlag } from '../copies.ts'
 
 /** Global flags of `pinswarm` and `ipfs-cluster-service`. */
 export const commonFlags = {
@@ -34,6 +35,7 @@ export const initFlags = {
     )
   ),
   ipfs: withDefault('kubo', text('kubo|helia', 'IPFS node: kubo (over HTTP) or helia (embedded)')),
+  copies: copiesFlag('default copies of new pins'),
   customSecret: toggle('prompt for the cluster secret', 's'),
   peers: optional('multiaddresses', 'comma-separated peers to connect to and trust'),
   force: toggle('overwrite an existing configuration without confirmation', 'f'),

@@ -28,6 +28,10 @@ function checkChoices (flags: InitFlags): void {
 export async function init (context: ServiceContext, source: string | undefined, flags: InitFlags): Promise<void> {
   checkChoices(flags)
   const { folder } = context
+  const { copies } = flags
+  if (copies !== undefined && source !== undefined) {
+    throw new CommandError('choosing copies', '--copies cannot be used with a remote configuration. Set them there')
+  }
   const peers = await doing(
     'parsing --peers',
     () => flags.peers === undefined ? [] : parsePeers(flags.peers, '--peers')
@@ -45,7 +49,10 @@ export async function init (context: ServiceContext, source: string | undefined,
     peers,
     secret,
     randomPorts: flags.randomports,
-    environment: context.environment,
+    environment: {
+      ...context.environment,
+      ...copies && { CLUSTER_REPLICATIONFACTORMIN: String(copies[0]), CLUSTER_REPLICATIONFACTORMAX: String(copies[1]) }
+    },
     warn: (message) => {
       log.warn(message)
     },

@@ -16,7 +16,8 @@ export async function runService (args: readonly string[], streams: ProcessConte
     if (command.run === undefined) {
       const help = helpText(serviceProgram.name, words, command)
       if (words.length === 0) streams.out(help)
-      else streams.err(unknown === undefined ? help : `error: unknown command '${unknown}'\n`)
+      else if (unknown === undefined) streams.err(help)
+      if (unknown !== undefined) streams.err(`error: unknown command '${unknown}'\n`)
       return 1
     }
     const { environment } = streams
@@ -24,5 +25,5 @@ export async function runService (args: readonly string[], streams: ProcessConte
     const logger = await doing('setting the log level', () => loggerFromEnvironment({ loglevel, debug }, environment))
     const { defaultFolder, folderAt } = await import('../../folder/folder.ts')
     return await run({ ...streams, logger, folder: folderAt(config ?? defaultFolder(environment)) })
-  }).catch((error: unknown) => reportError(error, streams))
+  }).catch((error: unknown) => reportError(serviceProgram.name, error, streams))
 }

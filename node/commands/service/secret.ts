@@ -43,12 +43,13 @@ export async function rotate (context: ServiceContext, { customSecret }: RotateF
   }
   await save(context, await doing(changing, () => withNewSecret(document, next)))
   if (customSecret !== true) context.out(`${next}\n`)
+  const { program = 'ipfs-cluster-service' } = context
   context.err(
     `Saved the new secret in ${context.folder.config}, and kept the old one. Restart this peer${
       customSecret === true
         ? ''
-        : ', then give the new secret to every other member:\n  ipfs-cluster-service secret rotate -s'
-    }\nOnce all peers have it, run on each: ipfs-cluster-service secret finish\n`
+        : `, then give the new secret to every other member:\n  ${program} secret rotate -s`
+    }\nOnce all peers have it, run on each: ${program} secret finish\n`
   )
 }
 

@@ -15,13 +15,16 @@ import { loggerFromEnvironment, valueOf } from '../../observations/logger.ts'
 import type { NodePeer } from '../../peer.ts'
 import { publicListeners } from '../../sharing/listeners.ts'
 import type { Command, Program } from '../cli/command.ts'
+import { unknownCommandText, usageText } from '../cli/errors.ts'
 import type { Values } from '../cli/flags.ts'
 import { UsageError, versionFlag } from '../cli/flags.ts'
-import { summaryOf } from '../cli/help.ts'
+import { helpText } from '../cli/help.ts'
 import { runProgram } from '../cli/run.ts'
-import { clientCommands } from '../client.ts'
+import { wrapLine } from '../cli/wrap.ts'
+import { clientCommands, clientFlags } from '../client.ts'
 import { humanBytes } from '../ctl/format/humanize.ts'
 import { invocation, quoted } from '../invocation.ts'
+import { folderCommands, serviceProgram } from './commands.ts'
 import type { ServiceContext } from './context.ts'
 import { command, CommandError, doing, reportError } from './context.ts'
 import { commonFlags, peerFlags } from './flags.ts'
@@ -32,7 +35,7 @@ import type { JoinFlags } from './join/join.ts'
 import type { ProcessContext } from './program.ts'
 import { dashboardUrl, urlOf } from './urls.ts'
 
-const startFlags = { ...commonFlags, ...peerFlags, version: versionFlag } as const
+const startFlags = { ...commonFlags, ...clientFlags, ...peerFlags, version: versionFlag } as const
 type StartFlags = Values<typeof startFlags>
 
 const dashboardRow = (rest: readonly string[], isTls: boolean, token: string | undefined): string =>
@@ -50,10 +53,17 @@ export const shownToken = async (
 ): Promise<string | undefined> =>
   outIsPrivate === true && restapi?.basicAuthCredentials === null ? await localToken(folder, 'invite') : undefined
 
+const labelWidth = 14
 const pinsText = { shared: 'shared pins', all: 'all pins' }
 
 /** Formats the summary printed at startup: the peer's details and suggested next commands. */
-function readyBlock (peer: NodePeer, folder: string, isDefaultFolder: boolean, token: string | undefined): string {
+function readyBlock (
+  peer: NodePeer,
+  folder: string,
+  isDefaultFolder: boolean,
+  token: string | undefined,
+  columns: number | undefined
+): string {
   const { ipfsConnector: ipfs, consensus, api: { restapi } } = peer.config
   const isTls = restapi !== undefined && restapi.sslCertFile !== ''
   const pinswarm = `${invocation.pinswarm}${isDefaultFolder ? '' : ` -c ${quoted(folder)}`}`
@@ -67,14 +77,18 @@ function readyBlock (peer: NodePeer, folder: string, isDefaultFolder: boolean, t
     ]
     : publicNetworkNotice(ipfs.helia)
   const limit = ipfs.kind === 'helia'
-    ? [`${humanBytes(ipfs.helia.storageMax)}. To change it: ${pinswarm} settings set storage-limit=500GB`]
+    ? [`${humanBytes(ipfs.helia.storageMax)}. To change it:`, `${pinswarm} settings set storage-limit=500GB`]
     : []
   const { gateway } = publicListeners(peer.config)
   const gatewayLines = gateway?.listenMultiaddress.map((address) =>
     `${urlOf(address.toString())}, serving ${pinsText[gateway.serve]}`
   )
+  // Scripts may read the piped output, so only a terminal gets wrapped lines and plain labels.
+  const isTerminal = columns !== undefined
+  const prose = (lines: readonly string[]): readonly string[] =>
+    isTerminal ? wrapLine(lines.join(' '), columns - labelWidth - 2) : lines
   const rows: ReadonlyArray<readonly [string, readonly string[]]> = [
-    ['Peer', [`${peer.peerId.toString()} (${peer.name})`]],
+    [isTerminal ? 'Machine' : 'Peer', prose([`${peer.peerId.toString()} (${peer.name})`])],
     ['Cluster', [consensus.crdt.clusterName]],
     ['Addresses', peer.addresses().map(String)],
     [
@@ -84,18 +98,18 @@ function readyBlock (peer: NodePeer, folder: string, isDefaultFolder: boolean, t
     ['Dashboard', [dashboardRow(peer.restAddresses(), isTls, token)]],
     ['Settings', [`${pinswarm} settings link`]],
     ['Gateway', gatewayLines ?? []],
-    ['Content', content],
-    ['Storage limit', limit],
+    ['Content', prose(content)],
+    ['Storage limit', isTerminal || limit.length === 0 ? limit : [limit.join(' ')]],
     ['Folder', [folder]],
     ['Add a file', peer.config.cluster.followerMode ? [] : [`${pinswarm} add FILE`]],
-    ['A second peer', [`${pinswarm} invite`]]
+    [isTerminal ? 'Add a machine' : 'A second peer', [`${pinswarm} invite`]]
   ]
   return [
     '',
     `pinswarm ${version} is ready. Ctrl-C stops it.`,
     '',
     ...rows.flatMap(([label, lines]) =>
-      lines.map((line, index) => `  ${(index === 0 ? label : '').padEnd(14)}${printable(line)}`)
+      lines.map((line, index) => `  ${(index === 0 ? label : '').padEnd(labelWidth)}${printable(line)}`)
     ),
     '',
     ''
@@ -132,7 +146,9 @@ async function start (context: ServiceContext, flags: StartFlags, onReady?: (pee
     bootstrap,
     trust: !flags.noTrust,
     onReady: async (peer) => {
-      context.out(readyBlock(peer, folder.path, isDefaultFolder, await shownToken(context, peer.config)))
+      context.out(
+        readyBlock(peer, folder.path, isDefaultFolder, await shownToken(context, peer.config), context.columns)
+      )
       onReady?.(peer)
     }
   })
@@ -184,10 +200,14 @@ async function joinAndStart (
  * the user puts an option for starting a peer before the command, so it reports a usage error.
  */
 const listed = (name: string, client: Command): Command<ServiceContext> => ({
-  summary: summaryOf(client),
+  summary: client.summary,
+  ...client.commands
+    && {
+      commands: Object.fromEntries(Object.entries(client.commands).map(([word, inner]) => [word, listed(name, inner)]))
+    },
   load: () =>
     Promise.reject(
-      new UsageError(`options for starting a peer cannot be used with '${name}'. Remove them from before the command`)
+      new UsageError(`options for starting pinswarm cannot be used with '${name}'. Remove them from before the command`)
     )
 })
 
@@ -195,19 +215,30 @@ export const startProgram: Program<ServiceContext> = {
   name: 'pinswarm',
   version: `pinswarm version ${version}`,
   summary: 'Run an IPFS Cluster peer, and manage its cluster',
-  description: 'Without a command, runs an IPFS Cluster peer. The first start creates its configuration.',
+  description: `Keeps copies of your files on several machines.
+
+Without a command, runs pinswarm on this machine. The first start creates a cluster. Leave it running, and use a second
+terminal for the commands.`,
   usage: '[command] [command options] [arguments]',
   flags: startFlags,
   hasExtendedSyntax: true,
   hasFlagsAnywhere: true,
+  sections: {
+    'Everyday commands': ['add', 'ls', 'get', 'status', 'backup', 'restore'],
+    Files: ['cat', 'share', 'unshare', 'pin', 'recover'],
+    Machines: ['invite', 'join', 'peers', 'settings', 'health']
+  },
   examples: [
-    ['', 'start a peer; use a second terminal for the commands'],
+    ['', 'start pinswarm on this machine'],
+    ['invite', 'print the command that adds another machine'],
     ['add -r photos', 'add a folder'],
-    ['invite', 'print a join command to run on another machine']
+    ['ls photos', 'list the files in it'],
+    ['get photos/cat.jpg', 'download one of them'],
+    ['status', 'check that the files are safe'],
+    ['backup /mnt/backup', 'back up all files'],
+    ['restore /mnt/backup', 'bring them back, also into a new cluster']
   ],
-  notes:
-    `Commands use the peer that runs in the configuration folder. Before the command, \`--host <multiaddr>\` selects another
-peer, and \`--enc json\` prints JSON.
+  notes: `--config, --host and --enc work before and after the command.
 
 The IPFS Cluster programs are available as \`pinswarm service\`, \`pinswarm ctl\` and \`pinswarm follow\`.`,
   commands: {
@@ -218,26 +249,47 @@ The IPFS Cluster programs are available as \`pinswarm service\`, \`pinswarm ctl\
       // The cast is safe, because this program sets `hasFlagsAnywhere`, so `context.flags` includes the global flags.
       run: async (context) => await joinAndStart(context, context.args[0], context.flags as StartFlags & JoinFlags)
     }),
+    ...folderCommands,
     ...Object.fromEntries([...clientCommands].map(([name, client]) => [name, listed(name, client)]))
   },
   run: async (context) => await start(context, context.flags as StartFlags)
 }
 
+/** The commands to suggest for an unknown one. They include those that need a prefix, such as `service daemon`. */
+const suggestible: Command = { ...startProgram, commands: { ...startProgram.commands, service: serviceProgram } }
+
 /** Runs the program and returns its exit code. */
 export async function runStart (args: readonly string[], streams: ProcessContext): Promise<number> {
-  return await runProgram(startProgram, args, streams, async ({ words, args: [unknown], globals, run }) => {
-    if (words.length === 0 && unknown !== undefined) {
-      streams.err(`error: unknown command '${unknown}'\nSee: pinswarm --help\n`)
+  return await runProgram(startProgram, args, streams, async (invoked) => {
+    const { words, command: selected, args: [unknown], globals, givenGlobals, run } = invoked
+    if (selected.commands !== undefined && unknown !== undefined) {
+      streams.err(unknownCommandText(words, words.length === 0 ? suggestible : selected, unknown))
       return 1
+    }
+    const misplaced = Object.keys(clientFlags).find((key) => givenGlobals.has(key))
+    if (misplaced !== undefined) {
+      const reason = words.length === 0 ? 'needs a command, such as status' : `cannot be used with '${words.join(' ')}'`
+      streams.err(usageText(startProgram.name, words, new UsageError(`--${misplaced} ${reason}`)))
+      return 1
+    }
+    if (selected.run === undefined) {
+      streams.out(helpText(startProgram.name, words, selected))
+      return 0
     }
     const { config, loglevel, debug } = globals as StartFlags
     const { environment } = streams
+    // The `state` commands log their results at info level.
     const level = loglevel ?? valueOf(environment, 'IPFS_CLUSTER_LOG_LEVEL')
-      ?? (valueOf(environment, 'GOLOG_LOG_LEVEL') === undefined ? 'warn' : undefined)
+      ?? (valueOf(environment, 'GOLOG_LOG_LEVEL') === undefined && words[0] !== 'state' ? 'warn' : undefined)
     const logger = await doing(
       'setting the log level',
       () => loggerFromEnvironment({ loglevel: level, debug }, environment)
     )
-    return await run({ ...streams, logger, folder: folderAt(config ?? defaultFolder(environment)) })
-  }).catch((error: unknown) => reportError(error, streams))
+    return await run({
+      ...streams,
+      program: startProgram.name,
+      logger,
+      folder: folderAt(config ?? defaultFolder(environment))
+    })
+  }).catch((error: unknown) => reportError(startProgram.name, error, streams))
 }

@@ -9,6 +9,7 @@ import { parseDuration } from '../../../src/encoding/go/duration.ts'
 import { formatGoTime } from '../../../src/encoding/go/time.ts'
 import { printable } from '../../../src/encoding/printable.ts'
 import { changeTokens, readTokens } from '../../folder/tokens.ts'
+import { wrap } from '../cli/wrap.ts'
 import type { ServiceContext } from './context.ts'
 import { CommandError, doing } from './context.ts'
 import { loadConfig } from './folder-access.ts'
@@ -65,7 +66,11 @@ export async function createToken (
     await changeTokens(context.folder, (tokens) => [...tokens, record])
   })
   context.out(`${token}\n`)
-  context.err(`The token is shown only once. To revoke it: ipfs-cluster-service token revoke ${record.id}\n`)
+  context.err(
+    `The token is shown only once. To revoke it: ${
+      context.program ?? 'ipfs-cluster-service'
+    } token revoke ${record.id}\n`
+  )
   for (const section of open) {
     context.err(`api.${section} has no basic_auth_credentials: anyone who can reach it has full access.\n`)
   }
@@ -83,7 +88,7 @@ const line = ({ id, owner, scopes: allowed, namePrefix, maxPins, expiresAt }: To
 
 export async function listTokens (context: ServiceContext): Promise<void> {
   const tokens = await doing('listing tokens', async () => await readTokens(context.folder))
-  for (const token of tokens) context.out(`${printable(line(token, Date.now()))}\n`)
+  for (const token of tokens) context.out(wrap(`${printable(line(token, Date.now()))}\n`, context.columns ?? Infinity))
 }
 
 export async function revokeToken ({ folder, err }: ServiceContext, id: string): Promise<void> {

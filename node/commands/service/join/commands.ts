@@ -37,8 +37,8 @@ which the browser warns about. To close the port, remove the key or use Invite i
 export const joinDefinition = {
   usage: '[invitation]',
   description:
-    `Makes this peer a permanent member of a cluster. Writes the cluster's secret, name, trusted peers, peer addresses and
-repair settings to service.json, and keeps a backup of the previous file. The peer must be stopped.
+    `Makes this peer a permanent member of a cluster. Writes the cluster's secret, name, trusted peers, addresses, default
+copies and repair settings to service.json, and keeps a backup of the previous file. The peer must be stopped.
 
 The argument is the output of \`invite\` on a member, or the address of a member. \`-\` reads it from stdin. Without an
 argument, the command prompts for it, which keeps it out of the process list and the shell history.

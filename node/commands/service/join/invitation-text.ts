@@ -22,5 +22,9 @@ export function readInvitation (text: string): Invited {
   if (link === undefined || link.addresses.length === 0) {
     throw new InvalidJoinLinkError('the invitation contains no peer address')
   }
+  const [min, max] = link.copies ?? [-1, -1]
+  if (min === -1 ? max !== -1 : min < 1 || min > max || max >= 2 ** 31) {
+    throw new InvalidJoinLinkError('the invitation has an invalid number of copies. Create a new one')
+  }
   return link
 }

@@ -182,7 +182,9 @@ async function replace (
   const choice = choiceOf(flags)
   const document = await ownDocument(context)
   const config = await doing('loading configurations', () => decoded(applyEnvironment(document, environment)))
-  const next = membershipOf(invited, secret, config, flags.clusterName)
+  const offered = membershipOf(invited, secret, config, flags.clusterName)
+  // A member keeps its default copies, which may have been changed since the invitation was created.
+  const next = isMemberAlready(config, offered) ? { ...offered, copies: undefined } : offered
   const { folder: former } = config.datastore.leveldb
   await doing(joining, async () => {
     await refuseForeign(folder, config)
@@ -287,7 +289,12 @@ export async function join (
   // Before prompting the user, fail if the peer is running or its configuration comes from a remote source.
   if (!isNew) await whileStopped(context, async () => await ownDocument(context))
   const link = await promptInvitation(context, text)
-  const invited = { ...link, ...await doing(joining, () => readOffer(flags, link.payer)) }
+  const hasOwnCopies = ['MIN', 'MAX'].some((end) => (environment[`CLUSTER_REPLICATIONFACTOR${end}`] ?? '') !== '')
+  const invited = {
+    ...link,
+    copies: hasOwnCopies ? undefined : link.copies,
+    ...await doing(joining, () => readOffer(flags, link.payer))
+  }
   const secret = invited.secret ?? await promptSecret(context)
   if (isNew) await joinAsNewPeer(context, invited, secret, flags)
   else {

@@ -7,6 +7,7 @@ import type { Membership, Offer } from '../../../../src/config/joined.ts'
 import type { JsonObject } from '../../../../src/config/json.ts'
 import { defaultPeerName } from '../../../folder/folder.ts'
 import { peerIdOf } from '../../../folder/setup.ts'
+import { copiesText } from '../../copies.ts'
 import type { Invited } from './invitation-text.ts'
 
 /** Decodes a configuration document, ignoring warnings. They are logged when the peer starts. */
@@ -34,6 +35,7 @@ export function membershipOf (
     isRaft: invited.role === undefined ? raft !== undefined : invited.isRaft === true,
     allowLightPeers: invited.allowLightPeers,
     replication: invited.replication ?? (isSame(cluster.secret, secret) ? undefined : 'off'),
+    copies: invited.copies,
     payer: invited.payer ?? (isSame(cluster.secret, secret) ? rewards?.payer : undefined),
     payTo: invited.payTo,
     maxStorage: invited.maxStorage
@@ -74,6 +76,13 @@ export function changesText (
     ...change('cluster.peer_addresses', cluster.peerAddresses.join(' '), next.addresses.join(' ')),
     ...change('cluster.follower_mode', String(cluster.followerMode), String(next.isReader ?? cluster.followerMode)),
     ...replicationChanges,
+    ...next.copies === undefined
+      ? []
+      : change(
+        'default copies',
+        copiesText([cluster.replicationFactorMin, cluster.replicationFactorMax]),
+        copiesText(next.copies)
+      ),
     ...change('rewards.payer', rewards?.payer ?? '(none)', next.payer ?? '(none)'),
     ...next.payTo === undefined ? [] : change('rewards.pay_to', rewards?.payTo ?? '', next.payTo),
     ...next.maxStorage === undefined

@@ -1,5 +1,6 @@
 /** Defines the `state` commands of `ipfs-cluster-service`. */
 import { optional, toggle } from '../../cli/flags.ts'
+import { copiesFlag } from '../../copies.ts'
 import { command } from '../context.ts'
 import { outputFile } from '../flags.ts'
 
@@ -63,6 +64,7 @@ export const stateCommand = command({
       usage: '[file]',
       flags: {
         force,
+        copies: copiesFlag('set the copies of every pin'),
         replicationMin: optional('n', 'set the minimum replication factor of every pin', 'rmin'),
         replicationMax: optional('n', 'set the maximum replication factor of every pin', 'rmax'),
         allocations: optional('peers', 'set the allocations of every pin to these comma-separated peer IDs', 'allocs')

@@ -18,6 +18,7 @@ import type { Pin } from '../../../../src/pin/pin.ts'
 import { isEverywhere } from '../../../../src/pin/pin.ts'
 import type { Loaded } from '../../../folder/folder.ts'
 import { codeOf } from '../../../system/files.ts'
+import type { Copies } from '../../copies.ts'
 import { confirm, Input } from '../../prompt.ts'
 import type { ServiceContext } from '../context.ts'
 import { CommandError, doing } from '../context.ts'
@@ -27,6 +28,7 @@ import { withState } from './open-state.ts'
 
 export interface ImportFlags {
   readonly force?: boolean
+  readonly copies?: Copies | undefined
   readonly replicationMin?: string | undefined
   readonly replicationMax?: string | undefined
   readonly allocations?: string | undefined
@@ -56,6 +58,11 @@ function overridesOf (flags: ImportFlags): Overrides {
       }
     }
   )
+  // `--rmin -1` has no effect, as in Go, but `--copies all` does.
+  if (flags.copies?.[0] === -1) {
+    if (allocations.length > 0) throw new InvalidValueError('--allocs', 'cannot be used with --copies all')
+    return { replicationFactorMin: -1, replicationFactorMax: -1, allocations }
+  }
   return {
     ...min > 0 ? { replicationFactorMin: min } : {},
     ...max > 0 ? { replicationFactorMax: max } : {},

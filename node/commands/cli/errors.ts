@@ -1,0 +1,33 @@
+/** Formats errors for stderr. Messages carry no prefix: it is added here, in the style of the program. */
+import { errorText } from '../../../src/component.ts'
+import type { Command } from './command.ts'
+import { isPinswarm } from './command.ts'
+import { StepError, UsageError } from './flags.ts'
+import { UnknownFlagError } from './parse.ts'
+import { didYouMean, similarCommands, similarNames } from './suggest.ts'
+
+/** Returns `error: MESSAGE` for `pinswarm`. The other programs print `error STEP: REASON` or `error : MESSAGE`, as in Go. */
+export function errorLine (program: string, error: unknown): string {
+  if (isPinswarm(program)) return `error: ${errorText(error)}`
+  return `error ${error instanceof StepError && error.doing !== '' ? '' : ': '}${errorText(error)}`
+}
+
+function unknownOption ({ flag, known }: UnknownFlagError): string {
+  const similar = similarNames(flag, known.filter((name) => name.length > 1))
+  return `unknown option ${flag.length === 1 ? '-' : '--'}${flag}${didYouMean(similar.map((name) => `--${name}`))}`
+}
+
+/** Formats an error in the command line. `words` name the command whose help explains the correct usage. */
+export function usageText (program: string, words: readonly string[], error: UsageError): string {
+  const line = isPinswarm(program)
+    ? errorLine(program, error instanceof UnknownFlagError ? unknownOption(error) : error)
+    : `Incorrect Usage: ${error.message}`
+  return `${line}\nSee: ${[program, ...words].join(' ')} --help\n`
+}
+
+/** Formats the error of `pinswarm` for a word that is no command of `group`. `words` name the group. */
+export function unknownCommandText (words: readonly string[], group: Command, unknown: string): string {
+  const shown = (name: string): string => `'${[...words, name].join(' ')}'`
+  const message = `unknown command ${shown(unknown)}${didYouMean(similarCommands(unknown, group).map(shown))}`
+  return usageText('pinswarm', words, new UsageError(message))
+}

@@ -1,0 +1,102 @@
+/** Prints the error that ended a command, and selects the exit code. */
+import type { WaitFailedError } from '../../../src/api/client/wait.ts'
+import type { ApiError } from '../../../src/api/errors.ts'
+import { errorText } from '../../../src/component.ts'
+import { asObject, asText } from '../../../src/encoding/go/json.ts'
+import { printable } from '../../../src/encoding/printable.ts'
+import type { Candidates } from '../../../src/errors.ts'
+import { isPinswarm } from '../cli/command.ts'
+import { errorLine } from '../cli/errors.ts'
+import { StepError } from '../cli/flags.ts'
+import type { Streams } from '../prompt.ts'
+import type { Encoding } from './output.ts'
+import { prettyJson } from './output.ts'
+
+/** Exit codes, matching the Go implementation. */
+export const exitCodes = {
+  ok: 0,
+  local: 1,
+  api: 2,
+  unknownCommand: 3,
+  damage: 4,
+  waitTimeout: 62,
+  cancelled: 125
+} as const
+
+/** The commands that Go's `ipfs-cluster-ctl` has. It prints their API errors on stdout. */
+const goCommands =
+  /^(?:id|add|status|recover|version|peers (?:ls|rm)|pin (?:add|rm|update|ls)|health (?:graph|metrics|alerts|bandwidth)|ipfs gc)$/
+
+export interface ErrorStreams extends Pick<Streams, 'write' | 'err'> {
+  /** True if stdout and stderr are the same terminal, pipe or file. @default false */
+  readonly outIsErr?: boolean | undefined
+}
+
+interface FailedCommand {
+  readonly program: string
+  readonly words: readonly string[]
+  readonly encoding: Encoding
+}
+
+const named = (error: unknown, name: string): boolean => error instanceof Error && error.name === name
+
+/**
+ * Formats the peers that an API error lists as candidates for a pin, grouped by reason. Each named peer gets one line.
+ * Peers that the error only counts are summarized as "N more".
+ */
+const formatCandidates = (title: string, candidates: readonly Candidates[] = []): string =>
+  candidates.length === 0 ? '' : `  ${title}:\n${
+    candidates.map(({ reason, count, peers }) =>
+      [
+        ...peers.map(({ id, peername }) =>
+          `    > ${printable(peername === '' ? id : peername).padEnd(20)} : ${printable(reason)}${
+            peername === '' ? '' : ` | ${id}`
+          }\n`
+        ),
+        ...count > peers.length ? [`    > ${`${count - peers.length} more`.padEnd(20)} : ${printable(reason)}\n`] : []
+      ].join('')
+    ).join('')
+  }`
+
+/** Lists the first errors that peers reported for the pin. */
+const formatPeerErrors = ({ status }: WaitFailedError): string =>
+  Object.entries(asObject(status['peer_map'] ?? {}, 'peer_map')).flatMap(([id, info]) => {
+    const { peername, error } = asObject(info, 'peer_map')
+    const [name, text] = [asText(peername, 'peername') || id, asText(error, 'error')]
+    return text === '' ? [] : `    > ${printable(name).padEnd(20)} : ${printable(text)}\n`
+  }).slice(0, 5).join('')
+
+async function reportApiError (
+  { code, message, candidates }: ApiError,
+  { program, words, encoding }: FailedCommand,
+  streams: ErrorStreams
+): Promise<number> {
+  const text = isPinswarm(program)
+    ? `${printable(errorLine(program, message))}\n${formatCandidates('Machines', candidates)}${
+      code === 0 ? 'Check that pinswarm is running, or select a machine with --config or --host.\n' : ''
+    }`
+    : `An error occurred:\n  Code: ${code}\n  Message: ${printable(message)}\n${formatCandidates('Peers', candidates)}`
+  const usesStdout = encoding === 'json' || (!isPinswarm(program) && goCommands.test(words.join(' ')))
+  // Write to stderr first, because the process exits if stdout is closed.
+  if (!usesStdout || streams.outIsErr !== true) streams.err(text)
+  if (usesStdout) {
+    await streams.write(
+      new TextEncoder().encode(encoding === 'json' ? prettyJson({ code, message, candidates }) : text)
+    )
+  }
+  return code === 0 ? exitCodes.local : exitCodes.api
+}
+
+/** Prints an error on stderr, and returns the exit code. An API error also goes to stdout as JSON, or where Go puts it. */
+export async function reportError (error: unknown, command: FailedCommand, streams: ErrorStreams): Promise<number> {
+  if (named(error, 'ApiError')) return await reportApiError(error as ApiError, command, streams)
+  const { program } = command
+  if (named(error, 'DamageError')) {
+    streams.err(`${printable(isPinswarm(program) ? errorLine(program, error) : errorText(error))}\n`)
+    return exitCodes.damage
+  }
+  const [timedOut, waitFailed] = [named(error, 'WaitTimeoutError'), named(error, 'WaitFailedError')]
+  const line = errorLine(program, timedOut || waitFailed ? new StepError('waiting for pin status', error) : error)
+  streams.err(`${printable(line)}\n${waitFailed ? formatPeerErrors(error as WaitFailedError) : ''}`)
+  return timedOut ? exitCodes.waitTimeout : exitCodes.local
+}
