@@ -17,6 +17,7 @@ const link: JoinLink = {
   addresses: [multiaddr(`/dns4/node.example/tcp/443/tls/ws/p2p/${testPeer(1).toString()}`)],
   role: 'reader',
   trustedPeers: [testPeer(1), testPeer(2)],
+  copies: [2, 3],
   allowLightPeers: true
 }
 const plain = (found: JoinLink | undefined): unknown =>

@@ -57,7 +57,7 @@ const portable = [
 const withProcesses = [
   'node/{drain,readiness,sharing,stop}',
   'node/apis/{nftstorage-client,openapi-requests}',
-  'node/commands/{completion,follow,golden,pinswarm,streams}',
+  'node/commands/{completion,follow,golden,pinswarm,streams,usage}',
   'node/commands/ctl/{add,editing,health-replication,hosts,lists,progress}',
   'node/commands/service/{daemon,join,reload,tokens}',
   'node/folder/{foreign-store,lock,no-hard-links,owner}',

@@ -23,6 +23,8 @@ export interface Definition<C, F extends Flags = Flags> {
   /** The text at the end of the help. */
   readonly notes?: string
   readonly flags?: F
+  /** Returns true if the command needs no running peer with these flags. */
+  isOffline?(flags: Values<F>): boolean
   /** Runs the command. If it returns a number, that number is the exit code. */
   run?(context: C & Input<F>): Promise<number> | Promise<void>
 }

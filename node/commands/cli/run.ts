@@ -18,6 +18,7 @@ export interface Invocation<C> {
    */
   readonly command: Command<C>
   readonly args: readonly string[]
+  readonly flags: Parsed['values']
   /** The values of the global flags. */
   readonly globals: Parsed['values']
   /** The keys of the global flags that were given. */
@@ -126,5 +127,5 @@ export async function runProgram<C> (
     const code = await command.run?.({ ...context, args: parsed.args, flags })
     return typeof code === 'number' ? code : 0
   }
-  return await execute({ words, command, args: parsed.args, globals, givenGlobals, run })
+  return await execute({ words, command, args: parsed.args, flags, globals, givenGlobals, run })
 }

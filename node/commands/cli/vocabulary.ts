@@ -9,7 +9,10 @@ const rules: ReadonlyArray<readonly [pattern: RegExp, replacement?: string]> = [
   [/peers (?:ls|rm|drain|for details)|pin (?:add|rm|set|ls|restore|erase|import|update)|peer IDs?|(?:Go|IPFS) peers?/],
   [/(?:direct|recursive) pins?/],
   // The process, because "restart the machine" would ask for a reboot.
-  [/(?<=(?:start|stop|run)(?:s|ing)? )(?:the|this|a) peer(?!')|the peer(?= must be stopped| running)/, 'pinswarm'],
+  [
+    /(?<=(?:start|stop|run)(?:s|ing)? |require )(?:the|this|a) peer(?!')|the peer(?= must be stopped| running)/,
+    'pinswarm'
+  ],
   [/peer's machine|peer/, 'machine'],
   [/peers/, 'machines'],
   [/replica/, 'copy'],
@@ -17,11 +20,12 @@ const rules: ReadonlyArray<readonly [pattern: RegExp, replacement?: string]> = [
   [/replication factors?/, 'number of copies'],
   [/with factor -1/, 'kept everywhere'],
   [/under-replicated/, 'short of copies'],
+  [/(?<=lists? the )pinset/, 'files'],
   [/pinset|pin list/, 'file list'],
   // Only the noun: the verb is followed by its object, and has no article or adjective.
   [/pins(?! (?:an?|the|them|it|new|content|CIDs)\b)/, 'files'],
   [
-    /(?<=\b(?:a|the|each|every|any|no|one|1|per|another|single|new|old|existing|shared|removed|unavailable) )pin/,
+    /(?<=\b(?:a|the|each|every|any|no|one|1|per|another|single|new|old|existing|shared|removed|damaged|unavailable) )pin/,
     'file'
   ]
 ]

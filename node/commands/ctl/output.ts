@@ -2,6 +2,8 @@
 import type { Json } from '../../../src/encoding/go/json.ts'
 import { encodeJson } from '../../../src/encoding/go/json.ts'
 import { printable, printableLines } from '../../../src/encoding/printable.ts'
+import { inPlainWords } from '../cli/vocabulary.ts'
+import { wrap } from '../cli/wrap.ts'
 
 export type Encoding = 'text' | 'json'
 export type Write = (bytes: Uint8Array) => Promise<void>
@@ -25,22 +27,41 @@ export function printableJson<T extends Json> (value: T): T {
   return escape(value) as T
 }
 
+const stringsIn = (value: Json | undefined): readonly string[] =>
+  typeof value === 'string'
+    ? [value]
+    : typeof value === 'object' && value !== null
+    ? Object.values(value).flatMap(stringsIn)
+    : []
+
+/** Formats a value as text. `isPlain` is `Output.isPlain`. */
+type Format<T> = (value: T, isPlain: boolean) => string
+
 export class Output {
   readonly encoding: Encoding
+  /** True if text is for a person at a terminal, and need not have the format of the Go implementation. */
+  readonly isPlain: boolean
+  readonly #columns: number | undefined
   readonly #write: Write
   readonly #encoder = new TextEncoder()
 
-  constructor (encoding: Encoding, write: Write) {
+  /** With `columns`, values are printed in plain words, and wrapped to that width. */
+  constructor (encoding: Encoding, write: Write, columns?: number) {
+    this.isPlain = columns !== undefined
+    this.#columns = columns
     this.encoding = encoding
     this.#write = write
   }
 
   /** Prints a value as JSON, or as text using `format`, which receives the value with its strings escaped. */
-  async value<T extends Json> (value: T, format: (value: T) => string): Promise<void> {
-    await this.text(this.encoding === 'json' ? prettyJson(value) : format(printableJson(value)))
+  async value<T extends Json> (value: T, format: Format<T>): Promise<void> {
+    if (this.encoding === 'json') return await this.text(prettyJson(value))
+    const escaped = printableJson(value)
+    const text = format(escaped, this.isPlain)
+    await this.text(this.#columns === undefined ? text : wrap(inPlainWords(text, stringsIn(escaped)), this.#columns))
   }
 
-  async values<T extends Json> (values: AsyncIterable<T>, format: (value: T) => string): Promise<void> {
+  async values<T extends Json> (values: AsyncIterable<T>, format: Format<T>): Promise<void> {
     for await (const value of values) await this.value(value, format)
   }
 

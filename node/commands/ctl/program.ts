@@ -40,6 +40,9 @@ export interface Caller {
   readonly findApi?: ((globals: Invocation<CtlContext>['globals']) => Promise<LocalApi | undefined>) | undefined
 }
 
+/** The commands whose output `pinswarm` rewords and wraps on a terminal. The others print paths, or their own tables. */
+const reports = new Set(['id', 'peers', 'pin', 'status', 'recover', 'share', 'health', 'settings', 'ipfs', 'rewards'])
+
 type Globals = Values<typeof globalFlags>
 
 /** Creates the API client. Its modules are imported lazily, so that help is shown quickly. */
@@ -93,7 +96,7 @@ function encodingOf (flags: Globals): Encoding {
 }
 
 async function runCommand (
-  { globals, givenGlobals, words, run }: Invocation<CtlContext>,
+  { command, flags: own, globals, givenGlobals, words, run }: Invocation<CtlContext>,
   streams: ProgramStreams,
   caller: Caller
 ): Promise<number> {
@@ -107,13 +110,19 @@ async function runCommand (
   const closing: Array<() => Promise<void>> = []
   try {
     encoding = encodingOf(flags)
-    const local = givenGlobals.has('host') ? undefined : await caller.findApi?.(globals)
+    const local = givenGlobals.has('host') || command.isOffline?.(own) === true
+      ? undefined
+      : await caller.findApi?.(globals)
     return await run({
       // Other commands do not send the admin token, because pins that are created with a token record its owner.
       client: await clientOf(flags, streams, local, words[0] === 'settings', (close) => {
         closing.push(close)
       }),
-      out: new Output(encoding, streams.write),
+      out: new Output(
+        encoding,
+        streams.write,
+        isPinswarm(caller.name) && reports.has(words[0] ?? '') ? streams.columns : undefined
+      ),
       signal: controller.signal,
       err: streams.err,
       program: caller.name,

@@ -20,6 +20,7 @@ import type { Values } from '../cli/flags.ts'
 import { UsageError, versionFlag } from '../cli/flags.ts'
 import { helpText } from '../cli/help.ts'
 import { runProgram } from '../cli/run.ts'
+import { inPlainWords } from '../cli/vocabulary.ts'
 import { wrapLine } from '../cli/wrap.ts'
 import { clientCommands, clientFlags } from '../client.ts'
 import { humanBytes } from '../ctl/format/humanize.ts'
@@ -176,7 +177,7 @@ async function joinAndStart (
     addresses: config.cluster.peerAddresses,
     cluster: () => peer?.cluster,
     clock: systemClock,
-    err: context.err
+    err: (text: string) => context.err(context.outIsTerminal === true ? inPlainWords(text) : text)
   }
   const report = reportJoin(options, { signal: stopped.signal }).catch((error: unknown) => {
     context.logger.forComponent('service').debug('stopped waiting for peer connections:', errorText(error))
@@ -187,7 +188,7 @@ async function joinAndStart (
     })
   } catch (error) {
     // If a Raft peer stopped because the cluster did not admit it, print troubleshooting hints.
-    if (error instanceof Error && error.cause instanceof JoinFailedError) context.err(unreachedText(options))
+    if (error instanceof Error && error.cause instanceof JoinFailedError) options.err(unreachedText(options))
     throw error
   } finally {
     stopped.abort()

@@ -1,22 +1,60 @@
-/** Tests that `--help` output fits in 120 columns, like that of the Go programs. */
+/** Tests the layout and the vocabulary of the help of every command. */
 import { expect, test } from 'vitest'
-import { allCommands } from '../../../node/commands/cli/command.ts'
+import { allCommands, loaded } from '../../../node/commands/cli/command.ts'
+import { inPlainWords } from '../../../node/commands/cli/vocabulary.ts'
+import { wrap } from '../../../node/commands/cli/wrap.ts'
+import { ctlProgram } from '../../../node/commands/ctl/commands.ts'
+import { runCtl } from '../../../node/commands/ctl/program.ts'
 import { followProgram } from '../../../node/commands/follow/commands.ts'
 import { runFollow } from '../../../node/commands/follow/program.ts'
 import { serviceProgram } from '../../../node/commands/service/commands.ts'
 import { runService } from '../../../node/commands/service/program.ts'
+import { startProgram } from '../../../node/commands/service/start.ts'
 import { runInProcess } from './run-in-process.ts'
+import { runPinswarm } from './run-pinswarm.ts'
 
-const wide = (text: string): readonly string[] => text.split('\n').filter((line) => line.length > 120)
+const wide = (text: string): readonly string[] => text.split('\n').filter((line) => line.length > 80)
 
-test.each([[serviceProgram.name, serviceProgram, runService, 20], [followProgram.name, followProgram, runFollow, 5]])(
-  '%s help fits in 120 columns',
-  async (_, program, run, count) => {
-    const commands = allCommands<never>(program)
-    expect(commands.length).toBeGreaterThan(count)
-    for (const [words] of commands) {
-      const { code, stdout } = await runInProcess(run, [...words, '--help'])
-      expect([code, wide(stdout)], words.join(' ')).toEqual([0, []])
-    }
+test.each([
+  [startProgram.name, startProgram, runPinswarm, 70],
+  [ctlProgram.name, ctlProgram, runCtl, 50],
+  [serviceProgram.name, serviceProgram, runService, 20],
+  [followProgram.name, followProgram, runFollow, 5]
+])('%s help fits in 80 columns', async (name, program, run, count) => {
+  const commands = allCommands<never>(program)
+  expect(commands.length).toBeGreaterThan(count)
+  for (const [words] of commands) {
+    const { code, stdout } = await runInProcess(run, [...words, '--help'])
+    expect.soft([code, wide(stdout)], words.join(' ')).toEqual([0, []])
+    expect(stdout).toContain(`Usage: ${[name, ...words].join(' ')}`)
+    if (program === startProgram) expect.soft(stdout).not.toMatch(/\s(?:replicas?|pinset|factors?|the\speer(?!\sID))\b/)
   }
-)
+})
+
+test('the first screen of pinswarm --help lists the everyday commands', async () => {
+  const screen = (await runInProcess(runPinswarm, ['--help'])).stdout.split('\n').slice(0, 24).join('\n')
+  expect(screen.match(/(?<=^ {2})\w+/gm)?.slice(0, 6)).toEqual(['add', 'ls', 'get', 'status', 'backup', 'restore'])
+})
+
+test('every command with replication factors has --copies', async () => {
+  for (const [words, command] of [...allCommands<never>(ctlProgram), ...allCommands<never>(serviceProgram)]) {
+    const { flags = {} } = await loaded(command)
+    if ('replicationMin' in flags) expect(flags, words.join(' ')).toHaveProperty('copies')
+  }
+})
+
+test('plain words leave verbs, commands, flags, keys and names alone', () => {
+  expect(inPlainWords('Peers keep 2 replicas of each pin. Restart the peer.'))
+    .toBe('Machines keep 2 copies of each file. Restart pinswarm.')
+  const fixed = 'Pins a CID: peers rm <peer ID> --keep-pins trusted_peers pins.json /pins `peers` "a pin"'
+  expect(inPlainWords(fixed)).toBe(fixed)
+  expect(inPlainWords('my peer review | 2 peers', ['my peer review', 'pin'])).toBe('my peer review | 2 machines')
+})
+
+test('wrapping keeps list items, columns, cells, quoted commands and long words', () => {
+  expect(wrap('- one two three', 10)).toBe('- one two\n  three')
+  expect(wrap('key  one two three', 12)).toBe('key  one two\n     three')
+  expect(wrap('one | two three', 13)).toBe('one\n  | two three')
+  expect(wrap('run "pin rm x".', 12)).toBe('run\n"pin rm x".')
+  expect(wrap('  - /ip4/127.0.0.1', 10)).toBe('  - /ip4/127.0.0.1')
+})

@@ -9,7 +9,7 @@ import type { NetworkInterfaceInfo } from 'node:os'
 import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { isClientCommand, runClient } from '../../../node/commands/client.ts'
+import { isClientCommand } from '../../../node/commands/client.ts'
 import { installedName } from '../../../node/commands/invocation.ts'
 import { readInvitation } from '../../../node/commands/service/join/invitation-text.ts'
 import { peerInvitation } from '../../../node/commands/service/join/invite.ts'
@@ -28,6 +28,7 @@ import { end, programPath } from '../../processes.ts'
 import { certificate } from '../http/certificate.ts'
 import type { RunResult } from './run-in-process.ts'
 import { runInProcess } from './run-in-process.ts'
+import { runPinswarm } from './run-pinswarm.ts'
 
 type Env = Readonly<Record<string, string>>
 
@@ -51,8 +52,7 @@ afterEach(async () => {
 })
 
 async function pinswarm (args: readonly string[], outIsTerminal = false): Promise<RunResult> {
-  const run = isClientCommand(args) ? runClient : runStart
-  return await runInProcess(async (given, streams) => await run(given, { ...streams, outIsTerminal }), args, {
+  return await runInProcess(async (given, streams) => await runPinswarm(given, { ...streams, outIsTerminal }), args, {
     env: { IPFS_CLUSTER_PATH: folder }
   })
 }
@@ -159,8 +159,8 @@ test(
 
     // If --host is given, the client verifies the certificate and does not send the credentials from the peer's folder.
     const host = ['--host', /^\/.+/m.exec(await readFile(join(folder, 'api'), 'utf8'))?.[0] ?? '', '--https']
-    expect((await pinswarm([...host, 'id'])).stdout).toContain('self-signed certificate')
-    expect((await pinswarm([...host, '--no-check-certificate', 'id'])).stdout).toContain('Code: 401')
+    expect((await pinswarm([...host, 'id'])).stderr).toContain('self-signed certificate')
+    expect((await pinswarm([...host, '--no-check-certificate', 'id'])).stderr).toContain('error: unauthorized')
 
     const { stdout } = await pinswarm(['invite'], true)
     // The WebSocket port is chosen at startup, so a join link in the output proves that `invite` queried the running
@@ -173,7 +173,7 @@ test(
     await Promise.all([end(first.child), end(second.child)])
     expect(await pinswarm(['status'])).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining(`no peer with a REST API is running in ${folder}`) as string
+      stderr: expect.stringContaining(`pinswarm is not running in ${folder}`) as string
     })
   },
   120_000

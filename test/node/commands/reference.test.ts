@@ -6,7 +6,7 @@ import { helpOf } from '../../../node/commands/cli/help.ts'
 import { clientCommands } from '../../../node/commands/client.ts'
 import { ctlProgram } from '../../../node/commands/ctl/commands.ts'
 import { followProgram } from '../../../node/commands/follow/commands.ts'
-import { serviceProgram } from '../../../node/commands/service/commands.ts'
+import { folderCommands, serviceProgram } from '../../../node/commands/service/commands.ts'
 import { startProgram } from '../../../node/commands/service/start.ts'
 
 const programs: readonly Program[] = [startProgram, ctlProgram, serviceProgram, followProgram]
@@ -31,16 +31,21 @@ const table = (title: string, rows: ReadonlyArray<readonly [string, string]>): s
 
 const block = (text: string): string => text === '' ? '' : `\`\`\`text\n${text}\n\`\`\``
 
-/** Returns true if this `pinswarm` command is already documented in the `ipfs-cluster-ctl` section. */
-const isShared = (program: Program, [first = '']: readonly string[]): boolean =>
-  program === startProgram && clientCommands.has(first)
+/** Returns the program whose section documents a command. `pinswarm` shares most of its commands. */
+const homeOf = (program: Program, [first = '']: readonly string[]): Program =>
+  program !== startProgram
+    ? program
+    : clientCommands.has(first)
+    ? ctlProgram
+    : first in folderCommands
+    ? serviceProgram
+    : program
 
 async function sectionsOf (program: Program): Promise<readonly string[]> {
-  const own = allCommands(program).filter(([words]) => !isShared(program, words))
+  const own = allCommands(program).filter(([words]) => homeOf(program, words) === program)
   const sections = await Promise.all(own.map(async ([words, command]) => {
     const help = helpOf(program.name, words, await loaded(command))
-    const headingOf = (path: readonly string[]): string =>
-      [isShared(program, path) ? ctlProgram.name : program.name, ...path].join(' ')
+    const headingOf = (path: readonly string[]): string => [homeOf(program, path).name, ...path].join(' ')
     return [
       `${words.length === 0 ? '##' : '###'} \`${headingOf(words)}\``,
       markdown(help.description),

@@ -5,6 +5,7 @@ import { asBigInt, asBoolean, asInteger, asNumber, asObject, asText } from '../.
 import { printable } from '../../../../src/encoding/printable.ts'
 import { problemAlertNames } from '../../../../src/monitor/metric.ts'
 import { humanBytes, humanTime } from './humanize.ts'
+import { table } from './table.ts'
 
 const expiryOf = (metric: JsonObject): number => Number(asBigInt(metric['expire'], 'expire') / 1_000_000n)
 
@@ -28,8 +29,18 @@ export const formatAlert = (now: number) => (value: Json): string => {
   }\n`
 }
 
-export function formatBandwidth (bandwidth: JsonObject): string {
-  return Object.entries(bandwidth).toSorted(([a], [b]) => a < b ? -1 : 1).map(([protocol, value]) => {
+export function formatBandwidth (bandwidth: JsonObject, isPlain = false): string {
+  const protocols = Object.entries(bandwidth).toSorted(([a], [b]) => a < b ? -1 : 1)
+  if (isPlain) {
+    const rows = protocols.map(([protocol, value]) => [
+      protocol,
+      ...['total_in', 'total_out', 'rate_in', 'rate_out'].map((key) =>
+        humanBytes(Math.round(asNumber(asObject(value, protocol)[key], key)))
+      )
+    ])
+    return [...table(['PROTOCOL', 'IN', 'OUT', 'IN/S', 'OUT/S'], rows)].join('')
+  }
+  return protocols.map(([protocol, value]) => {
     const each = asObject(value, protocol)
     const total = (name: string): string => humanBytes(asBigInt(each[name], name)).padStart(7)
     const rate = (name: string): string => asNumber(each[name], name).toFixed(2)

@@ -1,19 +1,32 @@
 /** Formats pins and pin statuses as text. */
 import type { Json, JsonObject } from '../../../../src/encoding/go/json.ts'
 import { asInteger, asList, asObject, asText } from '../../../../src/encoding/go/json.ts'
+import { copiesText } from '../../copies.ts'
 
 const zero = '0001-01-01T00:00:00Z'
 const isUnset = (time: string): boolean => time === '' || time === zero || time.startsWith('1970-01-01T00:00:00Z')
 /** Returns the date and time of an RFC 3339 timestamp, without converting its time zone. */
 const dateTime = (time: string): string => time.slice(0, 19).replace('T', ' ')
 
-export function formatPin (pin: JsonObject): string {
+export function formatPin (pin: JsonObject, isPlain = false): string {
   const depth = asInteger(pin['max_depth'] ?? -1, 'max_depth')
   const min = asInteger(pin['replication_factor_min'], 'replication_factor_min')
   const max = asInteger(pin['replication_factor_max'], 'replication_factor_max')
   const allocations = asList(pin['allocations'], 'allocations').map((peer) => asText(peer, 'allocations')).toSorted()
   const expiry = asText(pin['expire_at'], 'expire_at')
   const timestamp = asText(pin['timestamp'], 'timestamp')
+  if (isPlain) {
+    const type = asText(pin['type'], 'type')
+    return [
+      asText(pin['cid'], 'cid'),
+      asText(pin['name'], 'name'),
+      type === 'pin' ? depth === 0 ? 'direct' : '' : type,
+      `copies: ${copiesText([min, max])}`,
+      isUnset(expiry) ? '' : `expires ${dateTime(expiry)}`,
+      isUnset(timestamp) ? '' : `added ${dateTime(timestamp)}`,
+      min < 0 || allocations.length === 0 ? '' : `on ${allocations.join(' ')}`
+    ].filter((cell) => cell !== '').join(' | ') + '\n'
+  }
   return [
     asText(pin['cid'], 'cid'),
     asText(pin['name'], 'name'),
@@ -27,18 +40,26 @@ export function formatPin (pin: JsonObject): string {
   ].join(' | ') + '\n'
 }
 
-function formatPeerStatus ([peer, value]: readonly [string, Json | undefined]): string {
+function formatPeerStatus ([peer, value]: readonly [string, Json | undefined], isPlain: boolean): string {
   const info = asObject(value, `peer_map.${peer}`)
   const name = asText(info['peername'], 'peername')
   const error = asText(info['error'], 'error')
   const status = asText(info['status'], 'status').toUpperCase()
+  if (isPlain) {
+    const attempts = asInteger(info['attempt_count'], 'attempt_count')
+    return `  ${(name || peer).padEnd(20)}  ${status}${attempts > 1 ? ` (attempt ${attempts})` : ''}${
+      error && `: ${error}`
+    }\n`
+  }
   return `    > ${(name === '' ? peer : name).padEnd(20)} : ${status}${error === '' ? '' : `: ${error}`} | ${
     asText(info['timestamp'], 'timestamp')
   } | Attempts: ${asInteger(info['attempt_count'], 'attempt_count')} | Priority: ${info['priority_pin'] === true}\n`
 }
 
-export function formatStatus (status: JsonObject): string {
+export function formatStatus (status: JsonObject, isPlain = false): string {
   const name = asText(status['name'], 'name')
   const peers = Object.entries(asObject(status['peer_map'] ?? {}, 'peer_map')).toSorted(([a], [b]) => a < b ? -1 : 1)
-  return `${asText(status['cid'], 'cid')}${name === '' ? '' : ` | ${name}`}:\n${peers.map(formatPeerStatus).join('')}`
+  return `${asText(status['cid'], 'cid')}${name === '' ? '' : ` | ${name}`}:\n${
+    peers.map((peer) => formatPeerStatus(peer, isPlain)).join('')
+  }`
 }

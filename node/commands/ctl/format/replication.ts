@@ -12,6 +12,7 @@ import type {
   ReplicationReport
 } from '../../../../src/replication/report.ts'
 import { blockedReasons, replicationStates } from '../../../../src/replication/report.ts'
+import { inPlainWords } from '../../cli/vocabulary.ts'
 import { humanTime } from './humanize.ts'
 
 /** The number of peers in each list of the text. The JSON lists all of them. */
@@ -58,10 +59,14 @@ const section = <Peer extends PeerPins>(
   ]
 
 function countLines (
-  { pins, counts, blocked, overdue, gracePeriod, basis, queued, reconciler }: ReplicationReport
+  { pins, counts, blocked, overdue, gracePeriod, basis, queued, reconciler }: ReplicationReport,
+  isPlain: boolean
 ): readonly string[] {
+  // Reword a label before it is padded, so that the counts stay aligned.
   const line = (label: string, count: number, detail = ''): string =>
-    `${`${label}:`.padEnd(18)}${formatCount(count)}${count > 0 && detail !== '' ? ` (${detail})` : ''}`
+    `${`${isPlain ? inPlainWords(label) : label}:`.padEnd(18)}${formatCount(count)}${
+      count > 0 && detail !== '' ? ` (${detail})` : ''
+    }`
   const reasons = blockedReasons.filter((reason) => blocked[reason] > 0)
   return [
     line('Pins', pins),
@@ -153,14 +158,14 @@ function remedies (report: ReplicationReport, program: string): readonly string[
   ]
 }
 
-export function formatReplication (report: ReplicationReport, program: string, now: number): string {
+export function formatReplication (report: ReplicationReport, program: string, now: number, isPlain = false): string {
   const { offline, transfers, draining, caveats } = report
   const gap = (report.missingChanges ?? 0) === 0 ? [] : [
     `A change of the pinset is missing, so repair only adds replicas. Start the peer that made it, or run "${program} health sync --give-up".`
   ]
   const steps = [...gap, ...caveats.includes('starting') ? [] : remedies(report, program)]
   const paragraphs = [
-    countLines(report),
+    countLines(report, isPlain),
     section('Offline peers:', offline, (holder) => holderLine(holder, now)),
     section('Fetching new replicas:', transfers, (peer) => peerLine(peer, plural(peer.pins, 'pin'))),
     section('Draining peers:', draining, (peer) => peerLine(peer, `${plural(peer.pins, 'pin')} allocated`)),

@@ -46,7 +46,7 @@ export const statements = command({
   description: 'Lists the statements, the withheld addresses and the epochs that cannot be paid yet.',
   examples: [['rewards statements', 'show which statements are paid, and when the next one is due']],
   run: async ({ client, out, signal }) => {
-    await out.value(await clientOf(statementsApi, client, { signal }).rewardsStatements(), statementsText)
+    await out.value(await clientOf(statementsApi, client, { signal }).rewardsStatements(), (all) => statementsText(all))
   }
 })
 

@@ -9,6 +9,8 @@ import { reachRank } from '../../../../src/join/browser-addresses.ts'
 import { defaultRole, noTabsInRaft } from '../../../../src/join/join-link.ts'
 import { isLocal as isPrivate } from '../../../../src/transport/addresses.ts'
 import { invitationOf } from '../../../apis/invitation.ts'
+import { inPlainWords } from '../../cli/vocabulary.ts'
+import { defaultColumns, wrap } from '../../cli/wrap.ts'
 import { invocation, quoted } from '../../invocation.ts'
 import type { ServiceContext } from '../context.ts'
 import { CommandError } from '../context.ts'
@@ -263,14 +265,14 @@ function commandSummary (
     ...[
       config.rewards !== undefined && rewardsHint,
       addresses.every((address) => isPrivate(multiaddr(address)))
-      && 'This peer has only private addresses. For machines outside its network, set\ncluster.announce_multiaddress to its public address, and invite again.',
+      && 'This machine has only private addresses. For machines outside its network, set\ncluster.announce_multiaddress to its public address, and invite again.',
       config.consensus.raft !== undefined
-        ? 'The new peer will be a Raft voter. The cluster works only while more than half of its members are running.'
+        ? 'The new machine will be a Raft voter. The cluster works only while more than half of its members are running.'
         : role === 'reader'
         ? followerHint
         : config.consensus.crdt.trustedPeers !== '*'
-          && 'To let the new peer pin, add its ID to consensus.crdt.trusted_peers.'
-    ].flatMap((note) => note === false ? [] : ['', note])
+          && 'To let the new machine add files, add its ID to consensus.crdt.trusted_peers.'
+    ].flatMap((note) => note === false ? [] : ['', wrap(inPlainWords(note), defaultColumns)])
   ]
 }
 
@@ -288,7 +290,7 @@ function linkSummary (
   const code = isLocal ? undefined : qrCode(short)
   return [
     '',
-    `In a browser${isLocal ? ' on this machine' : ''}${isRunning ? '' : ' (start this peer first)'}:`,
+    `In a browser${isLocal ? ' on this machine' : ''}${isRunning ? '' : ' (start pinswarm first)'}:`,
     '',
     `  ${short}`,
     ...code === undefined ? [] : ['', code.trimEnd()],

@@ -39,7 +39,7 @@ changes. If pins differ between peers that have the same heads, use \`state crdt
     repair: command({
       summary: 'Repair a damaged store, and rebuild the pinset from its blocks',
       notes:
-        `Use this if the store does not open ("is damaged"), or if its pins differ from those of the other peers. Readable data
+        `Use this if the store does not open ("is damaged"), or if its pinset differs from that of the other peers. Readable data
 is kept, and unreadable files are moved to the folder "lost" inside the store. Each block is verified against its hash.
 Missing blocks are fetched from the other peers when the peer runs. A pin is lost if its blocks are damaged and no other
 peer has it.

@@ -55,6 +55,38 @@ async function withPin (name: string): Promise<void> {
   expect((await service(name, ['state', 'import', '-f'], { stdin: line })).code).toBe(0)
 }
 
+describe('the default copies', () => {
+  const factors = (min: number, max: number) => ({
+    cluster: { replication_factor_min: min, replication_factor_max: max }
+  })
+  /** Returns the invitation of `a` with another value for the copies. */
+  async function invitationWith (c: unknown): Promise<string> {
+    const fields = JSON.parse(Buffer.from(await invitation('a'), 'base64url').toString()) as object
+    return Buffer.from(JSON.stringify({ ...fields, c })).toString('base64url')
+  }
+
+  test.each(['crdt', 'raft'])('are adopted with %s, if the invitation has them', async (consensus) => {
+    await service('a', ['init', '--copies', '2-3', '--consensus', consensus], { env: listen(9196) })
+    for (const name of ['b', 'c']) await service(name, ['init', '--copies', '1'])
+    expect((await service('b', ['join', '-y', await invitation('a')])).stderr).toContain('default copies: 1 -> 2-3')
+    expect((await service('c', ['join', '-y', await invitationWith(undefined)])).code).toBe(0)
+    expect([await configOf('b'), await configOf('c')]).toMatchObject([factors(2, 3), factors(1, 1)])
+  })
+
+  test('of a member or of the environment are kept, and invalid ones are refused', async () => {
+    await service('a', ['init', '--copies', '2'], { env: listen(9196) })
+    await service('b', ['join', await invitation('a')])
+    expect((await service('b', ['join', await invitationWith([1, 1])])).stderr).toContain('Nothing was changed')
+    const env = { CLUSTER_REPLICATIONFACTORMIN: '4', CLUSTER_REPLICATIONFACTORMAX: '5' }
+    await service('c', ['join', await invitation('a')], { env })
+    expect([await configOf('b'), await configOf('c')]).toMatchObject([factors(2, 2), factors(4, 5)])
+    for (const copies of [[3, 2], [0, 1], [-1, 2], [1, 2 ** 31]]) {
+      expect((await service('d', ['join', await invitationWith(copies)])).stderr).toContain('invalid number of copies')
+    }
+    expect(await readdir(home)).not.toContain('d')
+  })
+})
+
 describe('join', () => {
   test('creates a new peer from an invitation', async () => {
     await service('a', ['init'], { env: { ...listen(9196), CLUSTER_CRDT_CLUSTERNAME: 'photos' } })

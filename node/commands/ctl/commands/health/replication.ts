@@ -28,10 +28,15 @@ The exit code is 4 if any pin is under-replicated, or 1 if the peer has just sta
       return await out.values(client.replicationPins(list, { signal }), formatPinReplication)
     }
     const json = await client.replication({ signal })
-    await out.value(json, (value) => formatReplication(replicationJson.decode(value, 'report'), program, Date.now()))
+    await out.value(
+      json,
+      (value) => formatReplication(replicationJson.decode(value, 'report'), program, Date.now(), out.isPlain)
+    )
     const { counts: { under_replicated: short }, caveats } = replicationJson.decode(json, 'report')
     if (short === 0) return
     if (caveats.includes('starting')) throw new Error('the peer has just started. Run the command again in a minute')
-    throw new DamageError(`${plural(short, 'pin')} under-replicated`)
+    throw new DamageError(
+      out.isPlain ? `${plural(short, 'file')} with too few copies` : `${plural(short, 'pin')} under-replicated`
+    )
   }
 })

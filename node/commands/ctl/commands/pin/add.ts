@@ -20,7 +20,7 @@ stated reason, or reported with its line; then the exit code is 1. The JSON of \
 flags override them. Existing pins are not changed, so you can interrupt the command and run it again.`,
   examples: [
     ['pin add QmT78z…', 'pin with the default replication factors'],
-    ['pin add -r 2 --name photos QmT78z…', 'pin on two peers, with a name'],
+    ['pin add --copies 2 --name photos QmT78z…', 'pin on two peers, with a name'],
     ['pin add --wait --wait-timeout 10m bafy…', 'wait until the content is pinned'],
     ['pin add --from photos.csv --dry-run', 'show which CIDs and names would be pinned'],
     ['pin add --from nfts.csv --field image --field 3', 'pin the CIDs of two columns'],

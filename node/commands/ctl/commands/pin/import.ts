@@ -5,6 +5,7 @@ import { asObject, asText } from '../../../../../src/encoding/go/json.ts'
 import { printable } from '../../../../../src/encoding/printable.ts'
 import { unshared } from '../../../../../src/pin/sharing.ts'
 import { proxiedFetch } from '../../../../http/proxied-fetch.ts'
+import { errorLine } from '../../../cli/errors.ts'
 import type { CommandContext, Flags } from '../../command.ts'
 import { command, integer, text, toggle, UsageError } from '../../command.ts'
 import { failOn, pinMissing } from '../../lists/lists.ts'
@@ -34,6 +35,7 @@ be fetched. Existing pins are not changed, so you can interrupt the command and 
     token: text('token', `access token for the service [$${tokenVariable}]`),
     dryRun: toggle("only count the service's pins"),
     noWait: toggle('do not wait until the peers have fetched the content'),
+    copies: pinFlags.copies,
     replication: integer('number of replicas; sets --replication-min and --replication-max', 'r'),
     replicationMin: pinFlags.replicationMin,
     replicationMax: pinFlags.replicationMax,
@@ -83,7 +85,7 @@ be fetched. Existing pins are not changed, so you can interrupt the command and 
       err(`the peers are fetching the content. Run \`${context.program} status --filter error\` to list failed pins\n`)
     } else {
       await untilFetched(new Map(pins.map(({ cid, name }) => [cid, name])), context).catch((error: unknown) => {
-        if (failure !== undefined) err(`error : ${failure.message}\n`)
+        if (failure !== undefined) err(`${errorLine(context.program, failure)}\n`)
         throw error
       })
     }

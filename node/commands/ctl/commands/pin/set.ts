@@ -4,6 +4,7 @@ import { plural } from '../../../../../src/encoding/counts.ts'
 import type { JsonObject } from '../../../../../src/encoding/go/json.ts'
 import { asObject, asText } from '../../../../../src/encoding/go/json.ts'
 import type { PinEdit } from '../../../../../src/pin/editing.ts'
+import { copiesFlag } from '../../../copies.ts'
 import type { Flag, Values } from '../../command.ts'
 import { command, integer, optional, repeated, toggle, UsageError } from '../../command.ts'
 import { printResults, withProgress } from '../../editing.ts'
@@ -19,7 +20,8 @@ const factor = (help: string, name: string): Flag<number | undefined> => ({
 })
 
 const editFlags = {
-  replication: factor('set both replication factors; -1 means all peers, 0 means the cluster default', 'r'),
+  copies: copiesFlag('set the copies to keep'),
+  replication: factor('set the number of replicas; -1 means all peers, 0 means the cluster default', 'r'),
   replicationMin: factor('set the minimum number of replicas', 'rmin'),
   replicationMax: factor('set the maximum number of replicas', 'rmax'),
   setName: optional('name', 'set the name; an empty value removes it'),
@@ -73,11 +75,11 @@ A higher replication factor adds holders. A lower one keeps holders that report 
 possible; if there is no such holder, the pin is not changed. For sharded content, the options apply to its shards too.
 The exit code is 1 if any pin could not be changed.`,
   examples: [
-    ['pin set -r 3 QmT78z…', 'keep three replicas'],
+    ['pin set --copies 3 QmT78z…', 'keep three replicas'],
     ['pin set --set-name photos --no-expiry QmT78z…', 'rename a pin, and keep it forever'],
     ['pin set --name-prefix logs/ --expire-in 30d', 'expire the matching pins, after one confirmation'],
     ['pin set --metadata year=2025 --set-metadata tier=cold', 'add an entry to the matching pins'],
-    ['pin set --all --rmin 2 --rmax 3 --dry-run', 'show the pins that would change']
+    ['pin set --all --copies 2-3 --dry-run', 'show the pins that would change']
   ],
   flags: {
     ...editFlags,
@@ -119,7 +121,9 @@ The exit code is 1 if any pin could not be changed.`,
     let matched = 0
     const format = ({ outcome, pin }: JsonObject): string => {
       matched++
-      return outcome === 'changed' && (dryRun || args.length > 0) ? formatPin(asObject(pin, 'pin')).trimEnd() : ''
+      return outcome === 'changed' && (dryRun || args.length > 0)
+        ? formatPin(asObject(pin, 'pin'), context.out.isPlain).trimEnd()
+        : ''
     }
     const failed = await printResults(client.pinSet(pins, edit, { dryRun, signal }), {
       total: Array.isArray(pins) ? pins.length : 0,
