@@ -4,6 +4,7 @@ import type { CID } from 'multiformats/cid'
 import { createAdder } from '../src/adder/unixfs.ts'
 import type { Allocator } from '../src/allocator/allocator.ts'
 import { balancedAllocator } from '../src/allocator/balanced.ts'
+import { backupRoutes } from '../src/api/routes/backup.ts'
 import { drainRoutes } from '../src/api/routes/drain.ts'
 import { editingRoutes } from '../src/api/routes/editing.ts'
 import { alertRoutes, historyRoutes } from '../src/api/routes/history.ts'
@@ -365,6 +366,7 @@ async function openApis (
       host,
       async () => joinPage.complete(await resolvedInvitation(config(), peer.peerId, transport.addresses())),
       [
+        ...backupRoutes,
         ...editingRoutes,
         ...raftRoutes(peer.consensus),
         ...replication ? [...replicationRoutes(replication), ...drainRoutes(replication.drains)] : [],

@@ -25,15 +25,18 @@ export type { Added, AddEntry, Adder, AddOptions } from './adder/adder.ts'
 export { pinEditor } from './cluster/editing/pin-editor.ts'
 export type { RemovalLogOptions } from './cluster/editing/removal-log.ts'
 export type {
+  BackupAccess,
   ContentState,
   contentStates,
   EditOptions,
   editOutcomes,
   EditResult,
   EraseResult,
+  ImportResult,
   OrphanOptions,
   PinEdit,
   PinEditing,
+  PinImport,
   RemainingCopy,
   RemovedPin,
   RemovedSelection,

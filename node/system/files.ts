@@ -41,7 +41,12 @@ export async function fileVersion (path: string): Promise<string> {
  * root, an existing file keeps its owner. A new file then gets the same owner as the path given in `like`, if that path
  * exists.
  */
-export async function writeAtomic (path: string, text: string, mode: number, like = dirname(path)): Promise<void> {
+export async function writeAtomic (
+  path: string,
+  text: string | Uint8Array,
+  mode: number,
+  like = dirname(path)
+): Promise<void> {
   const owner = await ownerOf(path) ?? await ownerOf(like)
   const temporary = `${path}.${randomBytes(4).toString('hex')}.tmp`
   try {

@@ -88,6 +88,8 @@ export interface Cluster {
   pinErase?: PinEditing['pinErase']
   /** Lists or drops the pins of the embedded store that are not in the pinset. */
   orphanedPins?: PinEditing['orphanedPins']
+  /** Reads content for a backup, and restores it from one. */
+  backup?: PinEditing['backup']
   /** Returns the pin of a CID. Rejects with PinNotFoundError if it is not in the pinset. */
   pinGet: (cid: CID, options?: AbortOptions) => Promise<Pin>
   /** Like `pinGet`, but returns the pin as a line of REST API JSON, without the newline. */

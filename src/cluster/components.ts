@@ -69,6 +69,8 @@ export interface PinEditorComponents extends PeerContext {
   readonly members?: (() => readonly Member[]) | undefined
   /** Completes the `current` holders of a pin. Those in `counted` count even if they are full or offline. */
   readonly place: (pin: Pin, current: readonly PeerId[], counted: readonly PeerId[]) => readonly PeerId[]
+  /** Returns what an upload needs to allocate peers and to send them blocks. */
+  readonly upload?: (() => PeerAdderComponents) | undefined
   /** Returns true if pins may be allocated to the peer. */
   readonly isEligible: (peer: PeerId) => boolean
 }

@@ -180,6 +180,9 @@ export class ClusterPeer implements Peer {
     )
   }
 
+  get backup (): Cluster['backup'] {
+    return this.#parts.editor?.backup
+  }
   get pinSet (): Cluster['pinSet'] {
     return this.#parts.editor?.pinSet
   }

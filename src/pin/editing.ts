@@ -1,6 +1,7 @@
 /** The requests and results of editing pins and of restoring removed pins. Times are in Unix ms. */
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../component.ts'
+import type { Block } from '../ipfs/ipfs.ts'
 import type { Pin } from './pin.ts'
 import type { PinConditions, PinSelection } from './selection.ts'
 
@@ -109,7 +110,30 @@ export interface OrphanOptions extends AbortOptions {
   readonly drop?: boolean | undefined
 }
 
+/** A pin of any type, with its content. */
+export interface PinImport {
+  readonly pin: Pin
+  /** The size of the blocks in bytes, by which holders are chosen. */
+  readonly size: number
+  /** All blocks of the pin, root first. A `meta-pin` has none, and must be imported after its parts. */
+  readonly blocks: AsyncIterable<Block>
+}
+
+export interface ImportResult {
+  /** The number of peers that have stored the blocks. It is below the pin's minimum if too few peers qualify. */
+  readonly copies: number
+}
+
+export interface BackupAccess {
+  /** Returns a block of the pin `root`. The embedded store never requests it from outside the cluster. */
+  readonly block: (root: CID, cid: CID, options?: AbortOptions) => Promise<Uint8Array>
+  /** Stores the blocks, and adds the pin without its share mark. An existing pin stays, and its holders get the blocks. */
+  readonly pinImport: (request: PinImport, options?: AbortOptions) => Promise<ImportResult>
+}
+
 export interface PinEditing {
+  /** Reads content for a backup, and restores it from one. */
+  readonly backup?: BackupAccess | undefined
   /**
    * Changes the given options of the pins with these CIDs, or of all selected pins, and yields one result per pin. A
    * pin that is changed or removed concurrently is left alone, and fails. The work advances as results are consumed.

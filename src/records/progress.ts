@@ -1,3 +1,6 @@
+/** How much of the shared log a peer has applied. */
+import type { AbortOptions, Clock } from '../component.ts'
+
 /** The sync progress of the local log, counted in DAG blocks or log entries. */
 export interface LogProgress {
   readonly heads: number
@@ -17,3 +20,18 @@ export interface LogProgress {
 
 /** Returns true if every known block or entry has been applied. */
 export const isSynchronized = ({ dirty, synced, known }: LogProgress): boolean => !dirty && synced >= known
+
+/** Waits up to 10 s for the changes that are known now. Later ones do not count, so a busy peer catches up too. */
+export async function catchesUp (
+  read: () => Promise<Pick<LogProgress, 'synced' | 'known'>>,
+  clock: Clock,
+  abort: AbortOptions
+): Promise<boolean> {
+  for (let attempt = 0, goal = Infinity; attempt < 100; attempt++) {
+    const { synced, known } = await read()
+    goal = Math.min(goal, known)
+    if (synced >= goal) return true
+    await clock.sleep(100, abort)
+  }
+  return false
+}

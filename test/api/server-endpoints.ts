@@ -1,5 +1,6 @@
 import { endpointOf, endpoints } from '../../src/api/api.ts'
 import { archiveRoutes } from '../../src/api/routes/archive.ts'
+import { backupRoutes } from '../../src/api/routes/backup.ts'
 import { drainRoutes } from '../../src/api/routes/drain.ts'
 import { editingRoutes } from '../../src/api/routes/editing.ts'
 import { alertRoutes, historyRoutes } from '../../src/api/routes/history.ts'
@@ -16,6 +17,7 @@ import { sharingRoutes } from '../../src/api/routes/sharing.ts'
 export const serverEndpoints = [
   ...endpoints,
   ...[
+    ...backupRoutes,
     ...editingRoutes,
     ...sharingRoutes(undefined as never),
     ...raftRoutes(undefined as never),

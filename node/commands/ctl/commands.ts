@@ -42,6 +42,8 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
     cat: lazy('Print the contents of files', async () => (await import('./commands/cat.ts')).cat),
     share: lazy('Make pins public, and print their links', async () => (await import('./commands/share.ts')).share),
     unshare: lazy('Make shared pins private again', async () => (await import('./commands/share.ts')).unshare),
+    backup: lazy('Copy all files into a folder', async () => (await import('./backup/backup.ts')).backup),
+    restore: lazy('Bring back the files of a backup', async () => (await import('./backup/restore.ts')).restore),
     pin: {
       summary: 'Manage the pinset',
       commands: {

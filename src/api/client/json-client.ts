@@ -339,7 +339,7 @@ export class JsonClient {
   }
   /** Like `repoGc`, but streams the raw response, for reports too large to buffer. */
   async repoGcBytes ({ local, force, ...options }: RepoGcOptions = {}): Promise<AsyncIterable<Uint8Array>> {
-    return (await checked(await this.#send('POST', '/ipfs/gc', { ...options, query: gcQuery(local, force) }))).body
+    return (await this.requestBytes('POST', '/ipfs/gc', { ...options, query: gcQuery(local, force) })).body
   }
 
   /** Yields the pins that fail verification, and a `progress` line once a second. */
@@ -395,6 +395,10 @@ export class JsonClient {
   ): AsyncGenerator<JsonObject> {
     return this.#stream(method, path, options)
   }
+  /** Calls any route whose request or response is not JSON. @internal */
+  async requestBytes (method: Method, path: string, call: Call): Promise<ClientResponse> {
+    return await checked(await this.#send(method, path, call))
+  }
   /** Calls a route under `/rewards`. */
   async rewards (method: Method, path: string, options: AbortOptions = {}): Promise<JsonObject> {
     return await this.#value(method, `/rewards${path}`, options)
@@ -410,13 +414,11 @@ export class JsonClient {
   }
   /** Yields server-sent events until the peer closes the stream. */
   async *events ({ signal, ...wanted }: AbortOptions & EventsRequest = {}): AsyncGenerator<SentEvent> {
-    const response = await checked(
-      await this.#send(...requestOf(healthApi.events), {
-        signal,
-        query: eventsQuery(wanted),
-        headers: { Accept: 'text/event-stream' }
-      })
-    )
+    const response = await this.requestBytes(...requestOf(healthApi.events), {
+      signal,
+      query: eventsQuery(wanted),
+      headers: { Accept: 'text/event-stream' }
+    })
     try {
       yield* sentEvents(response.body)
     } catch (cause) {
@@ -463,6 +465,6 @@ export class JsonClient {
     const { offset, timeout, signal } = options
     const query = new URLSearchParams(timeout === undefined ? {} : { timeout: `${Math.ceil(timeout)}ms` })
     const headers = { Accept: statusLineType, ...offset === undefined ? {} : { Range: `bytes=${offset}-` } }
-    return await checked(await this.#send('GET', escapedPath(contentPath(target)), { signal, headers, query }))
+    return await this.requestBytes('GET', escapedPath(contentPath(target)), { signal, headers, query })
   }
 }

@@ -3,6 +3,7 @@ import { contentOperations } from '../openapi/operations/content.ts'
 import { healthOperations } from '../openapi/operations/health.ts'
 import { peerOperations } from '../openapi/operations/peers.ts'
 import { pinOperations } from '../openapi/operations/pins.ts'
+import { backupApi } from './backup.ts'
 import { contentApi } from './content.ts'
 import { downloadsApi } from './downloads.ts'
 import { editingApi } from './editing.ts'
@@ -23,6 +24,7 @@ export const allRoutes = {
   ...pinOperations,
   ...healthOperations,
   ...contentOperations,
+  ...backupApi,
   ...contentApi,
   ...downloadsApi,
   ...editingApi,

@@ -17,6 +17,8 @@ export interface RouteDoc extends Partial<Omit<Operation, 'body' | 'scopes'>> {
   /** Describes the successful response. Omitted if `answers` does, as for a binary response. */
   readonly returns?: string
   readonly body?: string
+  /** The media type of a request body that is not JSON. The handler reads such a body itself. */
+  readonly bodyType?: string
 }
 
 interface Schemas {

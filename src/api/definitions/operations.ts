@@ -19,12 +19,13 @@ function operationOf (route: Definition): Operation {
     required: isOptional !== true
   }))
   const invalid = route.path.includes(':cid') ? notACid : route.path.includes(':peer') ? 'invalid peer ID' : undefined
+  const content = doc.bodyType === undefined ? body && jsonOf(body.doc) : { [doc.bodyType]: {} }
   return {
     ...doc,
     scopes,
     path: { cid: cidInPath, peer: { description: 'the ID of the peer', schema: ref('PeerId') }, ...doc.path },
     parameters: [...doc.parameters ?? [], ...parameters],
-    body: body && { description: doc.body ?? 'the request', content: jsonOf(body.doc) },
+    body: content && { description: doc.body ?? 'the request', content },
     answers: { ...successOf(route), ...doc.answers },
     failures: { ...invalid && { 400: invalid }, ...doc.failures }
   }

@@ -116,11 +116,13 @@ export function assemblePeer (
     draining: () => drains?.draining() ?? new Set(),
     space: () => replication?.space
   })
+  const upload = (): PeerAdderComponents => adderComponents(context, pipeline, logger, replication?.space)
   const editor = components.store && components.pinEditor?.({
     ...context,
     store: components.store,
     members: () => members.all(),
     requireTrust: async (abort) => await acceptance.require(abort),
+    upload,
     place: (pin, current, full) => pipeline.allocation.allocate(pin, { current, full }),
     isEligible: (peer) => pipeline.allocation.isEligible(peer)
   })
@@ -169,7 +171,7 @@ export function assemblePeer (
   return {
     context,
     acceptance,
-    adder: components.adder(adderComponents(context, pipeline, logger, replication?.space)),
+    adder: components.adder(upload()),
     background,
     drains,
     editor,

@@ -1,5 +1,5 @@
 /** Edits pins, remembers removed pins, and restores or erases them. Browser tabs do not include this service. */
-import type { AbortOptions } from '../../component.ts'
+import { TaskGroup } from '../../async/task-group.ts'
 import { errorText } from '../../component.ts'
 import { StoredPinset } from '../../pinset/stored-pinset.ts'
 import type { PinEditorFactory } from '../components.ts'
@@ -8,6 +8,7 @@ import { eraseHere } from './erase-here.ts'
 import { erasePins } from './erase.ts'
 import { InitialSync } from './initial-sync.ts'
 import { orphanedPins } from './orphans.ts'
+import { importPin } from './pin-import.ts'
 import { setPins } from './pin-set.ts'
 import { RemovalLog, type RemovalLogOptions } from './removal-log.ts'
 import { removedPins, restorePins } from './restore.ts'
@@ -18,7 +19,7 @@ const expiryInterval = 3_600_000
 
 /** Returns the `pinEditor` component of a peer. */
 export const pinEditor = (options?: RemovalLogOptions): PinEditorFactory => (peer) => {
-  const { clock, log } = peer
+  const { clock, connector, log, upload } = peer
   const removals = new RemovalLog(peer, options)
   const initialSync = new InitialSync(peer)
   const components = { ...peer, removals }
@@ -26,33 +27,23 @@ export const pinEditor = (options?: RemovalLogOptions): PinEditorFactory => (pee
   const journal = pinset instanceof StoredPinset
     ? new UnpinJournal({ ...components, initialSync, records: pinset.records })
     : undefined
-  const stopped = new AbortController()
-  let running: Promise<unknown> = Promise.resolve()
-
-  const warn = (error: unknown): void => {
-    if (!stopped.signal.aborted) log.warn('failed to update the records of removed pins:', errorText(error))
-  }
-  const expire = async (abort: AbortOptions): Promise<never> => {
-    for (;;) {
-      await clock.sleep(expiryInterval, abort)
-      // Subtract this clock's lead over the other peers, so that records do not expire early.
-      const ahead = clockLead(peer)
-      if (ahead !== undefined) await removals.expire(clock.now() - ahead).catch(warn)
-    }
-  }
+  const tasks = new TaskGroup(peer, 'warn')
 
   return {
     start: async () => {
-      await initialSync.load().catch(warn)
-      running = Promise.all([
-        initialSync.finish(stopped).catch(warn),
-        expire(stopped).catch(warn),
-        journal?.run(stopped).catch(warn)
-      ])
+      await initialSync.load().catch((error: unknown) =>
+        log.warn('failed to read the state of the first sync:', errorText(error))
+      )
+      tasks.spawn('recording the first sync', async (abort) => await initialSync.finish(abort))
+      tasks.repeat('expiring the records of removed pins', expiryInterval, async () => {
+        // Subtract this clock's lead over the other peers, so that records do not expire early.
+        const ahead = clockLead(peer)
+        if (ahead !== undefined) await removals.expire(clock.now() - ahead)
+      })
+      tasks.spawn('resuming unpins', async (abort) => await journal?.run(abort))
     },
     stop: async () => {
-      stopped.abort(new Error('the peer is stopping'))
-      await running
+      await tasks.stop()
       await removals.flush()
     },
     unpinned: (pin) => {
@@ -60,6 +51,10 @@ export const pinEditor = (options?: RemovalLogOptions): PinEditorFactory => (pee
     },
     hasContent: async (roots, abort) => await localContent(peer, roots, abort),
     handlers: { 'IPFSConnector.Erase': async (targets, call) => await eraseHere(components, targets, call) },
+    backup: upload && {
+      block: async (root, cid, abort) => await connector.blockGet(cid, { ...abort, root }),
+      pinImport: async (request, abort) => await importPin({ ...peer, upload }, request, abort)
+    },
     pinErase: (cids, abort) => erasePins(components, cids, abort),
     orphanedPins: (orphanOptions) => orphanedPins(components, orphanOptions),
     pinSet: (pins, edit, editOptions) => setPins(components, pins, edit, editOptions),

@@ -104,7 +104,7 @@ export class Scrub implements Startable {
     this.#expectedBytes = Math.max(Number(stat?.repoSize ?? 0), progress.lastBytes, 1)
     const unfinished = progress.pin && progress.stack.length > 0 ? await pinset.get(progress.pin) : undefined
     if (unfinished !== undefined) await this.#scrub(unfinished)
-    for await (const pin of pinset.pins({ ...this.#tasks, after: progress.pin })) {
+    for await (const pin of pinset.pins({ signal: this.#tasks.signal, after: progress.pin })) {
       await this.#pace()
       progress.visited++
       progress.pin = pin.cid
@@ -132,7 +132,7 @@ export class Scrub implements Startable {
           pin,
           { get: async (cid, _, depth) => await this.#read({ cid, depth }) },
           {
-            ...this.#tasks,
+            signal: this.#tasks.signal,
             stack: progress.stack,
             concurrency: 1,
             onDamage: async (damage) => await this.#retrying(async () => await this.#report(pin, damage))

@@ -10,6 +10,7 @@ import { FragileStore } from '../simulation/fragile-store.ts'
 import { ProcessState } from '../simulation/process-state.ts'
 import type { SimCluster } from '../simulation/sim-cluster.ts'
 import type { SimMember } from '../simulation/sim-member.ts'
+import { SimBackup } from './backup.ts'
 import { type EmbeddedIpfs, gracePeriod } from './embedded-ipfs.ts'
 import { addArguments, type SimFile } from './files.ts'
 import type { Oracle } from './oracle.ts'
@@ -38,7 +39,8 @@ export class Actions {
   readonly #cluster: SimCluster<EmbeddedIpfs>
   readonly #oracle: Oracle
   readonly #files: readonly SimFile[]
-  readonly #backups = new Map<Member, ReadonlyMap<string, Block>>()
+  readonly #backup = new SimBackup()
+  readonly #oldDisks = new Map<Member, ReadonlyMap<string, Block>>()
 
   constructor (cluster: SimCluster<EmbeddedIpfs>, oracle: Oracle, files: readonly SimFile[]) {
     this.members = [...cluster.members]
@@ -108,6 +110,27 @@ export class Actions {
   restore (member: Member): void {
     const file = this.#cluster.dice.of(this.#files)
     this.#run(member, `restore ${file.name}`, async ({ peer }) => await collect(editorOf(peer).pinRestore([file.root])))
+  }
+
+  backUp (member: Member): void {
+    for (const file of this.#files) {
+      this.#run(member, `back up ${file.name}`, async ({ peer }) => {
+        if (!await this.#backup.save(peer, file)) this.#cluster.fail(`the backup of ${file.name} lacks blocks`)
+      })
+    }
+  }
+
+  /** A file that comes back from a backup is promised like one that is added. */
+  restoreBackup (member: Member): void {
+    for (const file of this.#backup.files.keys()) {
+      this.#run(member, `restore ${file.name} from the backup`, async ({ peer, life }) => {
+        const acknowledge = this.#oracle.beginAdd(file)
+        const outcome = await this.#backup.restore(peer, file)
+        await peer.settled()
+        life.check()
+        if (outcome === 'restored' || outcome === 'too_few_copies') acknowledge()
+      })
+    }
   }
 
   collectGarbage (member: Member): void {
@@ -198,9 +221,9 @@ export class Actions {
   /** Empties the disk of the blocks, or restores the copy that the previous call made. The pin records stay. */
   replaceDisk (member: Member): void {
     const { blocks } = member.ipfs
-    const backup = this.#cluster.dice.chance(0.5) ? this.#backups.get(member) : undefined
+    const backup = this.#cluster.dice.chance(0.5) ? this.#oldDisks.get(member) : undefined
     this.restart(member, backup === undefined ? 'empty the disk' : 'restore an old disk', () => {
-      this.#backups.set(member, blocks.snapshot())
+      this.#oldDisks.set(member, blocks.snapshot())
       if (backup === undefined) blocks.empty('damaged')
       else blocks.restore(backup)
     })

@@ -44,7 +44,8 @@ export const features = [
   'clock',
   'small-store',
   'rotation',
-  'erase'
+  'erase',
+  'backup'
 ] as const
 export type Feature = typeof features[number]
 
@@ -60,6 +61,11 @@ function stepsOf (cluster: SimCluster<EmbeddedIpfs>, actions: Actions): Partial<
     set: [(member) => actions.set(member)],
     remove: [(member) => actions.remove(member), (member) => actions.restore(member)],
     erase: [(member) => actions.erase(member), (member) => actions.dropOrphans(member)],
+    backup: [
+      (member) => actions.backUp(member),
+      (member) => actions.remove(member),
+      (member) => actions.restoreBackup(member)
+    ],
     gc: [gc, gc, (member) => actions.emptyBin(member)],
     'small-store': [(member) => actions.limit(member), (member) => actions.remove(member)],
     drain: [(member) => actions.drain(member)],

@@ -1,32 +1,12 @@
 /** Removes and erases pins on real daemons, with the embedded store and with kubo. */
 import { randomBytes } from 'node:crypto'
-import { describe, expect, it, onTestFinished } from 'vitest'
-import { ClusterClient } from '../../../src/api/client.ts'
+import { describe, expect, it } from 'vitest'
 import { forEachConcurrently } from '../../../src/async/concurrently.ts'
 import { collect } from '../../contract/values.ts'
 import { runCtlAt } from '../../node/commands/ctl/peer.ts'
 import { has, needs } from '../../prerequisites.ts'
-import { createPeerProcess, type PeerSettings } from '../../processes.ts'
-import { createKubo, type DaemonProcess } from '../programs.ts'
-
-const eventually = { timeout: 90_000, interval: 250 }
-const secret = randomBytes(32).toString('hex')
-
-async function started<T extends DaemonProcess> (daemon: T, args?: readonly string[]): Promise<T> {
-  onTestFinished(async () => {
-    await daemon.stop('SIGKILL')
-    await daemon.remove()
-  })
-  await daemon.start(args)
-  return daemon
-}
-
-async function startPeer (settings: Omit<PeerSettings, 'secret'>, args?: readonly string[]) {
-  const peer = await started(await createPeerProcess({ ...settings, secret }), args)
-  const client = new ClusterClient({ url: peer.base })
-  await expect.poll(() => client.lacking(), eventually).toEqual([])
-  return { ...peer, client }
-}
+import { createKubo } from '../programs.ts'
+import { eventually, started, startPeer } from './daemons.ts'
 
 describe.runIf(has('kubo'))(`removals${needs('kubo')}`, { timeout: 240_000 }, () => {
   it.each(

@@ -1,0 +1,83 @@
+/** Connects backup and restore to the REST API of a peer. */
+import type { JsonClient } from '../../../../src/api/client/json-client.ts'
+import { valueOf } from '../../../../src/api/client/responses.ts'
+import { decoded, requestOf } from '../../../../src/api/client/route-call.ts'
+import { backupApi } from '../../../../src/api/definitions/backup.ts'
+import { ApiError } from '../../../../src/api/errors.ts'
+import { carType } from '../../../../src/api/http/media-types.ts'
+import { encodeImport } from '../../../../src/api/pin-import.ts'
+import { Semaphore } from '../../../../src/async/semaphore.ts'
+import { IncompleteFileError } from '../../../../src/backup/archive.ts'
+import type { RestoreTarget } from '../../../../src/backup/restore.ts'
+import { concat } from '../../../../src/encoding/bytes.ts'
+import { asObject } from '../../../../src/encoding/go/json.ts'
+import { type ErrorCode, errorCodeOf } from '../../../../src/error-codes.ts'
+import { pinFromJson } from '../../../../src/pin/pin-json.ts'
+import { UsageError } from '../command.ts'
+
+/** The failures that every further file would meet too. */
+const fatalCodes = new Set<ErrorCode | undefined>([
+  'conflict',
+  'follower_mode',
+  'ipfs_unreachable',
+  'no_leader',
+  'stopping',
+  'untrusted_peer'
+])
+
+/** Rethrows an error, as an IncompleteFileError if it concerns only one file. */
+export function rethrow (cause: unknown, describe = (error: ApiError): string => error.message): never {
+  if (!(cause instanceof ApiError)) throw cause
+  // An upload fails this way if its body cannot be read from the backup.
+  if (cause.cause instanceof IncompleteFileError) throw cause.cause
+  if (cause.code === 404) {
+    throw new UsageError(
+      'this machine runs Go IPFS Cluster or an older pinswarm, which have no backups. Use --host to contact another one',
+      { cause }
+    )
+  }
+  if ([0, 401, 403, 502, 503].includes(cause.code) || fatalCodes.has(cause.errorCode)) throw cause
+  throw new IncompleteFileError(describe(cause), { cause })
+}
+
+/** `timeout` is how long the peer searches for each block, in ms. */
+export function remoteCluster (
+  client: JsonClient,
+  signal: AbortSignal,
+  timeout?: number
+): RestoreTarget {
+  const downloads = new Semaphore(16)
+  return {
+    pinGet: async (cid) =>
+      await client.allocation(cid, { signal }).then(pinFromJson, (error: unknown) => {
+        if (errorCodeOf(error) === 'pin_not_found') return undefined
+        throw error
+      }),
+    hasCopy: async (cid) => {
+      const peers = asObject((await client.status(cid, { signal }))['peer_map'] ?? {}, 'peer_map')
+      return Object.values(peers).some((peer) => asObject(peer, 'peer_map')['status'] === 'pinned')
+    },
+    block: async (root, cid) => {
+      await downloads.acquire()
+      try {
+        const request = requestOf(backupApi.pinBlock, { cid, root: root.toString(), timeout })
+        const chunks: Uint8Array[] = []
+        for await (const chunk of (await client.requestBytes(...request, { signal })).body) chunks.push(chunk)
+        return concat(chunks)
+      } catch (error) {
+        return rethrow(
+          error,
+          ({ errorCode, message }) =>
+            errorCode === 'timeout' ? `no machine supplied block ${cid.toString()} in time` : message
+        )
+      } finally {
+        downloads.release()
+      }
+    },
+    pinImport: async (request) => {
+      const call = { signal, headers: { 'Content-Type': carType }, body: encodeImport(request) }
+      const response = await client.requestBytes(...requestOf(backupApi.pinImport), call).catch(rethrow)
+      return decoded(backupApi.pinImport, await valueOf(response))
+    }
+  }
+}

@@ -1,0 +1,40 @@
+/**
+ * The body of `POST /pinset/import`: a CAR file whose root is a raw block with the pin as JSON. That block comes first,
+ * and again last, so that a truncated body is never taken for a complete one.
+ */
+import { CID } from 'multiformats/cid'
+import * as raw from 'multiformats/codecs/raw'
+import { sha256 } from 'multiformats/hashes/sha2'
+import { readCar } from '../adder/car.ts'
+import { asInteger, asObject, encodeJson, parseJson } from '../encoding/go/json.ts'
+import { DecodeError } from '../errors.ts'
+import { matchesCid } from '../ipfs/block.ts'
+import { carStream } from '../ipfs/dag/car-writer.ts'
+import type { Block } from '../ipfs/ipfs.ts'
+import type { PinImport } from '../pin/editing.ts'
+import { pinFromJson, pinToJson } from '../pin/pin-json.ts'
+
+export async function* encodeImport ({ pin, size, blocks }: PinImport): AsyncGenerator<Uint8Array> {
+  const bytes = new TextEncoder().encode(encodeJson({ pin: { ...pinToJson(pin) }, size }))
+  const cid = CID.createV1(raw.code, await sha256.digest(bytes))
+  yield* carStream([cid], [{ cid, bytes }], blocks, [{ cid, bytes }])
+}
+
+/** Invalid input throws DecodeError, either here or while the blocks are iterated. */
+export async function decodeImport (body: AsyncIterable<Uint8Array>): Promise<PinImport> {
+  const sections = (await readCar(body)).blocks[Symbol.asyncIterator]()
+  const next = async (): Promise<Block> => {
+    const section = await sections.next()
+    if (section.done === true) throw new DecodeError('the CAR file must begin and end with the pin')
+    const { cid, bytes } = section.value
+    if (!await matchesCid(cid, bytes)) throw new DecodeError(`block ${cid.toString()} does not match its CID`)
+    return { cid, bytes, isVerified: true }
+  }
+  const first = await next()
+  async function* blocks (): AsyncGenerator<Block> {
+    for (let block = await next(); !block.cid.equals(first.cid); block = await next()) yield block
+    if ((await sections.next()).done !== true) throw new DecodeError('the CAR file continues after the pin')
+  }
+  const { pin, size } = asObject(parseJson(new TextDecoder().decode(first.bytes)), 'import')
+  return { pin: pinFromJson(pin), size: Math.max(0, asInteger(size, 'size')), blocks: blocks() }
+}

@@ -1,0 +1,46 @@
+/** The routes that `backup` and `restore` use. They are not bundled for browser tabs. */
+import { within } from '../../async/signals.ts'
+import { DecodeError, InvalidValueError } from '../../errors.ts'
+import { backupApi } from '../definitions/backup.ts'
+import { ApiError, badRequest } from '../errors.ts'
+import { rawType } from '../http/media-types.ts'
+import { ApiResponse } from '../http/response.ts'
+import { decodeImport } from '../pin-import.ts'
+import { cidParameter } from '../query.ts'
+import { handle } from './handle.ts'
+import type { RestRoute } from './route.ts'
+
+const unsupported = (): ApiError => new ApiError(404, 'this peer does not support backups')
+
+export const backupRoutes: readonly RestRoute[] = [
+  handle(backupApi.pinBlock, async ({ cluster: { backup }, request, clock }, { cid, root, timeout = 60_000 }) => {
+    if (backup === undefined) throw unsupported()
+    const body = await within(
+      clock,
+      timeout,
+      request,
+      async (limited) => await backup.block(cidParameter(root), cid, limited)
+    )
+    return new ApiResponse({
+      status: 200,
+      headers: [['Content-Type', rawType], ['X-Content-Type-Options', 'nosniff']],
+      body
+    })
+  }),
+  handle(backupApi.pinImport, async ({ cluster: { backup }, request: { body, signal }, grant }) => {
+    if (backup === undefined) throw unsupported()
+    if (grant?.namePrefix !== undefined || grant?.maxPins !== undefined) {
+      throw new ApiError(403, 'forbidden: a token with a name prefix or a quota cannot restore a backup', {
+        errorCode: 'forbidden'
+      })
+    }
+    if (body === null) throw badRequest('the request has no body')
+    try {
+      return await backup.pinImport(await decodeImport(body), { signal })
+    } catch (error) {
+      throw error instanceof DecodeError || error instanceof InvalidValueError
+        ? badRequest(error.message, error)
+        : error
+    }
+  })
+]
