@@ -6,6 +6,7 @@ import type { Startable } from '../component.ts'
 import { Alerts } from './alerts.ts'
 import type { History } from './history.ts'
 import { ProblemFinder, type ProblemSources } from './problems.ts'
+import { repairRecorder } from './repairs.ts'
 import { Webhook, type WebhookComponents } from './webhook.ts'
 
 export type AlertingComponents =
@@ -24,7 +25,15 @@ export class Alerting implements Startable {
 
   constructor (components: AlertingComponents) {
     const { self, options, history, events } = components
-    const finder = new ProblemFinder(components)
+    const recordRepairs = repairRecorder(components)
+    const finder = new ProblemFinder({
+      ...components,
+      report: async (isFresh) => {
+        const report = await components.report(isFresh)
+        if (report !== undefined) recordRepairs(report)
+        return report
+      }
+    })
     this.alerts = new Alerts(
       { ...components, survey: async (abort) => await finder.survey(abort) },
       options.monitorPingInterval

@@ -25,6 +25,8 @@ export interface Transfer {
   readonly peer: string
   readonly replaces: string | undefined
   readonly weight: number
+  /** True if it replaces a lost replica, as opposed to moving one. */
+  readonly isRepair: boolean
 }
 
 /** Without a reconciler, no peer is draining and no replica is audited. */

@@ -48,6 +48,8 @@ const batchSize = 100
 
 export class Reconciler {
   readonly timing: Timing
+  /** The number of lost replicas whose replacement is complete. */
+  repaired = 0
   readonly #host: ReconcilerHost
   readonly #rebalance: boolean
   readonly #onWrite: ReconcilerOptions['onWrite']
@@ -122,6 +124,10 @@ export class Reconciler {
   /** The number of pins that probably need a write. */
   get queued (): number {
     return this.#backlog.length + this.#waiting.length + this.#checking.length
+  }
+
+  downtimeOf (peer: string): number {
+    return this.#view.downtime.of(peer)
   }
 
   list (state: ReplicationState, options: AbortOptions = {}): AsyncIterable<PinReplication> {
@@ -265,8 +271,8 @@ export class Reconciler {
   async #pollTransfers (options: AbortOptions): Promise<void> {
     if (this.#transfers.length === 0) return
     const view = this.#view
-    const isPending = ({ pin, peer }: Transfer): boolean =>
-      view.replica(pin.cid, peer, this.timing.grace).state === 'pending'
+    const stateOf = ({ pin, peer }: Transfer): Replica['state'] => view.replica(pin.cid, peer, this.timing.grace).state
+    const isPending = (transfer: Transfer): boolean => stateOf(transfer) === 'pending'
     await view.statuses.check(
       this.#host,
       this.#transfers.filter((each) => isPending(each) && view.isOnline(each.peer)),
@@ -274,6 +280,7 @@ export class Reconciler {
     )
     const ended = this.#transfers.filter((transfer) => !isPending(transfer))
     if (ended.length === 0) return
+    this.repaired += ended.filter((transfer) => transfer.isRepair && stateOf(transfer) === 'healthy').length
     this.#transfers = this.#transfers.filter(isPending)
     this.#backlog = [...new Set([...ended.map(({ pin }) => pin.cid), ...this.#waiting.splice(0), ...this.#backlog])]
   }
@@ -392,10 +399,11 @@ export class Reconciler {
       // Count the failure against the peer only now that others have the content, which proves that it was available.
       if (state === 'failed') downtime.failed(peer)
     }
+    const isRepair = rule === 'repair' && !before.some(({ draining, state }) => draining && state === 'healthy')
     for (const peer of addedBy(change, before)) {
       this.#sizes.count(old, peer, 1)
       statuses.note(pin.cid, peer, 'fetching')
-      this.#transfers.push({ pin, peer, replaces, weight })
+      this.#transfers.push({ pin, peer, replaces, weight, isRepair })
     }
   }
 }

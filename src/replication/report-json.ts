@@ -57,10 +57,14 @@ export const replicationJson: Codec<ReplicationReport> = struct(
       ...peer,
       pins: integer.about('number of pins allocated to it'),
       lastSeen: maybe(time),
+      downtime: optional(seconds).about(
+        'the seconds that count toward its grace period; only a reconciler reports them'
+      ),
       storageFailed: mark.about('true if it is online, but its storage does not work')
     }, names)),
     transfers: listOf(struct({ ...peer, pins: integer.about('number of added replicas that it is fetching') }, names)),
     queued: integer.about('number of pins whose allocations the reconciler is about to change'),
+    repaired: optional(integer).about('number of lost replicas that the reconciler has replaced since it started'),
     draining: listOf(struct({ ...peer, pins: integer.about('number of pins still allocated to it') }, names))
   },
   { gracePeriod: 'grace_period_seconds' }

@@ -39,6 +39,8 @@ export interface PeerPins extends NamedPeer {
 export interface OfflineHolder extends PeerPins {
   /** Unix time in ms of its last ping. Undefined if none is recorded. */
   readonly lastSeen: number | undefined
+  /** The time in ms that counts toward its grace period. Only a reconciler reports it. */
+  readonly downtime?: number | undefined
   /** True if it is online, but its disk or its IPFS node does not work. */
   readonly storageFailed?: boolean | undefined
 }
@@ -79,6 +81,8 @@ export interface ReplicationReport {
   readonly transfers: readonly PeerPins[]
   /** The number of pins whose allocations the reconciler is about to change. */
   readonly queued: number
+  /** The number of lost replicas that the reconciler has replaced since it started. */
+  readonly repaired?: number | undefined
   /** The draining peers, with the number of pins that are still allocated to each. */
   readonly draining: readonly PeerPins[]
 }

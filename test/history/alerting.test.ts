@@ -6,10 +6,11 @@ import { silentLogger } from '../../src/component.ts'
 import { Alerting } from '../../src/history/alerting.ts'
 import { Alerts } from '../../src/history/alerts.ts'
 import { History } from '../../src/history/history.ts'
+import { repairRecorder } from '../../src/history/repairs.ts'
 import { Webhook, type WebhookComponents } from '../../src/history/webhook.ts'
 import { MemoryStore } from '../../src/store/memory.ts'
 import { watched } from '../cluster/durability/watched.ts'
-import { TestCluster } from '../cluster/test-cluster.ts'
+import { repinning, TestCluster } from '../cluster/test-cluster.ts'
 import { ManualClock, testCid } from '../contract/values.ts'
 
 const minute = 60_000
@@ -60,6 +61,30 @@ async function watching () {
   }
   return { cluster, a, b, receives, active: () => alerting.alerts.active().map(({ name }) => name).toSorted() }
 }
+
+it('records a repair once its copies are complete, also on a server that is not the reconciler', async () => {
+  const cluster = new TestCluster()
+  const [a, b, c] = [cluster.create(repinning(2)), cluster.create(), cluster.create()]
+  await cluster.start()
+  for (const number of [1, 2]) await a.peer.pin(testCid(number), { userAllocations: [a.id, c.id] })
+  const [replication, history] = [await watched(b), new History({ store: b.store, clock: cluster.clock })]
+  const record = repairRecorder({ history, clock: cluster.clock })
+  const textsAfter = async (time: number): Promise<readonly string[]> => {
+    await cluster.clock.advance(time)
+    record(await replication.report())
+    return history.entries().map(({ text }) => text)
+  }
+  expect(await textsAfter(minute)).toEqual([])
+  const pin = b.connector.pin.bind(b.connector)
+  vi.spyOn(b.connector, 'pin').mockImplementation(async (wanted, options) => {
+    await cluster.clock.sleep(2 * minute, options)
+    await pin(wanted, options)
+  })
+  await c.peer.stop()
+  expect(await textsAfter(1.5 * minute)).toEqual([])
+  expect((await replication.report()).transfers).toMatchObject([{ pins: 2 }])
+  for (const time of [2 * minute, minute]) expect(await textsAfter(time)).toEqual(['Repaired 2 missing copies'])
+})
 
 it('a dead server and its unreachable pin raise alerts, which end when it returns', async () => {
   const { cluster, a, b, receives, active } = await watching()

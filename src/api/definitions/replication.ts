@@ -35,6 +35,10 @@ const inventory: Codec<Inventory> = object({
   measuring: boolean.about('true while sizes are being read'),
   states: object(fieldsOf(fileStates, object(total))),
   single_copy: integer.about('number of safe files that have only one copy'),
+  safe_copies: optional(listOf(integer)).about(
+    'the lowest and, if it differs, the highest number of copies among the other safe files'
+  ),
+  servers: optional(integer).about('number of servers that the source knows, including offline ones'),
   peers: listOf(object({
     id: peerId,
     peername: text,

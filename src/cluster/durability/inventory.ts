@@ -77,6 +77,7 @@ export class InventoryService {
       scanned_at: formatTime(this.#last?.startedAt ?? 0),
       caveats: this.#components.caveats(),
       ...totals,
+      servers: [...members.values()].filter(({ kind }) => kind === 'server').length,
       measuring: this.#measuring !== undefined,
       peers: Array.from(peers, ([id, held]) => {
         const { name = '', lastSeen } = members.get(id) ?? {}

@@ -291,11 +291,13 @@ export class Replication implements Startable {
       offline: ranked(offline).map((peer) => ({
         ...peer,
         lastSeen: known.get(peer.id)?.lastSeen,
+        downtime: source?.downtimeOf(peer.id),
         storageFailed: failed.has(peer.id) || undefined
       })),
       transfers: ranked(Array.from(transfers, ([id, { length }]) => [id, length])),
       removalsPaused: this.#repair?.reconciler?.isPaused === true || undefined,
       queued: source?.queued ?? 0,
+      repaired: source?.repaired,
       draining: ranked(draining)
     }
   }

@@ -75,6 +75,10 @@ export interface Inventory extends FileTotal {
   readonly states: Readonly<Record<FileState, FileTotal>>
   /** The number of safe files that have only one copy, which their minimum allows. */
   readonly single_copy: number
+  /** The lowest and, if it differs, the highest number of copies among the other safe files. Absent before 0.4.0. */
+  readonly safe_copies?: readonly number[] | undefined
+  /** The number of servers that the source knows, including those that are offline. Absent before 0.4.0. */
+  readonly servers?: number | undefined
   /** The peers that should hold files. `files` and `bytes` count those files. */
   readonly peers: readonly InventoryPeer[]
 }

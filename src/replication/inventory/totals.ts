@@ -10,7 +10,9 @@ interface Total {
 
 export type PeerTotals = Omit<InventoryPeer, 'id' | 'peername' | 'problem' | 'last_seen'>
 
-export interface Totals extends Pick<Inventory, 'files' | 'bytes' | 'unsized' | 'states' | 'single_copy'> {
+export interface Totals
+  extends Pick<Inventory, 'files' | 'bytes' | 'unsized' | 'states' | 'single_copy' | 'safe_copies'>
+{
   readonly peers: ReadonlyMap<string, PeerTotals>
 }
 
@@ -53,11 +55,13 @@ export function totalsOf (files: Iterable<AssessedFile>): Totals {
   const all = zero()
   const states = Object.fromEntries(fileStates.map((state) => [state, zero()])) as Record<Assessment['state'], Total>
   const peers = new Map<string, ReturnType<typeof newPeer>>()
+  const counts = new Set<number>()
   let singleCopy = 0
   for (const [{ state, copies, holders, missing, soleHolders }, group] of groups) {
     add(all, group)
     add(states[state], group)
     if (state === 'safe' && copies === 1) singleCopy += group.files
+    else if (state === 'safe' && group.files > 0) counts.add(copies)
     for (const id of holders) {
       const peer = peers.get(id) ?? newPeer()
       const reason = missing[id]
@@ -71,5 +75,6 @@ export function totalsOf (files: Iterable<AssessedFile>): Totals {
       if (reason === 'full') peer.full += group.files
     }
   }
-  return { ...all, unsized, states, single_copy: singleCopy, peers }
+  const range = counts.size < 2 ? [...counts] : [Math.min(...counts), Math.max(...counts)]
+  return { ...all, unsized, states, single_copy: singleCopy, safe_copies: range, peers }
 }

@@ -1,13 +1,14 @@
 /** Tests what the overview concludes from an inventory: the headline, the machines, the tasks and the graph. */
 import { describe, expect, it } from 'vitest'
 import { ApiError } from '../../../src/api/client.ts'
+import { activitiesOf } from '../../../src/overview/activities.ts'
+import { headlineOf, type Knowledge } from '../../../src/overview/headline.ts'
+import { isFull, machinesOf, type Space, spaceOf } from '../../../src/overview/machines.ts'
+import { tasksOf } from '../../../src/overview/tasks.ts'
 import type { FileState, Inventory, InventoryPeer } from '../../../src/replication/inventory/report.ts'
 import type { ReplicationReport } from '../../../src/replication/report.ts'
 import type { Member } from '../../../web/dashboard/session/members.ts'
 import { networkOf, place } from '../../../web/dashboard/views/overview/graph-layout.ts'
-import { headlineOf, type Knowledge } from '../../../web/dashboard/views/overview/headline.ts'
-import { isFull, machinesOf, type Space, spaceOf } from '../../../web/dashboard/views/overview/machines.ts'
-import { tasksOf } from '../../../web/dashboard/views/overview/tasks.ts'
 import { alpha, beta } from '../../api/memory-cluster.ts'
 
 const total = (files = 0) => ({ files, bytes: files * 1e6 })
@@ -64,9 +65,13 @@ const dead = peer('b', { problem: 'offline', last_seen: '2020-03-04T12:00:00Z', 
 
 describe('the headline', () => {
   it.each<[string, Knowledge]>([
-    ['10 files (10.0 MB) are safe on 2 machines', loaded({ safe: 10 })],
     [
-      '7 files (7.0 MB) are safe on 2 machines',
+      '10 files (10.0 MB) are safe, with 2 copies each',
+      loaded({ safe: 10 }, { safe_copies: [2], peers: ['a', 'b', 'c'].map((id) => peer(id)) })
+    ],
+    ['are safe, with 2 to 3 copies each', loaded({ safe: 10 }, { safe_copies: [2, 3] })],
+    [
+      '7 files (7.0 MB) are safe:',
       loaded({ safe: 10 }, { single_copy: 3, peers: [peer('a', { only_copy: total(3) }), peer('b')] })
     ],
     [
@@ -159,6 +164,17 @@ describe('machines', () => {
     expect(remedies({ reconciler: { id: 'c', name: 'c' } })).not.toContain('enable-repair')
   })
 
+  it.each([
+    [1, { servers: 1, peers: [peer('a')] }],
+    [0, { servers: 3, peers: [peer('a')] }],
+    [0, { peers: [peer('a'), peer('b')] }]
+  ])('get %i tasks about a single server in a tab that knows only one so far', (count, more) => {
+    const inventory = inventoryOf({ safe: 10 }, more)
+    const members = [member('phone', { isTab: true }), member('a')]
+    const machines = machinesOf({ self: 'phone', members, inventory, spaces: new Map() })
+    expect(tasksOf({ machines, inventory, report: undefined, alerts: [] })).toHaveLength(count)
+  })
+
   it('include an alert with an unknown name', () => {
     const alerts = ['offline', 'from_the_future'].map((name) => ({ name, since: '', text: `${name}.` }) as never)
     expect(tasksOf({ machines: [], inventory: undefined, report: undefined, alerts })).toMatchObject([
@@ -174,6 +190,25 @@ describe('machines', () => {
       { tone: 'bad', remedy: { kind: 'replace' } }
     ])
   })
+})
+
+it.each([
+  [4, [], 'starts in 9 to 14 minutes.'],
+  [0, [], 'starts in 59 to 64 minutes.'],
+  [1, [], 'in 9 to 14 minutes for files with one copy left, and in 59 to 64 minutes for the others.'],
+  [4, ['isolated'], 'cannot start']
+])('says when repair starts if %i of 4 files have one copy left %j', (single, caveats, text) => {
+  const peers = [peer('a', { only_copy: total(single) }), peer('b', { problem: 'offline', at_risk: total(4) })]
+  const report = {
+    reconciler: { id: 'a' },
+    gracePeriod: 3_600_000,
+    offline: [{ id: 'b', name: 'b', pins: 4, downtime: 60_000 }],
+    counts: { blocked: 0, under_replicated: 4 },
+    draining: [],
+    transfers: [],
+    caveats
+  } as unknown as ReplicationReport
+  expect(activitiesOf(inventoryOf({ at_risk: 4 }, { peers }), report)).toEqual([expect.stringContaining(text)])
 })
 
 describe('the network graph', () => {

@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks'
 import { clientOf } from '../../../src/api/client/client-of.ts'
 import { historyApi } from '../../../src/api/definitions/history.ts'
 import '../styles/overview.css'
-import { raftSummary } from '../../../src/api/client/raft-summary.ts'
+import { tasksOf } from '../../../src/overview/tasks.ts'
 import { setQuery } from '../route.ts'
 import { unlessNotFound } from '../session/optional-route.ts'
 import { mayChange } from '../session/permissions.ts'
@@ -19,7 +19,6 @@ import { AddMachineDialog, MachineDialog } from './overview/machine-dialogs.tsx'
 import { RaftPanel, useRaft } from './overview/raft.tsx'
 import { Repairs } from './overview/repairs.tsx'
 import { Summary } from './overview/summary.tsx'
-import { type Task, tasksOf } from './overview/tasks.ts'
 import type { Health } from './overview/use-health.ts'
 
 const Details = lazy(async () => (await import('./overview/details.tsx')).Details)
@@ -54,10 +53,7 @@ export function OverviewView (
   const open = (machine?: string): void => setDialog({ machine })
   const close = (): void => setDialog(undefined)
   const chosen = machines.find(({ id }) => id === dialog?.machine)
-  const noLeader: readonly Task[] = raft?.leader === ''
-    ? [{ tone: 'bad', title: 'Files cannot be added or removed', text: raftSummary(raft) }]
-    : []
-  const tasks = [...noLeader, ...tasksOf({ machines, inventory, report, alerts })]
+  const tasks = tasksOf({ machines, inventory, report, alerts, raft })
   const isEmpty = inventory?.files === 0
   return (
     <div class="view overview">

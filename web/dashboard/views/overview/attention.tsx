@@ -3,13 +3,13 @@ import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { settingsApi } from '../../../../src/api/definitions/settings.ts'
+import type { Remedy, Task } from '../../../../src/overview/tasks.ts'
 import { hrefOf, hrefWith } from '../../route.ts'
 import { inventoryOf } from '../../session/inventory.ts'
 import { mayChange } from '../../session/permissions.ts'
 import type { Session } from '../../session/session.ts'
 import { asAdmin } from '../../ui/admin.tsx'
 import { Button, Icon, LinkButton, Panel, toast, toastError } from '../../ui/index.ts'
-import type { Remedy, Task } from './tasks.ts'
 
 interface Props {
   readonly session: Session

@@ -2,6 +2,7 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { machineName } from '../../../../src/history/machines.ts'
+import type { Machine } from '../../../../src/overview/machines.ts'
 import { isSynchronized } from '../../../../src/records/progress.ts'
 import type { PeerInfo } from '../../../../src/rpc/methods.ts'
 import { explainError } from '../../problem.ts'
@@ -22,7 +23,6 @@ import {
   useLoaded
 } from '../../ui/index.ts'
 import { NetworkGraph } from './graph.tsx'
-import type { Machine } from './machines.ts'
 
 interface Props {
   readonly session: Session

@@ -2,10 +2,10 @@
 import type { JSX } from 'preact'
 import { useMemo } from 'preact/hooks'
 import type { ConnectGraph } from '../../../../src/cluster/types.ts'
+import type { Machine } from '../../../../src/overview/machines.ts'
 import { plural } from '../../ui/index.ts'
 import type { Network, NetworkNode } from './graph-layout.ts'
 import { networkOf, place } from './graph-layout.ts'
-import type { Machine } from './machines.ts'
 
 type Machines = ReadonlyMap<string, Machine>
 

@@ -2,6 +2,8 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { DrainStatus } from '../../../../src/api/client.ts'
+import type { Machine } from '../../../../src/overview/machines.ts'
+import { files } from '../../../../src/overview/phrases.ts'
 import { unlessNotFound } from '../../session/optional-route.ts'
 import type { Session } from '../../session/session.ts'
 import {
@@ -16,8 +18,6 @@ import {
   useLoaded,
   valueOf
 } from '../../ui/index.ts'
-import type { Machine } from './machines.ts'
-import { files } from './phrases.ts'
 
 const JoinSteps = (): JSX.Element => (
   <ol class="steps">

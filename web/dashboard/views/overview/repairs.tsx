@@ -1,35 +1,9 @@
 /** Shows the copies that the cluster is making, or waiting to make. */
 import type { JSX } from 'preact'
-import { machineName } from '../../../../src/history/machines.ts'
+import { activitiesOf } from '../../../../src/overview/activities.ts'
 import type { Inventory } from '../../../../src/replication/inventory/report.ts'
 import type { ReplicationReport } from '../../../../src/replication/report.ts'
-import { formatDuration } from '../../format.ts'
-import { formatCount, Panel, plural, Progress } from '../../ui/index.ts'
-import { files, machinesAre } from './phrases.ts'
-
-/** Returns one sentence for each thing that is in progress. */
-function activitiesOf ({ peers }: Inventory, report: ReplicationReport | undefined): readonly string[] {
-  const fetching = peers.filter((peer) => peer.fetching > 0)
-    .map(({ id, peername, fetching }) => `${machineName(id, peername)} is fetching ${plural(fetching, 'file')}.`)
-  if (report?.reconciler === undefined) return fetching
-  const { queued, draining, gracePeriod } = report
-  const leaving = draining.filter(({ pins }) => pins > 0)
-  // Only copies that are allocated to a peer, and that have a source, can be replaced.
-  const awaited = report.offline.filter(({ id, pins }) =>
-    pins > 0 && !leaving.some((peer) => peer.id === id)
-    && peers.some((peer) => peer.id === id && peer.at_risk.files > 0)
-  ).map(({ id, name }) => machineName(id, name))
-  return [
-    ...fetching,
-    ...queued > 0 ? [`${files(queued, 'is', 'are')} about to be assigned to another machine.`] : [],
-    ...leaving.map(({ id, name, pins }) => `${files(pins, 'has', 'have')} yet to move off ${machineName(id, name)}.`),
-    ...awaited.length === 0 ? [] : [
-      `${machinesAre(awaited)} offline. Repair waits up to ${
-        formatDuration(gracePeriod)
-      } for a machine to return, and then replaces its copies.`
-    ]
-  ]
-}
+import { formatCount, Panel, Progress } from '../../ui/index.ts'
 
 const maxShown = 8
 

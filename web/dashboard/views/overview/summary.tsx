@@ -1,11 +1,11 @@
 /** Shows the headline: in full on the overview, and in short on the other pages. */
 import type { JSX } from 'preact'
+import type { Headline } from '../../../../src/overview/headline.ts'
+import { isFull, type Machine } from '../../../../src/overview/machines.ts'
+import { machinesAre } from '../../../../src/overview/phrases.ts'
 import { hrefOf, hrefWith } from '../../route.ts'
 import type { IconName, Tone } from '../../ui/index.ts'
 import { Icon, LinkButton } from '../../ui/index.ts'
-import type { Headline } from './headline.ts'
-import { isFull, type Machine } from './machines.ts'
-import { machinesAre } from './phrases.ts'
 
 const icons: Readonly<Record<Tone, IconName>> = { good: 'safe', busy: 'warning', bad: 'warning', idle: 'unknown' }
 

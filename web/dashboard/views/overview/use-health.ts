@@ -1,12 +1,13 @@
 /** Loads the state of files and machines, which every page shows in short and the overview in full. */
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
+import { type Headline, headlineOf, type Knowledge } from '../../../../src/overview/headline.ts'
+import { type Machine, machinesOf, type Space, spacesOf } from '../../../../src/overview/machines.ts'
 import type { Inventory } from '../../../../src/replication/inventory/report.ts'
 import { subscribeTo } from '../../listeners.ts'
+import { problemText } from '../../problem.ts'
 import { inventoryOf } from '../../session/inventory.ts'
 import type { Session } from '../../session/session.ts'
 import { useInterval, useLiveState, useLoaded, useMembers, valueOf } from '../../ui/index.ts'
-import { type Headline, headlineOf, type Knowledge } from './headline.ts'
-import { type Machine, machinesOf, type Space, spaceOf } from './machines.ts'
 
 export interface Health {
   readonly headline: Headline
@@ -44,10 +45,7 @@ async function loadSpaces ({ client }: Session, signal: AbortSignal): Promise<Re
     // The request fails while this peer's own IPFS node is down. The metrics then still show the free space of others.
     client.peerStorage({ signal }).catch(() => undefined)
   ])
-  const spaces = new Map<string, Space>()
-  for (const { peer, value } of metrics) if (/^\d+$/.test(value)) spaces.set(peer.toString(), { free: Number(value) })
-  for (const [id, stat] of stats ?? []) spaces.set(id, spaceOf(stat))
-  return spaces
+  return spacesOf(metrics, stats)
 }
 
 const spaceListeners = new Set<() => void>()
@@ -83,5 +81,5 @@ export function useHealth (session: Session): Health {
   const knowledge: Knowledge = isOffline ? { kind: 'outdated' } : known
   const inventory = knowledge.kind === 'loaded' ? knowledge.inventory : undefined
   const machines = knowledge.kind === 'outdated' ? [] : machinesOf({ self, members, inventory, spaces })
-  return { headline: headlineOf(knowledge, machines), inventory, machines }
+  return { headline: headlineOf(knowledge, machines, problemText), inventory, machines }
 }

@@ -1,11 +1,11 @@
 /** Combines what the member list, the inventory and the storage reports say about each machine. */
-import { isLowOnSpace, lacksSpace, machineName } from '../../../../src/history/machines.ts'
-import { freeSpaceOf } from '../../../../src/ipfs/disk-space.ts'
-import type { RepoStat } from '../../../../src/ipfs/ipfs.ts'
-import type { Inventory, InventoryPeer } from '../../../../src/replication/inventory/report.ts'
-import { storageUseOf } from '../../../../src/settings/storage-use.ts'
-import type { StorageUse } from '../../../../src/settings/types.ts'
-import type { Member } from '../../session/members.ts'
+import { isLowOnSpace, lacksSpace, machineName } from '../history/machines.ts'
+import { freeSpaceOf } from '../ipfs/disk-space.ts'
+import type { RepoStat } from '../ipfs/ipfs.ts'
+import type { Identifier } from '../pin/pin.ts'
+import type { Inventory, InventoryPeer } from '../replication/inventory/report.ts'
+import { storageUseOf } from '../settings/storage-use.ts'
+import type { StorageUse } from '../settings/types.ts'
 
 /** A server's storage in bytes. If the server refuses to report it, only `free` is known, from its metric. */
 export interface Space {
@@ -15,6 +15,25 @@ export interface Space {
 }
 
 export const spaceOf = (stat: RepoStat): Space => ({ free: Number(freeSpaceOf(stat)), use: storageUseOf(stat) })
+
+/** Combines the `freespace` metrics with the storage reports, which are more detailed. */
+export function spacesOf (
+  metrics: ReadonlyArray<{ readonly peer: Identifier, readonly value: string }>,
+  stats: Iterable<readonly [peer: string, stat: RepoStat]> = []
+): ReadonlyMap<string, Space> {
+  const spaces = new Map<string, Space>()
+  for (const { peer, value } of metrics) if (/^\d+$/.test(value)) spaces.set(peer.toString(), { free: Number(value) })
+  for (const [id, stat] of stats) spaces.set(id, spaceOf(stat))
+  return spaces
+}
+
+export interface Member {
+  readonly id: string
+  readonly name: string
+  readonly isTab: boolean
+  readonly state: 'present' | 'awaited' | 'silent'
+  readonly lastSeen?: number | undefined
+}
 
 export interface Machine {
   readonly id: string

@@ -1,8 +1,10 @@
 /** Lists the problems that need a person, each with the action that fixes it. */
-import type { ActiveAlert } from '../../../../src/history/types.ts'
-import type { Inventory } from '../../../../src/replication/inventory/report.ts'
-import type { ReplicationReport } from '../../../../src/replication/report.ts'
-import { formatBytes, plural } from '../../format.ts'
+import { raftSummary } from '../api/client/raft-summary.ts'
+import type { RaftJson } from '../api/json/raft.ts'
+import type { ActiveAlert } from '../history/types.ts'
+import type { Inventory } from '../replication/inventory/report.ts'
+import type { ReplicationReport } from '../replication/report.ts'
+import { formatBytes, plural } from './format.ts'
 import { isFull, isLow, type Machine } from './machines.ts'
 import { files, offlineText } from './phrases.ts'
 
@@ -24,6 +26,7 @@ export interface TaskSources {
   /** Undefined in a tab. */
   readonly report: ReplicationReport | undefined
   readonly alerts: readonly ActiveAlert[]
+  readonly raft?: RaftJson | undefined
 }
 
 function offlineTask (machine: Machine): Task {
@@ -47,7 +50,7 @@ function spaceTask (machine: Machine, problem: string): Task {
     : space.free === 0
     ? 'It has no free space. '
     : `It can store only ${formatBytes(space.free)} more. `
-  const advice = `Raise its storage limit${isSelf ? '' : ' in its own dashboard'}, free disk space, or remove files.`
+  const advice = `Raise its storage limit${isSelf ? '' : ' on that machine'}, free disk space, or remove files.`
   const collect = ' Removed files take up space until you run “pinswarm ipfs gc --local” on it.'
   return {
     tone: 'busy',
@@ -74,21 +77,28 @@ function machineTasks (machine: Machine): readonly Task[] {
     : []
   if (failed === full) return tasks
   const title = `${name} failed to store ${plural(failed - full, 'file')}`
-  return [...tasks, { tone: 'busy', title, text: 'The page of each file shows the error.', remedy: { kind: 'retry' } }]
+  return [...tasks, {
+    tone: 'busy',
+    title,
+    text: 'The status of each file shows the error.',
+    remedy: { kind: 'retry' }
+  }]
 }
 
 function* clusterTasks ({ machines, inventory, report }: TaskSources): Generator<Task> {
   if (inventory === undefined || inventory.files === 0) return
-  if (machines.filter(({ isTab }) => !isTab).length === 1) {
+  // A tab that has just joined has not heard of all servers yet, but the source of the inventory has.
+  const servers = Math.max(machines.filter(({ isTab }) => !isTab).length, inventory.servers ?? inventory.peers.length)
+  if (servers === 1) {
     const text = 'A second machine protects your files against a disk failure.'
-    yield { tone: 'busy', title: 'The cluster has only one server', text, remedy: { kind: 'add-machine' } }
+    yield { tone: 'busy', title: 'Only one machine stores your files', text, remedy: { kind: 'add-machine' } }
     return
   }
   if (report === undefined) return
   // Files that every server holds need no repair.
   const hasAllocations = report.offline.some(({ pins }) => pins > 0)
     || inventory.peers.some((peer) => peer.files < inventory.files)
-    || inventory.peers.length < machines.filter(({ isTab }) => !isTab).length
+    || inventory.peers.length < servers
   if (report.repair === 'off' && report.reconciler === undefined && hasAllocations) {
     const text = 'If a machine fails, its copies are not replaced.'
     yield { tone: 'busy', title: 'Automatic repair is off', text, remedy: { kind: 'enable-repair' } }
@@ -115,12 +125,15 @@ const coveredAlerts = new Set([
 ])
 const alertRemedies: Partial<Record<ActiveAlert['name'], string>> = {
   clock: 'Turn on time synchronization on that machine.',
-  identity: 'A copied configuration folder causes this. Join the second machine as a new peer.'
+  identity: 'A copied configuration folder causes this. Join the second machine with a new folder.'
 }
 
 /** Returns the tasks, the most urgent first. */
 export const tasksOf = (sources: TaskSources): readonly Task[] =>
   [
+    ...sources.raft?.leader === ''
+      ? [{ tone: 'bad', title: 'Files cannot be added or removed', text: raftSummary(sources.raft) } as const]
+      : [],
     ...sources.machines.flatMap((machine) => machine.isTab ? [] : machineTasks(machine)),
     ...clusterTasks(sources),
     ...sources.alerts.flatMap(({ name, text: title }): readonly Task[] => {

@@ -1,15 +1,14 @@
 /** Answers "are my files safe?" in one sentence. Only a current inventory without doubts may say "safe". */
-import { machineName } from '../../../../src/history/machines.ts'
-import type { Inventory, InventoryPeer } from '../../../../src/replication/inventory/report.ts'
-import { formatCount, plural } from '../../format.ts'
-import { httpStatus, problemText } from '../../problem.ts'
-import type { InventoryState } from '../../session/inventory.ts'
-import type { Tone } from '../../ui/index.ts'
+import { ApiError } from '../api/errors.ts'
+import { errorText } from '../component.ts'
+import { machineName } from '../history/machines.ts'
+import type { Inventory, InventoryPeer } from '../replication/inventory/report.ts'
+import { formatCount, plural } from './format.ts'
 import type { Machine } from './machines.ts'
 import { files, filesWithSize, machinesAre, offlineText } from './phrases.ts'
 
 export interface Headline {
-  readonly tone: Tone
+  readonly tone: 'good' | 'busy' | 'bad' | 'idle'
   readonly sentence: string
   /** The clause that follows the sentence after a colon. */
   readonly cause?: string | undefined
@@ -17,11 +16,14 @@ export interface Headline {
   readonly short: string
   readonly notes: readonly string[]
   /** The filter of the file list that shows the files in question. */
-  readonly filter?: 'at-risk' | 'unavailable' | 'unknown' | 'pending' | undefined
+  readonly filter?: 'at-risk' | 'unavailable' | 'unknown' | 'pending' | 'one-copy' | undefined
 }
 
 /** `outdated`: the peer has not responded recently, so the last inventory proves nothing. */
-export type Knowledge = InventoryState | { readonly kind: 'outdated' }
+export type Knowledge =
+  | { readonly kind: 'loading' | 'unsupported' | 'outdated' }
+  | { readonly kind: 'failed', readonly error: unknown }
+  | { readonly kind: 'loaded', readonly inventory: Inventory }
 
 const unknown = (note: string): Headline => ({
   tone: 'idle',
@@ -53,7 +55,7 @@ function causeOf (peers: readonly InventoryPeer[]): string | undefined {
 
 function dangerOf ({ states, peers, caveats }: Inventory): Headline | undefined {
   const [unavailable, atRisk] = [states.unavailable.files, states.at_risk.files]
-  const notes = caveats.includes('isolated') ? ['No other server is reachable, so this one may be cut off.'] : []
+  const notes = caveats.includes('isolated') ? ['No other machine is reachable, so this one may be cut off.'] : []
   if (unavailable > 0) {
     const short = `${files(unavailable, 'has', 'have')} no reachable copy`
     return {
@@ -88,7 +90,7 @@ function doubtOf ({ states, peers, caveats }: Inventory): Headline | undefined {
     const names = peers.filter(({ problem }) => problem === 'unverified').map((peer) =>
       machineName(peer.id, peer.peername)
     )
-    const notes = names.length === 0 ? [] : [`${machinesAre(names)} not reporting to this peer.`]
+    const notes = names.length === 0 ? [] : [`${machinesAre(names)} not reporting to this machine.`]
     return { tone: 'idle', sentence: short, short, notes, filter: 'unknown' }
   }
   if (states.pending.files === 0) return undefined
@@ -98,7 +100,9 @@ function doubtOf ({ states, peers, caveats }: Inventory): Headline | undefined {
 }
 
 /** Describes an inventory in which every file has its minimum. A file with one copy is not called safe. */
-function safetyOf ({ files: count, bytes, single_copy: single, unsized, peers }: Inventory): Headline {
+function safetyOf (
+  { files: count, bytes, single_copy: single, safe_copies: copies = [], unsized, peers }: Inventory
+): Headline {
   if (count === 0) return { tone: 'idle', sentence: 'No files yet', short: 'No files yet', notes: [] }
   const notes = unsized > 0 && bytes > 0 ? [`The size of ${plural(unsized, 'file')} is unknown.`] : []
   if (single === count) {
@@ -106,14 +110,15 @@ function safetyOf ({ files: count, bytes, single_copy: single, unsized, peers }:
       tone: 'busy',
       sentence: `${filesWithSize({ files: count, bytes })} ${count === 1 ? 'has' : 'have'} only one copy`,
       short: `${files(count, 'has', 'have')} one copy`,
-      notes: ['A file with one copy is lost if its disk fails.', ...notes]
+      notes: ['A file with one copy is lost if its disk fails.', ...notes],
+      filter: 'one-copy'
     }
   }
   const safe = { files: count - single, bytes: peers.reduce((left, peer) => left - peer.only_copy.bytes, bytes) }
-  const machines = peers.filter(({ problem, files }) => problem === null && files > 0).length
+  const range = copies.length === 0 ? '' : `, with ${copies.join(' to ')} copies${safe.files === 1 ? '' : ' each'}`
   return {
     tone: 'good',
-    sentence: `${filesWithSize(safe)} ${safe.files === 1 ? 'is' : 'are'} safe on ${plural(machines, 'machine')}`,
+    sentence: `${filesWithSize(safe)} ${safe.files === 1 ? 'is' : 'are'} safe${range}`,
     short: single === 0
       ? `${files(count, 'is', 'are')} safe`
       : `${formatCount(safe.files)} of ${plural(count, 'file')} safe`,
@@ -127,19 +132,23 @@ const checking: Headline = { tone: 'idle', sentence: 'Checking your files…', s
 const isStale = (machines: readonly Machine[]): boolean =>
   machines.some(({ state, holdings }) => state === 'offline' && holdings?.problem === null && holdings.files > 0)
 
-export function headlineOf (knowledge: Knowledge, machines: readonly Machine[] = []): Headline {
+export function headlineOf (
+  knowledge: Knowledge,
+  machines: readonly Machine[] = [],
+  describe: (error: unknown) => string = errorText
+): Headline {
   switch (knowledge.kind) {
     case 'loading':
       return checking
     case 'unsupported':
-      return unknown('This peer cannot count copies. Open the dashboard of a newer pinswarm server.')
+      return unknown('This machine cannot count copies. Use one that runs a newer pinswarm.')
     case 'outdated':
-      return unknown('No server has responded recently.')
+      return unknown('No machine has responded recently.')
     case 'failed':
       return unknown(
-        httpStatus(knowledge.error) === 503
-          ? 'No pinswarm server that can count copies is reachable.'
-          : `The check failed: ${problemText(knowledge.error)}.`
+        knowledge.error instanceof ApiError && knowledge.error.code === 503
+          ? 'No machine that can count copies is reachable.'
+          : `The check failed: ${describe(knowledge.error)}.`
       )
     case 'loaded':
       return dangerOf(knowledge.inventory) ?? doubtOf(knowledge.inventory)

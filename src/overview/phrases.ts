@@ -1,5 +1,5 @@
 /** Phrases that several parts of the overview share. */
-import { formatBytes, plural } from '../../format.ts'
+import { formatBytes, plural } from './format.ts'
 import type { Machine } from './machines.ts'
 
 /** Returns a phrase such as `1 file has` or `2 files have`. */
