@@ -1,26 +1,16 @@
 /** Codes identify errors across processes, where classes are lost. A message may be reworded, but a code never is. */
 
-/** The HTTP status of each refusal. All other codes have status 500, which Go also uses for its own refusals. */
-const statuses = {
-  invalid_request: 400,
-  forbidden: 403,
-  quota_exceeded: 403,
-  pin_not_found: 404,
-  conflict: 409,
-  // Not 403, which clients take to mean that their credentials are insufficient.
-  untrusted_peer: 409,
-  pin_refused: 409,
-  drain_refused: 409,
-  gc_refused: 409
-} as const
-
 /** A newer peer may send codes that are not listed here. */
 export type ErrorCode =
-  | keyof typeof statuses
+  | 'conflict'
   | 'content_unavailable'
+  | 'drain_refused'
   | 'fewer_copies'
   | 'follower_mode'
+  | 'forbidden'
+  | 'gc_refused'
   | 'invalid_pin'
+  | 'invalid_request'
   | 'ipfs_unreachable'
   | 'no_leader'
   | 'no_provider'
@@ -29,10 +19,14 @@ export type ErrorCode =
   | 'outcome_unknown'
   | 'path_not_found'
   | 'peer_unreachable'
+  | 'pin_not_found'
+  | 'pin_refused'
+  | 'quota_exceeded'
   | 'stopping'
   | 'timeout'
   | 'unknown_method'
   | 'unpin_disabled'
+  | 'untrusted_peer'
 
 export interface CodedErrorOptions extends ErrorOptions {
   readonly errorCode?: ErrorCode | undefined
@@ -55,5 +49,18 @@ export const parseErrorCode = (value: unknown): ErrorCode | undefined =>
 export const errorCodeOf = (error: unknown): ErrorCode | undefined =>
   parseErrorCode((error as CodedErrorOptions | null | undefined)?.errorCode)
 
-export const httpStatusOf = (code: ErrorCode | undefined): number =>
-  code !== undefined && Object.hasOwn(statuses, code) ? statuses[code as keyof typeof statuses] : 500
+/** The HTTP status of each refusal. All other codes have status 500, which Go also uses for its own refusals. */
+const statuses = new Map<ErrorCode | undefined, number>([
+  ['invalid_request', 400],
+  ['forbidden', 403],
+  ['quota_exceeded', 403],
+  ['pin_not_found', 404],
+  ['conflict', 409],
+  // Not 403, which clients take to mean that their credentials are insufficient.
+  ['untrusted_peer', 409],
+  ['pin_refused', 409],
+  ['drain_refused', 409],
+  ['gc_refused', 409]
+])
+
+export const httpStatusOf = (code: ErrorCode | undefined): number => statuses.get(code) ?? 500

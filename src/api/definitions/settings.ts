@@ -51,7 +51,7 @@ export const settingsApi = define({
     }
   }),
   binEmpty: route('DELETE', '/settings/bin', ['admin'], {
-    response: object({ error: nullable(text.about('why it failed')) })
+    response: object({ error: nullable(text.about('why it failed')), error_code: optional(text) })
   }).about({
     summary: "Delete the content of all removed pins from this peer's embedded store",
     description: `${description} The response starts at once, and ends when the content is deleted.`,

@@ -4,6 +4,7 @@ import { errorText } from '../../component.ts'
 import { parseDuration } from '../../encoding/go/duration.ts'
 import type { JsonObject } from '../../encoding/go/json.ts'
 import { formatGoTime } from '../../encoding/go/time.ts'
+import { errorCodeOf } from '../../error-codes.ts'
 import type { Settings } from '../../settings/types.ts'
 import { adminOf, requireAdmin } from '../auth/admin.ts'
 import type { TokenRecord } from '../auth/tokens.ts'
@@ -50,7 +51,9 @@ function lifeOf (expires: string): number {
 function slowResponse ({ clock, request }: RouteContext, task: (options: AbortOptions) => Promise<void>): ApiResponse {
   async function* outcome (): AsyncGenerator<string> {
     yield '{'
-    yield `"error":${JSON.stringify(await task({ signal: request.signal }).then(() => null, errorText))}}\n`
+    const result = await task({ signal: request.signal })
+      .then(() => ({ error: null }), (error: unknown) => ({ error: errorText(error), error_code: errorCodeOf(error) }))
+    yield `${JSON.stringify(result).slice(1)}\n`
   }
   return new ApiResponse({ status: 200, headers: jsonType, body: withKeepAlive(outcome(), clock) })
 }

@@ -3,6 +3,7 @@ import type { JSX } from 'preact'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { settingsApi } from '../../../../src/api/definitions/settings.ts'
 import { ApiError } from '../../../../src/api/errors.ts'
+import { parseErrorCode } from '../../../../src/error-codes.ts'
 import type { Settings } from '../../../../src/settings/types.ts'
 import { hrefWith } from '../../route.ts'
 import type { Session } from '../../session/session.ts'
@@ -35,7 +36,9 @@ export function Bin ({ session, settings: { values, storage }, onChanged }: BinP
     run(async () =>
       await asAdmin(session, async ({ json }) => {
         const outcome = await clientOf(settingsApi, json).binEmpty()
-        if (outcome.error !== null) throw new ApiError(500, outcome.error)
+        if (outcome.error !== null) {
+          throw new ApiError(500, outcome.error, { errorCode: parseErrorCode(outcome.error_code) })
+        }
         toast({ text: `Emptied the bin of ${name}` })
       }).finally(onChanged)
     )
