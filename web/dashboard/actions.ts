@@ -116,14 +116,16 @@ export async function recover (session: Session, cids: readonly string[]): Promi
   if (outcome.done.length > 0) toast({ text: `Retrying ${plural(outcome.done.length, 'file')}` })
 }
 
-/** Sets the replication factors of pins. */
-export async function setCopies (session: Session, cids: readonly string[], factors: PinEdit): Promise<void> {
+/** Sets the replication factors of pins. Returns true if that succeeded for all of them. */
+export async function setCopies (session: Session, cids: readonly string[], factors: PinEdit): Promise<boolean> {
   try {
     const failures = await editPins(session.client, cids, factors)
     const changed = cids.length - failures.length
     reportFailures('Could not change', { done: [], failures })
     if (changed > 0) toast({ text: `Changed the copies of ${plural(changed, 'file')}` })
+    return failures.length === 0
   } catch (error) {
     toastError('Could not change the copies', error)
+    return false
   }
 }

@@ -87,9 +87,9 @@ export class HolderChoice {
       const candidates = candidatesIn(cause)
       if (candidates === undefined) throw cause
       throw new PinRefusedError(
-        `not enough peers for ${pin.replicationFactorMin} replicas (${
+        `not enough machines for ${plural(pin.replicationFactorMin, 'copy', 'copies')} (${
           candidatesText(candidates)
-        }). Wait for servers that have just started, add servers, or choose a lower minimum`,
+        }). Wait for machines that have just started, add one, or choose a lower minimum`,
         { cause }
       )
     }

@@ -27,7 +27,7 @@ it('changes only the given options, and writes nothing for a pin that has the va
   await set(cluster, { name: '', expireAt: null })
   expect(await peer.pinGet(cid)).toMatchObject({ name: '', expireAt: undefined, allocations: before.allocations })
   expect((await set(cluster, { replicationFactorMin: 2 }))?.error).toContain('must not exceed the maximum')
-  expect((await set(cluster, factors(3)))?.error).toContain('not enough peers for 3 replicas (')
+  expect((await set(cluster, factors(3)))?.error).toContain('not enough machines for 3 copies (')
   expect((await set(cluster, edit, testCid(2)))?.error).toContain('not part of the pinset')
 })
 

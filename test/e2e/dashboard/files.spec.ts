@@ -1,14 +1,16 @@
 /** Browser tests of the first steps, the header, and changing and removing files. */
 import type { Page } from '@playwright/test'
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { ClusterClient, type UploadEntry } from '../../../src/api/client.ts'
 import { shareKey } from '../../../src/pin/sharing.ts'
 import { expectAccessible, expectInside, goTo, isLive, machineOf, rowOf } from '../support/dashboard.ts'
-import { ctl, expect, idOf, test } from '../support/fixtures.ts'
+import { expect, idOf, test } from '../support/fixtures.ts'
 
 /** Adds a file with one copy, or a folder that holds the file `inner`. Returns its CID. */
 async function add (client: ClusterClient, name: string, inner?: string): Promise<string> {
   const file: UploadEntry = { kind: 'file', path: inner ?? name, content: new Blob([name]) }
-  const options = { name, replicationFactorMin: 1, replicationFactorMax: 1, wrap: inner !== undefined }
+  const options = { name, replicationFactorMin: 1, replicationFactorMax: 1, wrapWithDirectory: inner !== undefined }
   let root = ''
   for await (const { cid } of client.add([file], options)) root = String(cid)
   return root
@@ -22,7 +24,9 @@ test('an empty cluster shows first steps, and the header follows a rename', asyn
   await page.goto(`${node.base}/webui/`)
   await expect(page.getByRole('heading', { name: 'First steps' })).toBeVisible()
   await expect(page.getByRole('heading', { name: 'Storage per day' })).toBeHidden()
-  await ctl(node, 'settings', 'set', 'name=attic')
+  const token = (await readFile(join(node.folder, 'admin.token'), 'utf8')).trim()
+  const admin = new ClusterClient({ url: node.base, credentials: { token } })
+  await admin.json.request('POST', '/settings', { json: { peername: 'attic' } })
   await expect(page.getByRole('banner')).toContainText(/pinswarm.*family.*attic/)
   await expect(machineOf(page, 'attic')).toBeVisible()
   await expectAccessible(page)
@@ -78,6 +82,7 @@ test('changes the copies of a selection, on a server and in a tab, and keeps the
   await expect(page.getByText('Could not change 2 files')).toBeVisible()
   await setCopies(2)
   await expect(page.getByRole('heading', { name: 'No matching files' })).toBeVisible()
+  await expect(page.getByRole('region', { name: 'Selection' })).toBeHidden()
 
   await page.goto(`${node.base}/webui/#/pins/${cid}`)
   await click(page, 'Edit')

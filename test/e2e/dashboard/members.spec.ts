@@ -87,7 +87,7 @@ test('replica counts ignore guest tabs, drop when a server fails and recover whe
     row: ['Safe', '2/2'],
     holders: '2 of 2 copies',
     other: 'Online',
-    headline: /^1 file .*is safe on 2 machines$/,
+    headline: /^1 file .*is safe, with 2 copies$/,
     short: /1 of 2 files safe/
   }
   await expectInBothPages(healthy)
@@ -149,7 +149,7 @@ test('a newly joined tab shows the same replica counts as a server', async ({ br
     row: ['Safe', '2/2'],
     holders: '2 of 2 copies',
     other: 'Online',
-    headline: /^1 file .*is safe on 2 machines$/,
+    headline: /^1 file .*is safe, with 2 copies$/,
     short: /1 file is safe/
   }
   await expectViews(phone, cid, healthy)

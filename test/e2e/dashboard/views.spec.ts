@@ -19,7 +19,7 @@ test('invites a tab by link, lists it as a peer, and lets it leave the cluster',
   await page.goto(`${node.base}/webui/`)
   await addFile(page, textFile('shared.txt', 'shared'))
   await goTo(page, 'Overview')
-  await expect(page.getByRole('heading', { name: 'The cluster has only one server' })).toBeVisible()
+  await expect(page.getByRole('heading', { name: 'Only one machine stores your files' })).toBeVisible()
 
   await page.getByRole('button', { name: 'Invite' }).click()
   const dialog = page.getByRole('dialog', { name: 'Invite to this cluster' })

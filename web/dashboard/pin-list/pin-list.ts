@@ -124,6 +124,11 @@ export class PinList implements RowSource {
       : layout && this.#statuses.healthOf(cid, layout)
   }
 
+  clearSelection (): void {
+    for (let row = 0; row < this.table.length; row++) this.table.select(row, false)
+    this.notify()
+  }
+
   setVisible (cids: readonly string[]): void {
     this.#statuses?.setVisible(cids)
     this.#visible = cids

@@ -18,7 +18,7 @@ interface Props {
 function State ({ machine, isDraining }: { readonly machine: Machine, readonly isDraining: boolean }): JSX.Element {
   const { state, lastSeen } = machine
   if (state === 'offline') return <Badge tone="bad" title={formatTime(lastSeen)}>Offline</Badge>
-  if (state === 'awaited') return <Badge tone="idle">Not seen yet</Badge>
+  if (state === 'awaited') return <Badge tone="idle">Connecting</Badge>
   if (state === 'unresponsive') return <Badge tone="bad">Not responding</Badge>
   if (isDraining) return <Badge tone="busy">Draining</Badge>
   return isFull(machine) ? <Badge tone="busy">Full</Badge> : <Badge tone="good">Online</Badge>

@@ -93,10 +93,8 @@ class Keys {
       open(this.#list, this.#pool.active)
     } else if (event.key === ' ') this.toggle(this.#pool.active, event.shiftKey)
     else if (event.key === 'a' && (event.ctrlKey || event.metaKey)) selectRange(this.#list, 0, rows.length - 1, true)
-    else if (event.key === 'Escape' && table.selected > 0) {
-      for (let row = 0; row < table.length; row++) table.select(row, false)
-      this.#list.notify()
-    } else return
+    else if (event.key === 'Escape' && table.selected > 0) this.#list.clearSelection()
+    else return
     event.preventDefault()
   }
 

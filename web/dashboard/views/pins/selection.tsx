@@ -4,7 +4,7 @@ import { useMemo, useState } from 'preact/hooks'
 import type { PinEdit } from '../../../../src/pin/editing.ts'
 import { recover, setCopies, unpin } from '../../actions.ts'
 import { isRetryable } from '../../pin-list/health.ts'
-import type { PinList } from '../../pin-list/pin-list.ts'
+import { type PinList, pinListOf } from '../../pin-list/pin-list.ts'
 import { mayChange } from '../../session/permissions.ts'
 import type { Session } from '../../session/session.ts'
 import { openDialog } from '../../ui/dialog.tsx'
@@ -40,7 +40,8 @@ function CopiesDialog (
 
 async function changeCopies (session: Session, cids: readonly string[]): Promise<void> {
   const edit = await openDialog<PinEdit>((end) => <CopiesDialog count={cids.length} onEnd={end} />)
-  if (edit !== undefined) await setCopies(session, cids, edit)
+  // The files may leave the current filter, and must not stay selected out of sight.
+  if (edit !== undefined && await setCopies(session, cids, edit)) pinListOf(session).clearSelection()
 }
 
 type Action = (session: Session, cids: readonly string[]) => Promise<unknown>
@@ -53,10 +54,6 @@ export function SelectionBar ({ session, list }: { readonly session: Session, re
     [list.listing]
   )
   const failed = retryableRows.filter((row) => table.isSelected(row)).map((row) => table.cids[row] ?? '')
-  const clear = (): void => {
-    for (let row = 0; row < table.length; row++) table.select(row, false)
-    list.notify()
-  }
   const run = (action: Action, cids?: readonly string[]) => ({
     busy: running === action,
     disabled: running !== undefined && running !== action,
@@ -77,7 +74,7 @@ export function SelectionBar ({ session, list }: { readonly session: Session, re
       {failed.length > 0 && (
         <Button icon="recover" {...run(recover, failed)}>Retry {plural(failed.length, 'file')}</Button>
       )}
-      <Button tone="quiet" onClick={clear}>Clear</Button>
+      <Button tone="quiet" onClick={() => list.clearSelection()}>Clear</Button>
     </div>
   )
 }
