@@ -1,7 +1,6 @@
 /** JSON schemas of the rewards API, and display text shared by `ctl` and the dashboard. Times are Unix milliseconds. */
 import type { Infer, Shape } from '../encoding/json-codec.ts'
 import {
-  bigint,
   boolean,
   choice,
   fieldsOf,
@@ -11,8 +10,7 @@ import {
   object,
   optional,
   peerId,
-  text,
-  time
+  text
 } from '../encoding/json-codec.ts'
 import { amountText } from './amounts.ts'
 import { type DemandJson, estimateOf, payFor } from './estimate.ts'

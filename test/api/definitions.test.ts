@@ -5,6 +5,7 @@ import { JsonClient, localTransport, webTransport } from '../../src/api/client.t
 import { clientOf } from '../../src/api/client/client-of.ts'
 import { define, flag, route, whole } from '../../src/api/definitions/definition.ts'
 import { ApiError } from '../../src/api/errors.ts'
+import { editingRoutes } from '../../src/api/routes/editing.ts'
 import { handle } from '../../src/api/routes/handle.ts'
 import { choice, integer, listOf, object, optional, struct, text, time } from '../../src/encoding/json-codec.ts'
 import { beta, MemoryCluster } from './memory-cluster.ts'
@@ -70,4 +71,11 @@ test('accepts the responses of older and newer peers, but not values of the wron
   expect(JSON.stringify(await received(newer))).toBe(newer)
   await expect(received('{"count":"1"}')).rejects.toThrow('count: not a number')
   await expect(received('')).rejects.toThrow('the response is empty')
+})
+
+test('refuses to erase pins if the options ask for a dry run', async () => {
+  const cluster = Object.assign(new MemoryCluster(), { pinErase: async function* () {} })
+  const client = new JsonClient({ transport: localTransport(createApi(cluster, { routes: editingRoutes })) })
+  const options = { dryRun: true, signal: undefined }
+  await expect(client.pinErase(['bafkqaaa'], options).next()).rejects.toThrow('takes no parameters')
 })

@@ -4,7 +4,7 @@ import type { Json } from '../../encoding/go/json.ts'
 import { formatGoTime } from '../../encoding/go/time.ts'
 import type { PinEdit } from '../../pin/editing.ts'
 import type { Identifier } from '../../pin/pin.ts'
-import type { editingApi } from '../definitions/editing.ts'
+import { editingApi } from '../definitions/editing.ts'
 import type { SelectionRequest } from './query.ts'
 import { selectionQuery } from './query.ts'
 import { requestOf } from './route-call.ts'
@@ -39,7 +39,9 @@ export function* editingCalls (
   const selection = Symbol.iterator in pins ? {} : pins
   const [query, since] = [selectionQuery(selection), sinceOf(selection)]
   const all = selection === pins && query.size === 0 && since === undefined
-  const request = requestOf(route, { since, all, 'dry-run': dryRun, 'include-expired': includeExpired }, query)
+  // Every option is sent, also to a route that lacks it. The peer then refuses a dry run of `pinErase`.
+  const withOptions = { ...route, query: editingApi.pinRestore.query }
+  const request = requestOf(withOptions, { since, all, 'dry-run': dryRun, 'include-expired': includeExpired }, query)
   const call = (cids?: readonly Identifier[]) =>
     [...request, { signal, json: route.body.encode({ cids: cids?.map(String) as string[], set }) }] as const
   if (!(Symbol.iterator in pins)) yield call()

@@ -16,7 +16,6 @@ const headers = {
   'X-Content-Type-Options': 'nosniff'
 }
 const ofFiles = {
-  ...headers,
   'Accept-Ranges': '`bytes` for a file or a block, otherwise `none`',
   'Content-Disposition': 'the requested file name'
 }
