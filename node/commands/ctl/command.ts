@@ -2,6 +2,7 @@
 import type { JsonClient } from '../../../src/api/client/json-client.ts'
 import type { LocalApi } from '../../apis/local-api.ts'
 import type { Definition, Input } from '../cli/command.ts'
+import { isPinswarm } from '../cli/command.ts'
 import type { Flags } from '../cli/flags.ts'
 import type { Output } from './output.ts'
 
@@ -30,3 +31,7 @@ export type CommandContext<F extends Flags> = CtlContext & Input<F>
 /** Defines a command, inferring the flag types for `run`. */
 export const command = <const F extends Flags>(parts: Definition<CtlContext, F>): Definition<CtlContext> =>
   parts as Definition<CtlContext>
+
+/** Returns true if `pinswarm` prints text to a terminal. Only such output may differ from that of `ipfs-cluster-ctl`. */
+export const isForPerson = ({ program, out }: CtlContext): boolean =>
+  isPinswarm(program) && out.encoding === 'text' && process.stdout.isTTY

@@ -38,6 +38,7 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
       }
     },
     add: lazy('Add files and directories, and pin them', async () => (await import('./commands/add.ts')).add),
+    ls: lazy('List and search files and folders', async () => (await import('./commands/ls.ts')).ls),
     get: lazy('Download a file or directory', async () => (await import('./commands/get.ts')).get),
     cat: lazy('Print the contents of files', async () => (await import('./commands/cat.ts')).cat),
     share: lazy('Make pins public, and print their links', async () => (await import('./commands/share.ts')).share),

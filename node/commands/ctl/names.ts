@@ -2,9 +2,11 @@
  * Resolves the names of files in arguments. A file is given as `NAME`, or as `NAME@TAG` if several have that name. The
  * tag is the end of the CID, so it keeps its meaning when other files are added or removed.
  */
+import { absent } from '../../../src/api/client/many.ts'
 import { readContentName } from '../../../src/encoding/content-name.ts'
 import { formatCount } from '../../../src/encoding/counts.ts'
-import { asText } from '../../../src/encoding/go/json.ts'
+import { asText, type JsonObject } from '../../../src/encoding/go/json.ts'
+import { isPinswarm } from '../cli/command.ts'
 import { quoted } from '../invocation.ts'
 import { type CtlContext, UsageError } from './command.ts'
 import { formatDate, table } from './format/table.ts'
@@ -19,6 +21,8 @@ export interface NamedPin {
   readonly time: number
 }
 
+type Named = Pick<NamedPin, 'name' | 'cid'>
+
 export interface Target {
   /** A content path: `/ipfs/<CID>[/path]`. */
   readonly path: string
@@ -32,14 +36,13 @@ export interface Match {
   readonly segments: readonly string[]
 }
 
+export const namesNote = 'Only pinswarm accepts a NAME. `pinswarm ls` lists the names.'
+
 const tagLength = 6
 const tagged = new RegExp(`^(.*)@([a-z\\d]{${tagLength},})$`, 'is')
 /** Each query by name scans the pinset on the peer. For more names than this, one complete listing is cheaper. */
 const maxQueries = 8
 const maxCandidates = 20
-
-/** `ipfs-cluster-ctl` takes only CIDs and peer IDs, as in the Go implementation. */
-export const takesNames = ({ program }: Pick<CtlContext, 'program'>): boolean => program === 'pinswarm'
 
 /** Returns false for a CID, a content path, a gateway URL and an empty argument. */
 export function isName (text: string): boolean {
@@ -51,39 +54,51 @@ export function isName (text: string): boolean {
   }
 }
 
+const namedPinOf = ({ cid, name, timestamp }: JsonObject): NamedPin => ({
+  cid: asText(cid, 'cid'),
+  name: asText(name, 'name'),
+  time: Date.parse(asText(timestamp, 'timestamp')) || 0
+})
+
 /** Lists the pins that users have added, without the parts of sharded files. */
 export async function* namedPins (
   { client, signal }: NameContext,
   filter: { readonly name?: string, readonly namePrefix?: string } = {}
 ): AsyncGenerator<NamedPin> {
-  for await (const { cid, name, timestamp } of client.allocations({ ...filter, filter: 'pin,meta-pin', signal })) {
-    yield { cid: asText(cid, 'cid'), name: asText(name, 'name'), time: Date.parse(asText(timestamp, 'timestamp')) || 0 }
-  }
+  for await (const pin of client.allocations({ ...filter, filter: 'pin,meta-pin', signal })) yield namedPinOf(pin)
 }
 
+/** Describes a CID, which need not be pinned. */
+export const pinOf = async ({ client, signal }: NameContext, cid: string): Promise<NamedPin> =>
+  namedPinOf(await client.allocation(cid, { signal }).catch(absent) ?? { cid })
+
+/** Returns true if a name is empty or would be read as a CID. The pattern only avoids the slow parsing of most names. */
+const needsTag = (name: string): boolean => name === '' || (/^\w{40,}$/.test(name) && !isName(name))
+
 /** Returns a function that gives the shortest argument that selects one of these pins. */
-export function selectorsOf (pins: readonly NamedPin[]): (pin: NamedPin) => string {
-  const withTag = ({ name, cid }: NamedPin, length = tagLength): string => `${name}@${cid.slice(-length)}`
+export function selectorsOf (pins: readonly Named[]): (pin: Named) => string {
+  const withTag = ({ name, cid }: Named, length = tagLength): string => `${name}@${cid.slice(-length)}`
   const uses = new Map<string, number>()
   for (const pin of pins) {
     for (const text of [pin.name.normalize(), withTag(pin).normalize()]) uses.set(text, (uses.get(text) ?? 0) + 1)
   }
   const isUnique = (text: string): boolean => uses.get(text.normalize()) === 1
-  return (pin) => (pin.name === '' ? [withTag(pin)] : [pin.name, withTag(pin)]).find(isUnique) ?? withTag(pin, Infinity)
+  return (pin) =>
+    (needsTag(pin.name) ? [withTag(pin)] : [pin.name, withTag(pin)]).find(isUnique) ?? withTag(pin, Infinity)
+}
+
+/** Lists the meanings of `NAME` or `NAME@TAG`, with normalized names. A name may itself contain an @. */
+export function meaningsOf (text: string): ReadonlyArray<{ readonly name: string, readonly tag: string }> {
+  const [, name, tag = ''] = tagged.exec(text.normalize()) ?? []
+  return [...text === '' ? [] : [{ name: text.normalize(), tag: '' }], ...name === undefined ? [] : [{ name, tag }]]
 }
 
 /** Lists the ways to split an argument into a name and a path, the longest name first. */
-function readingsOf (text: string) {
-  const parts = text.split('/')
-  return parts.map((_, at) => {
-    const head = parts.slice(0, at + 1).join('/').normalize()
-    const [, name, tag = ''] = tagged.exec(head) ?? []
-    return {
-      selectors: [...head === '' ? [] : [{ name: head, tag: '' }], ...name === undefined ? [] : [{ name, tag }]],
-      segments: parts.slice(at + 1).filter((segment) => segment !== '')
-    }
-  }).reverse()
-}
+const readingsOf = (text: string) =>
+  text.split('/').map((_, at, parts) => ({
+    selectors: meaningsOf(parts.slice(0, at + 1).join('/')),
+    segments: parts.slice(at + 1).filter((segment) => segment !== '')
+  })).reverse()
 
 /** Looks up all names at once. A name may contain slashes, so the longest one that exists is used. */
 export async function matchNames (context: NameContext, texts: readonly string[]): Promise<ReadonlyMap<string, Match>> {
@@ -104,7 +119,7 @@ export async function matchNames (context: NameContext, texts: readonly string[]
 }
 
 /** Returns the only pin of a match. Otherwise lists the candidates on stderr, and throws UsageError. */
-export function onlyPin ({ err, program }: NameContext, text: string, { pins, segments }: Match): NamedPin {
+function onlyPin ({ err, program }: NameContext, text: string, { pins, segments }: Match): NamedPin {
   const sorted = pins.toSorted((one, other) => other.time - one.time)
   const [newest] = sorted
   if (newest === undefined) {
@@ -131,8 +146,9 @@ export function targetOf (context: NameContext, text: string, match: Match): Tar
   return { path: ['/ipfs', pin.cid, ...match.segments].join('/'), pin }
 }
 
+/** `ipfs-cluster-ctl` takes no names, as in the Go implementation. */
 const matchArguments = async (context: NameContext, args: readonly string[]): Promise<ReadonlyMap<string, Match>> =>
-  await matchNames(context, takesNames(context) ? args.filter(isName) : [])
+  await matchNames(context, isPinswarm(context.program) ? args.filter(isName) : [])
 
 /** Resolves `NAME[/path]` and `CID[/path]`. Throws UsageError unless every argument has exactly one meaning. */
 export async function resolveTargets (context: NameContext, args: readonly string[]): Promise<readonly Target[]> {

@@ -20,11 +20,13 @@ export const selectionFlags = {
   after: text('CID', 'start after this CID, even if it is no longer pinned')
 } as const
 
+/** Returns the first filter or pagination flag that is set. */
+export const givenSelection = (flags: Values<typeof selectionFlags>): string | undefined =>
+  Object.keys(selectionFlags).find((key) => !['', '0'].includes(String(flags[key as keyof typeof selectionFlags])))
+
 /** Throws UsageError if a filter or pagination flag is set. Used when a command is given explicit CIDs. */
 export function rejectSelection (flags: Values<typeof selectionFlags>): void {
-  const given = Object.keys(selectionFlags).find((key) =>
-    !['', '0'].includes(String(flags[key as keyof typeof selectionFlags]))
-  )
+  const given = givenSelection(flags)
   if (given !== undefined) throw new UsageError(`--${dashed(given)} cannot be used with a CID`)
 }
 

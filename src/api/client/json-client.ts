@@ -84,7 +84,7 @@ export const contentPath = (target: Identifier): string => {
   const text = target.toString()
   return text.startsWith('/') ? text : `/ipfs/${text}`
 }
-const escapedPath = (path: string): string => path.split('/').map(percentEncode).join('/')
+export const escapedPath = (path: string): string => path.split('/').map(percentEncode).join('/')
 
 /** Maximum number of CIDs per request, because servers limit URLs to a few kB. */
 const cidsPerRequest = 100

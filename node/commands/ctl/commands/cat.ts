@@ -1,7 +1,7 @@
 /** `ipfs-cluster-ctl cat`. */
 import { nodeOf } from '../../../../src/api/client/content.ts'
 import { command, UsageError } from '../command.ts'
-import { parseTargets } from '../ids.ts'
+import { namesNote, resolveTargets } from '../names.ts'
 import { duration } from '../pin-options.ts'
 
 export const searchTimeout = duration('how long the peer searches for the content, such as 90s or 5m (default: 20s)')
@@ -9,19 +9,24 @@ export const timeoutOf = (flags: { readonly searchTimeout: number }): number | u
   flags.searchTimeout === 0 ? undefined : flags.searchTimeout
 
 export const cat = command({
-  usage: '<CID|path>…',
+  usage: '<NAME|CID>[/path]…',
   description: 'Prints the contents of files in the cluster, in the given order.',
+  notes: namesNote,
   examples: [
-    ['cat QmT78z…', 'print a file'],
+    ['cat notes.txt', 'print a file'],
     ['cat QmZ5Ya…/docs/readme.md', 'print a file inside a directory'],
     ['cat bafy… | tar x', 'pipe a file to another program']
   ],
   flags: { searchTimeout },
-  run: async ({ client, args, flags, out, signal }) => {
-    for (const target of parseTargets(args)) {
-      const node = await nodeOf(await client.content(target, { signal, timeout: timeoutOf(flags) }))
+  run: async (context) => {
+    const { client, args, flags, out, signal } = context
+    const targets = await resolveTargets(context, args.length === 0 ? [''] : args)
+    for (const [at, { path, pin }] of targets.entries()) {
+      const node = await nodeOf(await client.content(path, { signal, timeout: timeoutOf(flags) }))
       if (node.kind !== 'file') {
-        throw new UsageError(`${target} is a ${node.kind}, not a file. Use the get command`)
+        throw new UsageError(
+          `${pin === undefined ? path : args[at]} is a ${node.kind}, not a file. Use the get command`
+        )
       }
       for await (const chunk of node.content) await out.bytes(chunk)
     }

@@ -1,10 +1,13 @@
 /** `ipfs-cluster-ctl get`. */
-import { lstat } from 'node:fs/promises'
-import { join } from 'node:path'
+import { lstat, rm, writeFile } from 'node:fs/promises'
+import { join, relative } from 'node:path'
+import { escapedPath } from '../../../../src/api/client/json-client.ts'
+import { errorText } from '../../../../src/component.ts'
 import { printable } from '../../../../src/encoding/printable.ts'
-import { command, text, UsageError } from '../command.ts'
-import { download } from '../download.ts'
-import { parseTarget } from '../ids.ts'
+import { command, type CtlContext, isForPerson, text, UsageError } from '../command.ts'
+import { type Destination, download } from '../download.ts'
+import { namesNote, resolveTargets, type Target } from '../names.ts'
+import { createNew, safeFileName } from '../new-file.ts'
 import { searchTimeout, timeoutOf } from './cat.ts'
 
 /** Returns the last segment of a path. Replaces `.` and `..`, so that the name cannot escape the output folder. */
@@ -16,26 +19,62 @@ function nameOf (target: string): string {
 const isFolder = async (path: string): Promise<boolean> =>
   await lstat(path).then((found) => found.isDirectory(), () => false)
 
+/** Returns the name of a new file: that of the pin, or the last segment of the path. */
+const newNameOf = ({ path, pin }: Target, extension = ''): string =>
+  safeFileName(
+    (pin !== undefined && pin.name !== '' && path === `/ipfs/${pin.cid}` ? pin.name : nameOf(path)) + extension
+  )
+
+async function saveCar ({ client, signal }: CtlContext, target: string, file: string, timeout?: number): Promise<void> {
+  const query = new URLSearchParams({
+    format: 'car',
+    ...timeout === undefined ? {} : { timeout: `${Math.ceil(timeout)}ms` }
+  })
+  const { body } = await client.requestBytes('GET', escapedPath(target), { signal, query })
+  try {
+    await writeFile(file, body, { signal, flush: true })
+  } catch (cause) {
+    await rm(file, { force: true })
+    throw new Error(`the CAR file is incomplete, and was not saved: ${errorText(cause)}`, { cause })
+  }
+}
+
 export const get = command({
-  usage: '<CID|path>',
+  usage: '<NAME|CID>[/path]',
+  notes: namesNote,
   description:
-    `Downloads a file or directory from the cluster, named after its CID or the last segment of its path. A file appears only
+    `Downloads a file or directory from the cluster, under its name, its CID or the last segment of its path. A file appears only
 once it is complete. Names and link targets are preserved byte for byte, and stored modes and modification times are
-restored. If the file system treats two names as equal, one entry is skipped and reported, and the exit code is 1.`,
+restored. If the file system treats two names as equal, one entry is skipped and reported, and the exit code is 1.
+
+With a NAME or with --format car, an existing file or directory is never changed.`,
   examples: [
-    ['get QmZ5Ya… -o photos', 'save a directory as ./photos'],
-    ['get QmZ5Ya…/2024/cat.jpg', 'save one of its files as ./cat.jpg']
+    ['get photos', 'save a directory as ./photos'],
+    ['get photos/2024/cat.jpg', 'save one of its files as ./cat.jpg'],
+    ['get QmZ5Ya… -o restored', 'save a CID as ./restored'],
+    ['get --format car photos', 'save all blocks as ./photos.car']
   ],
   flags: {
     output: text('path', 'output path; if it is an existing directory, the content is saved inside it', 'o'),
+    format: text('format', 'unixfs for files and directories (default), or car for one CAR file'),
     searchTimeout
   },
-  run: async ({ client, args, flags, signal, err }) => {
-    if (args[0] === undefined) throw new UsageError('get needs a CID or path, as in: get bafy… -o photos')
-    const target = parseTarget(args[0])
-    const wanted = flags.output === '' ? '.' : flags.output
-    const path = await isFolder(wanted) ? join(wanted, nameOf(target)) : wanted
-    const skipped = await download(client, target, path, { signal, timeout: timeoutOf(flags) })
+  run: async (context) => {
+    const { client, args, flags, signal, err } = context
+    if (!['', 'unixfs', 'car'].includes(flags.format)) throw new UsageError('--format must be unixfs or car')
+    const [target] = await resolveTargets(context, args)
+    if (target === undefined) throw new UsageError('get needs a name, CID or path, as in: get bafy… -o photos')
+    const [isCar, timeout, wanted] = [flags.format === 'car', timeoutOf(flags), flags.output || '.']
+    const isNew = isCar || target.pin !== undefined
+    const name = isNew ? newNameOf(target, isCar ? '.car' : '') : nameOf(target.path)
+    const path = await isFolder(wanted) ? join(wanted, name) : wanted
+    const save = async (to: string): Promise<readonly Destination[]> => {
+      if (isCar) return await saveCar(context, target.path, to, timeout).then(() => [])
+      const entries = await download(client, target.path, to, { signal, timeout })
+      return entries.map((entry) => ({ ...entry, path: join(path, relative(to, entry.path)) }))
+    }
+    const skipped = await (isNew ? createNew(path, save, err) : save(path))
+    if (isNew && isForPerson(context)) err(`Saved as ${printable(path)}\n`)
     for (const entry of skipped) {
       err(`skipped ${entry.source}: the name ${printable(entry.path)} conflicts with another entry\n`)
     }

@@ -6,7 +6,7 @@ import { systemClock } from '../../../../src/component.ts'
 import type { JsonObject } from '../../../../src/encoding/go/json.ts'
 import { command, type CtlContext, toggle, UsageError } from '../command.ts'
 import { drainProgress, formatBlocked, formatDrain, statusOnlyNote, unprotectedWarning } from '../format/drain.ts'
-import { parsePeer } from '../ids.ts'
+import { resolveMachine } from '../machine-names.ts'
 import { printableJson } from '../output.ts'
 import { duration } from '../pin-options.ts'
 import { isInteractive, statusLine } from '../progress.ts'
@@ -60,13 +60,14 @@ function explainMissingRoute (error: unknown): never {
 }
 
 export const peersDrain = command({
-  usage: '<peer ID>',
+  usage: '<NAME|ID>',
+  notes: 'Only pinswarm accepts a NAME. `pinswarm peers ls` lists the names.',
   description:
     `Moves all pins of a peer to other peers, and allocates no new pins to it. A pin leaves the peer only after enough other holders have checked that they have all of its blocks, and one of them has hashed them. Draining requires repair: see "ipfs-cluster-service replication enable". The drain continues without this command, and lasts until it is cancelled or the peer is removed. By default, no pin leaves the peer in the first 15 minutes after the reconciler has started.
 
 A drain is complete when no pin is allocated to the peer, and another server has hashed each of its pins with factor -1 and each of its retained copies. With --wait, the exit code is 0 only if the drain is complete.`,
   examples: [
-    ['peers drain --wait 12D3KooW…', 'drain a peer, and wait until it can be removed'],
+    ['peers drain --wait attic', 'drain a peer, and wait until it can be removed'],
     ['peers drain --status 12D3KooW…', 'show the progress and the blocked pins'],
     ['peers drain --cancel 12D3KooW…', 'allocate pins to the peer again']
   ],
@@ -79,7 +80,7 @@ A drain is complete when no pin is allocated to the peer, and another server has
   run: async (context) => {
     const { client, args, flags, out, err, signal, program } = context
     if (flags.cancel && (flags.wait || flags.status)) throw new UsageError('--cancel excludes --wait and --status')
-    const peer = parsePeer(args[0] ?? '', 'parsing peer ID')
+    const peer = await resolveMachine(context, args[0])
     if (flags.cancel) return await client.peerDrainCancel(peer, { signal }).catch(explainMissingRoute)
     if (!flags.status) await client.peerDrain(peer, { signal }).catch(explainMissingRoute)
     const first = await client.peerDrainStatus(peer, { signal }).catch(explainMissingRoute)

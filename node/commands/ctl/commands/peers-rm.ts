@@ -7,7 +7,7 @@ import { asObject, asText } from '../../../../src/encoding/go/json.ts'
 import { decodePingValue } from '../../../../src/monitor/ping-value.ts'
 import { command, type CtlContext, toggle } from '../command.ts'
 import { statusOnlyNote, verificationProgress } from '../format/drain.ts'
-import { parsePeer } from '../ids.ts'
+import { resolveMachine } from '../machine-names.ts'
 import { isInteractive, statusLine } from '../progress.ts'
 
 /** Runs `remove`, and shows the progress of the checks that it waits for. */
@@ -44,12 +44,13 @@ const hasStatusOnlyServers = async ({ client, signal }: CtlContext): Promise<boo
   })
 
 export const peersRm = command({
-  usage: '<peer ID>',
+  usage: '<NAME|ID>',
+  notes: 'Only pinswarm accepts a NAME. `pinswarm peers ls` lists the names.',
   description:
     `Removes a peer from the cluster. An offline peer can always be removed. With repair, its pins are then replicated to other peers without waiting for the grace period.
 
 A running peer is refused if it holds the last replica of a pin or, with repair, until "peers drain" has moved its pins. Another server first hashes each pin that the peer holds, which takes as long as reading it. With Raft, a removed peer stops by itself. With CRDT, a peer is a member for as long as it runs, so stop it too: without repair, stop it first.`,
-  examples: [['peers rm 12D3KooW…', 'remove an offline or drained peer']],
+  examples: [['peers rm attic', 'remove an offline or drained peer']],
   flags: {
     force: toggle(
       'remove the peer even if content would be lost, or too few Raft voters would remain reachable to form a majority'
@@ -57,7 +58,7 @@ A running peer is refused if it holds the last replica of a pin or, with repair,
   },
   run: async (context) => {
     const { client, args, flags, signal, err } = context
-    const peer = parsePeer(args[0] ?? '', 'parsing peer ID')
+    const peer = await resolveMachine(context, args[0])
     const status = async (abort: AbortSignal | undefined): Promise<DrainStatus> =>
       drainJson.decode(await client.peerDrainStatus(peer, { signal: abort }), 'drain')
     await withProgress(context, status, client.peerRemove(peer, { signal, force: flags.force }))

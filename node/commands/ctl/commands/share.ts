@@ -10,8 +10,8 @@ import { printable } from '../../../../src/encoding/printable.ts'
 import { shareKey } from '../../../../src/pin/sharing.ts'
 import type { CtlContext } from '../command.ts'
 import { command, toggle, UsageError } from '../command.ts'
-import { parseCid } from '../ids.ts'
 import { failOn } from '../lists/lists.ts'
+import { namesNote, resolveCids } from '../names.ts'
 
 async function infoOf ({ client, signal }: CtlContext): Promise<SharingInfo> {
   try {
@@ -67,10 +67,11 @@ const announceNote =
   'This peer announces the shared pins that it holds in the public DHT. `share --status` shows the progress.'
 
 export const share = command({
-  usage: '[CID]…',
+  usage: '[NAME|CID]…',
+  notes: namesNote,
   description:
     `Makes pins public, and prints their links. Anyone who knows the CID can then read the pin and everything that it links
-to, through the gateway of any peer. Without a CID, lists the links of all shared pins.
+to, through the gateway of any peer. Without arguments, lists the links of all shared pins.
 
 The peer needs a gateway: set gateway.listen_multiaddress, or gateway.url if another peer runs it. On the public IPFS
 network, other nodes find a shared pin by its CID if a peer that holds it has ipfs_connector.helia.announce enabled.
@@ -78,14 +79,14 @@ network, other nodes find a shared pin by its CID if a peer that holds it has ip
 A scoped token needs the scopes read, pin and share. A kubo publishes everything that it stores, independently of
 this command.`,
   examples: [
-    ['share bafy…', 'make a pin public, and print its link'],
+    ['share photos', 'make a pin public, and print its link'],
     ['share', 'list the shared pins'],
     ['share --status', 'show whether other IPFS nodes can find and reach this peer']
   ],
   flags: { status: toggle('show the gateway, the number of announced pins, and whether the peer is reachable') },
   run: async (context) => {
     const { client, args, out, err, signal } = context
-    const cids = args.map((each) => parseCid(each))
+    const cids = await resolveCids(context, args)
     if (context.flags.status && cids.length > 0) throw new UsageError('--status takes no CID')
     const info = await infoOf(context)
     if (context.flags.status) return await out.value(info, () => statusText(info))
@@ -114,16 +115,17 @@ this command.`,
 })
 
 export const unshare = command({
-  usage: '<CID>…',
+  usage: '<NAME|CID>…',
+  notes: namesNote,
   description:
     `Makes shared pins private again. Connected peers stop serving them within seconds, and end running downloads. Copies
 that others have already made remain. Content that is also part of another shared pin stays public.`,
-  examples: [['unshare bafy…', 'end the share link of a pin']],
+  examples: [['unshare photos', 'end the share link of a pin']],
   flags: {},
   run: async (context) => {
     const { args, out, err } = context
-    if (args.length === 0) throw new UsageError('give the CID of a shared pin. `share` lists them')
-    const cids = args.map((each) => parseCid(each))
+    if (args.length === 0) throw new UsageError('give the name or CID of a shared pin. `share` lists them')
+    const cids = await resolveCids(context, args)
     const info = await infoOf(context)
     const failed = await mark(context, cids, false, async (pin, changed) => {
       const cid = asText(pin['cid'], 'cid')

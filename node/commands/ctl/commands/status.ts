@@ -1,26 +1,33 @@
 /** `ipfs-cluster-ctl status`. */
 import { parseStatusFilter } from '../../../../src/pin/status.ts'
 import { StepError } from '../../cli/flags.ts'
-import { command, text, toggle } from '../command.ts'
+import { command, isForPerson, text, toggle, UsageError } from '../command.ts'
 import { formatStatus } from '../format/pin.ts'
-import { parseCid } from '../ids.ts'
-import { printSelected, rejectSelection, selectionFlags } from '../selection.ts'
+import { namesNote, resolveCids } from '../names.ts'
+import { givenSelection, printSelected, rejectSelection, selectionFlags } from '../selection.ts'
 
 export const status = command({
-  usage: '[CID]…',
-  description: `Shows the status of all pins, or of the given pins, on each peer.
+  usage: '[NAME|CID]…',
+  notes: namesNote,
+  description:
+    `On a terminal, \`pinswarm status\` alone shows whether the files are safe, which machines are online, and what to do.
+
+Otherwise, shows the status of all pins, or of the given pins, on each peer.
 
 --filter selects pins that have one of these statuses on any peer: cluster_error, error, pin_error, pin_queued, pinned,
 pinning, queued, remote, sharded, unexpectedly_unpinned, unpin_error, unpin_queued, unpinned, unpinning.`,
   examples: [
-    ['status', 'show all pins'],
-    ['status QmT78z…', 'show one pin'],
+    ['status --summary', 'show whether the files are safe'],
+    ['status --all', 'show all pins'],
+    ['status photos', 'show one pin'],
     ['status --filter error,queued', 'show failed and queued pins'],
     ['status --local --filter pinning', 'show the pins that the contacted peer is fetching'],
     ['status --owner ana --filter error', "show the failed pins that were created with ana's tokens"],
     ['status --limit 100 --after bafy…', 'show the 100 pins that follow the given CID']
   ],
   flags: {
+    summary: toggle('show the summary, even in a pipe'),
+    all: toggle('list all pins, even on a terminal'),
     local: toggle('show only the status on the contacted peer'),
     filter: text('statuses', 'comma-separated statuses'),
     ...selectionFlags
@@ -30,7 +37,19 @@ pinning, queued, remote, sharded, unexpectedly_unpinned, unpin_error, unpin_queu
     if (flags.filter !== '' && parseStatusFilter(flags.filter) === 0) {
       throw new StepError('parsing filter flag', 'invalid filter name')
     }
-    const cids = args.map((each) => parseCid(each))
+    const { summary, all, local, filter } = flags
+    const isPlain = args.length === 0 && out.encoding === 'text' && !all && !local && filter === ''
+      && givenSelection(flags) === undefined
+    if (summary && !isPlain) throw new UsageError('--summary cannot be used with arguments, other options or JSON')
+    if (summary || (isPlain && isForPerson(context))) {
+      if (await (await import('../summary.ts')).printSummary(context)) return
+      if (summary) {
+        throw new UsageError(
+          'this machine cannot count copies, or the token does not allow it. Use --host to contact a current pinswarm'
+        )
+      }
+    }
+    const cids = await resolveCids(context, args)
     const [only] = cids
     if (only === undefined) {
       await printSelected(

@@ -4,6 +4,9 @@ import { printable } from '../../../../src/encoding/printable.ts'
 const gap = '  '
 const wide = /[\p{sc=Han}\p{sc=Hangul}\p{Emoji_Presentation}\u3000-\u30ff\uff01-\uff60]/gu
 
+/** A pipe has no limit, so that each row stays on one line. */
+export const terminalWidth = (): number => process.stdout.isTTY ? process.stdout.columns || 80 : Infinity
+
 /** Estimates the number of columns that a terminal uses for the text. */
 const widthOf = (text: string): number =>
   Array.from(text.normalize().replaceAll(/\p{Mn}|\p{Cf}/gu, '').replaceAll(wide, '..')).length
@@ -15,7 +18,7 @@ const widthOf = (text: string): number =>
 export function* table (
   header: readonly string[],
   rows: ReadonlyArray<readonly string[]>,
-  columns = process.stdout.columns || 80
+  columns = terminalWidth()
 ): Generator<string> {
   const all = [header, ...rows]
   const [longest = 0, ...others] = header.map((_, at) =>

@@ -4,7 +4,7 @@ import { plural } from '../../../../../src/encoding/counts.ts'
 import { pinReplicationJson } from '../../../../../src/replication/report-json.ts'
 import type { PinReplication } from '../../../../../src/replication/report.ts'
 import { command, type CtlContext, toggle, UsageError } from '../../command.ts'
-import { parseTargets } from '../../ids.ts'
+import { parseTarget } from '../../ids.ts'
 import {
   askToConfirm,
   checkListFlags,
@@ -14,6 +14,7 @@ import {
   processItems,
   readList
 } from '../../lists/lists.ts'
+import { namesNote, resolveCids } from '../../names.ts'
 import { printChanges, waitFlags } from '../../wait.ts'
 
 async function removeReappeared (context: CtlContext, isConfirmed: boolean): Promise<void> {
@@ -37,7 +38,8 @@ async function removeReappeared (context: CtlContext, isConfirmed: boolean): Pro
 }
 
 export const pinRm = command({
-  usage: '<CID|path>…',
+  usage: '<NAME|CID|path>…',
+  notes: namesNote,
   description:
     `Removes CIDs from the pinset. Every peer unpins them. The embedded store keeps the content in its bin until the space
 is needed, and kubo until its next garbage collection. See also \`pin restore\` and \`pin erase\`.
@@ -48,7 +50,7 @@ recognized, nothing is unpinned: choose the field with --field.
 --reappeared removes the pins that \`health replication\` reports as reappeared, including shards. They were probably
 removed while a reconciler was changing their allocations. To keep one of them, add it again first.`,
   examples: [
-    ['pin rm QmT78z…', 'unpin a CID'],
+    ['pin rm photos', 'remove a file or folder'],
     ['pin rm --wait QmT78z…', 'wait until every peer has unpinned it'],
     ['pin rm --from old.txt', 'unpin all CIDs in a list, after one confirmation'],
     ['pin rm --reappeared', 'list the reappeared pins, and remove them after a confirmation']
@@ -70,7 +72,7 @@ removed while a reconciler was changing their allocations. To keep one of them, 
     }
     if (flags.from === '') {
       await printChanges(
-        parseTargets(args),
+        await resolveCids(context, args.length === 0 ? [''] : args, parseTarget),
         'unpinned',
         async (target) => await client.unpin(target, { signal }),
         context,

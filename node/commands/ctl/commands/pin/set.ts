@@ -9,8 +9,8 @@ import type { Flag, Values } from '../../command.ts'
 import { command, integer, optional, repeated, toggle, UsageError } from '../../command.ts'
 import { printResults, withProgress } from '../../editing.ts'
 import { formatPin } from '../../format/pin.ts'
-import { parseCid } from '../../ids.ts'
 import { askToConfirm, failOn, requireTerminal } from '../../lists/lists.ts'
+import { namesNote, resolveCids } from '../../names.ts'
 import { duration, metadataOf } from '../../pin-options.ts'
 import { filterFlags, filterOf } from '../../selection.ts'
 
@@ -66,16 +66,17 @@ function editOf (flags: Values<typeof editFlags>): PinEdit {
 }
 
 export const pinSet = command({
-  usage: '[CID]…',
+  usage: '[NAME|CID]…',
+  notes: namesNote,
   description:
-    `Changes the given options of pins, and keeps all others. Select the pins by CID, with the filters of \`pin ls\`, or with
+    `Changes the given options of pins, and keeps all others. Select the pins by name or CID, with the filters of \`pin ls\`, or with
 --all. Pins that already have the values are skipped, so you can interrupt the command and run it again.
 
 A higher replication factor adds holders. A lower one keeps holders that report PINNED, in different failure domains if
 possible; if there is no such holder, the pin is not changed. For sharded content, the options apply to its shards too.
 The exit code is 1 if any pin could not be changed.`,
   examples: [
-    ['pin set --copies 3 QmT78z…', 'keep three replicas'],
+    ['pin set --copies 3 photos', 'keep three replicas'],
     ['pin set --set-name photos --no-expiry QmT78z…', 'rename a pin, and keep it forever'],
     ['pin set --name-prefix logs/ --expire-in 30d', 'expire the matching pins, after one confirmation'],
     ['pin set --metadata year=2025 --set-metadata tier=cold', 'add an entry to the matching pins'],
@@ -101,7 +102,7 @@ The exit code is 1 if any pin could not be changed.`,
       throw new UsageError('select the pins with either CIDs, a filter such as --name-prefix, or --all')
     }
     const edit = editOf(flags)
-    let pins: string[] | SelectionRequest = args.length > 0 ? args.map((each) => parseCid(each)) : filter ?? {}
+    let pins: string[] | SelectionRequest = args.length > 0 ? await resolveCids(context, args) : filter ?? {}
     if (args.length === 0 && !dryRun && !flags.yes) {
       requireTerminal()
       const cids: string[] = []

@@ -1,0 +1,216 @@
+/** `pinswarm ls`. */
+import { clientOf } from '../../../../src/api/client/client-of.ts'
+import { nodeOf } from '../../../../src/api/client/content.ts'
+import { replicationApi } from '../../../../src/api/definitions/replication.ts'
+import { toArray } from '../../../../src/async/to-array.ts'
+import { errorText } from '../../../../src/component.ts'
+import { readContentName } from '../../../../src/encoding/content-name.ts'
+import { printable } from '../../../../src/encoding/printable.ts'
+import { formatBytes } from '../../../../src/overview/format.ts'
+import { folded } from '../../../../src/pin/names.ts'
+import type { FileState, InventoryFile } from '../../../../src/replication/inventory/report.ts'
+import { command, type CommandContext, text, toggle } from '../command.ts'
+import { formatDate, table } from '../format/table.ts'
+import { parseTarget } from '../ids.ts'
+import { PartlyFailedError } from '../many.ts'
+import { isName, matchNames, type NamedPin, namedPins, pinOf, selectorsOf, targetOf } from '../names.ts'
+import { unlessUnsupported } from '../overview.ts'
+import { searchTimeout, timeoutOf } from './cat.ts'
+
+const flags = {
+  search: text('text', 'only names that contain this text, in any letter case', 's'),
+  recursive: toggle('also list or search everything inside folders', 'r'),
+  searchTimeout
+} as const
+type Context = CommandContext<typeof flags>
+
+/** A pin, or something inside it. The latter has the copies and the date of its pin. */
+interface Item {
+  /** The argument that selects it in other commands. */
+  readonly name: string
+  readonly cid: string
+  readonly kind: InventoryFile['kind'] | 'symlink'
+  readonly size: number | null
+  readonly stored: InventoryFile | undefined
+  readonly time: number
+}
+
+const stateTexts: Readonly<Record<FileState, string>> = {
+  unavailable: 'unavailable',
+  at_risk: 'at risk',
+  unknown: 'unknown',
+  pending: 'copying',
+  safe: 'safe'
+}
+const kinds = { file: 'file', raw: 'file', directory: 'folder', symlink: 'symlink' } as const
+/** The number of rows that are aligned and printed together. */
+const pageSize = 10_000
+const collator = new Intl.Collator(undefined, { numeric: true })
+
+function rowOf ({ name, kind, size, stored, time }: Item): readonly string[] {
+  const { state = 'unknown', copies = 0, minimum = 0 } = stored ?? {}
+  return [
+    kind === 'folder' ? `${name}/` : name,
+    size === null ? '-' : formatBytes(size),
+    stored === undefined ? '-' : copies < minimum ? `${copies} of ${minimum}` : String(copies),
+    state === 'safe' && copies === 1 ? 'one copy' : stateTexts[state],
+    formatDate(time)
+  ]
+}
+
+/** Adds the sizes and copies, which Go peers do not report, and sorts by name with the newest version first. */
+async function itemsOf ({ client, signal }: Context, pins: readonly NamedPin[]): Promise<readonly Item[]> {
+  const api = clientOf(replicationApi, client, { signal })
+  const files = new Map<string, InventoryFile | undefined>(pins.map(({ cid }) => [cid, undefined]))
+  // Only the request for the totals brings the inventory up to date.
+  if (pins.length > 0 && await unlessUnsupported(api.inventory()) !== undefined) {
+    for await (const file of api.inventoryFiles()) if (files.has(file.cid)) files.set(file.cid, file)
+  }
+  const selectorOf = selectorsOf(pins)
+  return pins.toSorted((one, other) => collator.compare(one.name, other.name) || other.time - one.time).map((pin) => {
+    const stored = files.get(pin.cid)
+    return { ...pin, name: selectorOf(pin), kind: stored?.kind ?? null, size: stored?.size ?? null, stored }
+  })
+}
+
+class Listing {
+  /** The number of folders that could not be read. */
+  failures = 0
+  readonly #context: Context
+  readonly #search: string
+
+  constructor (context: Context) {
+    this.#context = context
+    this.#search = folded(context.flags.search)
+  }
+
+  /** Lists all pins, or what an argument selects. */
+  async *of (argument: string | undefined): AsyncGenerator<Item> {
+    const context = this.#context
+    if (argument === undefined) {
+      const pins: NamedPin[] = []
+      for await (const pin of namedPins(context)) if (context.flags.recursive || this.#matches(pin.name)) pins.push(pin)
+      return yield* this.#pins(pins)
+    }
+    const name = argument.replace(/\/+$/, '')
+    const match = (await matchNames(context, [argument].filter(isName))).get(argument)
+    if (match !== undefined && match.pins.length > 1 && match.segments.length === 0 && this.#search === '') {
+      yield* this.#pins(match.pins)
+      return context.err('Several files have this name. Select one by its name in this list.\n')
+    }
+    if (match?.pins.length === 0) {
+      const below = await toArray(namedPins(context, { namePrefix: `${name}/` }))
+      if (below.length > 0) return yield* this.#pins(below)
+    }
+    const target = match === undefined ? { path: parseTarget(argument) } : targetOf(context, argument, match)
+    const { root, segments } = readContentName(target.path)
+    const [found] = await itemsOf(context, [target.pin ?? await pinOf(context, root)])
+    if (found === undefined) return
+    const item = { ...found, name }
+    const file = segments.length === 0 && !mayBeFolder(item)
+      ? item
+      : yield* this.#open(item, target.path, context.flags.recursive || this.#search !== '')
+    if (file !== undefined && this.#matches(name)) yield file
+  }
+
+  #matches (name: string): boolean {
+    return this.#search === '' || folded(name).includes(this.#search)
+  }
+
+  async *#pins (pins: readonly NamedPin[]): AsyncGenerator<Item> {
+    for (const item of await itemsOf(this.#context, pins)) {
+      if (this.#matches(item.name)) yield item
+      if (this.#context.flags.recursive && mayBeFolder(item)) yield* this.#descend(item)
+    }
+  }
+
+  /** Lists everything below a folder. One unreadable folder does not hide the others. */
+  async *#descend (folder: Item): AsyncGenerator<Item> {
+    try {
+      yield* this.#open(folder, folder.cid, true)
+    } catch (error) {
+      this.#context.signal.throwIfAborted()
+      this.#context.err(`${printable(`${folder.name}: ${errorText(error)}`)}\n`)
+      this.failures++
+    }
+  }
+
+  /** Yields the entries of a folder. For anything else, returns its description. */
+  async *#open (item: Item, path: string, isRecursive: boolean): AsyncGenerator<Item, Item | undefined> {
+    const { client, signal } = this.#context
+    const response = await client.content(path, { signal, timeout: timeoutOf(this.#context.flags) })
+    const node = await nodeOf(response)
+    if (node.kind !== 'directory') {
+      // Cancel the download, to release the connection.
+      if (node.kind === 'file') { for await (const _ of node.content) break }
+      const size = node.kind === 'file' && node.size !== undefined ? Number(node.size) : null
+      return { ...item, cid: response.header('etag')?.split('"')[1] ?? '', kind: node.kind, size }
+    }
+    const entries = await toArray(node.entries)
+    for (const { name, cid, type, size } of entries.sort((one, other) => collator.compare(one.name, other.name))) {
+      const isFolder = type === 'directory'
+      const entry = {
+        ...item,
+        name: `${item.name}/${name}`,
+        cid,
+        kind: kinds[type],
+        size: isFolder ? null : Number(size)
+      }
+      if (this.#matches(name)) yield entry
+      if (isFolder && isRecursive) yield* this.#descend(entry)
+    }
+    return undefined
+  }
+}
+
+const mayBeFolder = ({ kind }: Item): boolean => kind === 'folder' || kind === null
+
+/** Prints the items, and returns their number. */
+async function print ({ out }: Context, items: AsyncIterable<Item>): Promise<number> {
+  const rows: Array<readonly string[]> = []
+  let count = 0
+  const flush = async (): Promise<void> => {
+    const lines = [...table(['NAME', 'SIZE', 'COPIES', 'STATE', 'ADDED'], rows.splice(0))]
+    await out.text(lines.slice(count > pageSize ? 1 : 0).join(''))
+  }
+  for await (const item of items) {
+    count++
+    if (out.encoding === 'json') {
+      const { stored, time, ...rest } = item
+      const { copies = null, minimum = null, state = 'unknown' } = stored ?? {}
+      await out.value(
+        { ...rest, copies, minimum, state, added: time > 0 ? new Date(time).toISOString() : null },
+        () => ''
+      )
+    } else if (rows.push(rowOf(item)) === pageSize) await flush()
+  }
+  if (rows.length > 0) await flush()
+  return count
+}
+
+export const ls = command({
+  usage: '[NAME[/path]]',
+  description:
+    `Lists the files of the cluster, or the contents of a folder, with size, copies, state and date. Other pinswarm commands accept the names as they are listed.
+
+If several files have the same name, such as two versions of a folder, each is listed as NAME@TAG, the newest first. The tag of a file never changes.`,
+  examples: [
+    ['ls', 'list all files'],
+    ['ls photos/2024', 'list a folder'],
+    ['ls photos --search cat', 'search a folder and its subfolders'],
+    ['ls -r --search cat', 'search inside all folders']
+  ],
+  flags,
+  run: async (context) => {
+    const { args: [argument], flags: { search, recursive }, err, program } = context
+    const listing = new Listing(context)
+    const count = await print(context, listing.of(argument))
+    if (listing.failures > 0) {
+      throw new PartlyFailedError('the list is incomplete, because some folders could not be read')
+    }
+    if (count > 0) return
+    const hint = argument === undefined && !recursive ? ' To search inside folders too, add -r.' : ''
+    if (search !== '') err(`No name contains ${JSON.stringify(search)}.${hint}\n`)
+    else if (argument === undefined) err(`No files yet. To add one, run: ${program} add FILE\n`)
+  }
+})

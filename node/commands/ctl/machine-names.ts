@@ -1,0 +1,70 @@
+/** Resolves the names of machines in arguments. As with files, `NAME@TAG` selects one of several with the same name. */
+import { toArray } from '../../../src/async/to-array.ts'
+import { asText } from '../../../src/encoding/go/json.ts'
+import { machineName } from '../../../src/history/machines.ts'
+import { readPeerId } from '../../../src/input/peer-id.ts'
+import { type Machine, machinesOf, type Member } from '../../../src/overview/machines.ts'
+import { isPinswarm } from '../cli/command.ts'
+import { quoted } from '../invocation.ts'
+import { UsageError } from './command.ts'
+import { formatDate, table } from './format/table.ts'
+import { parsePeer } from './ids.ts'
+import { meaningsOf, type NameContext, selectorsOf } from './names.ts'
+import { loadMembers } from './overview.ts'
+
+function isPeerId (text: string): boolean {
+  try {
+    readPeerId(text)
+    return true
+  } catch {
+    return false
+  }
+}
+
+/** Removes the placeholder of a machine without a name, which is hard to type. */
+const nameOf = ({ id, name }: Machine): string => name === machineName(id) ? '' : name
+
+/** Returns a function that gives the shortest argument that selects one of these machines. */
+export function machineSelectors (machines: readonly Machine[]): (machine: Machine) => string {
+  const named = (machine: Machine) => ({ name: nameOf(machine), cid: machine.id })
+  const selectorOf = selectorsOf(machines.map(named))
+  return (machine) => selectorOf(named(machine))
+}
+
+export const stateText = ({ state, lastSeen }: Machine): string =>
+  state === 'offline' && lastSeen !== undefined
+    ? `offline since ${formatDate(lastSeen)}`
+    : { online: 'online', offline: 'offline', awaited: 'not seen yet', unresponsive: 'not responding' }[state]
+
+const goMembers = async ({ client, signal }: NameContext): Promise<readonly Member[]> =>
+  (await toArray(client.peers({ signal }))).map(({ id, peername, error }): Member => ({
+    id: asText(id, 'id'),
+    name: asText(peername, 'peername'),
+    isTab: false,
+    state: asText(error, 'error') === '' ? 'present' : 'silent'
+  }))
+
+/** Returns the peer ID for a name or a peer ID. Throws UsageError unless exactly one machine matches. */
+export async function resolveMachine (context: NameContext, text = ''): Promise<string> {
+  if (!isPinswarm(context.program) || isPeerId(text)) return parsePeer(text, 'parsing peer ID')
+  const hint = `To list the machines, run: ${context.program} peers ls`
+  if (text === '') throw new UsageError(`give the name of a machine. ${hint}`)
+  const members = await loadMembers(context) ?? await goMembers(context)
+  const machines = machinesOf({ self: '', members, inventory: undefined, spaces: new Map() })
+  const selectors = meaningsOf(text)
+  const found = machines.filter((machine) =>
+    selectors.some(({ name, tag }) => nameOf(machine).normalize() === name && machine.id.endsWith(tag))
+  )
+  const [first] = found
+  if (first === undefined) {
+    // For a mistyped peer ID, the reason why it is invalid helps more.
+    if (/^(?:12D3Koo|Qm\w{20})/.test(text)) parsePeer(text, 'parsing peer ID')
+    throw new UsageError(`no machine is named ${JSON.stringify(text)}. ${hint}`)
+  }
+  if (found.length === 1) return first.id
+  const selectorOf = machineSelectors(found)
+  context.err(
+    [...table(['MACHINE', 'STATE'], found.map((each) => [quoted(selectorOf(each)), stateText(each)]))].join('')
+  )
+  throw new UsageError(`${found.length} machines are named ${JSON.stringify(text)}. Choose one from this list`)
+}

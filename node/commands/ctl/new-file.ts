@@ -1,0 +1,49 @@
+/** Saves a download under a safe name, without replacing anything. */
+import { randomBytes } from 'node:crypto'
+import { lstatSync, renameSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { printable } from '../../../src/encoding/printable.ts'
+import { retryWhileInUse } from '../../system/rename.ts'
+import { UsageError } from './command.ts'
+
+const maxNameBytes = 255
+const forbidden = /[/\\:*?"<>|\p{Cc}\p{Cs}\p{Bidi_Control}]|[. ]$/gu
+const windowsDevice = /^(?:con|prn|aux|nul|com\d|lpt\d)(?:\.|$)/i
+
+/** Converts any text to one path segment that all common file systems accept. A shortened name keeps its extension. */
+export function safeFileName (text: string): string {
+  const name = (windowsDevice.test(text) ? '_' : '') + text.replaceAll(forbidden, '_')
+  if (Buffer.byteLength(name) <= maxNameBytes) return name
+  const ending = `_${/\.\w{1,16}$/.exec(name)?.[0] ?? ''}`
+  return name.slice(0, new TextEncoder().encodeInto(name, new Uint8Array(maxNameBytes - ending.length)).read) + ending
+}
+
+/** Unlike `existsSync`, also finds a symlink without a target. */
+const isTaken = (path: string): boolean => lstatSync(path, { throwIfNoEntry: false }) !== undefined
+
+/**
+ * Lets `write` create a file or folder under a temporary name, and then moves it to `path`, which must not exist. After
+ * a failure, the part of a folder that arrived is kept, because the rest may be lost for good.
+ */
+export async function createNew<T> (
+  path: string,
+  write: (partial: string) => Promise<T>,
+  err: (text: string) => void
+): Promise<T> {
+  const requireFree = (): void => {
+    if (isTaken(path)) throw new UsageError(`${path} already exists. Choose another path with -o`)
+  }
+  requireFree()
+  if (!isTaken(dirname(path))) throw new UsageError(`the folder ${dirname(path)} does not exist. Create it first`)
+  const partial = join(dirname(path), `download-${randomBytes(6).toString('hex')}.partial`)
+  try {
+    const result = await write(partial)
+    await retryWhileInUse(() => {
+      requireFree()
+      renameSync(partial, path)
+    })
+    return result
+  } finally {
+    if (isTaken(partial)) err(`The content that was received is in ${printable(partial)}\n`)
+  }
+}

@@ -1,0 +1,80 @@
+/** Loads the state of files and machines, from which `src/overview` derives the same answers as in the dashboard. */
+import { clientOf } from '../../../src/api/client/client-of.ts'
+import { healthApi } from '../../../src/api/definitions/health.ts'
+import { historyApi } from '../../../src/api/definitions/history.ts'
+import { peersApi } from '../../../src/api/definitions/peers.ts'
+import { replicationApi } from '../../../src/api/definitions/replication.ts'
+import { ApiError } from '../../../src/api/errors.ts'
+import { asObject, asText } from '../../../src/encoding/go/json.ts'
+import { activitiesOf } from '../../../src/overview/activities.ts'
+import { type Headline, headlineOf } from '../../../src/overview/headline.ts'
+import { type Machine, machinesOf, type Member, spacesOf } from '../../../src/overview/machines.ts'
+import { type Task, tasksOf } from '../../../src/overview/tasks.ts'
+import type { Inventory } from '../../../src/replication/inventory/report.ts'
+import type { CtlContext } from './command.ts'
+
+type Context = Pick<CtlContext, 'client' | 'signal'>
+
+export interface Summary {
+  readonly headline: Headline
+  readonly machines: readonly Machine[]
+  readonly activities: readonly string[]
+  readonly tasks: readonly Task[]
+}
+
+/** Resolves to undefined if the peer lacks the route, or the token may not use it. */
+export const unlessUnsupported = async <T>(call: Promise<T>): Promise<T | undefined> =>
+  await call.catch((error: unknown) => {
+    if (error instanceof ApiError && [403, 404].includes(error.code)) return undefined
+    throw error
+  })
+
+export const loadInventory = async ({ client, signal }: Context): Promise<Inventory | undefined> =>
+  await unlessUnsupported(clientOf(replicationApi, client, { signal }).inventory())
+
+/** Lists the members, including dead ones, and the contacted peer first. Returns undefined for a Go peer. */
+export async function loadMembers ({ client, signal }: Context): Promise<readonly Member[] | undefined> {
+  const members = await unlessUnsupported(clientOf(peersApi, client, { signal }).members())
+  return members?.flatMap(({ state, kind, ...rest }) =>
+    state === 'gone' ? [] : { ...rest, state, isTab: kind === 'tab' }
+  )
+}
+
+/** Returns undefined for a Go peer. */
+export async function loadMachines (
+  context: Context,
+  inventory: Inventory | undefined
+): Promise<readonly Machine[] | undefined> {
+  const { client, signal } = context
+  const [members, metrics, storage] = await Promise.all([
+    loadMembers(context),
+    client.metrics('freespace', { signal }),
+    // The request fails while the peer's own IPFS node is down. The metrics then still show the free space of others.
+    clientOf(healthApi, client, { signal }).storage({ peers: true }).catch(() => undefined)
+  ])
+  const spaces = spacesOf(
+    metrics.map((each) => asObject(each, 'metric'))
+      .map(({ peer, value }) => ({ peer: asText(peer, 'peer'), value: asText(value, 'value') })),
+    storage?.peers?.map(({ peer, ...stat }) => [peer, stat])
+  )
+  return members && machinesOf({ self: members[0]?.id ?? '', members, inventory, spaces })
+}
+
+/** Returns undefined if the peer cannot count copies. */
+export async function loadSummary (context: Context): Promise<Summary | undefined> {
+  const inventory = await loadInventory(context)
+  if (inventory === undefined) return undefined
+  const { client, signal } = context
+  const [machines = [], report, alerts = [], raft] = await Promise.all([
+    loadMachines(context, inventory),
+    unlessUnsupported(clientOf(replicationApi, client, { signal }).replication()),
+    unlessUnsupported(clientOf(historyApi, client, { signal }).activeAlerts()),
+    unlessUnsupported(client.raft({ signal }))
+  ])
+  return {
+    headline: headlineOf({ kind: 'loaded', inventory }, machines),
+    machines,
+    activities: activitiesOf(inventory, report),
+    tasks: tasksOf({ machines, inventory, report, alerts, raft })
+  }
+}

@@ -1,0 +1,82 @@
+/** Formats the dashboard's overview for a terminal, with commands in place of its buttons. */
+import { printable } from '../../../src/encoding/printable.ts'
+import { formatBytes, formatCount } from '../../../src/overview/format.ts'
+import type { Machine } from '../../../src/overview/machines.ts'
+import type { Remedy, Task } from '../../../src/overview/tasks.ts'
+import { wrapLine } from '../cli/wrap.ts'
+import { quoted } from '../invocation.ts'
+import type { CtlContext } from './command.ts'
+import { table, terminalWidth } from './format/table.ts'
+import { machineSelectors, stateText } from './machine-names.ts'
+import { loadInventory, loadMachines, loadSummary, type Summary } from './overview.ts'
+
+/** The length of each list in the summary. Problems come first. */
+const maxShown = 12
+
+function formatMachines (machines: readonly Machine[], limit = Infinity): string {
+  const selectorOf = machineSelectors(machines)
+  const rows = machines.slice(0, limit).map((machine) => {
+    const { isSelf, isTab, isMember, holdings, space, state } = machine
+    const held = holdings?.held ?? holdings
+    return [
+      selectorOf(machine) + (isSelf ? ' (this one)' : isTab ? ' (browser)' : isMember ? '' : ' (removed)'),
+      stateText(machine),
+      ...held === undefined ? ['-', '-'] : [formatCount(held.files), formatBytes(held.bytes)],
+      space === undefined || state === 'offline' ? '-' : formatBytes(space.free)
+    ]
+  })
+  return [...table(['MACHINE', 'STATE', 'FILES', 'SIZE', 'FREE'], rows)].join('')
+}
+
+function commandsFor (remedy: Remedy, selectorOf: (machine: Machine) => string): readonly string[] {
+  const invite = 'To add a machine: pinswarm invite'
+  switch (remedy.kind) {
+    case 'replace':
+      return [invite, `To remove the lost one: pinswarm peers rm ${quoted(selectorOf(remedy.machine))}`]
+    case 'add-machine':
+      return [invite]
+    case 'show-files':
+      return ['To see the state of each file: pinswarm ls']
+    case 'raise-limit':
+      return ['To raise the limit: pinswarm settings set storage-limit=SIZE']
+    case 'enable-repair':
+      return ['To turn it on: pinswarm settings set repair=on']
+    case 'retry':
+      return ['To see the errors: pinswarm status --filter error', 'To retry: pinswarm recover']
+  }
+}
+
+const line = (text: string): string => `${wrapLine(printable(text), terminalWidth()).join('\n')}\n`
+const more = ({ length }: readonly unknown[]): string =>
+  length > maxShown ? `and ${formatCount(length - maxShown)} more\n` : ''
+
+function formatSummary ({ headline: { sentence, cause, notes }, machines, activities, tasks }: Summary): string {
+  const selectorOf = machineSelectors(machines)
+  const taskLines = ({ title, text, remedy }: Task): readonly string[] => [
+    `  - ${title}. ${text}`,
+    ...remedy === undefined ? [] : commandsFor(remedy, selectorOf).map((each) => `    ${each}`)
+  ]
+  return [
+    [`${sentence}${cause === undefined ? '' : `: ${cause}`}${sentence.endsWith('…') ? '' : '.'}`, ...notes].map(line)
+      .join(''),
+    formatMachines(machines, maxShown) + more(machines),
+    activities.slice(0, maxShown).map(line).join('') + more(activities),
+    tasks.length === 0
+      ? ''
+      : ['What to do:', ...tasks.slice(0, maxShown).flatMap(taskLines)].map(line).join('') + more(tasks)
+  ].filter((paragraph) => paragraph !== '').join('\n')
+}
+
+/** Prints the summary. Returns false, and prints nothing, if the peer cannot provide it. */
+export async function printSummary (context: CtlContext): Promise<boolean> {
+  const summary = await loadSummary(context)
+  if (summary !== undefined) await context.out.text(formatSummary(summary))
+  return summary !== undefined
+}
+
+/** Prints the table of machines. Returns false, and prints nothing, if the peer cannot provide it. */
+export async function printMachines (context: CtlContext): Promise<boolean> {
+  const machines = await loadMachines(context, await loadInventory(context))
+  if (machines !== undefined) await context.out.text(formatMachines(machines))
+  return machines !== undefined
+}
