@@ -86,6 +86,11 @@ test.each([['1', 1, 1], ['1-2', 1, 2], ['all', -1, -1]])('--copies %s sets both 
   expect(JSON.parse((await pinswarm('state export')).stdout)).toMatchObject(factors)
 })
 
+test.each(['backup --verify', 'restore --list', 'restore --snapshots'])('%s needs no running peer', async (line) => {
+  const missing = join(folder, 'missing')
+  expect((await pinswarm(`${line} ${missing}`)).stderr).toContain(missing)
+})
+
 test('token and secret need no prefix, and suggest commands without one', async () => {
   await runInProcess(runService, ['-c', folder, 'init'])
   expect((await pinswarm('token create ana --scope read')).stderr).toContain('pinswarm token revoke')

@@ -162,6 +162,7 @@ The exit code is 0 only if every file is complete. With --verify, damage gives t
     ['backup --verify /mnt/usb/cluster', 'check that the backup is intact']
   ],
   flags: backupFlags,
+  isOffline: ({ verify }) => verify,
   run: async (context) => {
     const { args: [folder = '', ...names], flags } = context
     const hasFilter = filterOf(flags) !== undefined

@@ -149,6 +149,7 @@ To undo a recent removal without a backup, use "pin restore".`,
     ['restore --snapshot 3 /mnt/usb/cluster photos', 'restore one folder from an earlier snapshot']
   ],
   flags: restoreFlags,
+  isOffline: ({ list, snapshots }) => list || snapshots,
   run: async (context) => {
     const { args: [folder = ''], flags } = context
     if (folder === '') throw new UsageError('give the folder of the backup, as in: restore /mnt/usb/cluster')
