@@ -2,6 +2,7 @@
 import type { PeerId } from '@libp2p/interface'
 import { shuffled } from '../../collections/shuffle.ts'
 import type { AbortOptions } from '../../component.ts'
+import { plural } from '../../encoding/counts.ts'
 import { candidatesIn, candidatesText, PinRefusedError } from '../../errors.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { isEverywhere } from '../../pin/pin.ts'
