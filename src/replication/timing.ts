@@ -1,3 +1,5 @@
+import { formatDuration } from '../encoding/go/duration.ts'
+
 /** The reconciler's intervals, in ms. They scale with the grace period, so that tests can use one of seconds. */
 export interface Timing {
   /** How long a holder may be offline or in error before it is replaced. */
@@ -34,3 +36,7 @@ export const timingFor = (grace: number): Timing => ({
   day: grace * 24,
   week: grace * 24 * 7
 })
+
+/** Describes how long repair waits for a holder, such as `1h0m0s (10m0s if only one copy is left)`. */
+export const graceText = (grace: number): string =>
+  `${formatDuration(grace)} (${formatDuration(Math.round(timingFor(grace).shortGrace))} if only one copy is left)`

@@ -72,8 +72,8 @@ export async function* namedPins (
 export const pinOf = async ({ client, signal }: NameContext, cid: string): Promise<NamedPin> =>
   namedPinOf(await client.allocation(cid, { signal }).catch(absent) ?? { cid })
 
-/** Returns true if a name is empty or would be read as a CID. The pattern only avoids the slow parsing of most names. */
-const needsTag = (name: string): boolean => name === '' || (/^\w{40,}$/.test(name) && !isName(name))
+/** Returns true if a name alone could mean a folder, a CID or nothing. The pattern only avoids the slow parsing of most names. */
+const needsTag = (name: string): boolean => name === '' || name.endsWith('/') || (/\w{40}/.test(name) && !isName(name))
 
 /** Returns a function that gives the shortest argument that selects one of these pins. */
 export function selectorsOf (pins: readonly Named[]): (pin: Named) => string {
@@ -114,7 +114,12 @@ export async function matchNames (context: NameContext, texts: readonly string[]
       pins: selectors.flatMap(({ name, tag }) => byName.get(name)?.filter(({ cid }) => cid.endsWith(tag)) ?? []),
       segments
     }))
-    return [text, matches.find(({ pins }) => pins.length > 0) ?? { pins: [], segments: [] }]
+    const { segments = [] } = matches.find(({ pins }) => pins.length > 0) ?? {}
+    // Several readings have the same path if names differ only in a final slash.
+    return [text, {
+      segments,
+      pins: matches.flatMap((each) => each.segments.length === segments.length ? each.pins : [])
+    }]
   }))
 }
 

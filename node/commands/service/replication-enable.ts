@@ -5,6 +5,7 @@ import { applyEnvironment } from '../../../src/config/environment.ts'
 import type { JsonObject } from '../../../src/config/json.ts'
 import { replicationChanges, type ReplicationMode, withRepair } from '../../../src/config/replication.ts'
 import { formatDuration } from '../../../src/encoding/go/duration.ts'
+import { graceText } from '../../../src/replication/timing.ts'
 import { writeAtomic } from '../../system/files.ts'
 import { doing, type ServiceContext } from './context.ts'
 import { localDocument } from './folder-access.ts'
@@ -33,7 +34,7 @@ function notes ({ cluster }: Config): readonly string[] {
     return [scrub, 'This peer is a follower, so it repairs no other peer. Run this command on the trusted servers.']
   }
   return [
-    `The replicas of a peer that is offline for ${formatDuration(gracePeriod)} are replaced.`,
+    `The replicas of a peer that is offline for ${graceText(gracePeriod)} are replaced.`,
     rebalance
       ? 'Replicas also move to peers that hold less than their share.'
       : 'To also move replicas to new peers, add --rebalance.',

@@ -12,6 +12,7 @@ import type {
   ReplicationReport
 } from '../../../../src/replication/report.ts'
 import { blockedReasons, replicationStates } from '../../../../src/replication/report.ts'
+import { graceText } from '../../../../src/replication/timing.ts'
 import { inPlainWords } from '../../cli/vocabulary.ts'
 import { humanTime } from './humanize.ts'
 
@@ -133,7 +134,9 @@ function shortageRemedies (report: ReplicationReport, program: string): readonly
         : 'Turn repair on, so that missing replicas are added on other peers.'
     )
   } else if (transfers.length > 0 || Math.max(counts.blocked, outOfSpace) < counts.under_replicated) {
-    steps.push('Wait for running transfers. Offline and failed holders are replaced within the grace period.')
+    steps.push(
+      `Wait for running transfers. Offline and failed holders are replaced after ${graceText(report.gracePeriod)}.`
+    )
   }
   if (counts.unavailable > outOfSpace && counts.blocked === 0) {
     steps.push('An unavailable pin needs one of its holders back, or its content added again.')

@@ -81,7 +81,7 @@ it("shows the reconciler's report on another peer, and falls back to pings if it
 
     What to do:
       - Bring the offline peers back online.
-      - Wait for running transfers. Offline and failed holders are replaced within the grace period.
+      - Wait for running transfers. Offline and failed holders are replaced after 2m0s (20s if only one copy is left).
       - A pin without a source needs one of its holders back, or its content added again.
       - List the affected pins with "ipfs-cluster-ctl health replication --list under_replicated".
     "

@@ -68,7 +68,7 @@ it('changes nothing unless every argument means one whole pin', async () => {
 it('accepts every name that ls prints', async () => {
   const { peer, run } = await setUp()
   const tag = testCid(0).toString().slice(-6)
-  const names = ['a', 'a', `a@${tag}`, 'a/b', '/srv/x/', '', 'Zürich', 'Zu\u0308rich', testCid(20).toString()]
+  const names = ['a', 'a', `a@${tag}`, 'a/b', 'a/b/', '/srv/x/', '', 'Zürich', 'Zu\u0308rich', testCid(20).toString()]
   for (const [at, name] of names.entries()) await peer.pin(testCid(at), { name })
   const listed = (await run('--enc', 'json', 'ls')).stdout.split(/(?<=^\})\n/m).slice(0, -1)
     .map((text) => JSON.parse(text) as { name: string, cid: string })
