@@ -239,7 +239,7 @@ terminal for the commands.`,
     ['backup /mnt/backup', 'back up all files'],
     ['restore /mnt/backup', 'bring them back, also into a new cluster']
   ],
-  notes: `--config, --host and --enc work before and after the command.
+  notes: `--config works before and after a command. So do --host and --enc, for the commands that contact a machine.
 
 The IPFS Cluster programs are available as \`pinswarm service\`, \`pinswarm ctl\` and \`pinswarm follow\`.`,
   commands: {

@@ -1,20 +1,22 @@
 /** Formats the text output of `id` and `peers ls`. */
+import { plural } from '../../../../src/encoding/counts.ts'
 import type { Json, JsonObject } from '../../../../src/encoding/go/json.ts'
 import { asList, asObject, asText } from '../../../../src/encoding/go/json.ts'
 
 const texts = (value: Json | undefined, at: string): readonly string[] =>
   asList(value, at).map((item) => asText(item, at)).toSorted()
 
-export function formatPeer (peer: JsonObject): string {
+export function formatPeer (peer: JsonObject, isPlain = false): string {
   const id = asText(peer['id'], 'id')
   const error = asText(peer['error'], 'error')
   if (error !== '') return `${id} | ERROR: ${error}\n`
   const ipfs = asObject(peer['ipfs'] ?? {}, 'ipfs')
   const ipfsError = asText(ipfs['error'], 'ipfs.error')
+  const others = asList(peer['cluster_peers'], 'cluster_peers').length - 1
   return [
     `${id} | ${asText(peer['peername'], 'peername')} | Sees ${
-      asList(peer['cluster_peers'], 'cluster_peers').length - 1
-    } other peers`,
+      isPlain ? plural(others, 'other machine') : `${others} other peers`
+    }`,
     ...peer['draining'] === true ? ['  > Draining'] : [],
     '  > Addresses:',
     ...texts(peer['addresses'], 'addresses').map((address) => `    - ${address}`),

@@ -50,7 +50,7 @@ it('exits with 0 if no damage remains, and with 2 if verification fails', async 
   }
   expect(await ctl(['ipfs', 'verify'], { verify: failing })).toMatchObject({
     code: 2,
-    stdout: expect.stringContaining('connection refused') as string
+    stderr: expect.stringContaining('connection refused') as string
   })
 })
 
