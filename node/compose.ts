@@ -14,6 +14,8 @@ import { rewardsRoutes } from '../src/api/routes/rewards.ts'
 import type { RestRoute } from '../src/api/routes/route.ts'
 import { settingsRoutes } from '../src/api/routes/settings.ts'
 import { sharingRoutes } from '../src/api/routes/sharing.ts'
+import { contentLanes } from '../src/bandwidth/content-lanes.ts'
+import { BandwidthLimits } from '../src/bandwidth/limits.ts'
 import { libp2pCrdt } from '../src/cluster/assembly/libp2p-crdt.ts'
 import { StopStack } from '../src/cluster/assembly/stop-stack.ts'
 import { Replication } from '../src/cluster/durability/replication.ts'
@@ -30,7 +32,6 @@ import { RaftConsensus } from '../src/consensus/raft/raft-consensus.ts'
 import { HeadRelay } from '../src/crdt-map/relay/head-relay.ts'
 import type { RelayHost } from '../src/crdt-map/relay/relay.ts'
 import { bitswapExchange } from '../src/exchange/bitswap.ts'
-import { ContentExchange } from '../src/exchange/content.ts'
 import { ServedBlocks } from '../src/exchange/served-blocks.ts'
 import { Recorder } from '../src/history/recorder.ts'
 import type { InformerFactory } from '../src/informer/index.ts'
@@ -143,7 +144,14 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     const transport = await openTransport(options, config, inlet)
     const monitor = pubsubMonitor({ transport, logger }, { checkInterval: config.monitor.pubsubmon.checkInterval })
     const contentBlocks = new ServedBlocks()
-    const members = new ContentExchange({ transport, logger, blocks: contentBlocks })
+    const limits = new BandwidthLimits(systemClock, config.cluster)
+    stack.defer(async () => await limits.stop())
+    let rewards: Rewards | undefined
+    const limited = limits.transport(
+      transport,
+      (id) => rewards?.context.ledger.writers.includes(id.toString()) === true
+    )
+    const { members, ...lanes } = contentLanes({ transport: limited, logger, blocks: contentBlocks }, limits)
     const stateBlocks = new ServedBlocks()
     const exchange = bitswapExchange({ transport, logger, blocks: stateBlocks })
 
@@ -152,7 +160,16 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     let sharing: Sharing | undefined
     const isPublic = async (cid: CID): Promise<boolean> => await sharing?.isPublic(cid) ?? false
     const { connector, services, publicNode, setStorageMax } = await openConnector(
-      { folder, logger, measures, store, members, isPublic, sources: () => ipfsSources(monitor, transport.peerId) },
+      {
+        folder,
+        logger,
+        measures,
+        store,
+        members,
+        limits,
+        isPublic,
+        sources: () => ipfsSources(monitor, transport.peerId)
+      },
       config.ipfsConnector
     )
     if (publicNode !== undefined) stack.defer(publicNode.stop)
@@ -168,7 +185,6 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
         resetAt,
         isWriter: (): boolean => peer.consensus.trust.includesSelf?.() !== false
       })
-    let rewards: Rewards | undefined
     const clusterUsed = async (abort: AbortOptions): Promise<number> => {
       const { repoSize, reclaimable = 0n } = await peer.repoStat(abort)
       return Number(repoSize - reclaimable)
@@ -176,10 +192,10 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     const recorder = new Recorder({ cluster: () => peer, store, clock: systemClock, log, clusterUsed })
     const peer: ClusterPeer = new ClusterPeer(
       {
-        transport,
+        transport: limited,
         monitor,
         store,
-        services: [...services, exchange, members],
+        services: [...services, exchange, ...lanes.services],
         connector: former?.connector ?? connector,
         contentStore: { kind: config.ipfsConnector.kind === 'helia' ? 'helia' : 'kubo' },
         consensus: ({ hooks }) =>
@@ -207,7 +223,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
         isExternal: publicNode && (async (...args): Promise<boolean> => {
           const { pinset } = peer.consensus.log
           const reachesAll = (): boolean => reachesAllServers(transport, peer.members())
-          return await isExternal({ pinset, connector, members, reachesAll, clock: systemClock }, ...args)
+          return await isExternal({ pinset, connector, members: lanes.probes, reachesAll, clock: systemClock }, ...args)
         }),
         bootstrap: new Bootstrap({ transport, logger }, { ...bootstrapOptions(config), knownAddresses }),
         addressBook: transport,
@@ -233,7 +249,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     const ready = async (): Promise<void> => await peer.ready()
     const createScrub = (interval: number): Scrub => new Scrub({ ...peer.context, store, measures, ready }, interval)
     const joinPage = new JoinPage({ ...options, peerId: peer.peerId, upgrade: inlet.upgrade })
-    const live = new LiveConfig({ peer, history, setStorageMax, createScrub, joinPage }, config)
+    const live = new LiveConfig({ peer, history, limits, setStorageMax, createScrub, joinPage }, config)
     const alerting = serverAlerting(peer, history, options.config)
     for (const service of [recorder, joinPage, live, alerting]) await stack.start(service, abort)
     if (former !== undefined) await stack.start(former.settling(peer), abort)
@@ -246,7 +262,10 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     const listeners = publicListeners(options.hasApis ? config : { ...config, gateway: undefined })
     if (listeners.gateway !== undefined || listeners.network !== undefined) {
       const { openSharing } = await import('./sharing/open-sharing.ts')
-      sharing = openSharing({ ...options, peer, members, publicNode, store }, listeners)
+      sharing = openSharing(
+        { ...options, peer, members: lanes.reads, upload: limits.upload, publicNode, store },
+        listeners
+      )
       await stack.start(sharing, abort)
     }
 

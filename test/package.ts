@@ -182,10 +182,11 @@ async function checkTarball (): Promise<void> {
     'LICENSE-APACHE',
     'dist/LICENSES.txt',
     'docs/raft.md',
+    'docs/ipfs-cluster.service',
     ...['pinswarm', ...programs].map((name) => `dist/bin/${name}.js`)
   ]) if (!files.includes(wanted)) throw new Error(`${wanted} is not in the package`)
   const strays = files.filter((path) =>
-    !/^(?:dist\/|docs\/.+\.md$|[^/]+$)/.test(path) || /\.test\.|\.env|\.log$/.test(path)
+    !/^(?:dist\/|docs\/.+\.(?:md|service)$|[^/]+$)/.test(path) || /\.test\.|\.env|\.log$/.test(path)
   )
   if (strays.length > 0) throw new Error(`unexpected files in the package: ${strays.join(', ')}`)
 

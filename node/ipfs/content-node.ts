@@ -9,7 +9,7 @@ import { tcp } from '@libp2p/tcp'
 import { webSockets } from '@libp2p/websockets'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { ComponentLogger } from '../../src/component.ts'
-import { openBitswapLink } from '../../src/exchange/bitswap-link.ts'
+import { type BitswapLinkComponents, openBitswapLink } from '../../src/exchange/bitswap-link.ts'
 import type { BlockStorage } from '../../src/ipfs/embedded/block-storage.ts'
 import type { ContentNetwork } from '../../src/ipfs/embedded/remote-blocks.ts'
 import type { ContentLink } from '../../src/ipfs/embedded/source-network.ts'
@@ -17,7 +17,7 @@ import { SourceNetwork } from '../../src/ipfs/embedded/source-network.ts'
 import type { NameResolver } from '../../src/transport/dial/dns-addresses.ts'
 import { isDnsaddr, resolveNames } from '../../src/transport/dial/dns-addresses.ts'
 
-export interface ContentNodeComponents {
+export interface ContentNodeComponents extends Pick<BitswapLinkComponents, 'wrapStream'> {
   readonly key: PrivateKey
   readonly storage: BlockStorage
   readonly logger: ComponentLogger
@@ -61,13 +61,16 @@ const withNames = (link: ContentLink, resolve: NameResolver | undefined): Conten
 
 /** Creates the content network. Its libp2p node starts on first use. */
 export function contentNode (
-  { key, storage, logger, resolve }: ContentNodeComponents,
+  { key, storage, logger, resolve, wrapStream }: ContentNodeComponents,
   { sources }: ContentNodeOptions = {}
 ): ContentNetwork {
   const id = peerIdFromPrivateKey(key)
   const open = async (serves: (peer: PeerId) => boolean): Promise<ContentLink> => {
     const transports = [tcp(), webSockets()]
-    const link = await openBitswapLink({ key, logger, transports, blocks: storage, serves }, { maxConnections })
+    const link = await openBitswapLink(
+      { key, logger, transports, blocks: storage, serves, wrapStream },
+      { maxConnections }
+    )
     logger.forComponent('ipfs-network').info('content node %s started (private network)', id)
     return withNames(link, resolve)
   }

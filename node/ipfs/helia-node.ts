@@ -5,6 +5,7 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import type { BandwidthLimits } from '../../src/bandwidth/limits.ts'
 import type { AbortOptions, ComponentLogger } from '../../src/component.ts'
 import type { HeliaConfig } from '../../src/config/sections/helia.ts'
 import type { BlockStorage } from '../../src/ipfs/embedded/block-storage.ts'
@@ -13,7 +14,7 @@ import type { HeliaConnector } from '../../src/ipfs/embedded/helia.ts'
 import type { ContentNetwork, MemberBlocks } from '../../src/ipfs/embedded/remote-blocks.ts'
 import { ServerConnector, type ServerStoreOptions } from '../../src/ipfs/space/server-connector.ts'
 import type { Measures } from '../../src/observations/measures.ts'
-import { contentNode } from './content-node.ts'
+import { contentNode, type ContentNodeComponents } from './content-node.ts'
 import { ipfsIdentity } from './ipfs-identity.ts'
 import type { PublicNode } from './public/public-node.ts'
 import { StoreDisk } from './store-disk.ts'
@@ -21,6 +22,7 @@ import { StoreDisk } from './store-disk.ts'
 export interface HeliaNodeComponents {
   readonly logger: ComponentLogger
   readonly members?: MemberBlocks | undefined
+  readonly limits?: BandwidthLimits | undefined
   readonly measures?: Measures | undefined
   /** Receives the block storage, whose limit can be changed while it is in use. */
   readonly onOpen?: ((storage: { storageMax: bigint }) => void) | undefined
@@ -83,14 +85,13 @@ async function startPublicNode (
 
 async function openPublicNetwork (
   node: PublicNode,
-  storage: BlockStorage,
-  logger: ComponentLogger,
+  { storage, ...shared }: Omit<ContentNodeComponents, 'key'>,
   { sources, isPublic = async () => false }: HeliaNodeOptions
 ): Promise<ContentNetwork> {
   const { publicNetwork } = await import('./public/public-network.ts')
   // Kubo sends its wants only to a node without a public address, so the content node needs an identity of its own.
-  const cluster = contentNode({ key: await generateKeyPair('Ed25519'), storage, logger }, { sources })
-  return await publicNetwork({ node, cluster, blocks: storage, isPublic, logger })
+  const cluster = contentNode({ key: await generateKeyPair('Ed25519'), storage, ...shared }, { sources })
+  return await publicNetwork({ node, cluster, blocks: storage, isPublic, ...shared })
 }
 
 /**
@@ -99,7 +100,7 @@ async function openPublicNetwork (
  */
 export async function openHelia (
   folder: string,
-  { logger, members, measures, onOpen, onPublicNode }: HeliaNodeComponents,
+  { logger, members, limits, measures, onOpen, onPublicNode }: HeliaNodeComponents,
   options: HeliaNodeOptions = {}
 ): Promise<HeliaConnector> {
   const disk = new StoreDisk(
@@ -116,9 +117,11 @@ export async function openHelia (
     const publicNode = options.publicNetwork
       && await startPublicNode(folder, storage, key, logger, options.publicNetwork)
     if (publicNode !== undefined) onPublicNode?.(publicNode)
-    const network = publicNode === undefined
-      ? contentNode({ key, storage, logger }, options)
-      : await openPublicNetwork(publicNode, storage, logger, options)
+    const shared = { storage, logger, wrapStream: limits?.wrapStream }
+    const unlimited = publicNode === undefined
+      ? contentNode({ key, ...shared }, options)
+      : await openPublicNetwork(publicNode, shared, options)
+    const network = limits?.network(unlimited) ?? unlimited
     const resolveName = async (path: string, abort: AbortOptions): Promise<string> => {
       const [names, { DhtClient }] = await Promise.all([import('./names/names.ts'), import('./dht/dht-client.ts')])
       return await names.resolveName(path, { dht: publicNode && new DhtClient(publicNode.libp2p) }, abort)

@@ -1,10 +1,11 @@
 /** Opens the IPFS connector that the configuration selects. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
+import type { BandwidthLimits } from '../../src/bandwidth/limits.ts'
 import { onStop } from '../../src/cluster/assembly/stop-stack.ts'
 import type { ComponentLogger, Startable } from '../../src/component.ts'
 import type { Config } from '../../src/config/config.ts'
-import type { ContentExchange } from '../../src/exchange/content.ts'
+import type { MemberBlocks } from '../../src/ipfs/embedded/remote-blocks.ts'
 import type { IpfsConnector } from '../../src/ipfs/ipfs.ts'
 import { KuboConnector } from '../../src/ipfs/kubo/kubo.ts'
 import { withMembers } from '../../src/ipfs/kubo/member-fetch.ts'
@@ -22,7 +23,8 @@ interface ConnectorComponents {
   readonly measures: Measures
   readonly store: Store
   /** Fetches content from other cluster peers. */
-  readonly members: ContentExchange
+  readonly members: MemberBlocks
+  readonly limits: BandwidthLimits
   /** Returns the IPFS addresses that other peers announce. */
   readonly sources: () => readonly Multiaddr[]
   readonly isPublic: (cid: CID) => Promise<boolean>
@@ -39,7 +41,7 @@ interface OpenedConnector {
 
 /** Opens the embedded store or the connection to kubo. The peer must run the returned `services`. */
 export async function openConnector (
-  { folder, logger, measures, store, members, sources, isPublic }: ConnectorComponents,
+  { folder, logger, measures, store, members, limits, sources, isPublic }: ConnectorComponents,
   ipfs: Config['ipfsConnector']
 ): Promise<OpenedConnector> {
   if (ipfs.kind === 'helia') {
@@ -50,7 +52,7 @@ export async function openConnector (
     const onOpen = (storage: typeof limit): void => void (limit = storage)
     let publicNode: PublicNode | undefined
     const onPublicNode = (node: PublicNode): void => void (publicNode = node)
-    const components = { logger, measures, members, onOpen, onPublicNode }
+    const components = { logger, measures, members, limits, onOpen, onPublicNode }
     const connector = await openHelia(folder.at(ipfs.helia.folder), components, { ...options, peerFolder: folder.path })
     return { connector, services: [], publicNode, setStorageMax: (bytes) => void (limit.storageMax = bytes) }
   }

@@ -1,12 +1,14 @@
 /** Applies a changed configuration to the components of a running peer. */
 import { Mutex } from '../../src/async/mutex.ts'
 import { TaskGroup } from '../../src/async/task-group.ts'
+import type { BandwidthLimits } from '../../src/bandwidth/limits.ts'
 import { resolveOptions } from '../../src/cluster/components.ts'
 import type { ClusterPeer } from '../../src/cluster/peer.ts'
 import type { Startable } from '../../src/component.ts'
 import type { Config } from '../../src/config/config.ts'
 import { sizeKind } from '../../src/config/schema/value-types.ts'
 import type { History } from '../../src/history/history.ts'
+import { rateText } from '../../src/input/rate.ts'
 import { settingNames, valuesOf } from '../../src/settings/settings.ts'
 import type { SettingName, SettingValues } from '../../src/settings/types.ts'
 import { peerOptions } from '../component-options.ts'
@@ -14,6 +16,7 @@ import { peerOptions } from '../component-options.ts'
 export interface LiveConfigComponents {
   readonly peer: ClusterPeer
   readonly history: History
+  readonly limits: BandwidthLimits
   /** Sets the storage limit of the embedded store. Undefined with kubo. */
   readonly setStorageMax?: ((bytes: bigint) => void) | undefined
   readonly createScrub: (interval: number) => Startable
@@ -32,6 +35,9 @@ function describe (name: SettingName, values: SettingValues): string {
       return `New pins now get ${
         min === -1 ? 'a copy on every peer' : max === 1 ? '1 copy' : `${min === max ? '' : `${min} to `}${max} copies`
       }`
+    case 'upload_limit':
+    case 'download_limit':
+      return `The ${name.replace('_', ' ')} is now ${rateText(values[name] ?? 0)}`
     case 'repair':
       return `Automatic repair is now ${values.repair ? 'on' : 'off'}`
     case 'alert_webhook_url':
@@ -63,7 +69,7 @@ export class LiveConfig implements Startable {
   }
 
   apply (config: Config): void {
-    const { peer, history, setStorageMax } = this.#components
+    const { peer, history, limits, setStorageMax } = this.#components
     const [before, after] = [valuesOf(this.#config), valuesOf(config)]
     const hasNewScrub = config.cluster.replication.scrubInterval !== this.#config.cluster.replication.scrubInterval
     this.#config = config
@@ -73,6 +79,7 @@ export class LiveConfig implements Startable {
     )
     Object.assign(peer.context.options, { peername, replicationFactorMin, replicationFactorMax, replicationRepair })
     setStorageMax?.(BigInt(after.storage_max))
+    limits.set(config.cluster)
 
     const changed = settingNames.filter((name) => before[name] !== after[name])
     for (const text of new Set(changed.map((name) => describe(name, after)))) {

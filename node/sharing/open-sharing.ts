@@ -1,6 +1,7 @@
 /** Creates the services of a peer that has a public listener. Other peers never load this module. */
 import type { CID } from 'multiformats/cid'
 import { Gateway, gatewayProblem } from '../../src/api/gateway/gateway.ts'
+import type { Throttle } from '../../src/bandwidth/throttle.ts'
 import type { ClusterEvents } from '../../src/cluster/cluster.ts'
 import type { ClusterPeer } from '../../src/cluster/peer.ts'
 import type { ComponentLogger, Startable } from '../../src/component.ts'
@@ -20,6 +21,7 @@ import { servesAll } from './listeners.ts'
 export interface SharingComponents {
   readonly peer: ClusterPeer
   readonly members: MemberBlocks
+  readonly upload: Throttle
   readonly publicNode: PublicNode | undefined
   readonly store: Store
   readonly logger: ComponentLogger
@@ -32,13 +34,13 @@ export interface Sharing extends Startable, SharingState {
 }
 
 function gatewayServer (
-  { peer, members, logger, config }: SharingComponents,
+  { peer, members, upload, logger, config }: SharingComponents,
   content: PublicContent,
   initial: GatewayConfig
 ): HttpServer {
   const log = logger.forComponent('gateway')
   const api = new Gateway(
-    { content, connector: peer.context.connector, members, clock: systemClock, log },
+    { content, connector: peer.context.connector, members, upload, clock: systemClock, log },
     () => config().gateway ?? initial
   )
   return createHttpServer(

@@ -68,6 +68,22 @@ export function startTimer (clock: Clock, ms: number, onTimeout: () => void): ()
   }
 }
 
+/** Like `startTimer`, for work that reports progress. After `stop`, `restart` does nothing. */
+export function restartableTimer (
+  clock: Clock,
+  ms: number,
+  onTimeout: () => void
+): readonly [stop: () => void, restart: () => void] {
+  let stop: (() => void) | undefined = startTimer(clock, ms, onTimeout)
+  return [() => {
+    stop?.()
+    stop = undefined
+  }, () => {
+    stop?.()
+    stop &&= startTimer(clock, ms, onTimeout)
+  }]
+}
+
 /** Sleeps for `ms`, or until the signal aborts. Never rejects. */
 export async function pauseFor (clock: Clock, ms: number, signal: AbortSignal): Promise<void> {
   await clock.sleep(ms, { signal }).catch(() => {})
@@ -94,15 +110,15 @@ export async function withTimeout<T> (
   clock: Clock,
   ms: number,
   { signal: outer }: AbortOptions,
-  work: (options: { readonly signal: AbortSignal }) => Promise<T>
+  work: (options: { readonly signal: AbortSignal }, restart: () => void) => Promise<T>
 ): Promise<T> {
   const limit = new AbortController()
   const unlink = abortWith(limit, outer)
-  const stop = startTimer(clock, ms, () => {
+  const [stop, restart] = restartableTimer(clock, ms, () => {
     limit.abort(new TimeoutError())
   })
   try {
-    return await work({ signal: limit.signal })
+    return await work({ signal: limit.signal }, restart)
   } finally {
     stop()
     unlink()
@@ -114,4 +130,9 @@ export async function withTimeout<T> (
  * must not open anything that needs closing.
  */
 export const within: typeof withTimeout = async (clock, ms, outer, work) =>
-  await withTimeout(clock, ms, outer, async ({ signal }) => await raceSignal(work({ signal }), signal))
+  await withTimeout(
+    clock,
+    ms,
+    outer,
+    async ({ signal }, restart) => await raceSignal(work({ signal }, restart), signal)
+  )

@@ -5,6 +5,7 @@ import type { CID } from 'multiformats/cid'
 import type { Added, AddEntry, AddOptions } from '../adder/adder.ts'
 import type { AbortOptions } from '../component.ts'
 import type { ContentNode } from '../ipfs/dag/content-reader.ts'
+import type { ResolveOptions } from '../ipfs/ipfs.ts'
 import type { RepoStat } from '../ipfs/ipfs.ts'
 import type { Alert, Metric } from '../monitor/metric.ts'
 import type { PinEditing } from '../pin/editing.ts'
@@ -130,12 +131,12 @@ export interface Cluster {
 
   add: (entries: AsyncIterable<AddEntry>, options: AddOptions) => AsyncIterable<Added>
   /** Reads the content at /ipfs/<cid>[/path]. */
-  content: (path: string, options?: AbortOptions) => Promise<ContentNode>
+  content: (path: string, options?: Pick<ResolveOptions, 'signal' | 'onBytes'>) => Promise<ContentNode>
   /**
    * Reads one block of the DAG under `root`, which defaults to the block itself. This method is optional: if it is
    * missing, the REST API refuses the `raw` and `car` formats.
    */
-  block?: ((cid: CID, options?: AbortOptions & { readonly root?: CID | undefined }) => Promise<Uint8Array>) | undefined
+  block?: ((cid: CID, options?: Omit<ResolveOptions, 'external'>) => Promise<Uint8Array>) | undefined
 
   graph: (options?: AbortOptions) => Promise<ConnectGraph>
   alerts: () => readonly Alert[]

@@ -10,6 +10,7 @@ import { FollowerModeError, PinNotFoundError } from '../errors.ts'
 import type { ContentNode } from '../ipfs/dag/content-reader.ts'
 import { readContent } from '../ipfs/dag/content-reader.ts'
 import { parsePath } from '../ipfs/dag/resolve.ts'
+import type { ResolveOptions } from '../ipfs/ipfs.ts'
 import type { RepoStat } from '../ipfs/ipfs.ts'
 import type { Alert, Metric } from '../monitor/metric.ts'
 import { traced, tracedEach } from '../observations/tracer.ts'
@@ -283,19 +284,19 @@ export class ClusterPeer implements Peer {
     }
   }
 
-  async content (path: string, options?: AbortOptions): Promise<ContentNode> {
+  async content (path: string, options?: Pick<ResolveOptions, 'signal' | 'onBytes'>): Promise<ContentNode> {
     const { root } = parsePath(path)
-    return await readContent(path, async (cid, abort) => await this.block(cid, { ...abort, root }), options)
+    return await readContent(path, async (cid, abort) => await this.block(cid, { ...options, ...abort, root }), options)
   }
 
   async block (
     cid: CID,
-    { signal, root = cid }: AbortOptions & { readonly root?: CID | undefined } = {}
+    { signal, onBytes, root = cid }: Omit<ResolveOptions, 'external'> = {}
   ): Promise<Uint8Array> {
     const { connector, isExternal } = this.context
-    if (isExternal === undefined) return await connector.blockGet(cid, { signal, root })
+    if (isExternal === undefined) return await connector.blockGet(cid, { signal, onBytes, root })
     return await connector.blockGetLocal(cid, { signal })
-      ?? await connector.blockGet(cid, { signal, root, external: await isExternal(root, 'read', { signal }) })
+      ?? await connector.blockGet(cid, { signal, onBytes, root, external: await isExternal(root, 'read', { signal }) })
   }
 
   async graph (options?: AbortOptions): Promise<ConnectGraph> {

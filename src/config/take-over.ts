@@ -42,7 +42,7 @@ const withCredentials = <T extends HttpApiConfig | undefined>(
     ? api
     : { ...api, basicAuthCredentials }
 
-/** Applies the name, the default replication factors, repair, scrubbing, the webhook and the join page. */
+/** Applies the name, the default copies, repair, scrubbing, the bandwidth limits, the webhook and the join page. */
 function withClusterSettings (running: Config['cluster'], next: Config['cluster']): Config['cluster'] {
   const { peername, replicationFactorMin, replicationFactorMax, disableRepinning, alertWebhookUrl } = next
   const { repair, scrubInterval } = next.replication
@@ -53,6 +53,8 @@ function withClusterSettings (running: Config['cluster'], next: Config['cluster'
     replicationFactorMax,
     disableRepinning,
     alertWebhookUrl,
+    uploadLimit: next.uploadLimit,
+    downloadLimit: next.downloadLimit,
     joinPageMultiaddress: next.joinPageMultiaddress,
     replication: { ...running.replication, repair, scrubInterval }
   }

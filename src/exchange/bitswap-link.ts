@@ -12,11 +12,14 @@ import { createLibp2p } from 'libp2p'
 import type { ComponentLogger } from '../component.ts'
 import type { ContentLink } from '../ipfs/embedded/source-network.ts'
 import { Libp2pByteStream } from '../transport/libp2p/stream.ts'
+import type { ByteStream } from '../transport/transport.ts'
 import type { BitswapComponents } from './bitswap.ts'
 import { bitswapExchange } from './bitswap.ts'
 
 export interface BitswapLinkComponents extends Pick<BitswapComponents, 'blocks' | 'serves'> {
   readonly key: PrivateKey
+  /** Wraps each outgoing stream, to limit its bandwidth. */
+  readonly wrapStream?: ((stream: ByteStream) => ByteStream) | undefined
   readonly logger: ComponentLogger
   readonly transports: NonNullable<Libp2pOptions['transports']>
 }
@@ -47,9 +50,9 @@ export async function openBitswapLink (
 /** Runs Bitswap on a started node. Stopping the link stops the node. */
 export async function bitswapLink (
   node: Libp2p,
-  components: Pick<BitswapComponents, 'blocks' | 'serves' | 'logger'>
+  components: Omit<BitswapLinkComponents, 'key' | 'transports'>
 ): Promise<ContentLink> {
-  const exchange = bitswapExchange({ ...components, transport: streamsOf(node) })
+  const exchange = bitswapExchange({ ...components, transport: streamsOf(node, components.wrapStream) })
   try {
     await exchange.start()
   } catch (error) {
@@ -79,7 +82,7 @@ export async function bitswapLink (
 }
 
 /** Adapts a libp2p node to the subset of Transport that bitswap uses. */
-function streamsOf (node: Libp2p): BitswapComponents['transport'] {
+function streamsOf (node: Libp2p, wrap = (stream: ByteStream) => stream): BitswapComponents['transport'] {
   const listen = (event: 'peer:connect' | 'peer:disconnect', listener: (peer: PeerId) => void): () => void => {
     const onEvent = ({ detail }: CustomEvent<PeerId>): void => {
       listener(detail)
@@ -97,10 +100,10 @@ function streamsOf (node: Libp2p): BitswapComponents['transport'] {
       // Bitswap does not run on the limited connections of public relays.
       const connection = node.getConnections(peer).find(({ limits }) => limits === undefined)
       if (connection === undefined) throw new Error(`${peer.toString()} is not connected`)
-      return new Libp2pByteStream(
+      return wrap(new Libp2pByteStream(
         await connection.newStream(protocol, options?.signal === undefined ? {} : { signal: options.signal }),
         peer
-      )
+      ))
     },
     handle: async (protocol, handler, { maxInboundStreams = 1024 } = {}) => {
       await node.handle(protocol, (stream, { remotePeer }) => {

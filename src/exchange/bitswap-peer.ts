@@ -196,6 +196,7 @@ export class BitswapPeer {
     const stream = this.#stream = used
       ?? await withTimeout(clock, sendTimeout, this.#components, async (options) => await this.#open(options))
     const bytes = frameMessage(encodeMessage(message, this.#protocol))
+    if (stream.isPaced) return await stream.write(bytes, this.#components)
     await withTimeout(clock, sendTimeout + Math.ceil(bytes.length / minSendRate), this.#components, async (options) => {
       await stream.write(bytes, options)
     })

@@ -102,7 +102,8 @@ async function respond (
   const reading: Array<Promise<PendingResponse>> = []
   try {
     for (let index = 0; index < cids.length; index++) {
-      for (const cid of cids.slice(index + reading.length, index + readAhead)) {
+      // A paced stream holds its slots for long, so reading ahead would leave none for other peers.
+      for (const cid of cids.slice(index + reading.length, index + (stream.isPaced ? 1 : readAhead))) {
         reading.push(read(stream, cid, want, components))
       }
       const next = await reading.shift()
@@ -141,6 +142,7 @@ function responseWriter (stream: ByteStream, clock: Clock): BatchWriter {
 }
 
 async function sendPart (stream: ByteStream, bytes: Uint8ArrayList, clock: Clock): Promise<void> {
+  if (stream.isPaced) return await stream.write(bytes)
   let late = false
   const stop = startTimer(clock, sendTimeout, () => {
     late = true

@@ -33,6 +33,8 @@ const minRequest = 8
  * the peer has more than twice as many left to answer.
  */
 const gatherTime = { min: 2, max: 50 }
+/** Interval in ms at which all waiting requests learn whether their queue has advanced. */
+const reportInterval = 1000
 /** Size in bytes of a response without a block. */
 const presenceBytes = 5
 /** Weight of the latest block in the moving averages. */
@@ -72,6 +74,7 @@ export class ContentSession {
   #blockTime = 100
   /** When the oldest outstanding request became the oldest. */
   #waitingSince = 0
+  #reportedAt = 0
   #timer: ReturnType<typeof setTimeout> | undefined
   #gathering: { readonly timer: ReturnType<typeof setTimeout>, readonly time: number } | undefined
 
@@ -182,6 +185,12 @@ export class ContentSession {
       // A shorter chunk may carry no block data.
       if (chunk.length > presenceBytes * this.#outstanding.length) {
         for (const { onBytes } of this.#outstanding) onBytes?.()
+        if (timeSince(this.#clock, this.#reportedAt) >= reportInterval) {
+          for (const { onBytes } of [...this.#outstanding, ...this.#queue]) {
+            onBytes?.(this.#waitingSince >= this.#reportedAt)
+          }
+          this.#reportedAt = this.#clock.now()
+        }
       }
       yield chunk
     }

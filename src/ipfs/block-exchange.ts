@@ -22,8 +22,11 @@ export interface FetchOptions extends AbortOptions {
   onlyNow?: boolean | undefined
   /** With Bitswap, limits the peers that learn of the request. @default any connected peer */
   only?: ((peer: string) => boolean) | undefined
-  /** Called whenever response bytes arrive, which shows progress on a slow connection. */
-  onBytes?: (() => void) | undefined
+  /**
+   * Called whenever response bytes arrive, which shows progress on a slow connection. `isQueued` is true if the request
+   * waits in a queue that is advancing, so that its turn is certain to come.
+   */
+  onBytes?: ((isQueued?: boolean) => void) | undefined
 }
 
 export interface BlockExchange extends Startable {

@@ -87,6 +87,8 @@ export interface ResolveOptions extends AbortOptions {
    * the block is missing.
    */
   root?: CID | undefined
+  /** Called while a slow fetch makes progress, if the connector can observe that. */
+  onBytes?: (() => void) | undefined
 }
 
 export interface GcOptions extends AbortOptions {

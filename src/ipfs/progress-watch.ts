@@ -19,6 +19,7 @@ export class ProgressWatch {
   #timer: ReturnType<typeof setTimeout> | undefined
   #blocks = 0
   #hasMoved = false
+  #extensions = 0
 
   constructor (cid: CID, timeout: number, outer?: AbortSignal) {
     this.signal = this.#controller.signal
@@ -31,15 +32,17 @@ export class ProgressWatch {
   #restart (times: number): void {
     clearTimeout(this.#timer)
     this.#hasMoved = false
+    this.#extensions = times
     this.#timer = setTimeout(() => {
-      if (this.#hasMoved && times > 0) this.#restart(times - 1)
+      if (this.#hasMoved && this.#extensions > 0) this.#restart(this.#extensions - 1)
       else this.#controller.abort(new PinTimeoutError(this.#cid, this.#timeout))
     }, Math.min(this.#timeout, longestTimer))
   }
 
-  /** Records that bytes of a block arrived. */
-  moved (): void {
+  /** Records that bytes of a block arrived. Waiting in an advancing queue does not use up the extensions. */
+  moved (isQueued?: boolean): void {
     this.#hasMoved = true
+    if (isQueued) this.#extensions = maxExtensions
   }
 
   /** Records the block count. If it has increased, restarts the timeout and returns true. */

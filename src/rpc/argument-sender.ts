@@ -36,7 +36,14 @@ export class ArgumentSender<M extends RpcStreamName> {
   #sourceFailure: unknown
   #stopped = false
 
-  constructor (stream: ByteStream, clock: Clock, method: M, args: Arguments<M>, signal: AbortSignal | undefined) {
+  constructor (
+    stream: ByteStream,
+    clock: Clock,
+    method: M,
+    args: Arguments<M>,
+    signal: AbortSignal | undefined,
+    onSent?: () => void
+  ) {
     this.#stream = stream
     this.#clock = clock
     this.#writer = new BatchWriter(
@@ -48,6 +55,7 @@ export class ArgumentSender<M extends RpcStreamName> {
             await this.#timedWrite(async () => {
               await stream.write(part, options)
             })
+            onSent?.()
           }
         }
       },

@@ -160,7 +160,7 @@ class Client implements RpcClient {
     peer: PeerId,
     method: M,
     args: Arguments<M>,
-    { signal }: AbortOptions
+    { signal, onSent }: Parameters<RpcClient['stream']>[3] = {}
   ): AsyncGenerator<ReadonlyArray<RpcMethods[M]['reply']>, void> {
     signal?.throwIfAborted()
     const schema: MethodSchema<M> = methodSchemas[method]
@@ -170,7 +170,7 @@ class Client implements RpcClient {
     }
     const stream = await this.#transport.openStream(peer, rpcProtocol, { signal })
     const unsubscribe = resetWith(stream, signal)
-    const sending = new ArgumentSender(stream, this.#clock, method, args, signal)
+    const sending = new ArgumentSender(stream, this.#clock, method, args, signal, onSent)
     const reader = new ValueReader(readWithTimeout(stream, this.#clock, sending.outcome))
     let complete = false
     try {

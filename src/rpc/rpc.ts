@@ -16,12 +16,15 @@ export interface RpcClient {
     argument: RpcMethods[M]['argument'],
     options?: AbortOptions
   ) => Promise<RpcMethods[M]['reply']>
-  /** Streams the arguments and yields replies as they arrive. Ending the iteration early resets the stream. */
+  /**
+   * Streams the arguments and yields replies as they arrive. Ending the iteration early resets the stream. `onSent` is
+   * called whenever a part of the arguments has been sent.
+   */
   stream: <M extends RpcStreamName>(
     peer: PeerId,
     method: M,
     args: Iterable<RpcMethods[M]['argument']> | AsyncIterable<RpcMethods[M]['argument']>,
-    options?: AbortOptions
+    options?: AbortOptions & { readonly onSent?: (() => void) | undefined }
   ) => AsyncIterable<RpcMethods[M]['reply']>
   /** Like `stream`, but yields batches of replies that arrived together, which is faster for very long listings. */
   chunks: <M extends RpcStreamName>(

@@ -3,10 +3,11 @@ import type { Config } from '../config/config.ts'
 import { withSection } from '../config/document.ts'
 import type { Json, JsonObject } from '../config/json.ts'
 import { replicationMode, withRepair } from '../config/replication.ts'
-import { sizeKind } from '../config/schema/value-types.ts'
+import { rateKind, sizeKind } from '../config/schema/value-types.ts'
 import type { JsonObject as RequestJson } from '../encoding/go/json.ts'
 import { printable } from '../encoding/printable.ts'
 import { InvalidValueError } from '../errors.ts'
+import { rateRule, readRate } from '../input/rate.ts'
 import { lacksUnit, readSize } from '../input/size.ts'
 import type { SettingName, SettingValues } from './types.ts'
 
@@ -17,7 +18,9 @@ export const settingKeys: Readonly<Record<SettingName, string>> = {
   replication_factor_min: 'cluster.replication_factor_min',
   replication_factor_max: 'cluster.replication_factor_max',
   repair: 'cluster.replication.repair',
-  alert_webhook_url: 'cluster.alert_webhook_url'
+  alert_webhook_url: 'cluster.alert_webhook_url',
+  upload_limit: 'cluster.upload_limit',
+  download_limit: 'cluster.download_limit'
 }
 export const settingNames = Object.keys(settingKeys) as readonly SettingName[]
 
@@ -31,7 +34,9 @@ export const valuesOf = ({ cluster, ipfsConnector: ipfs }: Config): SettingValue
   replication_factor_min: cluster.replicationFactorMin,
   replication_factor_max: cluster.replicationFactorMax,
   repair: replicationMode(cluster) !== undefined,
-  alert_webhook_url: cluster.alertWebhookUrl
+  alert_webhook_url: cluster.alertWebhookUrl,
+  upload_limit: cluster.uploadLimit,
+  download_limit: cluster.downloadLimit
 })
 
 /** Returns the value to write to the file. The schema of the configuration checks it further. */
@@ -57,6 +62,11 @@ function stored (name: SettingName, value: unknown): Json | undefined {
       return typeof value === 'number' && Number.isInteger(value) && (value === -1 || (value >= 1 && value < 2 ** 31))
         ? value
         : invalid('must be -1 (everywhere) or a whole number of at least 1')
+    case 'upload_limit':
+    case 'download_limit': {
+      const rate = readRate(value) ?? invalid(rateRule)
+      return rate === 0 ? undefined : rateKind.encode(rate)
+    }
     case 'repair':
       return typeof value === 'boolean' ? value : invalid('must be true or false')
     case 'alert_webhook_url':

@@ -15,30 +15,36 @@ import {
 } from '../encoding/json-codec.ts'
 
 const factor = integer.about({ description: 'the default for new pins; -1 = everywhere', minimum: -1 })
+const rate = optional(integer).about('in bytes per second; 0 = no limit. Absent up to pinswarm 0.3.0')
 const values = {
   peername: text,
   storage_max: integer.about('the storage limit in bytes'),
   replication_factor_min: factor,
   replication_factor_max: factor,
   repair: boolean,
-  alert_webhook_url: text.about('empty for none. Responses contain only its origin, or `…` without admin rights')
+  alert_webhook_url: text.about('empty for none. Responses contain only its origin, or `…` without admin rights'),
+  upload_limit: rate,
+  download_limit: rate
 }
 export type SettingValues = Shape<typeof values>
 export type SettingName = keyof SettingValues
 
-/** The settings to change. `storage_max` may also be a string such as `500GB`. */
+type Amount = 'storage_max' | 'upload_limit' | 'download_limit'
+const amount = (name: Amount, example: string) =>
+  text.about({ type: undefined, anyOf: [values[name].doc, text.about(example).doc] })
+
+/** The settings to change. An amount may also be a string such as `500GB` or `1MB/s`. */
 export type SettingChanges =
-  & { readonly [Name in Exclude<SettingName, 'storage_max'>]?: SettingValues[Name] | undefined }
-  & { readonly storage_max?: number | string | undefined }
+  & { readonly [Name in Exclude<SettingName, Amount>]?: SettingValues[Name] | undefined }
+  & { readonly [Name in Amount]?: number | string | undefined }
 
 /** Leaves the names and values to `withSettings`, whose errors say what each setting accepts. */
 export const settingChangesJson = codec<SettingChanges>(asObject).about({
   ...object({
     ...values,
-    storage_max: text.about({
-      type: undefined,
-      anyOf: [values.storage_max.doc, text.about('a size such as 500GB').doc]
-    })
+    storage_max: amount('storage_max', 'a size such as 500GB'),
+    upload_limit: amount('upload_limit', 'a rate such as 1MB/s, or off'),
+    download_limit: amount('download_limit', 'a rate such as 1MB/s, or off')
   }).doc,
   required: [],
   additionalProperties: false

@@ -23,6 +23,8 @@ export interface ByteStream {
   abort: (reason: Error) => void
   /** Aborts when the stream is fully closed: reset by either side, or closed by both. */
   readonly closed: AbortSignal
+  /** True while writes wait for a bandwidth limit. The stream then detects a stalled reader itself. @default false */
+  readonly isPaced?: boolean | undefined
 }
 
 export interface PubSubMessage {

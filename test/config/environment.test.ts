@@ -65,6 +65,7 @@ const samples: Readonly<Record<string, fc.Arbitrary<Sample>>> = {
   'an object of strings': map((text) => text),
   'an object of passwords by user name, or null': map((text) => text),
   'an object of lists of strings': map((text) => [text]),
+  'a rate such as "1MB/s"': fc.constantFrom<Sample[]>(['2MB/s', '2MB/s'], ['8Mbit/s', '8Mbit/s']),
   'a size such as "10GB"': fc.constantFrom<Sample[]>(['75GB', '75GB'], ['512MiB', '512MiB'], ['1000', '1000'])
 }
 /** Returns sample values for a field. An enum's choices are parsed from its `expected` description. */

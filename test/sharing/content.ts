@@ -6,6 +6,7 @@ import * as raw from 'multiformats/codecs/raw'
 import { sha256 } from 'multiformats/hashes/sha2'
 import { expect, onTestFinished, vi } from 'vitest'
 import { Gateway } from '../../src/api/gateway/gateway.ts'
+import { Throttle } from '../../src/bandwidth/throttle.ts'
 import { silentLogger } from '../../src/component.ts'
 import { defaultsOf } from '../../src/config/schema/schema.ts'
 import type { GatewayConfig } from '../../src/config/sections/gateway.ts'
@@ -28,6 +29,7 @@ export interface Visit {
 
 export class TestContent {
   readonly clock = new ManualClock()
+  readonly upload = new Throttle(this.clock, 0)
   readonly store = new MemoryStore()
   readonly pins = new Map<string, Pin>()
   /** The blocks of this peer and of the other peers, by `blockKey`. */
@@ -40,7 +42,7 @@ export class TestContent {
 
   constructor (config: Partial<GatewayConfig> = {}) {
     this.config = { ...defaultsOf(gatewaySchema), ...config }
-    const { clock, store, pins } = this
+    const { clock, store, pins, upload } = this
     const log = silentLogger.forComponent('gateway')
     const connector = {
       blockGetLocal: async (cid: CID) => {
@@ -57,7 +59,7 @@ export class TestContent {
     }
     this.content = new PublicContent({ self: testPeer(1), pinset, connector, store, clock, log }, this.config.serve)
     const members = { fetchNow: async (cid: CID) => this.remote.get(blockKey(cid)) }
-    this.gateway = new Gateway({ content: this.content, connector, members, clock, log }, () => this.config)
+    this.gateway = new Gateway({ content: this.content, connector, members, upload, clock, log }, () => this.config)
     void this.content.start()
     onTestFinished(async () => await this.content.stop())
   }

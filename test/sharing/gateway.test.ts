@@ -128,3 +128,17 @@ it.each([
   const { method, url, headers, signal } = request
   expect(clientOf({ method, url, headers, signal, body: null, remoteAddress })).toBe(client)
 })
+
+it('all responses share the upload limit', async () => {
+  const peer = new TestContent()
+  const path = `/ipfs/${await peer.share(await peer.block('x'.repeat(100_000)))}`
+  peer.upload.rate = 100_000
+  const responses = [await peer.get(path), await peer.get(`${path}?format=raw`)]
+  const lengths: number[] = []
+  const reading = Promise.all(responses.map(async (response) => lengths.push((await response.text()).length)))
+  await peer.clock.advance(1200)
+  expect(lengths).toEqual([])
+  await peer.clock.advance(800)
+  await reading
+  expect(lengths).toEqual([100_000, 100_000])
+})

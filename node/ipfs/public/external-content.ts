@@ -42,11 +42,13 @@ async function isIncomplete (
 ): Promise<boolean> {
   let bytes = 0
   let hasRoot = false
+  // A member with an upload limit may need longer than the search for one block.
+  const onBytes = (): void => void (hasRoot = true)
   try {
     return await within(clock, searchTimeout, abort, async ({ signal }) => {
       const stack = [root]
       for (let cid = stack.pop(); cid !== undefined && bytes < maxBytes; cid = stack.pop()) {
-        const block = await connector.blockGetLocal(cid) ?? await members.fetchNow(cid, { signal })
+        const block = await connector.blockGetLocal(cid) ?? await members.fetchNow(cid, { signal, onBytes })
         signal.throwIfAborted()
         if (block === undefined) return true
         hasRoot = true

@@ -4,7 +4,7 @@ import type { CID } from 'multiformats/cid'
 import { abortWith, startTimer } from '../../../src/async/signals.ts'
 import type { ComponentLogger } from '../../../src/component.ts'
 import { systemClock, timeSince } from '../../../src/component.ts'
-import { bitswapLink } from '../../../src/exchange/bitswap-link.ts'
+import { bitswapLink, type BitswapLinkComponents } from '../../../src/exchange/bitswap-link.ts'
 import type { LocalBlocks } from '../../../src/ipfs/block-exchange.ts'
 import type { ContentNetwork, NetworkFetchOptions } from '../../../src/ipfs/embedded/remote-blocks.ts'
 import { externalKey } from '../../../src/pin/external.ts'
@@ -16,7 +16,7 @@ import type { PublicLibp2p, PublicNode } from './public-node.ts'
 import type { SessionComponents } from './session.ts'
 import { Session } from './session.ts'
 
-export interface PublicNetworkComponents {
+export interface PublicNetworkComponents extends Pick<BitswapLinkComponents, 'wrapStream'> {
   readonly node: PublicNode
   /** Exchanges blocks with the kubo nodes of cluster peers, on a libp2p node that strangers cannot connect to. */
   readonly cluster: ContentNetwork
@@ -59,11 +59,11 @@ const remedy = (cid: CID): string =>
   `It was not pinned by CID on a public peer, so the public IPFS network is not asked. To ask it, run: pinswarm pin set --set-metadata ${externalKey}=${cid} ${cid}`
 
 export async function publicNetwork (
-  { node, cluster, blocks, isPublic, logger }: PublicNetworkComponents
+  { node, cluster, blocks, isPublic, logger, wrapStream }: PublicNetworkComponents
 ): Promise<ContentNetwork> {
   const { libp2p, settings: { delegatedRouters: routers, fallbackGateways: gateways, fetch: scope } } = node
   const log = logger.forComponent('ipfs-network')
-  const link = await bitswapLink(libp2p, { logger, blocks, serves: async (_, cid) => await isPublic(cid) })
+  const link = await bitswapLink(libp2p, { logger, blocks, wrapStream, serves: async (_, cid) => await isPublic(cid) })
   const http = new HttpClient([...routers, ...gateways])
   // The target of a path is often not announced, so the pin that follows also tries the providers of the path's root.
   let ofPaths: ReadonlyArray<{ readonly provider: Provider, readonly foundAt: number }> = []

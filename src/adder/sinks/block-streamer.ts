@@ -33,7 +33,7 @@ export interface StreamerComponents {
 
 /** Maximum bytes buffered per destination. */
 const channelLimit = 4 * 1024 * 1024
-/** A destination that accepts no block for this many milliseconds is dropped. */
+/** A destination that accepts no bytes for this many milliseconds is dropped. */
 const stallTimeout = 120_000
 /**
  * How long a destination may keep the others waiting, in ms. The allowance grows by a quarter of the time in which it
@@ -52,6 +52,8 @@ interface Destination {
   failure: unknown
   isDone: boolean
   allowance: number
+  /** The number of parts sent. Under a bandwidth limit, a large block can take longer than `stallTimeout`. */
+  parts: number
 }
 
 export class BlockStreamer {
@@ -84,7 +86,10 @@ export class BlockStreamer {
     const send = async (): Promise<void> => {
       const signal = anySignal([outer, abort.signal])
       try {
-        const replies = rpc.stream(peer, 'IPFSConnector.BlockStream', channel, { signal })[Symbol.asyncIterator]()
+        const replies = rpc.stream(peer, 'IPFSConnector.BlockStream', channel, {
+          signal,
+          onSent: () => destination.parts++
+        })[Symbol.asyncIterator]()
         while ((await replies.next()).done !== true) { /* Wait for the stream to end. The peer sends no replies. */ }
       } catch (error) {
         if (destination.failure !== undefined) return
@@ -102,6 +107,7 @@ export class BlockStreamer {
       abort,
       failure: undefined,
       isDone: false,
+      parts: 0,
       allowance: initialAllowance,
       sent: Promise.resolve().then(send)
     }
@@ -142,11 +148,11 @@ export class BlockStreamer {
    */
   async #dropStalled (working: readonly Destination[], signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      const before = working.map(({ channel }) => channel.taken)
+      const before = working.map(({ channel, parts }) => channel.taken + parts)
       await pauseFor(this.#clock, stallTimeout, signal)
       if (signal.aborted) return
-      for (const [index, { channel, abort }] of working.entries()) {
-        if (!channel.full || channel.taken !== before[index]) continue
+      for (const [index, { channel, abort, parts }] of working.entries()) {
+        if (!channel.full || channel.taken + parts !== before[index]) continue
         abort.abort(new Error(`the peer did not accept any blocks for ${stallTimeout / 1000} s`))
         channel.end()
       }

@@ -5,6 +5,7 @@
 import { setMaxListeners } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { abortWith, TimeoutError, withTimeout } from '../../async/signals.ts'
+import type { Throttle } from '../../bandwidth/throttle.ts'
 import type { AbortOptions, Clock, Logger } from '../../component.ts'
 import { errorText, timeSince } from '../../component.ts'
 import type { GatewayConfig } from '../../config/sections/gateway.ts'
@@ -34,11 +35,13 @@ export interface GatewayComponents {
   readonly connector: Pick<IpfsConnector, 'blockGetLocal'>
   /** Supplies the blocks that this peer lacks. They are not stored. */
   readonly members: Pick<MemberBlocks, 'fetchNow'>
+  /** @default no upload limit */
+  readonly upload?: Throttle | undefined
   readonly clock: Clock
   readonly log: Logger
 }
 
-/** Timeout for reading one block, in ms. */
+/** The longest time without progress while reading one block, in ms. */
 const blockTimeout = 30_000
 /** How often a running download checks that its content is still public, in ms. */
 const recheckInterval = 1000
@@ -119,7 +122,8 @@ export class Gateway implements Api {
     try {
       const { status, headers, body } = (await this.#respond(request, ended.signal)).with(commonHeaders)
       if (request.method === 'GET' && isStream(body)) {
-        return new ApiResponse({ status, headers, body: followedBy(await started(body, leadingBytes), end) })
+        const paced = this.#paced(await started(body, leadingBytes), ended.signal)
+        return new ApiResponse({ status, headers, body: followedBy(paced, end) })
       }
       end()
       return new ApiResponse({ status, headers, body: request.method === 'GET' ? body : undefined })
@@ -130,6 +134,10 @@ export class Gateway implements Api {
       if (!isExpected) this.#log.warn('failed to serve a request:', errorText(error))
       return gatewayProblem(statusOf(error), isExpected ? errorText(error) : 'internal error', commonHeaders)
     }
+  }
+
+  async *#paced (body: AsyncIterable<Uint8Array>, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+    for await (const chunk of body) yield* this.#components.upload?.paced(chunk, signal) ?? [chunk]
   }
 
   async #respond (request: ApiRequest, signal: AbortSignal): Promise<ApiResponse> {
@@ -187,10 +195,11 @@ export class Gateway implements Api {
       const { pin, followsLinks } = await checked
       if (!followsLinks && !cid.equals(root)) throw notFound()
       signal.throwIfAborted()
-      return inlineBlock(cid) ?? await withTimeout(clock, blockTimeout, { signal }, async (options) => {
+      return inlineBlock(cid) ?? await withTimeout(clock, blockTimeout, { signal }, async (options, onBytes) => {
         const local = await this.#localBlock(cid, { ...options, root })
         if (local === undefined && isCacheOnly(request)) throw notCached()
-        const bytes = local ?? await this.#components.members.fetchNow(cid, { ...options, from: pin.allocations })
+        const bytes = local
+          ?? await this.#components.members.fetchNow(cid, { ...options, onBytes, from: pin.allocations })
         if (bytes === undefined) throw new ApiError(502, 'no reachable peer has this content. Try again later')
         return bytes
       }).catch((error: unknown) => {

@@ -34,8 +34,8 @@ const rootTimeout = 20_000
 const archive = handle(downloadsApi.archive, async ({ cluster, request: { signal }, clock }, input) => {
   const cid = input.cid.toString()
   const name = input.name || cid
-  await withTimeout(clock, rootTimeout, { signal }, async (limited) => {
-    await cluster.content(`/ipfs/${cid}`, limited).catch((error: unknown) => {
+  await withTimeout(clock, rootTimeout, { signal }, async (limited, onBytes) => {
+    await cluster.content(`/ipfs/${cid}`, { ...limited, onBytes }).catch((error: unknown) => {
       throw limited.signal.aborted
         ? new ApiError(504, `${cid} was not found. Check that a peer with it is online`)
         : error

@@ -11,7 +11,7 @@
  * served as text. As on IPFS gateways, `filename=` sets a file's name and type, and `download=true` makes browsers save
  * it.
  */
-import { abortWith, startTimer } from '../../async/signals.ts'
+import { abortWith, restartableTimer } from '../../async/signals.ts'
 import { errorText } from '../../component.ts'
 import { decodeCid } from '../../encoding/content-name.ts'
 import { bytesOfName } from '../../encoding/file-names.ts'
@@ -19,6 +19,7 @@ import { parseDuration } from '../../encoding/go/duration.ts'
 import type { ContentNode } from '../../ipfs/dag/content-reader.ts'
 import type { BlockGet } from '../../ipfs/dag/resolve.ts'
 import { parsePath, resolvePath } from '../../ipfs/dag/resolve.ts'
+import type { ResolveOptions } from '../../ipfs/ipfs.ts'
 import { contentApi } from '../definitions/content.ts'
 import { ApiError, badRequest } from '../errors.ts'
 import { disposition } from '../http/disposition.ts'
@@ -73,12 +74,12 @@ async function blockResponse (
   format: Format,
   path: string,
   context: RouteContext,
-  signal: AbortSignal
+  { signal, onBytes }: ResolveOptions
 ): Promise<ApiResponse> {
   const block = context.cluster.block?.bind(context.cluster)
   if (block === undefined) throw new ApiError(406, `this peer cannot serve the format ${format.name}`)
   const { root } = parsePath(path)
-  const blockGet: BlockGet = async (cid, options) => await block(cid, { ...options, root })
+  const blockGet: BlockGet = async (cid, options) => await block(cid, { ...options, onBytes, root })
   const saveAs = (name: string): string => disposition('attachment', context.query.get('filename') ?? name)
   if (format.name === 'car') {
     const { cid, body } = await carOf(path, format, blockGet, { signal })
@@ -89,8 +90,8 @@ async function blockResponse (
   return serve({ type: rawType, etag: `"${cid}.raw"`, saveAs: saveAs(`${cid}.bin`), body }, context)
 }
 
-async function unixFsResponse (path: string, context: RouteContext, signal: AbortSignal): Promise<ApiResponse> {
-  const node = await context.cluster.content(path, { signal })
+async function unixFsResponse (path: string, context: RouteContext, options: ResolveOptions): Promise<ApiResponse> {
+  const node = await context.cluster.content(path, options)
   const response = serve({ ...representationOf(node, context), etag: `"${node.cid}"` }, context).with([
     ...optionalHeader('X-Unixfs-Mode', node.mode?.toString(8).padStart(4, '0')),
     ...optionalHeader('X-Unixfs-Mtime', node.mtime?.toString())
@@ -141,7 +142,7 @@ const content: Handler = async (context) => {
     unlink()
     reading.abort(new Error('the response has ended'))
   }
-  const stopTimer = timeout === 0 ? undefined : startTimer(clock, timeout, () => {
+  const [stopTimer, onBytes] = timeout === 0 ? [] : restartableTimer(clock, timeout, () => {
     reading.abort(
       new ApiError(
         504,
@@ -153,8 +154,8 @@ const content: Handler = async (context) => {
   })
   try {
     const { status, headers, body, trailers } = format === undefined
-      ? await unixFsResponse(path, context, reading.signal)
-      : await blockResponse(format, path, context, reading.signal)
+      ? await unixFsResponse(path, context, { signal: reading.signal, onBytes })
+      : await blockResponse(format, path, context, { signal: reading.signal, onBytes })
     if (request.method === 'GET' && isStream(body)) {
       return new ApiResponse({ status, headers, body: followedBy(body, end), trailers })
     }

@@ -288,7 +288,8 @@ class Verification {
       // Give up if the block exists but cannot be read. It may be intact, and storing a fetched copy would not
       // overwrite it anyway.
       if (local !== undefined && !isCorrupt(local)) throw local
-      const get = async ({ signal }: AbortOptions) => await connector.blockGet(cid, { signal, external, root })
+      const get = async ({ signal }: AbortOptions, onBytes: () => void) =>
+        await connector.blockGet(cid, { signal, external, root, onBytes })
       const bytes = await within(clock, blockTimeout, options, get)
         .catch((cause: unknown) => {
           if (!isCorrupt(cause)) throw cause

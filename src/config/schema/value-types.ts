@@ -7,6 +7,7 @@ import { parseBool } from '../../encoding/go/bool.ts'
 import { formatDuration, parseDuration } from '../../encoding/go/duration.ts'
 import { isObject } from '../../encoding/object-fields.ts'
 import { checkIdCharacters, peerIdOfText } from '../../encoding/parse-address.ts'
+import { rateRule, readRate } from '../../input/rate.ts'
 import { readSize } from '../../input/size.ts'
 import type { Json } from '../json.ts'
 import type { Kind } from './schema.ts'
@@ -240,6 +241,18 @@ export const sizeKind: Kind<number> = {
   encode: sizeText,
   fromEnvironment: same,
   isZero: (value) => value === 0
+}
+
+/** A bandwidth limit in bytes per second. */
+export const rateKind: Kind<number> = {
+  ...sizeKind,
+  expected: 'a rate such as "1MB/s"',
+  decode: (value) => {
+    const rate = readRate(value)
+    if (rate === undefined) throw new Error(rateRule)
+    return rate
+  },
+  encode: (rate) => rate === 0 ? 'off' : `${sizeText(rate)}/s`
 }
 
 export const oneOf = <const T extends string>(...choices: readonly T[]): Kind<T> => ({

@@ -17,7 +17,7 @@ import {
 } from '../schema/fields.ts'
 import type { SchemaValues } from '../schema/schema.ts'
 import { schema } from '../schema/schema.ts'
-import { multiaddrList, stringsOfMultiaddrs, textList } from '../schema/value-types.ts'
+import { multiaddrList, rateKind, stringsOfMultiaddrs, textList } from '../schema/value-types.ts'
 
 /** Maximum number of previous secrets during a rotation. Each adds a small cost to every connection. */
 export const maxPreviousSecrets = 4
@@ -228,6 +228,10 @@ export const clusterSchema = schema({
     /** The interval in which the peer reads and hashes all of its pinned content once. `0s` disables scrubbing. */
     scrubInterval: optionalDuration(0, { extension: true, hide: 'at default' })
   }),
+  /** The [limit](../setup.md#limit-bandwidth) for the content that this peer sends. At least `100kB/s`. */
+  uploadLimit: field(rateKind, 0, { extension: true, hide: 'when zero' }),
+  /** The [limit](../setup.md#limit-bandwidth) for the content that this peer receives. At least `100kB/s`. */
+  downloadLimit: field(rateKind, 0, { extension: true, hide: 'when zero' }),
   /** The URL to which the peer [sends alerts](../monitoring.md#webhook) and their resolutions. */
   alertWebhookUrl: text('', {
     extension: true,

@@ -103,7 +103,7 @@ export class BlockFetcher {
     return bytes
   }
 
-  /** Fetches a block without storing it. Throws BlockNotFoundError after `timeout` ms. */
+  /** Fetches a block without storing it. Throws BlockNotFoundError after `timeout` ms without progress. */
   async fetchWithin (
     timeout: number,
     cid: CID,
@@ -114,7 +114,15 @@ export class BlockFetcher {
         this.#components.clock,
         timeout,
         { signal: outer },
-        async (options) => await this.#components.fetch(cid, { ...wanted, ...options })
+        async (options, restart) =>
+          await this.#components.fetch(cid, {
+            ...wanted,
+            ...options,
+            onBytes: () => {
+              restart()
+              wanted.onBytes?.()
+            }
+          })
       )
     } catch (error) {
       if (error instanceof TimeoutError && outer?.aborted !== true) throw new BlockNotFoundError(cid, { cause: error })

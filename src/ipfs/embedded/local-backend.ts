@@ -145,7 +145,7 @@ async function fetchAndPin (
     await walkDag(pin.cid, async (cid, { signal }, followsLinks) => {
       if (followsLinks && !isSupportedCodec(cid)) throw new UnsupportedCodecError(cid)
       blocks.push(cid)
-      const onBytes = (): void => progress.moved()
+      const onBytes = (isQueued?: boolean): void => progress.moved(isQueued)
       return await fetcher.forPin({ cid: pin.cid, allocations: [], origins: [] }, cid, { signal, onBytes })
     }, {
       maxDepth: pin.maxDepth,

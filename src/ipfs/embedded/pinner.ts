@@ -124,8 +124,8 @@ export class Pinner {
     const { pace } = options
     let [blocks, bytes] = [0, 0]
     let unsupported: UnsupportedCodecError | undefined
-    const onBytes = (): void => {
-      progress.moved()
+    const onBytes = (isQueued?: boolean): void => {
+      progress.moved(isQueued)
       options.onBytes?.()
     }
     const count = (size: number): void => {

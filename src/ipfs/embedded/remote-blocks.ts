@@ -14,7 +14,7 @@ export interface MemberBlocks extends Pick<BlockExchange, 'fetch'> {
   readonly fetchNow: (cid: CID, options?: FetchOptions) => Promise<Uint8Array | undefined>
 }
 
-export interface NetworkFetchOptions extends AbortOptions {
+export interface NetworkFetchOptions extends Pick<FetchOptions, 'signal' | 'onBytes'> {
   readonly origins: readonly Multiaddr[]
   /** Whether the block may be requested on the public IPFS network. @default false */
   readonly external?: boolean | undefined
@@ -68,12 +68,14 @@ export async function fetchRemote (
   signal?.throwIfAborted()
   const now = await members?.fetchNow(cid, { signal, from, onBytes })
   if (now !== undefined) return now
+  // Repeated requests queue again and again, so other transfers must not keep a missing block from timing out.
+  const onRetryBytes = from && ((): void => onBytes?.())
   const either = new AbortController()
   const detach = abortWith(either, signal)
   try {
     return await Promise.any([
-      network.fetch(cid, { ...options, signal: either.signal, origins }),
-      ...(members === undefined ? [] : [members.fetch(cid, { signal: either.signal, from, onBytes })])
+      network.fetch(cid, { ...options, signal: either.signal, origins, onBytes }),
+      ...(members === undefined ? [] : [members.fetch(cid, { signal: either.signal, from, onBytes: onRetryBytes })])
     ])
   } catch (error) {
     signal?.throwIfAborted()

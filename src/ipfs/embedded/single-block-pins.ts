@@ -6,13 +6,14 @@ import { withTimeout } from '../../async/signals.ts'
 import type { AbortOptions, Clock } from '../../component.ts'
 import { systemClock } from '../../component.ts'
 import type { Pin } from '../../pin/pin.ts'
+import type { FetchOptions } from '../block-exchange.ts'
 import { isSupportedCodec, linksOf } from '../block.ts'
 import { isStorageFull } from '../errors.ts'
 import type { Block } from '../ipfs.ts'
 import type { HeliaComponents, HeliaOptions } from './helia.ts'
 import { HeliaConnector } from './helia.ts'
 
-/** Time limit for the fetches of one call, in ms. The tracker cannot tell whether a batch is making progress. */
+/** How long the fetches of one call may go without progress, in ms. The tracker cannot tell whether a batch stalls. */
 const timeLimit = 10_000
 
 /** The embedded store with `IpfsConnector.pinSingleBlocks`. */
@@ -25,8 +26,10 @@ export class BatchingConnector extends HeliaConnector {
   }
 
   readonly pinSingleBlocks = async (pins: readonly Pin[], outer: AbortOptions = {}): Promise<readonly boolean[]> => {
-    const leaves = await withTimeout(this.#clock, timeLimit, outer, async (options) => {
-      const results = await Promise.allSettled(pins.map(async (pin) => await this.#leafOf(pin, options)))
+    const leaves = await withTimeout(this.#clock, timeLimit, outer, async (options, onBytes) => {
+      const results = await Promise.allSettled(
+        pins.map(async (pin) => await this.#leafOf(pin, { ...options, onBytes }))
+      )
       options.signal.throwIfAborted()
       return results.map((result) => result.status === 'fulfilled' ? result.value : undefined)
     })
@@ -44,7 +47,7 @@ export class BatchingConnector extends HeliaConnector {
   }
 
   /** Returns the root block of a new pin, if it has no links and is available now. */
-  async #leafOf ({ cid, allocations: from }: Pin, options: AbortOptions): Promise<Block | undefined> {
+  async #leafOf ({ cid, allocations: from }: Pin, options: FetchOptions): Promise<Block | undefined> {
     if (!this.isBatchable(cid) || await this.pinner.isRecorded(cid)) return undefined
     const local = await this.blockGetLocal(cid)
     const bytes = local ?? await this.members?.fetchNow(cid, { ...options, from })

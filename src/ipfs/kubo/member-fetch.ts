@@ -2,7 +2,6 @@
  * Lets a peer that uses kubo also fetch blocks from other cluster peers. kubo cannot find content in an embedded store
  * on its own (docs/contributors/design.md).
  */
-import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { backoffTime } from '../../async/backoff.ts'
 import { abortWith } from '../../async/signals.ts'
@@ -12,9 +11,10 @@ import type { AbortOptions, Clock, ComponentLogger, Logger } from '../../compone
 import { errorText, systemClock, timeSince } from '../../component.ts'
 import { limitedLog } from '../../observations/rate-limited-log.ts'
 import { type Pin, pinWith } from '../../pin/pin.ts'
+import type { FetchOptions } from '../block-exchange.ts'
 import { walkDag } from '../dag/dag-walk.ts'
 import type { MemberBlocks } from '../embedded/remote-blocks.ts'
-import { BlockNotFoundError } from '../errors.ts'
+import { BlockNotFoundError, PinTimeoutError } from '../errors.ts'
 import type { Block, IpfsConnector, PinProgressOptions, ResolveOptions } from '../ipfs.ts'
 
 export interface WithMembersComponents {
@@ -84,15 +84,24 @@ class Feeder {
   async pin (pin: Pin, options: PinProgressOptions = {}): Promise<void> {
     const done = new AbortController()
     let progressAt = this.#clock.now()
-    const feeding = this.#feed(pin, () => progressAt, done.signal)
+    let isFed = false
+    const feeding = this.#feed(pin, () => progressAt, () => {
+      isFed = true
+      options.onBytes?.()
+    }, done.signal)
+    const onProgress: PinProgressOptions['onProgress'] = (blocks, bytes) => {
+      progressAt = this.#clock.now()
+      options.onProgress?.(blocks, bytes)
+    }
     try {
-      await this.#connector.pin(pin, {
-        ...options,
-        onProgress: (blocks, bytes) => {
-          progressAt = this.#clock.now()
-          options.onProgress?.(blocks, bytes)
+      for (;; isFed = false) {
+        try {
+          return await this.#connector.pin(pin, { ...options, onProgress })
+        } catch (error) {
+          // kubo cannot see that its blocks are waiting for a slow link or a bandwidth limit.
+          if (!(error instanceof PinTimeoutError && isFed)) throw error
         }
-      })
+      }
     } finally {
       done.abort(new Error('the pin operation has ended'))
       await feeding
@@ -103,13 +112,27 @@ class Feeder {
    * Copies missing blocks from cluster peers into IPFS until the pin ends. Never rejects. A complete walk is repeated if
    * the pin stalls again, because a garbage collection that runs before kubo starts the pin deletes the copied blocks.
    */
-  async #feed (pin: Pin, progressAt: () => number, signal: AbortSignal): Promise<void> {
+  async #feed (pin: Pin, progressAt: () => number, onQueued: () => void, signal: AbortSignal): Promise<void> {
     const { initialDelay = 200, retryInterval = 2000 } = this.#options
+    // Requests for a block that no peer had are not progress, or the pin would never time out.
+    const missing = new Set<string>()
+    const get = async (cid: CID): Promise<Uint8Array> => {
+      const onBytes = (isQueued?: boolean): void => {
+        if (isQueued === true && missing.size === 0) onQueued()
+      }
+      const bytes = await this.#ensureBlock(cid, { from: pin.allocations, signal, onBytes })
+      if (bytes === undefined) {
+        missing.add(cid.toString())
+        throw new BlockNotFoundError(cid)
+      }
+      if (missing.size > 0) missing.delete(cid.toString())
+      return bytes
+    }
     for (let [delay, walks] = [initialDelay, 0]; !signal.aborted;) {
       try {
         await this.#clock.sleep(delay, { signal })
         await this.#waitForStall(pin, progressAt, signal)
-        await walkDag(pin.cid, async (cid) => await this.#ensureBlock(cid, pin.allocations, signal), {
+        await walkDag(pin.cid, get, {
           // Walk the whole DAG even for a shard, because kubo ignores depth limits and pins everything below the shard,
           // including blocks of other shards.
           maxDepth: pin.maxDepth === 0 ? 0 : -1,
@@ -155,12 +178,15 @@ class Feeder {
   }
 
   /** Returns a block, first copying it from a cluster peer into IPFS if it is missing. */
-  async #ensureBlock (cid: CID, from: readonly PeerId[], signal: AbortSignal): Promise<Uint8Array> {
+  async #ensureBlock (
+    cid: CID,
+    options: FetchOptions & { readonly signal: AbortSignal }
+  ): Promise<Uint8Array | undefined> {
+    const { signal } = options
     const local = await this.#read(cid, { signal })
     if (local !== undefined) return local
-    const bytes = await this.#members.fetchNow(cid, { from, signal })
-    if (bytes === undefined) throw new BlockNotFoundError(cid)
-    await this.#put({ cid, bytes }, signal)
+    const bytes = await this.#members.fetchNow(cid, options)
+    if (bytes !== undefined) await this.#put({ cid, bytes }, signal)
     return bytes
   }
 
@@ -178,7 +204,7 @@ class Feeder {
    * Returns a block from whichever finds it first: IPFS's own network search or the cluster peers. The peers are
    * queried repeatedly for as long as IPFS is searching.
    */
-  async blockGet (cid: CID, { signal, root }: ResolveOptions = {}): Promise<Uint8Array> {
+  async blockGet (cid: CID, { signal, root, onBytes }: ResolveOptions = {}): Promise<Uint8Array> {
     const local = await this.#read(cid, { signal })
     if (local !== undefined) return local
     if (root !== undefined) await this.noteMissing(root, cid, { signal })
@@ -190,7 +216,7 @@ class Feeder {
       const found = this.#connector.blockGet(cid, options).finally(() => {
         searching.abort(new BlockNotFoundError(cid))
       })
-      return await Promise.any([found, this.#fromMembers(cid, options, searching.signal)])
+      return await Promise.any([found, this.#fromMembers(cid, { ...options, onBytes }, searching.signal)])
     } catch (error) {
       signal?.throwIfAborted()
       throw error instanceof AggregateError ? error.errors[0] : error
@@ -216,7 +242,7 @@ class Feeder {
     }
   }
 
-  async #fromMembers (cid: CID, options: AbortOptions, searching: AbortSignal): Promise<Uint8Array> {
+  async #fromMembers (cid: CID, options: FetchOptions, searching: AbortSignal): Promise<Uint8Array> {
     const bytes = await this.#members.fetchNow(cid, options)
     if (bytes !== undefined) return bytes
     searching.throwIfAborted()

@@ -87,6 +87,15 @@ it('changes take effect without a restart, and the file keeps its other keys, it
   await vi.waitFor(async () => expect(await reconciler()).toBeNull(), 30_000)
 })
 
+it('bandwidth limits are saved in bytes per second, need no restart, and leave the file when turned off', async () => {
+  const { pinswarm, document } = await started()
+  expect(await pinswarm('settings', 'set', 'upload-limit=8Mbit/s', 'download-limit=500kB'))
+    .toMatch(/\nupload-limit +1 MB\/s\ndownload-limit +500 kB\/s\n$/)
+  expect(await document()).toMatchObject({ cluster: { upload_limit: '1MB/s' } })
+  expect(await pinswarm('settings', 'set', 'upload-limit=off')).toMatch(/\nupload-limit +off\n/)
+  expect(await document()).not.toHaveProperty('cluster.upload_limit')
+})
+
 it('an invalid or read-only value changes nothing, and the error says why', async () => {
   const { folder, peer, admin, document } = await started({ CLUSTER_HELIA_STORAGEMAX: '1GB' })
   const [before, { name }] = [await document(), peer]
@@ -96,6 +105,7 @@ it('an invalid or read-only value changes nothing, and the error says why', asyn
     [{ replication_factor_min: 2 }, 400, 'must be -1 if and only if'],
     [{ alert_webhook_url: 'ftp://host/secret' }, 400, /^cluster\.alert_webhook_url: must be a URL [^:]*http:/],
     [{ peername: 'a\nb' }, 400, 'control characters'],
+    [{ upload_limit: '50kB/s' }, 400, 'at least 100kB/s'],
     [{ secret: '' }, 400, 'unknown setting']
   ] as const
   for (const [changes, code, reason] of refused) {

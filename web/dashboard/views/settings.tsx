@@ -25,9 +25,9 @@ import { PeerSettings } from './settings/peer-settings.tsx'
 import { StoragePanel } from './storage.tsx'
 
 const tabRoleTexts: Readonly<Record<WebPeer['role'], string>> = {
-  electing: 'checking whether another tab runs the peer',
-  leader: 'the peer runs in this tab',
-  follower: 'the peer runs in another tab of this browser',
+  electing: 'checking whether another tab runs pinswarm',
+  leader: 'pinswarm runs in this tab',
+  follower: 'pinswarm runs in another tab of this browser',
   stopped: 'stopped'
 }
 
@@ -56,15 +56,15 @@ function TabFacts ({ peer }: { readonly peer: WebPeer }): JSX.Element {
         [
           'Role',
           joined.role === 'reader'
-            ? 'Reader: syncs the pinset but cannot change it'
-            : 'Member: can change the pinset if the other peers trust this browser'
+            ? 'Reader: can open files, but cannot change them'
+            : 'Member: can add and remove files if the other machines trust this browser'
         ],
         [
-          'Trusted peers',
+          'Trusted machines',
           joined.trustedPeers === '*'
-            ? 'all peers'
+            ? 'all machines'
             : joined.trustedPeers.length === 0
-            ? 'only this peer'
+            ? 'only this machine'
             : joined.trustedPeers.map((id) => (
               <CopyText key={id.toString()} text={id.toString()} label="Copy the peer ID" />
             ))
@@ -81,21 +81,21 @@ function ConnectionPanel ({ session }: { readonly session: Session }): JSX.Eleme
   ])
   if (loaded.kind === 'loading') {
     return (
-      <Panel title="Peer">
+      <Panel title="About this machine">
         <Loading />
       </Panel>
     )
   }
   if (loaded.kind === 'failed') {
     return (
-      <Panel title="Peer">
-        <ErrorState title="Could not load the peer’s details" error={loaded.error} onRetry={reload} />
+      <Panel title="About this machine">
+        <ErrorState title="Could not load the machine’s details" error={loaded.error} onRetry={reload} />
       </Panel>
     )
   }
   const { id, peerName, version, addresses, ipfs } = loaded.value
   return (
-    <Panel title="Peer">
+    <Panel title="About this machine">
       <Facts
         items={[
           ['Name', peerName],
@@ -135,11 +135,11 @@ async function leave (session: Session): Promise<void> {
       ? {
         title: `Leave ${session.title}?`,
         text:
-          'This deletes the cluster secret, this peer’s identity and all stored content from this browser. The cluster’s pinset is not affected.',
+          'This deletes the cluster secret, this machine’s identity and all stored content from this browser. The cluster’s files are not affected.',
         action: 'Leave and delete',
         danger: true
       }
-      : { title: 'Log out?', text: 'This clears the saved peer address and credentials.', action: 'Log out' }
+      : { title: 'Log out?', text: 'This clears the saved address and credentials.', action: 'Log out' }
   )
   if (!isConfirmed) return
   try {
@@ -160,8 +160,8 @@ export function SettingsView ({ session }: { readonly session: Session }): JSX.E
         ? (
           <>
             <Notice>
-              This browser is the peer. To change the storage limit, repair, alerts or API tokens of a server, open that
-              server’s dashboard.
+              These are the settings of this browser. To change the storage limit, repair, alerts or API tokens of a
+              server, open that server’s dashboard.
             </Notice>
             <StoragePanel session={session} />
           </>
@@ -180,10 +180,10 @@ export function SettingsView ({ session }: { readonly session: Session }): JSX.E
         <Notice>
           {isTab
             ? 'Leaving the cluster deletes all of its data from this browser.'
-            : `The dashboard is connected to the peer at ${session.title}.`}
+            : `The dashboard is connected to the machine at ${session.title}.`}
         </Notice>
         <div class="view-actions">
-          <LinkButton href={hrefOf('connect')} icon="server">Switch peer</LinkButton>
+          <LinkButton href={hrefOf('connect')} icon="server">Switch machine</LinkButton>
           <Button
             tone={isTab ? 'danger' : 'plain'}
             icon="leave"

@@ -2,6 +2,7 @@
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { settingsApi } from '../../../../src/api/definitions/settings.ts'
 import type { Json } from '../../../../src/encoding/go/json.ts'
+import { rateText } from '../../../../src/input/rate.ts'
 import type { SettingChanges, SettingName, Settings } from '../../../../src/settings/types.ts'
 import { command, UsageError } from '../command.ts'
 import { parseHosts, urlOf } from '../endpoints.ts'
@@ -38,6 +39,13 @@ interface Row {
   readonly format: (settings: Settings) => string
 }
 
+const limitRow = (setting: 'upload_limit' | 'download_limit'): Row => ({
+  setting,
+  parse: (text) => ({ [setting]: text }),
+  format: ({ values: { [setting]: rate = 0 }, store }) =>
+    rateText(rate) + (rate > 0 && store === 'kubo' ? ". kubo's own traffic is not limited" : '')
+})
+
 const rows: ReadonlyMap<string, Row> = new Map<string, Row>([
   ['name', { setting: 'peername', parse: (peername) => ({ peername }), format: ({ values }) => values.peername }],
   ['storage-limit', {
@@ -58,7 +66,9 @@ const rows: ReadonlyMap<string, Row> = new Map<string, Row>([
     format: ({ values: { alert_webhook_url: url }, webhook: { pending, error } }) =>
       (url === '' ? 'off' : url === '…' ? 'on' : url)
       + (error === undefined ? '' : `. Undelivered events: ${pending}, because ${error}`)
-  }]
+  }],
+  ['upload-limit', limitRow('upload_limit')],
+  ['download-limit', limitRow('download_limit')]
 ])
 
 function formatSettings (value: Json): string {
@@ -96,10 +106,15 @@ export const set = command({
   storage-limit  the most that the embedded store may use, such as 500GB
   copies         the default for new pins: a number, a range such as 2-3, or all
   repair         on or off. Set the same on every trusted server
-  webhook        the URL that receives alerts, or off`,
+  webhook        the URL that receives alerts, or off
+  upload-limit   how fast files are sent, such as 1MB/s or 8Mbit/s, or off
+  download-limit how fast files are received. Both must be at least 100kB/s
+
+The limits do not apply to heartbeats, changes to the list of files, audits, the APIs or kubo's own traffic.`,
   notes: rights,
   examples: [
     ['settings set storage-limit=2TB', 'raise the storage limit'],
+    ['settings set upload-limit=1MB/s', 'leave bandwidth for the rest of the home'],
     ['settings set copies=2-3 repair=on', 'keep two or three copies of new pins, and replace lost ones']
   ],
   run: async ({ client, args, out, signal, err }) => {

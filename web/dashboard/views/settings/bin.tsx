@@ -21,7 +21,7 @@ export function Bin ({ session, settings: { values, storage }, onChanged }: BinP
   const [isBusy, error, run] = useAction()
   const bytes = storage?.bin
   if (bytes === undefined) return null
-  const name = values.peername || 'this peer'
+  const name = values.peername || 'this machine'
   // The size is measured in the background, so a bin of 0 bytes may already hold a recent removal.
   const size = bytes === 0 ? '' : ` (about ${formatBytes(bytes)})`
   const empty = async (): Promise<void> => {

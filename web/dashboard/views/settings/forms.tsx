@@ -15,7 +15,7 @@ export function NameForm ({ settings: { values, read_only: readOnly }, save }: S
       isChanged={peername !== values.peername}
       onSave={async () => await save({ peername })}
     >
-      <Field label="Name" value={peername} onInput={setName} hint="Other peers show this machine under this name." />
+      <Field label="Name" value={peername} onInput={setName} hint="The other machines show this one under this name." />
     </SettingForm>
   )
 }
@@ -46,16 +46,16 @@ export function StorageForm ({ settings, save }: SectionProps): JSX.Element {
         label="Storage limit"
         value={text}
         onInput={setText}
-        hint="The most that this peer may store, such as 500 GB. It is a limit, not the size of the disk."
+        hint="The most that this machine may store, such as 500 GB. It is a limit, not the size of the disk."
       />
       {use === undefined
         ? <Notice tone="warning">The content store is not responding.</Notice>
         : <StorageMeter label="Storage used" use={use} />}
       {wanted !== undefined && wanted > fitting && (
-        <Notice tone="warning">The disk fills up first, when this peer stores about {formatBytes(fitting)}.</Notice>
+        <Notice tone="warning">The disk fills up first, when this machine stores about {formatBytes(fitting)}.</Notice>
       )}
       {wanted !== undefined && use !== undefined && wanted < use.used && (
-        <Notice tone="warning">This peer already stores more. It keeps its files, but accepts no new ones.</Notice>
+        <Notice tone="warning">This machine already stores more. It keeps its files, but accepts no new ones.</Notice>
       )}
       {wanted !== undefined && wanted < limit && (use?.bin ?? 0) > 0 && (
         <Notice>Under a lower limit, removed files may be deleted from the bin sooner.</Notice>
@@ -90,7 +90,7 @@ export function CopiesForm ({ settings: { values, read_only: readOnly }, save }:
         </div>
       )}
       <p class="field-note">
-        The default for files that are added through this peer. Existing files keep their number.
+        The default for files that are added through this machine. Existing files keep their number.
         {mode === 'some' && ' Adding a file fails while fewer machines than the minimum can store it.'}
       </p>
     </SettingForm>
@@ -110,7 +110,7 @@ export function RepairForm ({ settings: { values, read_only: readOnly }, save }:
         label="Repair automatically"
         checked={repair}
         onChange={setRepair}
-        hint="Replaces the copies of a machine that stays offline. The cluster repairs as long as one trusted server has this on. Go peers and pinswarm 0.2.0 then need disable_repinning: true."
+        hint="Replaces the copies of a machine that stays offline. The cluster repairs as long as one trusted machine has this on. Go peers and pinswarm 0.2.0 then need disable_repinning: true."
       />
     </SettingForm>
   )

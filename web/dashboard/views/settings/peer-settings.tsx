@@ -3,9 +3,11 @@ import type { JSX } from 'preact'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { settingsApi } from '../../../../src/api/definitions/settings.ts'
 import type { SettingChanges } from '../../../../src/settings/types.ts'
+import { membersOf } from '../../session/members.ts'
 import { unlessNotFound } from '../../session/optional-route.ts'
 import type { Session } from '../../session/session.ts'
 import { asAdmin, loadSettings } from '../../ui/admin.tsx'
+import { LimitForm } from './bandwidth.tsx'
 import '../../styles/settings.css'
 import { Button, ErrorState, Facts, Loading, Notice, Panel, Tag } from '../../ui/index.ts'
 import { formatBytes, toast, toastError, useInterval, useLoaded } from '../../ui/index.ts'
@@ -34,7 +36,7 @@ export function PeerSettings (
   if (access === undefined) {
     return (
       <Notice>
-        This peer runs Go IPFS Cluster or an older pinswarm, so its settings can only be changed in its service.json.
+        This machine runs Go IPFS Cluster or an older pinswarm, so its settings can only be changed in its service.json.
       </Notice>
     )
   }
@@ -46,7 +48,10 @@ export function PeerSettings (
       async ({ json }) => await clientOf(settingsApi, json).settingsChange({ body: changes })
     ).finally(reload)
     if (saved !== undefined) toast({ text: 'Saved and in effect' })
-    if (changes.peername !== undefined) onRenamed()
+    if (changes.peername !== undefined) {
+      onRenamed()
+      membersOf(session).refresh()
+    }
     if (changes.storage_max !== undefined) refreshSpaces()
     return saved !== undefined
   }
@@ -58,21 +63,21 @@ export function PeerSettings (
     refreshSpaces()
   }
   const props = { settings, save }
-  const ownOnly = <Tag>This peer only</Tag>
+  const ownOnly = <Tag>This machine only</Tag>
   // The keys reset a form when its saved value changes.
   return (
     <>
       {!settings.is_admin && (
         <Notice>
           <div class="setting-current">
-            <span>Changing settings needs the admin token of this peer.</span>
+            <span>Changing settings needs the admin token of this machine.</span>
             <Button onClick={unlock}>Unlock</Button>
           </div>
         </Notice>
       )}
       {waiting.length > 0 && (
         <Notice tone="warning">
-          Restart this peer to apply these changes in its service.json: {waiting.join(', ')}.
+          Restart pinswarm to apply these changes in its service.json: {waiting.join(', ')}.
         </Notice>
       )}
       <Panel title="This machine" aside={ownOnly}>
@@ -90,7 +95,18 @@ export function PeerSettings (
         />
         <Bin session={session} settings={settings} onChanged={reloadStorage} />
       </Panel>
-      <Panel title="Copies and repair" aside={<Tag>Set the same on every server</Tag>}>
+      {values.upload_limit !== undefined && (
+        <Panel title="Bandwidth" aside={ownOnly}>
+          <LimitForm key={`up ${values.upload_limit}`} name="upload_limit" {...props} />
+          <LimitForm key={`down ${values.download_limit}`} name="download_limit" {...props} />
+          <p class="field-note">
+            The limits apply to files that travel between machines or through share links. Heartbeats, changes to the
+            list of files and the connection to this dashboard are not limited.
+            {settings.store === 'kubo' && ' Neither is kubo’s own traffic.'}
+          </p>
+        </Panel>
+      )}
+      <Panel title="Copies and repair" aside={<Tag>Set the same on every machine</Tag>}>
         <CopiesForm key={`${values.replication_factor_min} ${values.replication_factor_max}`} {...props} />
         <RepairForm key={String(values.repair)} {...props} />
       </Panel>
@@ -98,7 +114,7 @@ export function PeerSettings (
         <WebhookForm session={session} {...props} />
       </Panel>
       <Panel title="API tokens" aside={ownOnly}>
-        <p class="muted">A token lets a script or an app use this peer’s API with limited rights.</p>
+        <p class="muted">A token lets a script or an app use this machine’s API with limited rights.</p>
         {settings.is_admin ? <Tokens session={session} access={access} /> : (
           <div class="view-actions">
             <Button onClick={unlock}>Show tokens</Button>

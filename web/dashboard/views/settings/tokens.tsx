@@ -29,7 +29,7 @@ function describe ({ scopes, name_prefix: prefix, max_pins: maxPins, expires_at:
   return [
     rights.find(([list]) => list === scopes.join())?.[1] ?? scopes.join(', '),
     ...prefix === undefined ? [] : [`names that start with “${prefix}”`],
-    ...maxPins === undefined ? [] : [`at most ${maxPins} pins`],
+    ...maxPins === undefined ? [] : [`at most ${maxPins} files`],
     end === undefined ? 'never expires' : `${end > Date.now() ? 'expires' : 'expired'} ${formatTime(end)}`
   ].join(' · ')
 }
@@ -106,7 +106,7 @@ export function Tokens (
       {!settings.requires_login && (
         <Notice tone="warning">
           This API requires no login, so anyone who can reach it can add and remove files without a token. To require
-          one, set <code>api.restapi.basic_auth_credentials</code> and restart the peer.
+          one, set <code>api.restapi.basic_auth_credentials</code> and restart pinswarm.
         </Notice>
       )}
       {loaded.kind === 'failed' && <Failure what="Could not load the tokens" error={loaded.error} />}

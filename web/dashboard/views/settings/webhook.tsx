@@ -22,8 +22,8 @@ export function WebhookForm ({ session, settings, save }: SectionProps & { reado
   return (
     <>
       <p class="muted">
-        This peer sends a message when a machine or a disk fails, storage is full or files have no reachable copy, and
-        again when that is over. Set a webhook on two servers, because a dead server cannot report itself.
+        This machine sends a message when a machine or a disk fails, storage is full or files have no reachable copy,
+        and again when that is over. Set a webhook on two machines, because a dead machine cannot report itself.
       </p>
       {current !== '' && (
         <div class="setting-current">
@@ -45,7 +45,7 @@ export function WebhookForm ({ session, settings, save }: SectionProps & { reado
       {error !== undefined && <Failure what="That did not work" error={error} />}
       {webhook.error !== undefined && (
         <Notice tone="warning">
-          {plural(webhook.pending, 'event')} could not be delivered: {webhook.error}. This peer keeps trying.
+          {plural(webhook.pending, 'event')} could not be delivered: {webhook.error}. This machine keeps trying.
         </Notice>
       )}
       <SettingForm

@@ -1,0 +1,79 @@
+/** Applies bandwidth limits to streams. */
+import { Uint8ArrayList } from 'uint8arraylist'
+import { resetOnStall } from '../rpc/finish.ts'
+import { callHeader } from '../rpc/method-schemas.ts'
+import { StreamResetError } from '../transport/errors.ts'
+import type { ByteStream } from '../transport/transport.ts'
+import type { Throttle } from './throttle.ts'
+
+/** The time in ms in which the remote peer must read the bytes of one turn. */
+const sendTimeout = 300_000
+
+const membersOf = (stream: ByteStream): Omit<ByteStream, 'write'> => ({
+  remotePeer: stream.remotePeer,
+  source: stream.source,
+  closed: stream.closed,
+  closeWrite: async (options) => await stream.closeWrite(options),
+  abort: (reason) => stream.abort(reason)
+})
+
+/** Limits the writes to a stream, after the first `freeBytes`. The writes must not overlap. */
+export function pacedWrites (stream: ByteStream, throttle: Throttle, freeBytes = 0): ByteStream {
+  let written = 0
+  const isPaced = (): boolean => throttle.rate > 0 && written >= freeBytes
+  return {
+    ...membersOf(stream),
+    get isPaced () {
+      return isPaced()
+    },
+    write: async (bytes, options) => {
+      if (!isPaced()) {
+        written += bytes.byteLength
+        return await stream.write(bytes, options)
+      }
+      for (const rest = new Uint8ArrayList(bytes); rest.length > 0;) {
+        const size = await throttle.take(rest.length, stream.closed).catch((cause: unknown) => {
+          throw new StreamResetError(undefined, { cause })
+        })
+        const part = rest.sublist(0, size)
+        rest.consume(size)
+        await resetOnStall(throttle.clock, sendTimeout, stream, async () => await stream.write(part, options))
+      }
+    }
+  }
+}
+
+const headerLength = callHeader('IPFSConnector.BlockStream').length
+
+/** Returns a function that takes the chunks of an RPC call in order, and tells whether the call sends blocks. */
+function blockStreamDetector (): (chunk: Uint8Array | Uint8ArrayList) => boolean {
+  let header = ''
+  return (chunk) => {
+    const missing = Math.min(chunk.byteLength, headerLength - header.length)
+    if (missing > 0) header += String.fromCharCode(...chunk.subarray(0, missing))
+    return header.includes('BlockStream')
+  }
+}
+
+/** Limits an outgoing RPC call if it sends blocks. */
+export function pacedCall (stream: ByteStream, upload: Throttle): ByteStream {
+  const hasBlocks = blockStreamDetector()
+  let paced: ByteStream | undefined
+  return {
+    ...membersOf(stream),
+    write: async (bytes, options) =>
+      await (hasBlocks(bytes) ? paced ??= pacedWrites(stream, upload) : stream).write(bytes, options)
+  }
+}
+
+/** Limits an incoming RPC call if it sends blocks. They are not requested, so only slow reading can delay them. */
+export function pacedIncomingCall (stream: ByteStream, download: Throttle): ByteStream {
+  const hasBlocks = blockStreamDetector()
+  async function* read (): AsyncGenerator<Uint8Array> {
+    for await (const chunk of stream.source) {
+      if (hasBlocks(chunk)) yield* download.paced(chunk, stream.closed)
+      else yield chunk
+    }
+  }
+  return { ...membersOf(stream), source: read(), write: async (bytes, options) => await stream.write(bytes, options) }
+}
