@@ -37,6 +37,9 @@ esac
   pinswarm: `case $1 in
 '' | -c | join) exec run-peer pinswarm "$@" ;;
 service) shift; exec ipfs-cluster-service "$@" ;;
+secret | config) ;;
+state) [ -e ~/peers ] && ipfs-cluster-ctl add ~/README.md && stop-peer ;;
+token) export CLUSTER_RESTAPI_BASICAUTHCREDENTIALS=USER:PASSWORD ;;
 *) [ -e ~/peers ] || pinswarm ;;
 esac
 "$NODE" "$PROGRAMS/pinswarm.js" "$@" | tee ~/"$1.txt"`,

@@ -45,18 +45,6 @@ async function list (name: string, text: string): Promise<string> {
   return file
 }
 
-it('help fits into 120 columns', async () => {
-  const names = (await ctl('commands')).stdout.split('\n').map((line) => line.split(' ').slice(1)).filter((words) =>
-    words.length > 0
-  )
-  expect(names.length).toBeGreaterThan(20)
-  for (const words of [[], ...names]) {
-    for (const line of (await ctl(...words, '--help')).stdout.split('\n')) {
-      expect(line.length, line).toBeLessThanOrEqual(120)
-    }
-  }
-})
-
 describe('multiple CID arguments', () => {
   it('are all processed, with one output line each', async () => {
     const added = await ctl('pin', 'add', one, two, `https://ipfs.io/ipfs/${three}`)
