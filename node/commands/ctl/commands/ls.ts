@@ -107,9 +107,16 @@ class Listing {
     const [found] = await itemsOf(context, [target.pin ?? await pinOf(context, root)])
     if (found === undefined) return
     const item = { ...found, name }
-    const file = segments.length === 0 && !mayBeFolder(item)
-      ? item
-      : yield* this.#open(item, target.path, context.flags.recursive || this.#search !== '')
+    let file: Item | undefined = item
+    try {
+      if (segments.length > 0 || mayBeFolder(item)) {
+        file = yield* this.#open(item, target.path, context.flags.recursive || this.#search !== '')
+      }
+    } catch (error) {
+      if (segments.length > 0 || target.pin === undefined) throw error
+      // The row of the pin itself shows whether it has a reachable copy.
+      this.#fail(item, error)
+    }
     if (file !== undefined && this.#matches(name)) yield file
   }
 
@@ -129,10 +136,14 @@ class Listing {
     try {
       yield* this.#open(folder, folder.cid, true)
     } catch (error) {
-      this.#context.signal.throwIfAborted()
-      this.#context.err(`${printable(`${folder.name}: ${errorText(error)}`)}\n`)
-      this.failures++
+      this.#fail(folder, error)
     }
+  }
+
+  #fail ({ name }: Item, error: unknown): void {
+    this.#context.signal.throwIfAborted()
+    this.#context.err(`${printable(`cannot read the content of ${name}: ${errorText(error)}`)}\n`)
+    this.failures++
   }
 
   /** Yields the entries of a folder. For anything else, returns its description. */
@@ -206,7 +217,7 @@ If several files have the same name, such as two versions of a folder, each is l
     const listing = new Listing(context)
     const count = await print(context, listing.of(argument))
     if (listing.failures > 0) {
-      throw new PartlyFailedError('the list is incomplete, because some folders could not be read')
+      throw new PartlyFailedError('the list may be incomplete, because some content could not be read')
     }
     if (count > 0) return
     const hint = argument === undefined && !recursive ? ' To search inside folders too, add -r.' : ''

@@ -51,6 +51,17 @@ it('lists two versions of a folder with selectors that other commands accept', a
   expect([peer.pinCount(), (await run('cat', 'photos/2024/Cat.txt')).stdout]).toEqual([1, 'two'])
 })
 
+it('lists a folder whose content cannot be read, and fails', async () => {
+  const { peer, run, addPhotos } = await setUp()
+  await addPhotos('one')
+  vi.spyOn(peer, 'content').mockRejectedValue(new Error('lost'))
+  for (const argument of ['photos', '-r']) {
+    const result = await run('ls', argument)
+    expect(result).toMatchObject(failure('cannot read the content of photos: lost'))
+    expect(result.stdout).toContain('\nphotos/ ')
+  }
+})
+
 it('changes nothing unless every argument means one whole pin', async () => {
   const { peer, host, run } = await setUp()
   const names = ['a', 'twin', 'twin', '', testCid(9).toString()]
