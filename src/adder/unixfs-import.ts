@@ -2,8 +2,8 @@
  * Imports files, directories and symbolic links as UnixFS, with the same CIDs and output order as the Go
  * implementation.
  */
-import { unixfs } from '@helia/unixfs'
 import type { ImporterOptions, ImportResult } from 'ipfs-unixfs-importer'
+import { importer } from 'ipfs-unixfs-importer'
 import type { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { DecodeError } from '../errors.ts'
@@ -185,12 +185,10 @@ export class UnixFsImport {
       await this.#put({ cid, bytes })
       return cid
     }
-    // The cast is safe, because Helia's UnixFS uses only the `put` method of the blockstore.
+    // `addAll` of @helia/unixfs only forwards to this importer, and would add all its other commands to the tab bundle.
+    // The cast is safe, because the importer passes each block as one array.
     for await (
-      const { cid, size } of unixfs({ blockstore: { put } as never }).addAll(
-        [{ content }],
-        importerOptions(this.#options, file)
-      )
+      const { cid, size } of importer([{ content }], { put } as never, importerOptions(this.#options, file))
     ) return { cid, size: Number(size) }
     throw new Error('the UnixFS importer returned no result for a file')
   }
