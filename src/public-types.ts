@@ -2,7 +2,7 @@
  * The types that public signatures refer to, directly or through other types. `pinswarm` exports them, and
  * `npm run api` fails if one is missing. Constants are exported only as types, for use with `typeof`.
  */
-export type { AddedPinOptions, AddEntries, Delivery } from './adder/adder.ts'
+export type { AddedPinOptions, AddEntries, Delivery, EntryAttributes, ExistingPin, KeepOptions } from './adder/adder.ts'
 export type { AdderComponents, ChoosePeers } from './adder/components.ts'
 export type { fit, FitOf } from './allocator/allocator.ts'
 export type { eraseOutcomes, remainingReasons } from './pin/editing.ts'

@@ -96,7 +96,7 @@ export interface WebPeer extends Startable {
    */
   readonly add: (
     entries: readonly UploadEntry[],
-    options?: Partial<Omit<AddOptions, 'pin'>> & {
+    options?: Partial<Omit<AddOptions, 'pin' | 'restrict'>> & {
       readonly pin?: Partial<PinOptions> | undefined,
       readonly durable?: boolean | undefined
     }

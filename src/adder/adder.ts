@@ -14,11 +14,37 @@ export interface Delivery {
   readonly failed: ReadonlyArray<{ readonly peer: PeerId, readonly reason: string, readonly isAway: boolean }>
 }
 
+/** How an upload is merged into the pin that its content already has. */
+export interface KeepOptions {
+  /** Use the given name only for a new pin, for example because it is derived from a file name. @default false */
+  readonly keepName?: boolean | undefined
+  /** Adjusts the merged pin before it is committed, or throws to refuse the change. */
+  readonly restrict?: ((merged: Pin, existing: Pin) => Pin) | undefined
+}
+
+/** The pin that added content already had, as it was before the add. */
+export interface ExistingPin {
+  readonly cid: string
+  readonly name: string
+  readonly shared: boolean
+  readonly sharded: boolean
+}
+
 export interface AddedPinOptions extends AbortOptions {
+  /** If set, an existing pin keeps its holders, and the options that the new pin leaves unset. */
+  readonly keep?: KeepOptions | undefined
   /** The result of sending the blocks to the allocated peers. Undefined if no blocks were sent. */
   readonly delivery?: Delivery | undefined
   /** Called after the pin has been committed to the pinset. It is called even if too few peers received the blocks. */
-  readonly onCommitted?: ((pin: Pin) => void) | undefined
+  readonly onCommitted?: ((pin: Pin, replaced?: Pin) => void) | undefined
+}
+
+/** The attributes of an entry. They are stored only with `preserveMode` and `preserveMtime`. */
+export interface EntryAttributes {
+  /** POSIX permission bits. */
+  readonly mode?: number | undefined
+  /** Modification time in Unix nanoseconds. */
+  readonly mtimeNs?: bigint | undefined
 }
 
 /**
@@ -26,18 +52,21 @@ export interface AddedPinOptions extends AbortOptions {
  * if it appears in the path of another entry.
  */
 export type AddEntry =
-  /**
-   * `whole` holds the same bytes as `content` in a single buffer. It is set only if the entire file is already in
-   * memory.
-   */
-  | {
-    readonly kind: 'file',
-    readonly path: string,
-    readonly content: AsyncIterable<Uint8Array>,
-    readonly whole?: Uint8Array | undefined
-  }
-  | { readonly kind: 'directory', readonly path: string }
-  | { readonly kind: 'symlink', readonly path: string, readonly target: string }
+  & EntryAttributes
+  & (
+    /**
+     * `whole` holds the same bytes as `content` in a single buffer. It is set only if the entire file is already in
+     * memory.
+     */
+    | {
+      readonly kind: 'file',
+      readonly path: string,
+      readonly content: AsyncIterable<Uint8Array>,
+      readonly whole?: Uint8Array | undefined
+    }
+    | { readonly kind: 'directory', readonly path: string }
+    | { readonly kind: 'symlink', readonly path: string, readonly target: string }
+  )
 
 /**
  * The entries to add. Iterate over them one by one, or use `groups` to get them in batches, which is faster for
@@ -47,8 +76,20 @@ export interface AddEntries extends AsyncIterable<AddEntry> {
   readonly groups?: (() => AsyncIterable<readonly AddEntry[]>) | undefined
 }
 
-export interface AddOptions extends AbortOptions {
+export interface AddOptions extends AbortOptions, KeepOptions {
   readonly pin: PinOptions
+  /**
+   * If the content is already pinned, keep its holders and the options that are not given, except for the expiry and
+   * the mode. Metadata is merged by key. If false, the pin is replaced, as in Go.
+   * @default true, but false in the REST API and its client
+   */
+  readonly keepOptions?: boolean | undefined
+  /** Called for each root that was already pinned, once its new pin is committed. */
+  readonly onExisting?: ((existing: ExistingPin) => void) | undefined
+  /** Store the `mode` of the entries. This changes the CIDs, and rules out raw leaves. @default false */
+  readonly preserveMode?: boolean | undefined
+  /** Store the `mtimeNs` of the entries. This changes the CIDs, and rules out raw leaves. @default false */
+  readonly preserveMtime?: boolean | undefined
   /**
    * Receives each result. If this callback is set, the iterator yields no results. The add operation waits for the
    * promise that the callback returns.
@@ -112,6 +153,7 @@ export interface Added {
   readonly bytes?: number | undefined
   /** Cumulative DAG size. */
   readonly size?: number | undefined
+  /** The peers that were chosen for the upload. Content that was already pinned may keep other holders. */
   readonly allocations: readonly PeerId[]
 }
 

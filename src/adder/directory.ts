@@ -9,6 +9,7 @@ import { concat } from '../encoding/bytes.ts'
 import { bytesOfName } from '../encoding/file-names.ts'
 import { DecodeError } from '../errors.ts'
 import type { Block } from '../ipfs/ipfs.ts'
+import { noAttributes } from './attributes.ts'
 import type { CidMaker } from './cid-maker.ts'
 import type { NodeLink } from './pb-node.ts'
 import { encodeDirectory } from './pb-node.ts'
@@ -54,16 +55,18 @@ async function putNode (put: PutBlock, data: Uint8Array, links: readonly NodeLin
 export async function putDirectory (
   entries: ReadonlyMap<string, Linked>,
   put: PutBlock,
-  cidOf: CidMaker
+  cidOf: CidMaker,
+  attributes = noAttributes
 ): Promise<Linked> {
   const links = Array.from(entries, ([name, { cid, size }]) => ({ name: bytesOfName(name), cid, size }))
   const estimate = links.reduce((sum, { name, cid }) => sum + name.length + cid.bytes.length, 0)
-  if (estimate <= shardingSize) return await putNode(put, plain, links, cidOf)
+  if (estimate <= shardingSize) return await putNode(put, concat([plain, attributes]), links, cidOf)
   return await putShard(
     await Promise.all(links.map(async (link) => ({ link, hash: await murmur3128.encode(link.name) }))),
     0,
     put,
-    cidOf
+    cidOf,
+    attributes
   )
 }
 
@@ -73,7 +76,13 @@ interface Hashed {
 }
 
 /** Stores one HAMT node. Entries whose hashes share the byte at this level go into a child node. */
-async function putShard (entries: readonly Hashed[], level: number, put: PutBlock, cidOf: CidMaker): Promise<Linked> {
+async function putShard (
+  entries: readonly Hashed[],
+  level: number,
+  put: PutBlock,
+  cidOf: CidMaker,
+  attributes = noAttributes
+): Promise<Linked> {
   if (level === maxLevels) throw new DecodeError('hash collision between two names in a directory')
   const links: NodeLink[] = []
   const bits = new Uint8Array(levelSize / 8)
@@ -89,5 +98,6 @@ async function putShard (entries: readonly Hashed[], level: number, put: PutBloc
         : { name: prefix, ...await putShard(below, level + 1, put, cidOf) }
     )
   }
-  return await putNode(put, sharded(bits.subarray(bits.findIndex((byte) => byte !== 0))), links, cidOf)
+  const data = sharded(bits.subarray(bits.findIndex((byte) => byte !== 0)))
+  return await putNode(put, concat([data, attributes]), links, cidOf)
 }

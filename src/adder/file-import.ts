@@ -7,8 +7,10 @@ import type { InProgressImportResult } from 'ipfs-unixfs-importer'
 import type { Chunker } from 'ipfs-unixfs-importer/chunker'
 import type { FileLayout } from 'ipfs-unixfs-importer/layout'
 import * as raw from 'multiformats/codecs/raw'
+import { concat } from '../encoding/bytes.ts'
 import { bytesOfName } from '../encoding/file-names.ts'
 import { InvalidValueError } from '../errors.ts'
+import type { Block } from '../ipfs/ipfs.ts'
 import type { CidMaker } from './cid-maker.ts'
 import type { Linked, PutBlock } from './directory.ts'
 import { encodeFile } from './pb-node.ts'
@@ -81,6 +83,29 @@ export async function importFile (content: AsyncIterable<Uint8Array>, options: F
     return { ...stored, size: full.reduce((sum, { size }) => sum + size, stored.size) }
   })
   return { cid: root.cid, size: Number(root.size) }
+}
+
+/**
+ * Runs the import of a file or symbolic link, and appends `attributes` to the UnixFS data of its root. Each block is
+ * held back until the next one arrives, because only the end of the import shows which block is the root.
+ */
+export async function importWithAttributes (
+  attributes: Uint8Array,
+  { put, cidOf }: Pick<FileImport, 'put' | 'cidOf'>,
+  run: (put: PutBlock) => Promise<Linked>
+): Promise<Linked> {
+  const held: Block[] = []
+  const { size } = await run((block) => {
+    const [previous] = held.splice(0, 1, block)
+    return previous && put(previous)
+  })
+  const [root] = held
+  if (root === undefined) throw new Error('the import of a file stored no block')
+  const { Data = new Uint8Array(), Links } = dagPb.decode(root.bytes)
+  const bytes = dagPb.encode({ Data: concat([Data, attributes]), Links })
+  const cid = await cidOf(dagPb.code, bytes)
+  await put({ cid, bytes })
+  return { cid, size: size + bytes.length - root.bytes.length }
 }
 
 /** Stores a symbolic link. */

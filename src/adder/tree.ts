@@ -4,7 +4,9 @@ import type { CidMaker } from './cid-maker.ts'
 import type { Linked, PutBlock } from './directory.ts'
 import { putDirectory } from './directory.ts'
 
-type Folder = Map<string, Linked | Folder>
+interface Folder extends Map<string, Linked | Folder> {
+  attributes?: Uint8Array
+}
 
 /** A directory that has been stored, with its CID, size and path. */
 export interface PutFolder extends Linked {
@@ -47,8 +49,8 @@ export class DirectoryTree {
     return folder
   }
 
-  addFolder (segments: readonly string[]): void {
-    this.#folder(segments)
+  addFolder (segments: readonly string[], attributes: Uint8Array): void {
+    this.#folder(segments).attributes = attributes
   }
 
   /**
@@ -99,7 +101,7 @@ async function* putFolder (folder: Folder, path: string, put: PutBlock, cidOf: C
     }
     if (linked !== undefined) entries.set(name, linked)
   }
-  yield { path, ...await putDirectory(entries, put, cidOf) }
+  yield { path, ...await putDirectory(entries, put, cidOf, folder.attributes) }
 }
 
 function invalidPath (reason: string): Error {

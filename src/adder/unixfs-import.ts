@@ -8,12 +8,13 @@ import type { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { DecodeError } from '../errors.ts'
 import type { AddEntry, AddOptions } from './adder.ts'
+import { encodeAttributes, storesAttributes } from './attributes.ts'
 import { chunkerNamed, chunkSizeOf } from './chunkers/chunker.ts'
 import type { CidMaker } from './cid-maker.ts'
 import { cidMaker } from './cid-maker.ts'
 import type { Linked, PutBlock } from './directory.ts'
 import type { FileImport } from './file-import.ts'
-import { importFile, importLink, storeLeaf } from './file-import.ts'
+import { importFile, importLink, importWithAttributes, storeLeaf } from './file-import.ts'
 import { balanced, trickle } from './layouts.ts'
 import { MfsBlocks } from './mfs-blocks.ts'
 import { bufferUpTo, importSmall, smallBlock } from './small-file.ts'
@@ -40,9 +41,10 @@ const displayName = (segments: readonly string[]): string => segments.join('/').
 const progressStep = 256 * 1024
 
 /** Returns the layout for the add options. Throws if the chunker is invalid. */
-function layoutOptions (
-  { layout = 'balanced', chunker = '', cidVersion = 0, rawLeaves = cidVersion > 0, maxFileLinks }: AddOptions
-): Layout {
+function layoutOptions (options: AddOptions): Layout {
+  const hasAttributes = storesAttributes(options)
+  const { layout, chunker = '', cidVersion = 0, rawLeaves = cidVersion > 0 && !hasAttributes, maxFileLinks } = options
+  if (rawLeaves && hasAttributes) throw new DecodeError('raw leaves cannot store a mode or mtime. Omit raw-leaves')
   // Go's trickle layout wraps raw leaves in dag-pb, and adds a root even above a single leaf.
   return {
     chunker: chunkerNamed(chunker),
@@ -129,10 +131,10 @@ export class UnixFsImport {
     return cid instanceof Promise ? cid.then(store) : store(cid)
   }
 
-  /** Returns true if the fast path applies: the file fits in one node, and progress updates and sharding are off. */
+  /** Returns true if the fast path applies: the file fits in one node, without progress, sharding or attributes. */
   #isSmall ({ length }: Uint8Array): boolean {
     return this.#mfs === undefined && this.#options.progress !== true && this.#smallSize !== undefined
-      && length <= this.#smallSize
+      && length <= this.#smallSize && !storesAttributes(this.#options)
   }
 
   async #add (entry: AddEntry): Promise<void> {
@@ -149,11 +151,15 @@ export class UnixFsImport {
     }
     this.#top = top
     await this.#mfs?.before(segments, entry.kind)
+    const attributes = encodeAttributes(entry, this.#options)
     if (entry.kind === 'directory') {
-      this.#tree.addFolder(segments)
+      this.#tree.addFolder(segments, attributes)
       return
     }
-    const imported = await this.#import(entry, segments)
+    const run = async (put: PutBlock): Promise<Linked> => await this.#import(entry, segments, put)
+    const imported = attributes.length === 0
+      ? await run(this.#put)
+      : await importWithAttributes(attributes, { put: this.#put, cidOf: this.#cidOf }, run)
     await this.#mfs?.after(segments, imported)
     // A file read from stdin has no name, so the wrapper directory lists it under its CID. Such a file is always the
     // only entry.
@@ -170,9 +176,10 @@ export class UnixFsImport {
 
   async #import (
     entry: Exclude<AddEntry, { readonly kind: 'directory' }>,
-    segments: readonly string[]
+    segments: readonly string[],
+    put: PutBlock
   ): Promise<Linked> {
-    const into = { put: this.#put, cidOf: this.#cidOf, ...this.#layout }
+    const into = { put, cidOf: this.#cidOf, ...this.#layout }
     if (entry.kind === 'symlink') return await importLink(entry.target, into)
     const counted = this.#options.progress === true ? this.#counted(entry.content, segments) : entry.content
     const content = this.#smallSize === undefined ? counted : await bufferUpTo(this.#smallSize, counted)
@@ -182,7 +189,7 @@ export class UnixFsImport {
 
   async #importByHelia (content: AsyncIterable<Uint8Array>, file: FileImport): Promise<Linked> {
     const put = async (cid: CID, bytes: Uint8Array): Promise<CID> => {
-      await this.#put({ cid, bytes })
+      await file.put({ cid, bytes })
       return cid
     }
     // `addAll` of @helia/unixfs only forwards to this importer, and would add all its other commands to the tab bundle.

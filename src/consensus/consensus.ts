@@ -53,9 +53,9 @@ export interface PinLog {
   delete: (cid: CID, options?: ChangeOptions) => Promise<void>
   /**
    * Resolves once all changes that were acknowledged before this call are visible in the pinset. With batching, a
-   * change is acknowledged before it becomes visible.
+   * change is acknowledged before it becomes visible. With `cid`, changes to other pins need not be visible.
    */
-  settled: () => Promise<void>
+  settled: (cid?: CID) => Promise<void>
   /**
    * Waits until the local pinset includes every change that any peer has acknowledged so far. Returns false if the
    * leader cannot confirm this. Only Raft implements this method.

@@ -273,8 +273,8 @@ export class CrdtMap<T extends object> implements Startable {
   }
 
   /** Resolves when all changes whose `write` has resolved are durable. */
-  async settled (): Promise<void> {
-    await this.#running?.writer.settled()
+  async settled (key?: string): Promise<void> {
+    await this.#running?.writer.settled(key)
   }
 
   stats (): ReplicaStats {

@@ -33,8 +33,8 @@ export class QueueFullError extends Error {
 export interface MapWriter<T> {
   /** Resolves when the change is durable and announced. With batching, resolves as soon as the change is queued. */
   write: (change: Change<T>) => Promise<void>
-  /** Resolves when all changes whose `write` has resolved are durable. */
-  settled: () => Promise<void>
+  /** Resolves when all changes whose `write` has resolved are durable, or at least those of `key`. */
+  settled: (key?: string) => Promise<void>
   /** Like `settled`, but commits the queued changes now, and rejects if a commit fails. */
   flush: () => Promise<void>
   /** Refuses new changes, and commits the queued ones. */
@@ -217,8 +217,8 @@ class BatchWriter<T extends object> implements MapWriter<T> {
     this.#next()
   }
 
-  async settled (): Promise<void> {
-    await this.#wait(false)
+  async settled (key?: string): Promise<void> {
+    if (key === undefined || this.#queue.some((queued) => queued.key === key)) await this.#wait(false)
   }
 
   async flush (): Promise<void> {

@@ -464,7 +464,7 @@ const files: readonly Decoder[] = [
       const parts: Uint8Array[] = []
       for await (
         const part of multipartChunks([
-          { kind: 'directory', path: 'd' },
+          { kind: 'directory', path: 'd', mode: 0o755, mtimeNs: -1_500_000_000n },
           { kind: 'file', path: 'd/a "quoted" name', content: Uint8Array.of(13, 10, 45, 45, 65) },
           { kind: 'symlink', path: 'd/link', target: 'a' },
           { kind: 'file', path: 'ü', content: new Uint8Array(100) }

@@ -47,16 +47,23 @@ export class LocalOnlyContent {
 
   async *add (
     entries: readonly UploadEntry[],
-    { durable = false, ...options }: AddHereOptions
+    { durable = false, keepOptions = true, ...options }: AddHereOptions
   ): AsyncGenerator<AddedHere> {
     const release = this.#hold()
     let last: Added | undefined
     const pinned = new Map<string, Added['cid']>()
-    const roots = () => [...pinned.values(), last?.cid].flatMap((cid) => cid ?? [])
+    // Content that is already stored in shards never gets the status `pinned`. The add has checked its holders.
+    const sharded = new Set<string>()
+    const onExisting: typeof options.onExisting = (existing) => {
+      if (existing.sharded) sharded.add(existing.cid)
+      options.onExisting?.(existing)
+    }
+    const roots = () =>
+      [...pinned.values(), last?.cid].flatMap((cid) => cid ?? []).filter((cid) => !sharded.has(cid.toString()))
     try {
       // Yield each entry only when the next one arrives, so that the last entry is yielded after the pin has been
       // created. The caller can then safely stop iterating at the last entry.
-      for await (const added of this.#client.add(entries, options)) {
+      for await (const added of this.#client.add(entries, { ...options, keepOptions, onExisting })) {
         if (added.cid !== undefined && hasOwnPin(added.name, added.cid, options)) pinned.set(added.name, added.cid)
         if (last !== undefined) yield last
         last = added
@@ -64,7 +71,7 @@ export class LocalOnlyContent {
       if (last === undefined) return
       const wanted = durable && options.noPin !== true ? roots() : []
       for (const cid of wanted) await this.#client.waitFor(cid, 'pinned', { durable, interval, signal: options.signal })
-      yield { ...last, durable: wanted.length > 0 }
+      yield { ...last, durable: wanted.length > 0 || (durable && sharded.size > 0) }
     } catch (error) {
       // Yield the last entry before rethrowing, because the pin may exist despite the error. That happens if the add
       // failed only because too few other peers stored the content.

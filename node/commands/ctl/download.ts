@@ -30,9 +30,12 @@ export interface Destination {
   readonly existed: boolean
 }
 
-/** Applies the stored mode and mtime as kubo does. The mode ignores the umask and is not applied to symlinks. */
+/**
+ * Applies the stored mode and mtime. The mode ignores the umask and is not applied to symlinks. Unlike kubo, this drops
+ * setuid and setgid, with which a downloaded program would run with the rights of the user who downloaded it.
+ */
 async function restore (path: string, { kind, mode, mtime }: FileMetadata & Pick<RemoteNode, 'kind'>): Promise<void> {
-  if (mode !== undefined && kind !== 'symlink') await chmod(onDisk(path), mode)
+  if (mode !== undefined && kind !== 'symlink') await chmod(onDisk(path), mode & 0o1777)
   // Pass the time as a string, because Node.js replaces a negative number (before 1970) with the current time.
   if (mtime !== undefined) await lutimes(onDisk(path), String(mtime), String(mtime))
 }

@@ -14,6 +14,8 @@ import {
   readSync
 } from 'node:fs'
 import { readdir } from 'node:fs/promises'
+import type { EntryAttributes } from '../../../src/adder/adder.ts'
+import { storesAttributes } from '../../../src/adder/attributes.ts'
 import type { UploadEntry } from '../../../src/api/multipart/writer.ts'
 import { errorText } from '../../../src/component.ts'
 import { bytesOfName, nameOfBytes } from '../../../src/encoding/file-names.ts'
@@ -24,6 +26,14 @@ export interface WalkOptions {
   readonly recursive: boolean
   /** Include dotfiles inside directories. */
   readonly hidden: boolean
+  /** Receives paths relative to the added directory. Those of directories end with a slash. */
+  readonly isExcluded?: ((path: string) => boolean) | undefined
+  /** Skip unreadable entries inside directories. */
+  readonly skipUnreadable?: boolean | undefined
+  readonly preserveMode?: boolean | undefined
+  readonly preserveMtime?: boolean | undefined
+  readonly onHidden?: ((isFolder: boolean) => void) | undefined
+  readonly onUnreadable?: ((reason: string) => void) | undefined
 }
 
 /** Called for a file that was removed or modified during the upload. */
@@ -37,7 +47,7 @@ const reasons: Readonly<Record<string, string>> = { ENOENT: 'no such file or dir
 export const onDisk = (path: string): string | Buffer => path.isWellFormed() ? path : Buffer.from(bytesOfName(path))
 
 /** Converts a file system error to a UsageError that names the file. */
-function failed (call: string, path: string, cause: unknown): UsageError {
+export function fileError (call: string, path: string, cause: unknown): UsageError {
   const code = codeOf(cause) ?? errorText(cause)
   return new UsageError(`${call} ${path.toWellFormed()}: ${reasons[code] ?? code}`, { cause })
 }
@@ -46,39 +56,57 @@ export function statOf (path: string): Stats {
   try {
     return lstatSync(onDisk(path))
   } catch (cause) {
-    throw failed('lstat', path, cause)
+    throw fileError('lstat', path, cause)
   }
 }
 
 interface Found {
   readonly path: string
-  readonly name: string
+  /** The path below the added directory, or an empty string for the path that was named on the command line. */
+  readonly relative: string
   readonly kind: 'file' | 'directory' | 'symlink' | 'other'
 }
 
 const kindOf = (entry: Pick<Stats, 'isFile' | 'isDirectory' | 'isSymbolicLink'>): Found['kind'] =>
   entry.isFile() ? 'file' : entry.isDirectory() ? 'directory' : entry.isSymbolicLink() ? 'symlink' : 'other'
 
+/** Reports an entry that could not be read if it may be skipped, and throws otherwise. */
+function skip ({ relative }: Found, cause: unknown, { skipUnreadable, onUnreadable }: WalkOptions): void {
+  if (relative === '') throw cause
+  if (skipUnreadable !== true) {
+    throw new UsageError(`${errorText(cause)}. Use --skip-unreadable to add the rest`, { cause })
+  }
+  onUnreadable?.(errorText(cause))
+}
+
 /** Lists a directory in reverse name order, because the caller pops entries from the end. */
-async function childrenOf ({ path, name }: Found, { hidden }: WalkOptions): Promise<Found[]> {
+async function childrenOf (parent: Found, { hidden, isExcluded, onHidden }: WalkOptions): Promise<Found[]> {
+  const { path } = parent
   const entries = await readdir(onDisk(path), { encoding: 'buffer', withFileTypes: true }).catch((cause: unknown) => {
-    throw failed('open', path, cause)
+    throw fileError('open', path, cause)
   })
-  const children = entries.map((entry) => ({ name: nameOfBytes(entry.name), kind: kindOf(entry) }))
-  return children.filter((child) => hidden || !child.name.startsWith('.')).sort((a, b) => a.name < b.name ? 1 : -1)
-    .map((child) => ({
-      path: `${path}${path.endsWith('/') ? '' : '/'}${child.name}`,
-      name: `${name}/${child.name}`,
-      kind: child.kind
-    }))
+  const children: Found[] = []
+  for (const entry of entries) {
+    const [name, kind] = [nameOfBytes(entry.name), kindOf(entry)]
+    const relative = parent.relative === '' ? name : `${parent.relative}/${name}`
+    if (isExcluded?.(kind === 'directory' ? `${relative}/` : relative) === true) continue
+    if (!hidden && name.startsWith('.')) onHidden?.(kind === 'directory')
+    else children.push({ path: `${path}${path.endsWith('/') ? '' : '/'}${name}`, relative, kind })
+  }
+  return children.sort((a, b) => a.relative < b.relative ? 1 : -1)
 }
 
 /** Walks the tree at `path`, yielding each directory before its contents. */
-async function* walk (path: string, name: string, options: WalkOptions): AsyncGenerator<Found> {
-  const pending: Found[] = [{ path, name, kind: kindOf(statOf(path)) }]
+async function* walk (path: string, options: WalkOptions): AsyncGenerator<Found> {
+  const pending: Found[] = [{ path, relative: '', kind: kindOf(statOf(path)) }]
   for (let found = pending.pop(); found !== undefined; found = pending.pop()) {
+    try {
+      if (found.kind === 'directory') { for (const child of await childrenOf(found, options)) pending.push(child) }
+    } catch (error) {
+      skip(found, error, options)
+      continue
+    }
     yield found
-    if (found.kind === 'directory') { for (const child of await childrenOf(found, options)) pending.push(child) }
   }
 }
 
@@ -94,7 +122,7 @@ async function* streamed (
     yield* createReadStream('', { fd: file, autoClose: false, highWaterMark: smallFile }) as AsyncIterable<Uint8Array>
     if (!isSame(before, fstatSync(file))) onModified(path, 'changed')
   } catch (cause) {
-    throw failed('read', path, cause)
+    throw fileError('read', path, cause)
   } finally {
     closeSync(file)
   }
@@ -113,7 +141,7 @@ function contentOf (
   try {
     file = openSync(onDisk(path), 'r')
   } catch (cause) {
-    if (isNamed || codeOf(cause) !== 'ENOENT') throw failed('open', path, cause)
+    if (isNamed || codeOf(cause) !== 'ENOENT') throw fileError('open', path, cause)
     onModified(path, 'removed')
     return undefined
   }
@@ -130,10 +158,38 @@ function contentOf (
     if (before.size > 0) onModified(path, 'changed')
     return Buffer.concat([content.subarray(0, length), rest])
   } catch (cause) {
-    throw failed('read', path, cause)
+    throw fileError('read', path, cause)
   } finally {
     closeSync(file)
   }
+}
+
+/** Returns undefined if the entry no longer exists. */
+function attributesOf (path: string): EntryAttributes | undefined {
+  try {
+    const stats = lstatSync(onDisk(path), { bigint: true, throwIfNoEntry: false })
+    return stats && { mode: Number(stats.mode) & 0o7777, mtimeNs: stats.mtimeNs }
+  } catch (cause) {
+    throw fileError('lstat', path, cause)
+  }
+}
+
+/** Returns undefined for a file that was removed after its directory was listed. */
+function entryOf (
+  { path, relative, kind }: Found,
+  root: string,
+  options: WalkOptions,
+  onModified: OnModified
+): UploadEntry | undefined {
+  if (kind === 'other') throw new UsageError(`${path.toWellFormed()} is neither a file nor a directory`)
+  const entry = {
+    path: relative === '' ? root : `${root}/${relative}`,
+    ...storesAttributes(options) && attributesOf(path)
+  }
+  if (kind === 'directory') return { kind, ...entry }
+  if (kind === 'symlink') return { kind, ...entry, target: nameOfBytes(readlinkSync(onDisk(path), 'buffer')) }
+  const content = contentOf(path, relative === '', onModified)
+  return content && { kind, ...entry, content }
 }
 
 /** Yields the upload entries for the tree at `path`, with `name` as its root. */
@@ -143,24 +199,26 @@ export async function* entriesAt (
   options: WalkOptions,
   onModified: OnModified
 ): AsyncGenerator<UploadEntry> {
-  for await (const found of walk(path, name, options)) {
-    if (found.kind === 'directory') yield { kind: 'directory', path: found.name }
-    else if (found.kind === 'symlink') {
-      yield { kind: 'symlink', path: found.name, target: nameOfBytes(readlinkSync(onDisk(found.path), 'buffer')) }
-    } else if (found.kind === 'other') {
-      throw new UsageError(`${found.path.toWellFormed()} is neither a file nor a directory`)
-    } else {
-      const content = contentOf(found.path, found.path === path, onModified)
-      if (content !== undefined) yield { kind: 'file', path: found.name, content }
+  for await (const found of walk(path, options)) {
+    let entry: UploadEntry | undefined
+    try {
+      entry = entryOf(found, name, options, onModified)
+    } catch (error) {
+      skip(found, error, options)
     }
+    if (entry !== undefined) yield entry
   }
 }
 
 /** Returns the total size in bytes of all files at or below `path`. */
 export async function bytesAt (path: string, options: WalkOptions): Promise<number> {
   let bytes = 0
-  for await (const found of walk(path, '', options)) {
-    if (found.kind === 'file') bytes += lstatSync(onDisk(found.path), { throwIfNoEntry: false })?.size ?? 0
+  for await (const found of walk(path, options)) {
+    try {
+      if (found.kind === 'file') bytes += lstatSync(onDisk(found.path), { throwIfNoEntry: false })?.size ?? 0
+    } catch (cause) {
+      skip(found, fileError('lstat', found.path, cause), options)
+    }
   }
   return bytes
 }

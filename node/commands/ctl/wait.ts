@@ -5,6 +5,9 @@ import { anySignal } from '../../../src/async/signals.ts'
 import { longestTimer, systemClock } from '../../../src/component.ts'
 import type { JsonObject } from '../../../src/encoding/go/json.ts'
 import { asInteger, asObject, asText } from '../../../src/encoding/go/json.ts'
+import { printable } from '../../../src/encoding/printable.ts'
+import { parseErrorCode } from '../../../src/error-codes.ts'
+import { codeOfStatus } from '../../../src/foreign-errors.ts'
 import type { CommandContext, Flags, Values } from './command.ts'
 import { integer, toggle } from './command.ts'
 import { formatPin, formatStatus } from './format/pin.ts'
@@ -13,7 +16,7 @@ import { duration } from './pin-options.ts'
 import { isInteractive, waitBar } from './progress.ts'
 
 export const waitFlags = {
-  noStatus: toggle('print the pin instead of querying its status', 'ns'),
+  noStatus: toggle('print the options of the pin instead of its status', 'ns'),
   wait: toggle('wait until enough peers have completed the operation', 'w'),
   waitLimit: integer(
     'number of peers to --wait for (default: when pinning, the minimum replication factor if there is one; otherwise all allocated peers)',
@@ -51,8 +54,25 @@ async function settledStatus (
 }
 
 /**
+ * Returns the status with `pinning` for the peers that have not found the content, because they keep trying, and
+ * passes their reasons to `report`.
+ */
+function stillSearching (status: JsonObject, report: (reason: string) => void): JsonObject {
+  const peers = Object.entries(asObject(status['peer_map'] ?? {}, 'peer_map')).map(([peer, value]) => {
+    const info = asObject(value, 'peer_map')
+    const error = asText(info['error'] ?? '', 'error')
+    const code = codeOfStatus({ error, errorCode: parseErrorCode(info['error_code']) })
+    const isSearching = info['status'] === 'pin_error' && (code === 'no_provider' || code === 'content_unavailable')
+    if (isSearching) report(error)
+    return [peer, isSearching ? { ...info, status: 'pinning' } : info] as const
+  })
+  return { ...status, peer_map: Object.fromEntries(peers) }
+}
+
+/**
  * Waits until the pin reaches the target status on `limit` peers (0 for all). Throws WaitTimeoutError on timeout. Pass
- * false for `isAlone` when waiting for several pins at once, to hide the progress bar.
+ * false for `isAlone` when waiting for several pins at once, to hide the progress bar. Content that no peer has is an
+ * error only if there is no timeout.
  */
 export async function waitUntil (
   { client, signal, err }: Pick<CommandContext<Flags>, 'client' | 'signal' | 'err'>,
@@ -65,16 +85,23 @@ export async function waitUntil (
   const deadline = timeout === 0 ? undefined : AbortSignal.timeout(Math.min(timeout, longestTimer))
   const both = anySignal([signal, deadline])
   const bar = isAlone && isInteractive() ? waitBar(target, limit, err) : undefined
+  const reasons = new Set<string>()
+  const report = (reason: string): void => {
+    if (reasons.has(reason)) return
+    reasons.add(reason)
+    bar?.clear()
+    err(`waiting: ${printable(reason)}\n`)
+  }
+  let status: JsonObject = {}
+  const poll = async (): Promise<JsonObject> => {
+    status = await client.status(cid, { signal: both })
+    const assessed = deadline === undefined ? status : stillSearching(status, report)
+    bar?.update(assessed)
+    return assessed
+  }
   try {
-    return await waitForStatus(
-      async () => {
-        const status = await client.status(cid, { signal: both })
-        bar?.update(status)
-        return status
-      },
-      target,
-      { limit, signal: both }
-    )
+    await waitForStatus(poll, target, { limit, signal: both })
+    return status
   } catch (error) {
     if (deadline?.aborted === true && !signal.aborted) {
       throw new WaitTimeoutError(

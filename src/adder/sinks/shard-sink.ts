@@ -14,7 +14,7 @@ import type { Added, AddOptions, Delivery } from '../adder.ts'
 import type { AdderComponents } from '../components.ts'
 import { linkNodes, maxLinks } from './shard-dag.ts'
 import type { BlockSink, OpenStream } from './sink.ts'
-import { openStream, streamTo } from './sink.ts'
+import { keepOf, openStream, reportExisting, streamTo } from './sink.ts'
 
 /** Shard size in bytes if the request specifies none. */
 const defaultShardSize = 100 * 1024 * 1024
@@ -64,6 +64,8 @@ export class ShardSink implements BlockSink {
   readonly #ownParts: PendingParts = new Map()
   #current: Shard | undefined
   #totalSize = 0
+  /** True once a part or the root has turned out to be pinned already. */
+  #isRepeated = false
   #copiesError: Error | undefined
 
   constructor (
@@ -171,18 +173,19 @@ export class ShardSink implements BlockSink {
       replicationFactorMax: -1,
       reference: root
     })
-    await this.#commit({ ...everywhere, cid: root, type: 'meta-pin', reference: cid })
+    const replaced = await this.#commit({ ...everywhere, cid: root, type: 'meta-pin', reference: cid })
     for (const key of this.#ownParts.keys()) this.#pending.delete(key)
     this.#ownParts.clear()
+    reportExisting(this.#options, replaced)
     await this.#emit({ name, cid, size: this.#totalSize, allocations: [] })
     if (this.#copiesError !== undefined) throw this.#copiesError
   }
 
   /**
    * Commits a pin. If too few peers have received a shard, the resulting error is not thrown until all other pins have
-   * been committed.
+   * been committed. Returns the pin that was replaced.
    */
-  async #commit (pin: Pin, delivery?: Delivery): Promise<void> {
+  async #commit (pin: Pin, delivery?: Delivery): Promise<Pin | undefined> {
     this.#signal.throwIfAborted()
     this.#options.beforePins?.([pin.cid])
     const { isPinned, pin: commit } = this.#components
@@ -194,17 +197,22 @@ export class ShardSink implements BlockSink {
       this.#pending.set(key, part)
       this.#ownParts.set(key, part)
     }
-    const onCommitted = (committed: Pin): void => {
+    this.#isRepeated ||= wasPinned
+    const keep = this.#isRepeated ? keepOf(this.#options) : undefined
+    let replaced: Pin | undefined
+    const onCommitted = (committed: Pin, before?: Pin): void => {
+      replaced = before
       if (part !== undefined) part.pin = committed
     }
     try {
-      await commit(pin, { signal: this.#signal, delivery, onCommitted })
+      await commit(pin, { signal: this.#signal, delivery, keep, onCommitted })
     } catch (error) {
       if (!(error instanceof Error && error.name === 'FewerCopiesError')) throw error
       this.#copiesError ??= error
     }
     // Record the pin if `onCommitted` has not done so. A custom `pin` function might never call that callback.
     if (part !== undefined) part.pin ??= pin
+    return replaced
   }
 
   async abort (reason: unknown): Promise<void> {

@@ -11,7 +11,7 @@ import type { AddOptions } from '../adder.ts'
 import type { AdderComponents } from '../components.ts'
 import type { BlockStreamer } from './block-streamer.ts'
 import type { BlockSink, OpenStream } from './sink.ts'
-import { openStream } from './sink.ts'
+import { keepOf, openStream, reportExisting } from './sink.ts'
 
 /** Number of roots pinned concurrently, so that they share one pinset update. */
 const pinConcurrency = 64
@@ -69,7 +69,15 @@ export class SingleSink implements BlockSink {
     let copiesError: Error | undefined
     await forEachConcurrently(roots, pinConcurrency, async (cid) => {
       try {
-        await this.#components.pin({ ...options, cid }, { signal: this.#signal, delivery })
+        await this.#components.pin(
+          { ...options, cid },
+          {
+            signal: this.#signal,
+            delivery,
+            keep: keepOf(this.#options),
+            onCommitted: (_, replaced) => reportExisting(this.#options, replaced)
+          }
+        )
       } catch (error) {
         // A FewerCopiesError means that the root was pinned, but on too few peers. In that case, go on to pin the other
         // roots.

@@ -1,7 +1,9 @@
 /** The destination for the blocks of one add operation. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
-import type { AddOptions } from '../adder.ts'
+import type { Pin } from '../../pin/pin.ts'
+import { isShared } from '../../pin/sharing.ts'
+import type { AddOptions, KeepOptions } from '../adder.ts'
 import type { AdderComponents, ChoosePeers } from '../components.ts'
 import type { PutBlock } from '../directory.ts'
 import { BlockStreamer } from './block-streamer.ts'
@@ -27,6 +29,15 @@ export const noSink: BlockSink = {
   put: () => undefined,
   finish: async () => {},
   abort: async () => {}
+}
+
+export const keepOf = ({ keepOptions = true, keepName, restrict }: AddOptions): KeepOptions | undefined =>
+  keepOptions ? { keepName, restrict } : undefined
+
+/** Reports the pin that a root had before the add, if any. */
+export function reportExisting ({ onExisting }: AddOptions, pin: Pin | undefined): void {
+  if (pin === undefined) return
+  onExisting?.({ cid: pin.cid.toString(), name: pin.name, shared: isShared(pin), sharded: pin.type === 'meta-pin' })
 }
 
 /** The peers allocated to some blocks, and the streamer that sends those blocks. */

@@ -86,6 +86,13 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
       release(made)
     }
   }
+  /** Applies to an upload that keeps the options of an existing pin. The pin also keeps its owner, or stays without. */
+  const restrict = (merged: Pin, before: Pin): Pin => {
+    checkName(before.name)
+    const { [ownerKey]: _, ...metadata } = merged.metadata
+    return { ...merged, metadata: { ...before.metadata, ...metadata } }
+  }
+  const mayRead = grant.scopes.includes('read') || grant.scopes.includes('admin')
   async function* add (...[entries, options]: Parameters<Cluster['add']>): AsyncGenerator<Added> {
     checkName(options.pin.name)
     checkShare(options.pin)
@@ -100,7 +107,8 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
       pinned = cids[0]
     }
     try {
-      yield* cluster.add(entries, { ...options, pin: owned(options.pin), beforePins })
+      const onExisting = mayRead ? options.onExisting : undefined
+      yield* cluster.add(entries, { ...options, pin: owned(options.pin), beforePins, restrict, onExisting })
     } finally {
       reservation?.release(pinned)
     }

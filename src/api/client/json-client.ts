@@ -32,7 +32,7 @@ import { editingCalls, sinceOf } from './editing.ts'
 import { named } from './named.ts'
 import type { AddRequest, EventsRequest, InviteRequest, SelectionRequest } from './query.ts'
 import { addQuery, eventsQuery, pinQuery, selectionQuery } from './query.ts'
-import { checked, linesOf, valueOf } from './responses.ts'
+import { checked, existingFromJson, linesOf, valueOf } from './responses.ts'
 import { decoded, requestOf } from './route-call.ts'
 import { selectLines } from './select.ts'
 import type { ClientRequest, ClientResponse, Transport } from './transport.ts'
@@ -453,8 +453,12 @@ export class JsonClient {
       headers: { 'Content-Type': contentTypeOf(boundary) },
       body: blob ?? chunks()
     }
-    if (add.streamChannels ?? true) yield* this.#stream('POST', '/add', call)
-    else for (const added of await this.#list('POST', '/add', call)) yield asObject(added, '/add')
+    const isStreamed = add.streamChannels ?? true
+    for await (const item of isStreamed ? this.#stream('POST', '/add', call) : await this.#list('POST', '/add', call)) {
+      const added = asObject(item, '/add')
+      if (added['existing'] === undefined) yield added
+      else add.onExisting?.(existingFromJson(added['existing']))
+    }
   }
 
   /** Requests the content at `<cid>[/path]` or `/ipfs/<cid>[/path]`. */

@@ -1,5 +1,5 @@
 /** The types of the client's arguments and results, which `pinswarm/client` exports. */
-export type { Added } from '../../adder/adder.ts'
+export type { Added, EntryAttributes, ExistingPin } from '../../adder/adder.ts'
 export type { RemoveOptions } from '../../cluster/cluster.ts'
 export type { VerifyOptions, VerifyStep } from '../../cluster/ipfs/verify.ts'
 export type { ConnectGraph, Lacking, Member, RepoGcOptions, StorageState, SyncState } from '../../cluster/types.ts'

@@ -20,6 +20,11 @@ export type AddRequest =
     | 'local'
     | 'noPin'
     | 'size'
+    | 'keepOptions'
+    | 'keepName'
+    | 'preserveMode'
+    | 'preserveMtime'
+    | 'onExisting'
   >
   & {
     /** Store a reference to the source URL instead of a copy of the data. @default false */
@@ -65,6 +70,11 @@ export const addQuery = (add: AddRequest): URLSearchParams => new URLSearchParam
     ['local', add.local?.toString()],
     ['no-pin', add.noPin?.toString()],
     ['size', add.size?.toString()],
+    ['keep-options', add.keepOptions?.toString()],
+    ['keep-name', add.keepName?.toString()],
+    ['report-existing', add.onExisting && 'true'],
+    ['preserve-mode', add.preserveMode?.toString()],
+    ['preserve-mtime', add.preserveMtime?.toString()],
     ['nocopy', add.nocopy === true ? 'true' : undefined],
     ['shard', 'false'],
     ['stream-channels', String(add.streamChannels ?? true)]

@@ -1,4 +1,5 @@
 /** Parses API responses: JSON values, line streams and errors. */
+import type { ExistingPin } from '../../adder/adder.ts'
 import { errorText } from '../../component.ts'
 import type { Json, JsonObject } from '../../encoding/go/json.ts'
 import { asInteger, asList, asObject, asText, parseJson } from '../../encoding/go/json.ts'
@@ -29,6 +30,11 @@ const candidatesOf = (value: Json | undefined): readonly Candidates[] | undefine
       peers: named.map(({ id, peername }) => ({ id: asText(id, 'id'), peername: asText(peername, 'peername') }))
     }
   })
+
+export function existingFromJson (value: Json): ExistingPin {
+  const { cid, name, shared, sharded } = asObject(value, 'existing')
+  return { cid: asText(cid, 'cid'), name: asText(name, 'name'), shared: shared === true, sharded: sharded === true }
+}
 
 function errorOf ({ code, message, error_code: errorCode, candidates }: JsonObject): ApiError {
   const text = asText(message, 'message')

@@ -1,5 +1,6 @@
 /** Converts the parts of a multipart upload to entries to add. */
-import type { AddEntry } from '../../adder/adder.ts'
+import type { AddEntry, EntryAttributes } from '../../adder/adder.ts'
+import { nsPerSecond } from '../../adder/attributes.ts'
 import { concat } from '../../encoding/bytes.ts'
 import { nameOfBytes, percentDecode } from '../../encoding/file-names.ts'
 import { DecodeError } from '../../errors.ts'
@@ -11,6 +12,20 @@ const maxTargetBytes = 4096
 function fileNameIn (header: string): string {
   const [, quoted, token] = /;\s*filename=(?:"((?:[^"\\]|\\.)*)"|([^;\s]*))/i.exec(header) ?? []
   return quoted?.replaceAll(/\\(["\\])/g, '$1') ?? token ?? ''
+}
+
+/** Reads the attributes in a field name such as `file?mode=0644&mtime=5`. Like kubo, ignores malformed values. */
+function attributesIn (header: string): EntryAttributes | undefined {
+  const query = /;\s*name="file(\?[^"]*)"/i.exec(header)?.[1]
+  if (query === undefined) return undefined
+  const mode = parseInt(/[?&]mode=([0-7]{1,12})(?:&|$)/.exec(query)?.[1] ?? '0', 8)
+  const seconds = /[?&]mtime=(-?\d{1,18})(?:&|$)/.exec(query)?.[1]
+  const nanoseconds = /[?&]mtime-nsecs=(\d{1,9})(?:&|$)/.exec(query)?.[1] ?? 0
+  return {
+    // Go's FileMode has setuid, setgid and sticky in bits 23, 22 and 20.
+    mode: mode & 0o7777 | mode >> 12 & 0o6000 | mode >> 11 & 0o1000,
+    mtimeNs: seconds === undefined ? undefined : BigInt(seconds) * nsPerSecond + BigInt(nanoseconds)
+  }
 }
 
 /** Decodes like Go's QueryUnescape, but returns invalid input unchanged. The decoded bytes need not be valid UTF-8. */
@@ -46,9 +61,13 @@ async function targetOf (body: AsyncIterable<Uint8Array>): Promise<string> {
  * content before it reads the next part.
  */
 export function entryOf ({ headers, body, whole }: Part): AddEntry | Promise<AddEntry> {
-  const path = cleanPath(unescape(fileNameIn(headers.get('content-disposition') ?? '')))
+  const disposition = headers.get('content-disposition') ?? ''
+  const path = cleanPath(unescape(fileNameIn(disposition)))
+  const attributes = attributesIn(disposition)
   const type = (headers.get('content-type') ?? '').split(';')[0]?.trim().toLowerCase()
-  if (type === 'application/x-directory') return { kind: 'directory', path }
-  if (type === 'application/symlink') return targetOf(body).then((target) => ({ kind: 'symlink', path, target }))
-  return { kind: 'file', path, content: body, whole }
+  if (type === 'application/x-directory') return { kind: 'directory', path, ...attributes }
+  if (type === 'application/symlink') {
+    return targetOf(body).then((target) => ({ kind: 'symlink', path, target, ...attributes }))
+  }
+  return { kind: 'file', path, content: body, whole, ...attributes }
 }

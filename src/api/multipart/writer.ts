@@ -1,4 +1,6 @@
 /** Writes an upload as `multipart/form-data`. Content may be a Blob, bytes, or a stream. */
+import type { EntryAttributes } from '../../adder/adder.ts'
+import { splitTime } from '../../adder/attributes.ts'
 import { concat } from '../../encoding/bytes.ts'
 import { bytesOfName, percentEncode } from '../../encoding/file-names.ts'
 
@@ -9,9 +11,12 @@ export type Content = Blob | Uint8Array | AsyncIterable<Uint8Array>
  * which a file was downloaded.
  */
 export type UploadEntry =
-  | { readonly kind: 'file', readonly path: string, readonly content: Content, readonly source?: string | undefined }
-  | { readonly kind: 'directory', readonly path: string }
-  | { readonly kind: 'symlink', readonly path: string, readonly target: string }
+  & EntryAttributes
+  & (
+    | { readonly kind: 'file', readonly path: string, readonly content: Content, readonly source?: string | undefined }
+    | { readonly kind: 'directory', readonly path: string }
+    | { readonly kind: 'symlink', readonly path: string, readonly target: string }
+  )
 
 const escaped = (code: number): string => `%${code.toString(16).toUpperCase().padStart(2, '0')}`
 
@@ -30,8 +35,18 @@ const types = {
   symlink: 'application/symlink'
 } as const
 
+/** Returns the name of the form field, which carries the attributes as in kubo's API. */
+function fieldName ({ mode, mtimeNs }: EntryAttributes): string {
+  const query = mode === undefined ? [] : [`mode=0${mode.toString(8)}`]
+  if (mtimeNs !== undefined) {
+    const [seconds, nanoseconds] = splitTime(mtimeNs)
+    query.push(`mtime=${seconds}&mtime-nsecs=${nanoseconds}`)
+  }
+  return query.length === 0 ? 'file' : `file?${query.join('&')}`
+}
+
 const headOf = (entry: UploadEntry, boundary: string, first: boolean): string =>
-  `${first ? '' : '\r\n'}--${boundary}\r\nContent-Disposition: form-data; name="file"; filename="${
+  `${first ? '' : '\r\n'}--${boundary}\r\nContent-Disposition: form-data; name="${fieldName(entry)}"; filename="${
     escapeName(entry.path)
   }"\r\n${
     entry.kind === 'file' && entry.source !== undefined ? `Abspath-Encoded: ${escapeName(entry.source)}\r\n` : ''

@@ -58,6 +58,10 @@ export function addOptions (
     local: flag(query, 'local'),
     noPin: flag(query, 'no-pin'),
     shard: flag(query, 'shard'),
+    keepOptions: flag(query, 'keep-options') ?? false,
+    keepName: flag(query, 'keep-name'),
+    preserveMode: flag(query, 'preserve-mode'),
+    preserveMtime: flag(query, 'preserve-mtime'),
     size: integer(query, 'size', 0, Number.MAX_SAFE_INTEGER) || undefined,
     streamed: flag(query, 'stream-channels') ?? true
   }
@@ -152,7 +156,11 @@ async function* inBatches (added: AsyncIterable<Added>, reported: Channel<Added>
 }
 
 const add: Handler = async ({ cluster, clock, request, query }) => {
-  const { streamed: asStream, ...options } = addOptions(query, clock.now(), request.signal)
+  const { streamed: asStream, ...parsed } = addOptions(query, clock.now(), request.signal)
+  const reports: Json[] = []
+  const options: AddOptions = flag(query, 'report-existing') === true
+    ? { ...parsed, onExisting: (existing) => void reports.push({ existing: { ...existing } }) }
+    : parsed
   const errorResponse = (error: unknown): ApiResponse =>
     failure(
       error instanceof DecodeError && statusOf(error) === 500 ? badRequest(error.message, error) : error,
@@ -172,6 +180,9 @@ const add: Handler = async ({ cluster, clock, request, query }) => {
         for await (const batch of inBatches(added, reported)) yield batch.map((each) => `${textOf(each)}\n`).join('')
       } catch (error) {
         throw failed = error
+      } finally {
+        // An add that fails for lack of copies has replaced the pin too.
+        for (const report of reports) yield `${encodeJson(report)}\n`
       }
     }
     const answer = streamed(request, withKeepAlive(lines(), clock), {
@@ -188,7 +199,7 @@ const add: Handler = async ({ cluster, clock, request, query }) => {
   try {
     const all: Json[] = []
     for await (const each of added) all.push(addedToJson(each))
-    return jsonText(encodeJson(all.length === 0 ? null : all), 200, uploadHeaders)
+    return jsonText(encodeJson(all.length === 0 ? null : [...all, ...reports]), 200, uploadHeaders)
   } catch (error) {
     return errorResponse(error)
   }

@@ -12,7 +12,7 @@ import type { PinSelection } from '../../pin/selection.ts'
 import type { PinEditorComponents } from '../components.ts'
 import { preparePin } from '../pins/pin-rules.ts'
 import { rootsByPart } from '../pins/shard-removal.ts'
-import { hasHigherFactor, partsOf } from '../pins/shards.ts'
+import { hasHigherFactor, partName, partsOf } from '../pins/shards.ts'
 import { catchUp, distinct, failure, inChunks, writeAll } from './bulk.ts'
 import { HolderChoice, losesHolders } from './holders.ts'
 
@@ -26,8 +26,6 @@ interface Plan {
   readonly root: Pin
   readonly changes: readonly Change[]
 }
-
-const partSuffix = /-(?:shard-\d+|clusterDAG)$/
 
 export async function* setPins (
   components: PinEditorComponents,
@@ -153,7 +151,7 @@ class EditRequest {
     const after = withoutExternalEntry({
       ...before,
       ...this.#factorsOf(before),
-      name: name === undefined ? before.name : name + (isPart ? partSuffix.exec(before.name)?.[0] ?? '' : ''),
+      name: name === undefined ? before.name : isPart ? partName(name, before) : name,
       expireAt: expireAt ?? undefined,
       metadata: Object.fromEntries(entries.filter((entry): entry is [string, string] => entry[1] !== null))
     })

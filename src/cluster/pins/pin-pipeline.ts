@@ -17,6 +17,7 @@ import type { PeerContext } from '../components.ts'
 import { type AllocationComponents, PinAllocation } from './allocation.ts'
 import { NoDestinationsError, requireCopies } from './copies.ts'
 import { invalidPin, preparePin } from './pin-rules.ts'
+import { mergedPin, RepeatedAdd, type RepeatedAddComponents, union } from './repeated-add.ts'
 import { removeOldParts, removePart, removeSharded } from './shard-removal.ts'
 import { hasHigherFactor } from './shards.ts'
 import type { SpaceLedger } from './space-ledger.ts'
@@ -24,6 +25,7 @@ import type { SpaceLedger } from './space-ledger.ts'
 interface Components
   extends AllocationComponents, Pick<PeerContext, 'self' | 'connector' | 'clock' | 'log' | 'isExternal'>
 {
+  readonly replicas: RepeatedAddComponents['replicas']
   /** Without a ledger, as in a browser tab, allocation ignores sizes. */
   readonly space?: (() => SpaceLedger | undefined) | undefined
 }
@@ -33,12 +35,14 @@ export class PinPipeline {
   readonly #components: Components
   /** Rate-limited log for messages that users can trigger. */
   readonly #limitedLog: Logger
+  readonly #repeated: RepeatedAdd
   readonly allocation: PinAllocation
 
   constructor (components: Components) {
     this.#components = components
     this.#limitedLog = limitedLog(components.log, components.clock.now)
     this.allocation = new PinAllocation(components)
+    this.#repeated = new RepeatedAdd(components, this.allocation)
   }
 
   /** Pins a CID. If `pinUpdate` names an existing pin, the new pin copies that pin's settings. */
@@ -60,14 +64,27 @@ export class PinPipeline {
   }
 
   /** Validates a pin of any type, allocates it to peers unless it already has allocations, and commits it. */
-  async submit (requested: Pin, { delivery, onCommitted, ...abort }: AddedPinOptions = {}): Promise<Pin> {
+  async submit (requested: Pin, { delivery, onCommitted, keep, ...abort }: AddedPinOptions = {}): Promise<Pin> {
     this.#refuseFollower()
+    // The holders may take seconds to respond, so the pin is read afterwards.
+    const intact = keep === undefined ? [] : await this.#repeated.intactHolders(requested, abort)
     const existing = await this.#components.consensus.log.pinset.get(requested.cid, abort)
-    const marked = existing?.external === true ? { ...requested, external: true } : withoutExternalEntry(requested)
+    const isRepeated = keep !== undefined && existing !== undefined
+    const merged = isRepeated ? mergedPin(requested, existing, keep) : requested
+    const marked = existing?.external === true ? { ...merged, external: true } : withoutExternalEntry(merged)
     const prepared = this.#prepare(marked, existing)
-    const pin = await this.#commit(sharing(prepared, existing), existing, abort)
-    onCommitted?.(pin)
-    if (delivery !== undefined) requireCopies(prepared, delivery, (peer) => this.#nameOf(peer))
+    if (keep !== undefined && prepared.type === 'meta-pin') {
+      await this.#repeated.updateParts(prepared, requested.type === 'meta-pin', abort)
+    }
+    const placed = isRepeated
+      ? { ...prepared, allocations: this.#repeated.allocations(prepared, existing, intact, delivery) }
+      : sharing(prepared, existing)
+    const pin = await this.#commit(placed, existing, abort)
+    onCommitted?.(pin, existing)
+    if (delivery !== undefined && pin.type !== 'meta-pin') {
+      const delivered = union(delivery.delivered, intact)
+      requireCopies(prepared, { ...delivery, delivered }, (peer) => this.#nameOf(peer))
+    }
     return pin
   }
 

@@ -41,6 +41,10 @@ export async function partsOf (
   }
 }
 
+/** Returns the name of a shard or cluster DAG whose content is called `name`. */
+export const partName = (name: string, part: Pin): string =>
+  name + (/-(?:shard-\d+|clusterDAG)$/.exec(part.name)?.[0] ?? '')
+
 /** Returns true if `one` asks for more replicas than `other`. Factor -1 asks for the most. */
 export const hasHigherFactor = (one: Pick<Pin, 'replicationFactorMin'>, other: typeof one): boolean =>
   other.replicationFactorMin >= 0

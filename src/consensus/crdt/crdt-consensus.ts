@@ -184,8 +184,8 @@ class MerkleCrdtConsensus implements CrdtConsensus {
           await this.#delete(cid, change)
         })
       },
-      settled: async () => {
-        await this.#map.settled()
+      settled: async (cid) => {
+        await this.#map.settled(cid && cidKey(cid))
       },
       pinset,
       reconciliation: reconcile(this.#map, pinset)

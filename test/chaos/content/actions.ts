@@ -54,9 +54,12 @@ export class Actions {
     const file = dice.of(this.#files)
     const expiry = mayExpire && dice.chance(0.4) ? { expireAt: clock.now() + dice.of([5 * minute, year]) } : {}
     const [factors, local] = [this.#factors(), dice.chance(0.3)]
+    // Every third add replaces the pin as in Go, and every third one gives no options for a known pin.
+    const style = (['giving', 'keeping', 'replacing'] as const)[this.adds.begun % 3]
     const details = [
       file.kind,
       factors.text,
+      `${style} options`,
       ...local ? ['local'] : [],
       ...expiry.expireAt === undefined ? [] : [`for ${(expiry.expireAt - clock.now()) / minute} min`]
     ]
@@ -64,7 +67,13 @@ export class Actions {
       this.adds.begun++
       const wasPinned = await hasPin(member, file)
       const acknowledge = this.#oracle.beginAdd(file, { wasPinned, ...expiry })
-      await collect(peer.add(...addArguments(file, { ...factors.options, ...expiry }, local)))
+      const isBare = style === 'keeping' && wasPinned
+      const [entries, options] = addArguments(file, { ...isBare ? { name: '' } : factors.options, ...expiry }, local)
+      const restrict = (merged: Pin, existing: Pin): Pin => {
+        if (isBare) this.#oracle.checkKept(file, merged, existing)
+        return merged
+      }
+      await collect(peer.add(entries, { ...options, keepOptions: style !== 'replacing', restrict }))
       // A crash may lose a batched change, so it counts only once it is written.
       await peer.settled()
       life.check()

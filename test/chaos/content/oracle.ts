@@ -1,5 +1,6 @@
 /** Knows which files the cluster must keep, and counts their copies by hashing the stored blocks. It asks no peer. */
 import type { CID } from 'multiformats/cid'
+import type { Pin } from '../../../src/pin/pin.ts'
 import { confirmationLifetime } from '../../../src/replication/timing.ts'
 import type { BlockDisk, LossCause } from './block-disk.ts'
 import type { SimFile } from './files.ts'
@@ -11,6 +12,7 @@ export type Rule =
   | 'no alert'
   | 'not quiet'
   | 'add failed'
+  | 'options reset'
   | 'bin'
   | 'traffic'
 export type Violate = (rule: Rule, text: string) => void
@@ -82,6 +84,13 @@ export class Oracle {
       else if (missing.some((key) => (this.#damagedAt.get(key) ?? 0) < begun)) {
         this.#violate('lost', `the add of ${file.name} was acknowledged, but no disk has all of its blocks`)
       }
+    }
+  }
+
+  /** Checks the pin with which an add without options replaces `existing`. */
+  checkKept (file: SimFile, merged: Pin, existing: Pin): void {
+    for (const key of ['name', 'replicationFactorMin', 'replicationFactorMax'] as const) {
+      if (merged[key] !== existing[key]) this.#violate('options reset', `adding ${file.name} again changed its ${key}`)
     }
   }
 

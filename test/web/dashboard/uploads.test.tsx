@@ -38,6 +38,20 @@ class BreakingSession extends TestSession {
   }
 }
 
+it('keeps the options of content that is already stored, and shows its name', async () => {
+  const session = new class extends TestSession {
+    override readonly add: Session['add'] = (entries, options) => {
+      if (options.keepOptions === true) options.onExisting?.({ cid: '', name: 'www', shared: true, sharded: false })
+      return this.client.add(entries, options)
+    }
+  }()
+  const root = document.createElement('div')
+  onTestFinished(() => render(null, root))
+  render(<UploadList session={session} />, root)
+  uploadsOf(session).add(itemOf('a.txt', new Blob(['a'])), {})
+  await expect.poll(() => root.textContent).toContain('already stored as www')
+})
+
 it('shows a limited number of rows for thousands of files, and still shows failed uploads', async () => {
   const session = new TestSession()
   const uploads = uploadsOf(session)
@@ -147,7 +161,7 @@ it('summarizes the progress and outcome of uploads', () => {
   ])
   expect([endText([done]), endText([done, done]), endText([done, failed])]).toEqual([
     { text: 'Added a', tone: 'note' },
-    { text: 'Added 2 pins', tone: 'note' },
+    { text: 'Added 2 files', tone: 'note' },
     { text: '1 of 2 uploads failed. See the Add page for details.', tone: 'error' }
   ])
 })

@@ -1,5 +1,5 @@
 /** The upload queue. Uploads continue while other views are shown and resume after a peer restart. */
-import type { PinRequest, UploadEntry } from '../../../src/api/client.ts'
+import type { AddCallOptions, PinRequest, UploadEntry } from '../../../src/api/client.ts'
 import { pauseFor, withTimeout } from '../../../src/async/signals.ts'
 import { systemClock } from '../../../src/component.ts'
 import { subscribeTo } from '../listeners.ts'
@@ -13,7 +13,8 @@ import { confirmUnload } from './before-unload.ts'
  */
 export type UploadState =
   | { readonly kind: 'waiting' | 'sending' | 'paused' | 'cancelled' }
-  | { readonly kind: 'done', readonly cid: string }
+  /** `storedAs` is the name that the content had if it was already pinned. */
+  | { readonly kind: 'done', readonly cid: string, readonly storedAs?: string | undefined }
   | { readonly kind: 'failed', readonly error: string, readonly canRetry: boolean }
 
 /** An upload that results in one pin: a file, a folder, or several items combined. */
@@ -73,7 +74,7 @@ async function unreadableIn ({ entries }: UploadItem): Promise<string | undefine
 
 interface Task extends Upload {
   readonly item: UploadItem
-  readonly request: PinRequest & { readonly wrapWithDirectory?: boolean }
+  readonly request: PinRequest & { readonly wrapWithDirectory?: boolean, readonly keepName?: boolean }
   readonly abort: AbortController
 }
 
@@ -164,7 +165,7 @@ export class Uploads {
     for (let tries = 1; !signal.aborted; tries++) {
       this.#set(id, { state: { kind: 'sending' }, sentBytes: 0, addedEntries: 0 })
       try {
-        return this.#set(id, { state: { kind: 'done', cid: await this.#upload(task) } })
+        return this.#set(id, { state: await this.#upload(task) })
       } catch (error) {
         const unreadable = await unreadableIn(item)
         if (signal.aborted) return
@@ -201,15 +202,24 @@ export class Uploads {
     return false
   }
 
-  /** Sends the upload and returns its root CID. */
-  async #upload ({ id, item, request, abort }: Task): Promise<string> {
+  /** Sends the upload and returns its final state. */
+  async #upload ({ id, item, request, abort }: Task): Promise<UploadState> {
+    let storedAs: string | undefined
     let cid = ''
     let addedEntries = 0
     let size: number | undefined
     const onUpload = (sentBytes: number): void => {
       this.#set(id, { sentBytes })
     }
-    const options = { ...request, cidVersion: 1, size: item.bytes, onUpload, signal: abort.signal } as const
+    const options: AddCallOptions = {
+      ...request,
+      cidVersion: 1,
+      size: item.bytes,
+      keepOptions: true,
+      onExisting: ({ name }) => void (storedAs = name),
+      onUpload,
+      signal: abort.signal
+    }
     for await (const added of this.#session.add(item.entries, options)) {
       if (added.cid === undefined) continue
       cid = added.cid.toString()
@@ -217,7 +227,7 @@ export class Uploads {
       this.#set(id, { addedEntries: ++addedEntries })
     }
     if (size !== undefined) pinListOf(this.#session).estimateSize(cid, size)
-    return cid
+    return { kind: 'done', cid, storedAs }
   }
 
   #fail (id: number, error: string, canRetry = true): void {

@@ -1,20 +1,26 @@
 /** `ipfs-cluster-ctl add`. */
 import { CID } from 'multiformats/cid'
+import type { ExistingPin } from '../../../../src/adder/adder.ts'
+import { storesAttributes } from '../../../../src/adder/attributes.ts'
 import type { AddRequest } from '../../../../src/api/client/query.ts'
 import { hasOwnPin } from '../../../../src/api/client/wait.ts'
+import type { UploadEntry } from '../../../../src/api/multipart/writer.ts'
 import type { JsonObject } from '../../../../src/encoding/go/json.ts'
 import { asText } from '../../../../src/encoding/go/json.ts'
+import { printable } from '../../../../src/encoding/printable.ts'
 import { listText } from '../../../../src/format-list.ts'
 import { namesTogether } from '../../../../src/pin/names.ts'
+import { isShared } from '../../../../src/pin/sharing.ts'
 import type { CommandContext, Values } from '../command.ts'
 import { command, integer, text, toggle, UsageError } from '../command.ts'
 import { prettyJson } from '../output.ts'
 import { duration, pinFlags, pinRequest } from '../pin-options.ts'
 import { isInteractive, progressBar } from '../progress.ts'
+import { exclusionsOf, filterFlags, Skipped } from '../upload-filter.ts'
 import { entriesOf, isUrl, sizeOf, sourcesOf } from '../upload.ts'
 import { waitUntil } from '../wait.ts'
 
-const { replicationMin, replicationMax, allocations, name, expireIn, metadata } = pinFlags
+const { copies, replicationMin, replicationMax, allocations, name, expireIn, metadata } = pinFlags
 const flags = {
   recursive: toggle('add directories recursively', 'r'),
   quiet: toggle('print only CIDs', 'q'),
@@ -22,6 +28,7 @@ const flags = {
   noStream: toggle('with `--enc json`, print the results as one array when the add is complete'),
   local: toggle('upload blocks only to the contacted peer, which is faster. The other peers fetch the blocks later'),
   name,
+  copies,
   replicationMin,
   replicationMax,
   expireIn,
@@ -33,7 +40,9 @@ const flags = {
   wrapWithDirectory: toggle('wrap the content in a directory to preserve its name; implied with several paths', 'w'),
   format: text('unixfs|car', 'build a UnixFS DAG, or import a CAR file unchanged (default: unixfs)'),
   layout: text('balanced|trickle', 'DAG layout of files (default: balanced)'),
-  hidden: toggle('include directory entries whose names start with a dot', 'H'),
+  ...filterFlags,
+  preserveMode: toggle('store permissions, which `get` restores; changes the CIDs'),
+  preserveMtime: toggle('store modification times, which `get` restores; changes the CIDs'),
   chunker: text('chunker', 'size-<bytes>, rabin-<min>-<avg>-<max> or buzhash (default: size-262144)', 's'),
   rawLeaves: toggle('use raw blocks for leaf nodes'),
   cidVersion: integer('CID version; 1 implies --raw-leaves'),
@@ -54,6 +63,12 @@ function requestOf (given: AddFlags, paths: readonly string[]): AddRequest {
   if (cidVersion !== 0 && cidVersion !== 1) {
     throw new UsageError(`bad CID Version: unknown CID version: ${cidVersion}`)
   }
+  const hasAttributes = storesAttributes(given)
+  if (hasAttributes && (given.rawLeaves || given.nocopy || isCar)) {
+    throw new UsageError(
+      '--preserve-mode and --preserve-mtime cannot be combined with --raw-leaves, --nocopy or --format car'
+    )
+  }
   return {
     ...pinRequest(given, Date.now()),
     // `format` and `layout` are cast without validation, because the server reports unknown values.
@@ -62,13 +77,59 @@ function requestOf (given: AddFlags, paths: readonly string[]): AddRequest {
     chunker: given.chunker,
     hash: given.hash,
     cidVersion,
-    rawLeaves: given.rawLeaves || cidVersion > 0 || given.nocopy,
+    rawLeaves: given.rawLeaves || (cidVersion > 0 && !hasAttributes) || given.nocopy,
+    preserveMode: given.preserveMode || undefined,
+    preserveMtime: given.preserveMtime || undefined,
     wrapWithDirectory: given.wrapWithDirectory || (paths.length > 1 && !isCar),
     local: given.local,
     noPin: given.noPin,
     nocopy: given.nocopy,
     streamChannels: !given.noStream
   }
+}
+
+/**
+ * Returns whether the peer knows `keep-options` and the attributes, which were introduced together. Returns undefined
+ * if the credentials do not allow reading.
+ */
+async function isCurrentPeer ({ client, signal }: CommandContext<typeof flags>): Promise<boolean | undefined> {
+  try {
+    return JSON.stringify(await client.openApi({ signal })).includes('"keep-options"')
+  } catch (error) {
+    const status = error instanceof Error && 'code' in error ? error.code : 0
+    if (status !== 403 && status !== 404) throw error
+    return status === 404 ? false : undefined
+  }
+}
+
+/** Adapts the request to a peer that would ignore some of it. `entries` is undefined if they can be read only once. */
+async function forPeer (
+  context: CommandContext<typeof flags>,
+  request: AddRequest,
+  entries: AsyncIterable<UploadEntry> | undefined
+): Promise<AddRequest> {
+  const hasAttributes = storesAttributes(request)
+  if (request.keepOptions !== true && !hasAttributes) return request
+  const isCurrent = await isCurrentPeer(context)
+  if (isCurrent === undefined && hasAttributes) {
+    context.err('warning: without the scope read, it is unknown whether this machine stores modes and times\n')
+  }
+  if (isCurrent !== false) return request
+  const cause = 'this machine runs Go IPFS Cluster or an older pinswarm'
+  if (hasAttributes) {
+    throw new UsageError(`${cause}, and cannot store modes or times. Use --host to contact another one`)
+  }
+  if (entries === undefined) {
+    context.err(`warning: ${cause}. If the content is already stored, its options are replaced\n`)
+    return request
+  }
+  const { withExistingOptions } = await import('../upload-fallback.ts')
+  return await withExistingOptions(context, entries, request)
+}
+
+function alreadyStored ({ name }: ExistingPin, newName: string): string {
+  const renamed = newName === '' || newName === name ? '' : `, now named ${newName}`
+  return `${printable(`already stored${name === '' ? '' : ` as ${name}`}${renamed}`)}\n`
 }
 
 /** Maximum number of paths listed in an error message. */
@@ -91,12 +152,16 @@ replicated when the command returns.
 
 A path can be a file, a directory (with -r), an HTTP(S) URL, or \`-\` for stdin.
 
-Without --name, \`pinswarm add\` names the pin after the path. The \`ctl\` program leaves it unnamed, as in Go.`,
+Without --name, \`pinswarm add\` names the pin after the path. The \`ctl\` program leaves it unnamed, as in Go.
+
+If the content is already stored, \`pinswarm add\` keeps its name, metadata, sharing and copies, unless flags change
+them. Without --expire-in, it no longer expires. The \`ctl\` program replaces all options, as in Go.`,
   examples: [
     ['add report.pdf', 'add a file'],
     ['add -r --name photos ~/photos', 'add a directory, and name the pin'],
+    ['add -r -H --exclude .git --ignore-file app/.gitignore app', 'add a project with its hidden files'],
     ['add -r -Q site', 'print only the root CID, for scripts'],
-    ['add --replication-min 2 --replication-max 3 data.bin', 'store two to three replicas'],
+    ['add --copies 2-3 data.bin', 'store two to three copies'],
     ['add - < backup.tar', 'read from stdin']
   ],
   flags,
@@ -104,11 +169,32 @@ Without --name, \`pinswarm add\` names the pin after the path. The \`ctl\` progr
     const { client, args, flags: given, out, signal, err } = context
     if (args.length === 0) throw new UsageError('need at least one path')
     const request = requestOf(given, args)
+    const isPinswarm = context.program === 'pinswarm'
     const sources = await sourcesOf(args, given.name === '' ? 'stdin' : given.name, given)
     // `ipfs-cluster-ctl` leaves the pin without a name, as the Go program does.
-    const named = context.program === 'pinswarm' ? sources.filter(({ path }) => path !== '-') : []
+    const named = isPinswarm ? sources.filter(({ path }) => path !== '-') : []
     const pinName = given.name === '' ? namesTogether(named.map((source) => source.name.toWellFormed())) : given.name
-    const size = await sizeOf(sources, given)
+    const walk = { ...given, isExcluded: await exclusionsOf(given) }
+    const size = await sizeOf(sources, walk)
+    const existing = new Map<string, ExistingPin>()
+    const onExisting = (pin: ExistingPin): void => {
+      existing.set(pin.cid, pin)
+      if (isPinswarm || !pin.shared || isShared({ cid: pin.cid, metadata: request.metadata ?? null })) return
+      bar?.clear()
+      err(
+        `warning: ${
+          printable(pin.name || pin.cid)
+        } is no longer shared, because add replaced its options. To share it again, run: pinswarm share ${
+          printable(pin.cid)
+        }\n`
+      )
+    }
+    const keep = isPinswarm && !given.noPin ? { keepOptions: true, keepName: given.name === '' } : {}
+    const adapted = await forPeer(
+      context,
+      { ...request, ...keep, name: pinName, size, onExisting },
+      size === undefined ? undefined : entriesOf(sources, walk, signal, () => {})
+    )
     const bar = isInteractive() && !given.quiet && !given.quieter ? progressBar(size, err) : undefined
     // The peer reports an entry when it has hashed it. Only the end of the response shows that it is stored.
     const isStreamed = out.encoding === 'json' && !given.noStream
@@ -116,10 +202,11 @@ Without --name, \`pinswarm add\` names the pin after the path. The \`ctl\` progr
     const added: JsonObject[] = []
     const roots = new Map<string, string>()
     let last: JsonObject | undefined
-    const entries = entriesOf(sources, given, signal, (path, what) => {
+    const skipped = new Skipped()
+    const entries = entriesOf(sources, { ...walk, ...skipped.listeners }, signal, (path, what) => {
       modified.push(`${path.toWellFormed()} was ${what}`)
     })
-    for await (const one of client.add(entries, { ...request, name: pinName, size, signal, onUpload: bar?.update })) {
+    for await (const one of client.add(entries, { ...adapted, signal, onUpload: bar?.update })) {
       last = one
       const [name, cid] = [asText(one['name'] ?? '', 'name'), one['cid']]
       if (given.wait && typeof cid === 'string' && cid !== '' && hasOwnPin(name, CID.parse(cid), request)) {
@@ -136,9 +223,15 @@ Without --name, \`pinswarm add\` names the pin after the path. The \`ctl\` progr
     if (given.quieter) await printOne(last, given, out)
     else if (given.noStream && out.encoding === 'json') await out.text(prettyJson(added))
     else for (const one of added) await printOne(one, given, out)
+    const notes = isPinswarm
+      ? [...Array.from(existing.values(), (pin) => alreadyStored(pin, given.name)), skipped.hiddenText]
+      : []
+    err([...notes, skipped.unreadableText].join(''))
     // Print the CIDs before waiting for the pin, because the content is added even if the wait times out.
     if (given.wait && !given.noPin) {
       for (const cid of new Set([...roots.values(), asText(last['cid'], 'cid')])) {
+        // Content that is already stored in shards never gets the status `pinned`. The add has checked its holders.
+        if (existing.get(cid)?.sharded === true) continue
         await waitUntil(context, cid, 'pinned', Math.max(0, given.replicationMin), given.waitTimeout)
       }
     }

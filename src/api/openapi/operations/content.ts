@@ -2,11 +2,13 @@
 import type { Operation } from '../operation.ts'
 import { streamOf } from '../operation.ts'
 import { addParameters, pinOptionParameters } from '../parameters.ts'
-import { listOf, orNull, text } from '../schema.ts'
+import { boolean, listOf, object, orNull, text } from '../schema.ts'
 import { ref } from '../values.ts'
 
+const existing = object({ cid: text(), name: text(), shared: boolean(), sharded: boolean() })
+const result = { anyOf: [ref('Added'), object({ existing })] }
 const added = streamOf(
-  ref('Added'),
+  result,
   'the added files and directories. Each directory follows its contents, and the root is last. Entries are streamed once the upload has been read, or during the upload with `progress=true`. With `stream-channels=false`, they are sent as one array at the end',
   { 'X-Chunked-Output': '1 if the response is streamed' }
 )
@@ -29,7 +31,7 @@ export const contentOperations = {
         ...added,
         content: {
           ...added.content,
-          'application/json': { 'x-item-schema': { anyOf: [ref('Added'), orNull(listOf(ref('Added')))] } }
+          'application/json': { 'x-item-schema': { anyOf: [result, orNull(listOf(result))] } }
         }
       }
     },

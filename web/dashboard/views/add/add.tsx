@@ -16,7 +16,7 @@ import { maxRows, UploadList } from './uploads.tsx'
 import '../../styles/add.css'
 
 type Grouping = 'each' | 'together'
-const groupings: ReadonlyArray<readonly [Grouping, string]> = [['each', 'One pin each'], ['together', 'One folder']]
+const groupings: ReadonlyArray<readonly [Grouping, string]> = [['each', 'Separate files'], ['together', 'One folder']]
 
 function Chooser ({ onItems }: { readonly onItems: (items: readonly UploadItem[]) => void }): JSX.Element {
   const files = useRef<HTMLInputElement>(null)
@@ -121,10 +121,11 @@ function FilesForm ({ session }: { readonly session: Session }): JSX.Element {
     if (found !== undefined) return
     const uploads = uploadsOf(session)
     const name = hasName ? parsed.request.name ?? '' : ''
+    const request = { ...parsed.request, keepName: name === '' }
     if (isFolder) {
       const title = name === '' ? namesTogether(items.map((item) => item.title)) : name
-      uploads.add(together(items, title), { ...parsed.request, name: title, wrapWithDirectory: true })
-    } else for (const item of items) uploads.add(item, { ...parsed.request, name: name === '' ? item.title : name })
+      uploads.add(together(items, title), { ...request, name: title, wrapWithDirectory: true })
+    } else for (const item of items) uploads.add(item, { ...request, name: name === '' ? item.title : name })
     stage([])
     setDraft(emptyOptions)
     setError(undefined)
@@ -152,7 +153,7 @@ function FilesForm ({ session }: { readonly session: Session }): JSX.Element {
           />
           {items.length > 1 && (
             <Choice
-              label="Pin as"
+              label="Add as"
               value={grouping}
               options={groupings}
               onChange={(next) => {
@@ -194,7 +195,7 @@ function FilesForm ({ session }: { readonly session: Session }): JSX.Element {
 export function AddView ({ session }: { readonly session: Session }): JSX.Element {
   return (
     <div class="view">
-      <ViewHead title="Add" note="Upload files or pin existing content to the cluster." />
+      <ViewHead title="Add" note="Upload files, or pin content that is already on IPFS." />
       <div class="add-columns">
         <FilesForm session={session} />
         <PinForm session={session} />

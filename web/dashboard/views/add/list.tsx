@@ -31,7 +31,7 @@ export async function readList (title: string, content: string | Blob): Promise<
   ])
   if ((typeof content === 'string' ? content.length : content.size) > maxListBytes) {
     throw new Error(
-      `${title} is larger than ${maxListBytes / 2 ** 20} MiB. For longer lists, use \`ipfs-cluster-ctl pin add --from\``
+      `${title} is larger than ${maxListBytes / 2 ** 20} MiB. For longer lists, use \`pinswarm pin add --from\``
     )
   }
   const text = typeof content === 'string' ? content : decodeText(new Uint8Array(await content.arrayBuffer()), title)
@@ -91,7 +91,7 @@ export function ListSummary (
       </div>
       {facts.length > 0 && <p class="muted">{facts.join(', ')}</p>}
       {pins.length > 0 && (
-        <ul class="list-rows" aria-label="First pins">
+        <ul class="list-rows" aria-label="First CIDs">
           {pins.slice(0, sampleRows).map(({ cid, name }) => (
             <li key={cid}>
               <span class="mono">{shorten(cid)}</span> <bdi>{name}</bdi>

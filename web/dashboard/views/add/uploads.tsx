@@ -14,7 +14,7 @@ function Outcome ({ upload, uploads }: { readonly upload: Upload, readonly uploa
     case 'waiting':
       return <Badge tone="idle">queued</Badge>
     case 'paused':
-      return <Badge tone="busy" title="The upload resumes when the peer responds">waiting for the peer</Badge>
+      return <Badge tone="busy" title="The upload resumes when the machine responds">waiting for the machine</Badge>
     case 'cancelled':
       return <Badge tone="idle">cancelled</Badge>
     case 'failed':
@@ -27,7 +27,9 @@ function Outcome ({ upload, uploads }: { readonly upload: Upload, readonly uploa
     case 'done':
       return (
         <a href={hrefOf('pins', state.cid)}>
-          <MiddleText text={state.cid} />
+          {state.storedAs === undefined
+            ? <MiddleText text={state.cid} />
+            : `already stored${state.storedAs && ` as ${state.storedAs}`}`}
         </a>
       )
     case 'sending':

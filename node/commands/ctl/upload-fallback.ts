@@ -1,0 +1,52 @@
+/** Keeps the options of an existing pin through Go peers and pinswarm up to 0.3.0, which ignore `keep-options`. */
+import type { CID } from 'multiformats/cid'
+import { CarImport } from '../../../src/adder/car-import.ts'
+import { UnixFsImport } from '../../../src/adder/unixfs-import.ts'
+import type { AddRequest } from '../../../src/api/client/query.ts'
+import type { Content, UploadEntry } from '../../../src/api/multipart/writer.ts'
+import { errorCodeOf } from '../../../src/error-codes.ts'
+import { keptOptions } from '../../../src/pin/kept-options.ts'
+import { pinFromJson } from '../../../src/pin/pin-json.ts'
+import { defaultPinOptions } from '../../../src/pin/pin.ts'
+import { isShared } from '../../../src/pin/sharing.ts'
+import type { CtlContext } from './command.ts'
+
+async function* chunksOf (content: Content): AsyncGenerator<Uint8Array> {
+  yield* content instanceof Uint8Array ? [content] : content instanceof Blob ? content.stream() : content
+}
+
+/** Computes the CID that the peer will give to the upload. */
+async function rootOf (
+  entries: AsyncIterable<UploadEntry>,
+  request: AddRequest,
+  signal: AbortSignal
+): Promise<CID | undefined> {
+  const discard = (): undefined => void signal.throwIfAborted()
+  const content = request.format === 'car'
+    ? new CarImport(false, discard, discard)
+    : new UnixFsImport({ ...request, hash: request.hash || undefined, pin: defaultPinOptions }, discard, discard)
+  for await (const entry of entries) {
+    await content.add(entry.kind === 'file' ? { ...entry, content: chunksOf(entry.content) } : entry)
+  }
+  return (await content.finish())[0]
+}
+
+/** Reads the entries to find their pin, and returns a request that spells out that pin's options and holders. */
+export async function withExistingOptions (
+  { client, signal }: Pick<CtlContext, 'client' | 'signal'>,
+  entries: AsyncIterable<UploadEntry>,
+  request: AddRequest
+): Promise<AddRequest> {
+  const root = await rootOf(entries, request, signal)
+  const pin = root && await client.allocation(root, { signal }).then(pinFromJson, (error: unknown) => {
+    if (errorCodeOf(error) !== 'pin_not_found') throw error
+  })
+  if (pin?.type !== 'pin') return request
+  request.onExisting?.({ cid: pin.cid.toString(), name: pin.name, shared: isShared(pin), sharded: false })
+  const { name = '', metadata = {}, replicationFactorMin = 0, replicationFactorMax = 0, userAllocations = [] } = request
+  return {
+    ...request,
+    ...keptOptions({ name, metadata, origins: [], replicationFactorMin, replicationFactorMax }, pin, request.keepName),
+    userAllocations: userAllocations.length > 0 ? userAllocations : pin.allocations
+  }
+}

@@ -1,0 +1,136 @@
+/**
+ * Merges an upload into the pin that its content already has. The CID is known only after the upload, so the blocks may
+ * have gone to other peers than the holders. These recipients become holders only if the pin is short of copies.
+ * Otherwise their blocks are garbage once the holders have confirmed theirs.
+ */
+import type { PeerId } from '@libp2p/interface'
+import type { Delivery, KeepOptions } from '../../adder/adder.ts'
+import { forEachConcurrently } from '../../async/concurrently.ts'
+import { type AbortOptions, monotonicTime } from '../../component.ts'
+import { PinRefusedError } from '../../errors.ts'
+import { keptOptions } from '../../pin/kept-options.ts'
+import { isEverywhere, type Pin } from '../../pin/pin.ts'
+import { unshared } from '../../pin/sharing.ts'
+import { confirmationLifetime } from '../../replication/timing.ts'
+import type { PeerContext } from '../components.ts'
+import type { Holders } from '../holders/holders.ts'
+import type { PinAllocation } from './allocation.ts'
+import { hasHigherFactor, partName, partsOf } from './shards.ts'
+
+export interface RepeatedAddComponents
+  extends Pick<PeerContext, 'self' | 'connector' | 'clock' | 'consensus' | 'options'>
+{
+  readonly replicas: Pick<Holders, 'confirm' | 'mayHold'>
+}
+
+/** The maximum age of a holder's evidence, in ms. The user may be adding the content because of recent damage. */
+const evidenceAge = 1000
+const concurrentParts = 16
+
+const among = (peers: readonly PeerId[]) => (peer: PeerId): boolean => peers.some((each) => each.equals(peer))
+
+/** Returns the distinct peers, in the order of their first occurrence. */
+export const union = (...lists: ReadonlyArray<readonly PeerId[]>): readonly PeerId[] => [
+  ...new Map(lists.flat().map((peer) => [peer.toString(), peer])).values()
+]
+
+/** Completes the pin of an upload with the options of the existing pin. Sharded content stays sharded. */
+export function mergedPin (requested: Pin, existing: Pin, { keepName, restrict }: KeepOptions): Pin {
+  // A part may belong to other content. It gets its other options when the root is known.
+  if (requested.type === 'shard-pin' || requested.type === 'clusterdag-pin') {
+    const { type, expireAt, allocations, userAllocations } = requested
+    const raised = keptOptions(requested, existing)
+    const { replicationFactorMin, replicationFactorMax } = hasHigherFactor(raised, existing) ? raised : existing
+    return { ...existing, type, expireAt, allocations, userAllocations, replicationFactorMin, replicationFactorMax }
+  }
+  const base = existing.type === 'meta-pin' && requested.type === 'pin' ? existing : requested
+  const pin = { ...base, ...keptOptions(requested, existing, keepName), expireAt: requested.expireAt }
+  return restrict?.(pin, existing) ?? pin
+}
+
+export class RepeatedAdd {
+  readonly #components: RepeatedAddComponents
+  readonly #allocation: PinAllocation
+
+  constructor (components: RepeatedAddComponents, allocation: PinAllocation) {
+    this.#components = components
+    this.#allocation = allocation
+  }
+
+  /** Waits until the pinset has the acknowledged changes to the pin, and returns the holders that have its content. */
+  async intactHolders ({ cid, maxDepth }: Pin, abort: AbortOptions): Promise<readonly PeerId[]> {
+    const { log } = this.#components.consensus
+    await log.confirm?.(abort)
+    await log.settled(cid)
+    const existing = await log.pinset.get(cid, abort)
+    return existing?.maxDepth === maxDepth ? await this.#check(existing, abort) : []
+  }
+
+  /** Returns the holders of a merged pin. Its own allocations are the peers that were chosen for the upload. */
+  allocations (pin: Pin, existing: Pin, intact: readonly PeerId[], delivery: Delivery | undefined): readonly PeerId[] {
+    if (pin.type === 'meta-pin' || isEverywhere(pin)) return []
+    const { self, options } = this.#components
+    const { replicationFactorMin: min, replicationFactorMax: max } = pin
+    const isEligible = (peer: PeerId): boolean => this.#allocation.isEligible(peer)
+    const hasContent = among([...intact, ...delivery?.delivered ?? [self]])
+    const holders = existing.allocations.filter(hasContent)
+    const chosen = pin.allocations.filter(isEligible)
+    const preferred = pin.userAllocations.filter(among(chosen))
+    const isUnchanged = min === existing.replicationFactorMin && max === existing.replicationFactorMax
+      && pin.maxDepth === existing.maxDepth && preferred.every(among(existing.allocations))
+    if (isUnchanged && holders.length >= min) return existing.allocations
+    const ranked = union(preferred, holders.filter(isEligible), chosen.filter(hasContent), existing.allocations, chosen)
+    // With repair, the reconciler drops the surplus once it has confirmed the other copies.
+    return isUnchanged && options.replicationRepair
+      ? union(existing.allocations, ranked.slice(0, min))
+      : ranked.slice(0, max)
+  }
+
+  /**
+   * Gives the parts of sharded content the options of their root. Factors are never lowered, because a shard may also
+   * belong to other content. An upload without sharding lacks the shards' own blocks, so it cannot replace a lost shard.
+   */
+  async updateParts (root: Pin, isSharding: boolean, abort: AbortOptions): Promise<void> {
+    const { consensus: { log }, clock } = this.#components
+    const { replicationFactorMin, replicationFactorMax, expireAt } = root
+    await log.settled()
+    const cids = await partsOf(this.#components, root, abort)
+    const isLost = async (part: Pin): Promise<boolean> =>
+      !isSharding && !isEverywhere(part) && (await this.#check(part, abort)).length === 0
+    const updated: Pin[] = []
+    await forEachConcurrently(cids, concurrentParts, async (cid) => {
+      const part = await log.pinset.get(cid, abort)
+      if (part === undefined || await isLost(part)) {
+        throw new PinRefusedError(
+          `${root.cid} is already stored in shards, but no online machine has the shard ${cid}. Start its holders, or remove the file and add it again`,
+          { errorCode: 'content_unavailable' }
+        )
+      }
+      // An ordinary pin can have the CID of a part. It belongs to whoever pinned it.
+      if (part.type === 'pin') return
+      const pin = { ...part, name: partName(root.name, part), metadata: unshared(root.metadata), expireAt }
+      const raised = { ...pin, replicationFactorMin, replicationFactorMax }
+      const holders = { current: part.allocations, full: part.allocations }
+      updated.push(
+        hasHigherFactor(root, part) ? { ...raised, allocations: this.#allocation.allocate(raised, holders) } : pin
+      )
+    })
+    await forEachConcurrently(updated, concurrentParts, async (pin) => {
+      await log.put({ ...pin, timestamp: clock.now() }, abort)
+    })
+  }
+
+  /**
+   * Has each holder hash its copy, and returns those that found no damage. A long check is not awaited: if it finds
+   * damage, the holder fetches the blocks from the recipients of the upload.
+   */
+  async #check ({ cid, allocations }: Pin, abort: AbortOptions): Promise<readonly PeerId[]> {
+    const { replicas, clock } = this.#components
+    const since = monotonicTime(clock) + confirmationLifetime - evidenceAge
+    const intact = await Promise.all(allocations.map(async (peer) => {
+      const { isEnough, isChecking } = await replicas.confirm(cid, [peer], 1, { ...abort, since })
+      return isEnough || isChecking ? [peer] : []
+    }))
+    return intact.flat()
+  }
+}
