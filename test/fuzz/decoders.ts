@@ -56,6 +56,7 @@ import { decodeMessage, emptyMessage, encodeMessage, hashBlock, prefixOf } from 
 import { decodeRequest, decodeResponse, encodeRequest, responseParts } from '../../src/exchange/content-frames.ts'
 import { readPeerId } from '../../src/input/peer-id.ts'
 import { readPinList } from '../../src/input/pin-list.ts'
+import { readRate } from '../../src/input/rate.ts'
 import { readSize } from '../../src/input/size.ts'
 import { decodeText, parseJsonText } from '../../src/input/text.ts'
 import { linksOf } from '../../src/ipfs/block.ts'
@@ -610,6 +611,7 @@ const texts: readonly Decoder[] = [
   ofText('pin-list', [], pinLists, readPinList),
   ofText('pin-list-removal', [], pinLists, (text) => readPinList(text, { purpose: 'remove' })),
   ofText('bin-key', [], ['bin/removed/000000000000042/-1/bafkqaaa'], decodeBinKey),
+  ofText('rate', [], ['1MB/s', '8 Mbit/s', 'off'], readRate),
   ofText('size', [], ['10GB', '1,5 TiB', '75 g'], readSize),
   ofText('duration', invalidValue, ['1h30m', '-1.5s', '3d4µs'], parseDuration),
   ofText(
