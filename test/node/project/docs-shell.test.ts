@@ -28,7 +28,7 @@ daemon) exec run-peer ipfs-cluster-service "$@" ;;
 invite) [ -e ~/peers ] || ipfs-cluster-service daemon ;;
 init) stop-peer KILL; rm -rf ~/.ipfs-cluster ;;
 # Add a file first, so that the pinset is not empty.
-state) [ -e ~/peers ] && ipfs-cluster-ctl add ~/README.md && stop-peer ;;
+state) [ -e ~/peers ] && ipfs-cluster-ctl add --name README.md ~/README.md && stop-peer ;;
 token) export CLUSTER_RESTAPI_BASICAUTHCREDENTIALS=USER:PASSWORD ;;
 esac
 "$NODE" "$PROGRAMS/ipfs-cluster-service.js" "$@" | tee ~/"$1.txt"`,
@@ -38,7 +38,7 @@ esac
 '' | -c | join) exec run-peer pinswarm "$@" ;;
 service) shift; exec ipfs-cluster-service "$@" ;;
 secret | config) ;;
-state) [ -e ~/peers ] && ipfs-cluster-ctl add ~/README.md && stop-peer ;;
+state) [ -e ~/peers ] && ipfs-cluster-ctl add --name README.md ~/README.md && stop-peer ;;
 token) export CLUSTER_RESTAPI_BASICAUTHCREDENTIALS=USER:PASSWORD ;;
 *) [ -e ~/peers ] || pinswarm ;;
 esac
