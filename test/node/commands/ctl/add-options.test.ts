@@ -81,7 +81,7 @@ describe('content that is already stored', () => {
   })
 
   test('keeps its owner and share with a token, and its name is hidden without the scope read', async () => {
-    const { add, pin, metadata } = await shared({ grant: { owner: 'ana', scopes: ['add'] } })
+    const { add, pin, metadata } = await shared({ grant: { owner: 'ana', scopes: ['pin'] } })
     expect(await add()).toMatchObject({ code: 0, stderr: '' })
     expect(await pin()).toMatchObject({ name: 'www', metadata, mode: 'recursive' })
   })
@@ -89,7 +89,7 @@ describe('content that is already stored', () => {
   test.for([['www', 'direct'], ['site 2', 'recursive']] as const)(
     'with the name prefix "site", a pin named %s is %s afterwards',
     async ([name, mode]) => {
-      const { add, pin } = await shared({ grant: { owner: 'ana', scopes: ['add'], namePrefix: 'site' } }, name)
+      const { add, pin } = await shared({ grant: { owner: 'ana', scopes: ['pin'], namePrefix: 'site' } }, name)
       expect((await add()).code === 0).toBe(mode === 'recursive')
       expect(await pin()).toMatchObject({ name, mode })
     }
