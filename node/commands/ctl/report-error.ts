@@ -67,13 +67,15 @@ const formatPeerErrors = ({ status }: WaitFailedError): string =>
   }).slice(0, 5).join('')
 
 async function reportApiError (
-  { code, message, candidates }: ApiError,
+  { code, message, candidates, cause }: ApiError,
   { program, words, encoding }: FailedCommand,
   streams: ErrorStreams
 ): Promise<number> {
+  // Code 0 without a cause stands for an invalid response, not for a failed connection.
+  const isUnreachable = code === 0 && cause !== undefined
   const text = isPinswarm(program)
     ? `${printable(errorLine(program, message))}\n${formatCandidates('Machines', candidates)}${
-      code === 0 ? 'Check that pinswarm is running, or select a machine with --config or --host.\n' : ''
+      isUnreachable ? 'Check that pinswarm is running, or select a machine with --config or --host.\n' : ''
     }`
     : `An error occurred:\n  Code: ${code}\n  Message: ${printable(message)}\n${formatCandidates('Peers', candidates)}`
   const usesStdout = encoding === 'json' || (!isPinswarm(program) && goCommands.test(words.join(' ')))

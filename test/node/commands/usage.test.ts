@@ -92,7 +92,9 @@ test.each(['backup --verify', 'restore --list', 'restore --snapshots'])('%s need
 })
 
 test('token and secret need no prefix, and suggest commands without one', async () => {
-  await runInProcess(runService, ['-c', folder, 'init'])
+  await runInProcess(runService, ['-c', folder, 'init'], {
+    env: { CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'ana:password' }
+  })
   expect((await pinswarm('token create ana --scope read')).stderr).toContain('pinswarm token revoke')
   expect((await pinswarm('secret rotate')).stderr).toContain('pinswarm secret finish')
 })

@@ -4,15 +4,14 @@ import { settingsApi } from '../../../../src/api/definitions/settings.ts'
 import type { Json } from '../../../../src/encoding/go/json.ts'
 import { rateText } from '../../../../src/input/rate.ts'
 import type { SettingChanges, SettingName, Settings } from '../../../../src/settings/types.ts'
+import { copiesFlag, copiesText, parseCopies } from '../../copies.ts'
 import { command, UsageError } from '../command.ts'
 import { parseHosts, urlOf } from '../endpoints.ts'
 import { humanBytes } from '../format/humanize.ts'
 
 function copiesOf (text: string): SettingChanges {
-  const [, min, max = min] = /^(\d+)(?:-(\d+))?$/.exec(text) ?? []
-  if (text === 'all') return { replication_factor_min: -1, replication_factor_max: -1 }
-  if (min === undefined) throw new UsageError('copies must be a number, a range such as 2-3, or "all"')
-  return { replication_factor_min: Number(min), replication_factor_max: Number(max) }
+  const [min, max] = parseCopies(text)
+  return { replication_factor_min: min, replication_factor_max: max }
 }
 
 function repairOf (text: string): SettingChanges {
@@ -56,8 +55,7 @@ const rows: ReadonlyMap<string, Row> = new Map<string, Row>([
   ['copies', {
     setting: 'replication_factor_min',
     parse: copiesOf,
-    format: ({ values: { replication_factor_min: min, replication_factor_max: max } }) =>
-      min === -1 ? 'all' : min === max ? String(min) : `${min}-${max}`
+    format: ({ values: { replication_factor_min: min, replication_factor_max: max } }) => copiesText([min, max])
   }],
   ['repair', { setting: 'repair', parse: repairOf, format: ({ values }) => values.repair ? 'on' : 'off' }],
   ['webhook', {
@@ -98,7 +96,7 @@ export const show = command({
 
 export const set = command({
   usage: '<NAME=VALUE>…',
-  minArguments: 1,
+  flags: { copies: copiesFlag('the same as copies=VALUE') },
   description:
     `Saves settings in the service.json of the contacted peer, and applies them without a restart. If one is invalid, none is changed. Other peers are not affected.
 
@@ -117,8 +115,10 @@ The limits do not apply to heartbeats, changes to the list of files, audits, the
     ['settings set upload-limit=1MB/s', 'leave bandwidth for the rest of the home'],
     ['settings set copies=2-3 repair=on', 'keep two or three copies of new pins, and replace lost ones']
   ],
-  run: async ({ client, args, out, signal, err }) => {
-    const changes = args.reduce<SettingChanges>((all, argument) => {
+  run: async ({ client, args, flags, out, signal, err }) => {
+    const pairs = flags.copies === undefined ? args : [...args, `copies=${copiesText(flags.copies)}`]
+    if (pairs.length === 0) throw new UsageError('missing argument NAME=VALUE, as in: settings set copies=2')
+    const changes = pairs.reduce<SettingChanges>((all, argument) => {
       const [, name = '', text = ''] = /^([^=]*)=(.*)$/s.exec(argument) ?? []
       const row = rows.get(name)
       if (row !== undefined) return { ...all, ...row.parse(text) }

@@ -380,7 +380,10 @@ test('a failed download leaves no partial files', async () => {
           })
         }
       }
-  expect(await inProcess(['get', root, '-o', 'parts'])).toMatchObject({ code: 1, stderr: '' })
+  expect(await inProcess(['get', root, '-o', 'parts'])).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('invalid directory entry name') as string
+  })
   expect(await parts()).toEqual([])
 })
 
@@ -392,7 +395,7 @@ test('get never writes outside the output folder for a malicious directory', asy
   if (sub === undefined) throw new Error('subdirectory not found')
   cluster.contents.set(root, { kind: 'directory', entries: [{ ...sub, name: '../escaped' }] })
   const outside = await inProcess(['get', root, '-o', 'trap'])
-  expect([outside.code, outside.stdout.toString()]).toEqual([
+  expect([outside.code, outside.stderr]).toEqual([
     1,
     expect.stringContaining('invalid directory entry name "../escaped"') as string
   ])
