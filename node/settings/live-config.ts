@@ -27,7 +27,7 @@ function describe (name: SettingName, values: SettingValues): string {
   const { replication_factor_min: min, replication_factor_max: max } = values
   switch (name) {
     case 'peername':
-      return `This peer is now called ${values.peername}`
+      return `This machine is now called ${values.peername}`
     case 'storage_max':
       return `The storage limit is now ${sizeKind.encode(values.storage_max) as string}`
     case 'replication_factor_min':
