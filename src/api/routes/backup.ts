@@ -19,7 +19,11 @@ export const backupRoutes: readonly RestRoute[] = [
       clock,
       timeout,
       request,
-      async (limited) => await backup.block(cidParameter(root), cid, limited)
+      async ({ signal }, onBytes) => {
+        // Under a bandwidth limit, the block may wait for its turn for longer than the timeout.
+        const options = { signal, onBytes }
+        return await backup.block(cidParameter(root), cid, options)
+      }
     )
     return new ApiResponse({
       status: 200,
