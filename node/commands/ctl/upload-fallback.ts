@@ -21,7 +21,9 @@ async function rootOf (
   request: AddRequest,
   signal: AbortSignal
 ): Promise<CID | undefined> {
-  const discard = (): undefined => void signal.throwIfAborted()
+  const discard = (): undefined => {
+    signal.throwIfAborted()
+  }
   const content = request.format === 'car'
     ? new CarImport(false, discard, discard)
     : new UnixFsImport({ ...request, hash: request.hash || undefined, pin: defaultPinOptions }, discard, discard)

@@ -20,7 +20,7 @@ import { hasHigherFactor, partName, partsOf } from './shards.ts'
 export interface RepeatedAddComponents
   extends Pick<PeerContext, 'self' | 'connector' | 'clock' | 'consensus' | 'options'>
 {
-  readonly replicas: Pick<Holders, 'confirm' | 'mayHold'>
+  readonly replicas: Pick<Holders, 'confirm' | 'mayHold' | 'servers'>
 }
 
 /** The maximum age of a holder's evidence, in ms. The user may be adding the content because of recent damage. */
@@ -91,12 +91,15 @@ export class RepeatedAdd {
    * belong to other content. An upload without sharding lacks the shards' own blocks, so it cannot replace a lost shard.
    */
   async updateParts (root: Pin, isSharding: boolean, abort: AbortOptions): Promise<void> {
-    const { consensus: { log }, clock } = this.#components
+    const { consensus: { log }, clock, replicas } = this.#components
     const { replicationFactorMin, replicationFactorMax, expireAt } = root
     await log.settled()
     const cids = await partsOf(this.#components, root, abort)
-    const isLost = async (part: Pin): Promise<boolean> =>
-      !isSharding && !isEverywhere(part) && (await this.#check(part, abort)).length === 0
+    const isLost = async (part: Pin): Promise<boolean> => {
+      if (isSharding || part.type !== 'shard-pin') return false
+      const allocations = isEverywhere(part) ? replicas.servers() : part.allocations
+      return (await this.#check({ ...part, allocations }, abort)).length === 0
+    }
     const updated: Pin[] = []
     await forEachConcurrently(cids, concurrentParts, async (cid) => {
       const part = await log.pinset.get(cid, abort)

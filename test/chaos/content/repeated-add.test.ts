@@ -1,5 +1,6 @@
 /** Adds content that is already pinned. The blocks of a `local` add reach only the peer that runs it. */
 import { expect, it } from 'vitest'
+import { blockKey } from '../../../src/ipfs/block.ts'
 import { collect } from '../../contract/values.ts'
 import type { Member } from './actions.ts'
 import { createFile, type SimFile } from './files.ts'
@@ -97,6 +98,17 @@ it('a new file does not inherit the lower factor of a shard that it shares', asy
     await script.add(a, other, {}, true)
     await script.wait(5 * minute)
     expect(script.copies(other)).toBe(3)
+  })
+})
+
+it('checks shards that are pinned everywhere', async () => {
+  await scripted({ peers: 2 }, async (script, a, b) => {
+    const [shard] = await script.add(a, sharded, factor(-1))
+    await script.wait(minute)
+    await script.add(b, unsharded, bare)
+    await script.wait(minute)
+    for (const { ipfs } of [a, b]) ipfs.blocks.corrupt(blockKey(shard?.cid ?? sharded.root))
+    await expect(script.add(b, unsharded, bare)).rejects.toMatchObject({ errorCode: 'content_unavailable' })
   })
 })
 
